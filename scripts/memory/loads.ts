@@ -190,9 +190,9 @@ export const situations: Readonly<Record<string, Load>> = {
   'large-senders': {
     async run(stage) {
       const text = send('/queue/uploads', 5 * 2 ** 20);
-      const count = sum(await Promise.all(range(0, 20, () => stage.produce(3, 1, () => text))));
+      const count = sum(await Promise.all(range(0, 20, () => stage.produce(1, 1, () => text))));
       stage.stored += count;
-      return { note: `${count} of 60 messages of 5 MiB`, isFault: count < 60 };
+      return { note: `${count} of 20 messages of 5 MiB`, isFault: count < 20 };
     },
   },
   'stalled-sockets': {

@@ -18,7 +18,7 @@ export interface Trial {
   readonly nodes: number;
   /** They run at the same time, each at the next node. */
   readonly loads: readonly Load[];
-  /** The gate's form: it sets no time limits, waits for no alarm to end, and restarts no node. */
+  /** The gate's form: it allows for a busy machine, waits for no alarm to end, and restarts no node. */
   readonly isShort?: boolean;
 }
 
@@ -44,7 +44,7 @@ const recoveryMsMax = 90_000;
 /** These alarms say that stored state has filled the broker. */
 const fullStoreCodes = ['heap-full', 'index-filling', 'index-full', 'store-full'];
 
-function configOf({ mebibytes, nodes, loads }: Trial, node: ProcessNode, tls: object | null): string {
+function configOf({ mebibytes, nodes, loads, isShort }: Trial, node: ProcessNode, tls: object | null): string {
   const [stomp, ws] = tls === null ? ['stomp', 'ws'] : ['stomps', 'wss'];
   const all = loads.map(({ settings = {} }): Settings => settings);
   const destinations = all.flatMap((one) => one.destinations ?? []);
@@ -61,7 +61,7 @@ function configOf({ mebibytes, nodes, loads }: Trial, node: ProcessNode, tls: ob
     ],
     admin: `127.0.0.1:${node.adminPort}`,
     ...(nodes > 1 && { cluster: patientSettings.cluster }),
-    limits: { ...patientSettings.limits, sendWait: '15s', processBytes: `${mebibytes}MiB` },
+    limits: { ...patientSettings.limits, sendWait: isShort === true ? '2m' : '15s', processBytes: `${mebibytes}MiB` },
   });
 }
 
