@@ -170,7 +170,7 @@ export const situations: Readonly<Record<string, Load>> = {
   },
   'slow-jobs': {
     async run(stage) {
-      const count = await stage.produce(280, 4, () => send('/queue/slow', 2_000_000));
+      const count = await stage.produce(160, 4, () => send('/queue/slow', 2_000_000));
       const connecting = range(0, 40, async () => {
         const worker = await stage.connect();
         if (worker === null) return [];
@@ -181,7 +181,11 @@ export const situations: Readonly<Record<string, Load>> = {
             return worker.socket.resume();
           });
         };
-        worker.socket.say(subscribe('/queue/slow', 'ack:client-individual'));
+        worker.socket.say(subscribe('/queue/slow', 'ack:client-individual', 'prefetch-count:4'));
+        // It begins busy. The buffer of a socket that has been read grows, and could take all its messages.
+        worker.socket.pause();
+        await pause(15_000);
+        worker.socket.resume();
         return [worker];
       });
       return judge((await Promise.all(connecting)).flat(), 40, count);
