@@ -177,8 +177,8 @@ export class Session {
   }
 
   /**
-   * Processes the client's next frame. Ignored once the session is finishing; must not be called while `isAdmitting`.
-   * The caller calls `settlements.submitAcks` when no more frames follow.
+   * Processes the client's next frame. Ignored once the session is finishing. The caller holds frames back while
+   * `isAdmitting` or `isWaiting`, or they would be lost. It calls `settlements.submitAcks` when no more frames follow.
    */
   handleFrame(frame: Frame): void {
     if (this.isFinishing || this.isAdmitting || this.#asksMaster) return;
@@ -464,7 +464,7 @@ export class Session {
   /** Answers a refused request if the session can go on. The frames that have added their receipts to it succeed. */
   #continuesAfter(request: PendingBrokerRequest, fault: FrameError, token = 0): boolean {
     if (!this.context.continuesAfterRefusals || !request.hasReceipt) return false;
-    // It cannot be undone: see `TransactionHandler.settlesCumulatively`.
+    // A COMMIT without a completion cannot be undone: see `TransactionHandler.settlesCumulatively`.
     if (request.command === 'COMMIT' && this.context.completions?.has(token) !== true) return false;
     const [own, ...others] = request.receipts!;
     this.#writeError(fault, own, true);
