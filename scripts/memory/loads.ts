@@ -49,11 +49,6 @@ async function judge(clients: readonly StageClient[], wanted: number, messages: 
   return { note, isFault: lost > 0 || received(clients) < messages };
 }
 
-/** Resolves when the clients have got no message for a second. */
-async function untilWindowsFull(clients: readonly StageClient[]): Promise<void> {
-  for (let before = -1; received(clients) > before; await pause(1000)) before = received(clients);
-}
-
 /**
  * Lets a worker send the result of its jobs over a second connection, and then acknowledge them. It begins when `start`
  * resolves. A result stands for many jobs, which saves the node's time.
@@ -151,7 +146,8 @@ export const situations: Readonly<Record<string, Load>> = {
       const workers = connected.slice(0, 240);
       let done = 0;
       const subscribing = workers.map((worker) => worker.request(subscribe('/queue/busy', 'ack:client-individual')));
-      const start = Promise.all(subscribing).then(() => untilWindowsFull(workers));
+      // The windows fill, as far as the node lets them.
+      const start = Promise.all(subscribing).then(() => receive(workers, 240_000));
       for (const [i, worker] of workers.entries()) workWithResults(worker, connected[240 + i]!, start, () => done++);
       await until('the jobs', () => done >= count || connected.some(({ isClosed }) => isClosed));
       return judge(connected, 480, 260_000);
