@@ -4,11 +4,12 @@
  */
 export const memorySteps = {
   /**
-   * Virtual hosts with `maxBytes` get no new subscriptions, so that they cannot stop the producers of other hosts. Nor
-   * does anybody else but workers, if connections and subscriptions take much of the memory.
+   * What waiting producers would not free is limited here: prefetch windows shrink, topic messages are compacted, and
+   * virtual hosts with `maxBytes` get no new subscriptions. If connections and subscriptions take much of the memory, only
+   * workers get further ones of these.
    */
   limitingHosts: 0.65,
-  /** Producers wait, and prefetch windows stop growing. */
+  /** Producers wait, as long as that frees memory. */
   slowing: 0.7,
   /** New connections and subscriptions are refused, except those of workers. */
   refusing: 0.8,
@@ -36,6 +37,11 @@ export interface MemoryReading extends MemoryAmount {
 export interface MemoryGauge {
   /** Cheap enough for each turn. `unseen`: what the node needs besides the result, which brings the next step nearer. */
   read(unseen: MemoryAmount): MemoryReading;
+  /**
+   * Returns what the kernel holds in sockets, if that brings the node near its budget; otherwise 0. It is in no reading,
+   * because waiting producers would not free it. Absent: it is unknown.
+   */
+  findHighSocketBytes?(): number;
 }
 
 /** Returns how full the heap or the whole memory is, whichever is fuller. 1: it has reached `limit`. */

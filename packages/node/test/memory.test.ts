@@ -94,6 +94,27 @@ t.test('an empty pool closes the connection that has not read for the longest, a
   t.equal(bench.runner.memory.poolClosings, 1);
 });
 
+t.test('an empty pool keeps the consumer of a queue that reads or settles within 30 s', async (t) => {
+  const bench = await RunnerBench.start(1e9, smallPool);
+  const workers = [];
+  for (const name of ['reading', 'settling', 'hung']) {
+    const endpoint = await stalledSubscriber(bench, name, name === 'hung' ? 500 * kib : 199 * kib, 1);
+    workers.push(Object.assign(endpoint, { hasConsumedQueue: true, settlementCount: 0 }));
+  }
+  const [reading, settling] = [workers[0]!, workers[1]!];
+  for (let round = 1; round <= 4; round++) {
+    await bench.pass(29_000);
+    t.same(
+      workers.map(({ isDropped }) => isDropped),
+      [false, false, round > 1],
+    );
+    await read(bench, 'reading', reading, 250 * kib - round);
+    settling.settlementCount++;
+  }
+  await bench.pass(31_000);
+  t.equal(bench.runner.memory.poolClosings, 2);
+});
+
 t.test('small messages pass while large ones fill the pool, within a reserve', async (t) => {
   const bench = await RunnerBench.start(1e9, smallPool);
   await stalledSubscriber(bench, 'large', 500 * kib, 1);
@@ -138,11 +159,11 @@ t.test('a session gets no more than its share of the pool for as long as residen
   t.ok(deliveriesOf(await stalledSubscriber(bench, 'second', 10 * kib, 50)) > 2);
 });
 
-t.test('windows freeze only if the node has many unsettled messages', async (t) => {
+t.test('windows freeze before producers wait, but only if unsettled messages take much memory', async (t) => {
   const bench = await RunnerBench.start(1e9);
   const [worker, other] = [bench.attach('worker'), bench.attach('other')];
   bench.subscribe('worker', 1);
-  bench.gauge.set({ totalBytes: 75 * percent });
+  bench.gauge.set({ totalBytes: 66 * percent });
   const afterSends = async (from: number): Promise<number> => {
     await bench.pass(1000);
     for (let token = from; token < from + 50; token++) bench.send('p', token);
@@ -150,13 +171,13 @@ t.test('windows freeze only if the node has many unsettled messages', async (t) 
     return deliveriesOf(worker);
   };
   t.equal(await afterSends(1), 50);
-  other.unacknowledged = 10_001;
+  other.unacknowledged = 20_000;
   t.equal(await afterSends(51), 50);
   bench.gauge.set({});
   t.equal(await afterSends(101), 150);
 });
 
-t.test('a node that idle clients fill refuses subscribers before its producers wait', async (t) => {
+t.test('a node that idle clients fill refuses further ones before its producers wait', async (t) => {
   const bench = await RunnerBench.start();
   const isTaken = async (name: string, share: number): Promise<boolean> => {
     bench.gauge.set({ heapBytes: share * percent });
@@ -170,7 +191,9 @@ t.test('a node that idle clients fill refuses subscribers before its producers w
   t.ok(await isTaken('a', 66), 'something else takes the memory');
   Object.assign(bench.attach('idle'), { subscriptionCount: 12_000 });
   t.notOk(await isTaken('b', 66));
+  t.ok(bench.runner.memory.refusesConnections());
   t.ok(await isTaken('c', 64));
+  t.notOk(bench.runner.memory.refusesConnections());
 });
 
 t.test('TLS connections can reach that step between two measurements', async (t) => {
@@ -182,4 +205,62 @@ t.test('TLS connections can reach that step between two measurements', async (t)
   memory.update();
   await bench.pass(1);
   t.ok(memory.refusesConsumers);
+});
+
+t.test('the messages of a hung subscriber give up the memory that they shared with a busy topic', async (t) => {
+  const bench = await RunnerBench.start(1e9);
+  const [hung, other] = [bench.attach('hung'), bench.attach('other')];
+  for (const name of ['hung', 'other']) bench.subscribe(name, 1, 50, '/topic/rare');
+  await bench.commitAll();
+  for (let i = 0; i < 200; i++) {
+    bench.send('p', 2 * i + 1, 100 + i, '/topic/rare');
+    // Other messages fill the slab.
+    for (let filler = 0; filler < 8; filler++) bench.send(`busy-${i}`, filler + 1, 1000, '/topic/busy');
+  }
+  await bench.commitAll();
+  const messagesOf = ({ effects }: Endpoint) => effects.flatMap((one) => (one.type === 'deliver' ? [one.message] : []));
+  const countSlabs = (): number => new Set(messagesOf(hung).map(({ body }) => body.buffer)).size;
+  for (const [i, { body }] of messagesOf(hung).entries()) body.fill(i);
+  t.equal(countSlabs(), 50);
+  bench.gauge.set({ totalBytes: 66 * percent });
+  bench.runner.wake();
+  await bench.pass(1000);
+  t.ok(
+    messagesOf(hung).every(({ body }, i) => body.every((byte) => byte === i) && body === messagesOf(other)[i]!.body),
+  );
+  for (let tag = 1; tag <= 150; tag++) {
+    const settlement = { subscription: 1, outcome: 'ack', tags: [tag] } as const;
+    bench.runner.submit({ type: 'settle', session: 'hung' as SessionId, token: 1 + tag, settlement });
+    await bench.turn();
+  }
+  t.same(
+    messagesOf(hung).map(({ body }) => body.length),
+    Array.from({ length: 200 }, (_, i) => 100 + i),
+  );
+  t.ok(countSlabs() <= 7, 'delivered and waiting messages lie side by side');
+});
+
+t.test('producers wait only for memory that their waiting frees', async (t) => {
+  const bench = await RunnerBench.start();
+  const waitsAt = async (share: number, ms: number): Promise<boolean> => {
+    bench.gauge.set({ totalBytes: share * percent });
+    bench.runner.wake();
+    await bench.pass(ms);
+    return bench.runner.checkMemory() !== null;
+  };
+  const producer = bench.attach('producer');
+  t.ok(await waitsAt(75, 4500));
+  bench.runner.callWhenMemoryFree(producer);
+  await bench.pass(1000);
+  t.equal(producer.resumes, 1, 'a wait that frees nothing ends');
+  t.notOk(await waitsAt(79, 1));
+  t.ok(await waitsAt(81, 1000), 'further growth is slowed again');
+  t.notOk(await waitsAt(72, 1));
+  t.ok(await waitsAt(78, 1), 'growth counts from the lowest point');
+  t.notOk(await waitsAt(60, 1));
+  t.ok(await waitsAt(71, 1), 'the node forgets what has been freed');
+  t.ok(await waitsAt(91, 60_000), 'the last step has no end');
+  await waitsAt(60, 1);
+  bench.isStateFull = true;
+  t.ok(await waitsAt(75, 60_000), 'nor has the wait for a full state');
 });

@@ -1,9 +1,12 @@
 import type { Broker, BrokerEffect } from '@lockstep/core';
-import { memoryShareOf, memorySteps } from '@lockstep/kernel';
+import { memoryShareOf, memorySteps, runInTurns } from '@lockstep/kernel';
 import type { Clock, Logger, MemoryAmount, MemoryGauge, MemoryReading, SessionId, Timer } from '@lockstep/kernel';
 
 import type { SessionOutbox } from '../runner/session-outbox.ts';
+import { clientPrices, sumBytes, weighClients } from './memory-users.ts';
+import type { MemoryUser } from './memory-users.ts';
 import type { OutputPool } from './output-pool.ts';
+import { ProducerWait, waitMsMax } from './producer-wait.ts';
 
 export interface MemoryOptions {
   /** What the node's live objects and buffers may take. */
@@ -12,6 +15,8 @@ export interface MemoryOptions {
   readonly gauge?: MemoryGauge | undefined;
   /** The number of nodes that serve clients. */
   readonly countNodes: () => number;
+  /** Whether the stored state is near its limits. Producers then wait until consumers have made room. */
+  readonly isStateFull: () => boolean;
   /** Empties the caches of the journal. */
   readonly releaseCaches: () => void;
 }
@@ -26,29 +31,14 @@ export interface MemoryPressureParts extends MemoryOptions {
   readonly wake: (effects: readonly BrokerEffect[]) => void;
 }
 
-/** A client, and about how much memory it takes. */
-export interface MemoryUser {
-  readonly outbox: SessionOutbox;
-  readonly bytes: number;
-  /** The part of `bytes` that topic messages take. */
-  readonly topicBytes: number;
-}
-
-/** Approximate bytes. They rank the clients, and replace a missing gauge. */
-const prices = { connection: 16 * 1024, subscription: 3 * 1024, unsettled: 360 } as const;
-
 /** The interval of the checks under pressure, and of the counts without a gauge. */
 const checkMs = 250;
-/** Producers wait this long for topic subscribers that read too slowly. A longer wait could end in a refusal. */
-const laggingMsMax = 5000;
-/** Fewer unsettled messages are no reason to freeze the windows, which can stop a worker that acknowledges in batches. */
-const unfrozenMessagesMax = 10_000;
 /** Clients that take less than this share of the memory together are not the cause of the pressure. */
 const harmlessShare = 1 / 16;
 /** The part of the clients' memory that is freed at a time. The next measurement shows whether that was enough. */
 const closedShare = 1 / 8;
-/** Connections and subscriptions that take this share of the memory are about half of its use at the first step. */
-const crowdedShare = 1 / 3;
+/** Connections and subscriptions that take this share of the memory are a main cause of its use at the first step. */
+const crowdedShare = 1 / 4;
 
 const waitReason = 'this node is short of memory';
 const closeReason =
@@ -60,10 +50,11 @@ export class MemoryPressure {
   share = 0;
   /** Whether only workers get new subscriptions. */
   refusesConsumers = false;
-  /** How often a check has found that producers must wait, or that subscriptions are refused. */
+  /** How often a check has found the node at the step `slowing`, or refusing subscriptions. */
   shortChecks = 0;
   readonly #parts: MemoryPressureParts;
   readonly #gauge: MemoryGauge;
+  readonly #producerWait: ProducerWait;
   readonly #unseen = { heapBytes: 0, totalBytes: 0 };
   #transportBytes = 0;
   #reading: MemoryReading | null = null;
@@ -71,17 +62,36 @@ export class MemoryPressure {
   #slowingSinceMs = 0;
   /** The number of the reading on which clients were last closed. */
   #relievedAt = -1;
+  /** The number of the reading on which topic messages were last compacted. */
+  #compactedAt = -1;
+  #isCompacting = false;
   #timer: Timer | null = null;
   #isClosed = false;
 
   constructor(parts: MemoryPressureParts) {
     this.#parts = parts;
     this.#gauge = parts.gauge ?? { read: () => this.#count() };
+    this.#producerWait = new ProducerWait(parts.clock, parts.isStateFull);
   }
 
   /** Why producers must wait; null: they need not. */
   get waitReason(): string | null {
-    return this.share >= memorySteps.slowing ? waitReason : null;
+    return this.#producerWait.isOn ? waitReason : null;
+  }
+
+  /** The memory at the last reading, with what no gauge sees. */
+  get usedBytes(): number {
+    return (this.#reading?.totalBytes ?? 0) + this.#unseen.totalBytes;
+  }
+
+  /** The part of `usedBytes` that the node keeps for its clients, as far as it can tell. */
+  get clientBytes(): number {
+    return sumBytes(weighClients(this.#parts.broker, this.#parts.outboxes.values())) + this.#unseen.totalBytes;
+  }
+
+  /** See `MemoryGauge.findHighSocketBytes`. */
+  findHighSocketBytes(): number {
+    return this.#gauge.findHighSocketBytes?.() ?? 0;
   }
 
   /** See `OutputPool.closings`. */
@@ -100,12 +110,13 @@ export class MemoryPressure {
     const unseen = this.#unseen;
     // A slave must be able to become the master of its own consumers, and of as many at each other node.
     const consumers = broker.isMaster ? 0 : broker.edge.namedConsumers;
-    unseen.heapBytes = consumers === 0 ? 0 : consumers * countNodes() * prices.subscription;
+    unseen.heapBytes = consumers === 0 ? 0 : consumers * countNodes() * clientPrices.subscription;
     unseen.totalBytes = unseen.heapBytes + this.#transportBytes;
     const before = this.#reading;
     const reading = (this.#reading = this.#gauge.read(unseen));
     const wasSlowing = this.share >= memorySteps.slowing;
     this.share = memoryShareOf(reading, unseen, limit);
+    this.#producerWait.update(this.share);
     const isSlowing = this.share >= memorySteps.slowing;
     if (isSlowing && !wasSlowing) this.#slowingSinceMs = clock.monotonicMs();
     const needsCheck = this.share >= memorySteps.limitingHosts || reading.isResidentHigh || this.#parts.pool.isTight;
@@ -119,9 +130,15 @@ export class MemoryPressure {
     return this.share;
   }
 
+  /** Reads the gauge, and returns whether only a few further connections are accepted. */
+  refusesConnections(): boolean {
+    const share = this.update();
+    return share >= memorySteps.refusing || (share >= memorySteps.limitingHosts && this.refusesConsumers);
+  }
+
   /** The node's clients, those that take the most first. Among equal ones, the newest is first. */
   listUsers(): readonly MemoryUser[] {
-    return this.#weighClients()
+    return weighClients(this.#parts.broker, this.#parts.outboxes.values())
       .reverse()
       .sort((one, other) => other.bytes - one.bytes);
   }
@@ -132,42 +149,63 @@ export class MemoryPressure {
   }
 
   #check(): void {
-    const { broker, clock, outboxes, pool, releaseCaches, wake } = this.#parts;
+    const { broker, clock, pool, releaseCaches, wake } = this.#parts;
     const share = this.update();
     const isSlowing = share >= memorySteps.slowing;
     this.#timer?.cancel();
     this.#timer = share >= memorySteps.limitingHosts ? clock.setTimer(checkMs, () => this.#check()) : null;
-    let unsettled = 0;
-    if (isSlowing) for (const outbox of outboxes.values()) unsettled += outbox.unsettled;
+    const freezesWindows = share >= memorySteps.limitingHosts && this.#hasManyUnsettled();
     const refusesConsumers = share >= memorySteps.refusing || (share >= memorySteps.limitingHosts && this.#isCrowded());
     this.refusesConsumers = refusesConsumers;
-    broker.edge.setPressure({ freezesWindows: unsettled > unfrozenMessagesMax, refusesConsumers });
+    broker.edge.setPressure({ freezesWindows, refusesConsumers });
     // A TLS socket keeps buffers for its largest write, which no gauge sees.
     pool.isTight = isSlowing || this.#reading!.isResidentHigh;
     if (pool.isTight) releaseCaches();
     if (isSlowing || refusesConsumers) this.shortChecks++;
+    if (share >= memorySteps.limitingHosts) this.#compactTopics();
     wake(isSlowing ? this.#relieve() : []);
   }
 
-  /** Waiting producers free nothing that idle clients take, so further subscribers would stop them for good. */
+  #compactTopics(): void {
+    const { broker, clock, gauge } = this.#parts;
+    // Only a gauge can see the memory that this frees.
+    if (gauge === undefined || this.#isCompacting || this.#compactedAt === this.#reading!.number) return;
+    this.#compactedAt = this.#reading!.number;
+    this.#isCompacting = true;
+    void runInTurns(clock, broker.edge.compactTopics()).then(() => (this.#isCompacting = false));
+  }
+
+  /** A few messages are no reason to freeze the windows, which can stop a worker that acknowledges in batches. */
+  #hasManyUnsettled(): boolean {
+    let unsettled = 0;
+    for (const outbox of this.#parts.outboxes.values()) unsettled += outbox.unsettled;
+    return unsettled * clientPrices.unsettled > harmlessShare * this.#limitBytes;
+  }
+
+  get #limitBytes(): number {
+    return Math.min(this.#parts.limit.heapBytes, this.#parts.limit.totalBytes);
+  }
+
+  /** Waiting producers free nothing that idle clients take, so further ones are refused first. */
   #isCrowded(): boolean {
-    const { outboxes, limit } = this.#parts;
-    let bytes = this.#transportBytes + outboxes.size * prices.connection;
-    for (const { endpoint } of outboxes.values()) bytes += (endpoint.subscriptionCount ?? 0) * prices.subscription;
-    return bytes >= crowdedShare * Math.min(limit.heapBytes, limit.totalBytes);
+    const { outboxes } = this.#parts;
+    let bytes = this.#transportBytes + outboxes.size * clientPrices.connection;
+    for (const { endpoint } of outboxes.values())
+      bytes += (endpoint.subscriptionCount ?? 0) * clientPrices.subscription;
+    return bytes >= crowdedShare * this.#limitBytes;
   }
 
   /** Waiting producers would never free what subscribers hold that do not read, nor stop the producers of other nodes. */
   #relieve(): readonly BrokerEffect[] {
-    const { broker, clock, limit, logger } = this.#parts;
+    const { broker, clock, logger } = this.#parts;
     const effects: BrokerEffect[] = [];
     if (this.#reading!.number === this.#relievedAt) return effects;
     this.#relievedAt = this.#reading!.number;
-    const keptBytes = harmlessShare * Math.min(limit.heapBytes, limit.totalBytes);
+    const keptBytes = harmlessShare * this.#limitBytes;
     const users = this.share >= memorySteps.closing ? this.listUsers() : [];
-    const bytes = users.reduce((sum, one) => sum + one.bytes, 0);
+    const bytes = sumBytes(users);
     const isDueToTopics = users.reduce((sum, one) => sum + one.topicBytes, 0) > bytes / 2;
-    const hasLasted = clock.monotonicMs() - this.#slowingSinceMs >= laggingMsMax;
+    const hasLasted = clock.monotonicMs() - this.#slowingSinceMs >= waitMsMax;
     broker.edge.relieveTopics(isDueToTopics ? 'all' : hasLasted ? 'lagging' : 'stalled', keptBytes, effects);
     let left = isDueToTopics || bytes <= keptBytes ? 0 : closedShare * bytes;
     for (const { outbox, bytes: own } of users) {
@@ -182,26 +220,14 @@ export class MemoryPressure {
     return effects;
   }
 
-  #weighClients(): MemoryUser[] {
-    const { broker, outboxes } = this.#parts;
-    const ofTopics = broker.edge.topicBytesBySession();
-    return Array.from(outboxes.values(), (outbox) => {
-      const { session, endpoint, heldBytes, unsettled } = outbox;
-      const topicBytes = ofTopics.get(session) ?? 0;
-      const objects = (endpoint.subscriptionCount ?? 0) * prices.subscription + unsettled * prices.unsettled;
-      const bytes = prices.connection + objects + topicBytes + heldBytes + (endpoint.inputBytes ?? 0);
-      return { outbox, bytes, topicBytes };
-    });
-  }
-
   /** Bodies are outside the heap, but the objects of a small message take more than its bytes. */
   #count(): MemoryReading {
-    const { broker, clock, pool } = this.#parts;
+    const { broker, clock, outboxes, pool } = this.#parts;
     const nowMs = clock.monotonicMs();
     if (this.#reading !== null && nowMs - this.#countedAtMs < checkMs) return this.#reading;
     this.#countedAtMs = nowMs;
     const { costs } = broker.replica.state;
-    const clientBytes = this.#weighClients().reduce((sum, { bytes }) => sum + bytes, 0);
+    const clientBytes = sumBytes(weighClients(broker, outboxes.values()));
     const heapBytes = costs.all.heapBytes + Math.max(0, clientBytes - pool.bytes);
     const number = (this.#reading?.number ?? 0) + 1;
     return { heapBytes, totalBytes: costs.memoryBytes + clientBytes, number, isResidentHigh: false };
