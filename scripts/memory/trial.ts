@@ -2,7 +2,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { Authority, patientSettings, ProcessCluster, until, untilLevelRaised } from '@lockstep/test/harness';
+import { Authority, patientSettings, ProcessCluster, until } from '@lockstep/test/harness';
 import type { ProcessNode } from '@lockstep/test/harness';
 
 import { operatorLogin } from '../growth/things.ts';
@@ -193,7 +193,6 @@ export async function runTrial(trial: Trial): Promise<TrialResult> {
   try {
     if (!(await run.startNodes(directory, tls)))
       throw new Error(`a node has not started: ${cluster.log(cluster.nodes[0]!)}`);
-    await untilLevelRaised(cluster);
     await run.runLoads();
     await run.checkRecovery();
     const peakBytes = meter.take();

@@ -6,7 +6,6 @@ export { Authority } from './certificates.ts';
 export { ClientSocket } from './client-socket.ts';
 export { readQueueCounts } from './queue-counts.ts';
 export type { QueueCounts } from './queue-counts.ts';
-export { untilLevelRaised } from './feature-level.ts';
 export { freePorts } from './free-ports.ts';
 export { ProcessCluster } from './process-cluster.ts';
 export type { ProcessClusterOptions, ProcessNode } from './process-cluster.ts';
