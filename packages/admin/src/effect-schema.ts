@@ -38,9 +38,9 @@ const loss = z.object({
 
 const accessChange = z.object({
   kind: z
-    .enum(['disconnected', 'link', 'refused', 'redirected', 'monitor', 'full'])
+    .enum(['disconnected', 'link', 'filter', 'refused', 'redirected', 'monitor', 'full'])
     .describe(
-      '`disconnected`, `link`: at once. `refused`, `redirected`: at the next CONNECT. `monitor`: it gets fewer metrics. `full`: a host is at a new limit.',
+      '`disconnected`, `link`: at once. `filter`: other brokers may destroy messages that wait for the link. `refused`, `redirected`: at the next CONNECT. `monitor`: it gets fewer metrics. `full`: a host is at a new limit.',
     ),
   user: entry('Null: without a login, or no user is concerned'),
   sentHost: entry('`host` in CONNECT, or the virtual host that is full'),

@@ -1,7 +1,10 @@
-import { endsWithConsumers, hostOf, isRetainedQueue } from '@lockstep/kernel';
+import { bareName, endsWithConsumers, hostOf, isRetainedQueue } from '@lockstep/kernel';
 import type { Steps } from '@lockstep/kernel';
 
 import type { Broker } from './broker.ts';
+import type { ForwardWay } from './links/forwarded-message.ts';
+import type { LinkFilter } from './links/link-filter.ts';
+import type { LinkRoutes } from './links/link-routes.ts';
 import { findFirstNewer, findOverflow, findStreamExcess, measureOverflow } from './master/limits/excess-messages.ts';
 import { idleLimitMs } from './master/declarations/idle-queues.ts';
 import { retainsMessages } from './model/destination-policy.ts';
@@ -10,7 +13,7 @@ import type { MessageAmount } from './model/destinations/queue-amounts.ts';
 import type { Queue } from './state/queues/queue.ts';
 import type { QueueMessages } from './state/queues/queue-messages.ts';
 
-/** What one key of a new policy, or the removal of a virtual host, does to the messages that are in a queue now. */
+/** What one key of a new policy, a link's filter, or the removal of a virtual host, does to the messages that are in a queue now. */
 export interface QueueLoss {
   readonly queue: string;
   readonly key:
@@ -23,6 +26,7 @@ export interface QueueLoss {
     | 'x-expires'
     | 'expired'
     | 'maxDeliveries'
+    | 'links'
     | 'virtualHosts';
   /** The messages in the queue. */
   readonly present: number;
@@ -62,20 +66,23 @@ const sampleSize = 20;
 const queueCost = 20;
 
 /**
- * Predicts what the master removes from the present messages if the policies change, and these virtual hosts are removed.
- * A slave does not know which messages consumers hold and which queues are in use, so its numbers are upper bounds.
+ * Predicts what the master removes from the present messages if the policies change, these virtual hosts are removed,
+ * and these links get other filters. A slave does not know which messages consumers hold and which queues are in use,
+ * so its numbers are upper bounds.
  */
 export function* forecastLosses(
   broker: Broker,
   before: Policies,
   after: NewPolicies,
   removedHosts: readonly string[] = [],
+  filters: ReadonlyMap<string, LinkFilter> = new Map(),
 ): Steps<LossForecast> {
   const forecaster = new Forecaster(broker, before, after);
   const totals = { count: 0, destroyed: 0, deadLettered: 0 };
   const searchCost = before.rules.length + after.rules.length;
   const { queues, links } = broker.replica.state;
   const bound = links.describeBound();
+  const routes = filters.size > 0 && links.hasQueues ? links.routes.withFilters(filters) : null;
   let losses: QueueLoss[] = [];
   const add = (queue: string, present: number, found: readonly KeyLoss[]): void => {
     for (const loss of found.filter((one) => sizeOf(one) > 0)) {
@@ -91,7 +98,11 @@ export function* forecastLosses(
     if (removedHosts.length > 0 && removedHosts.includes(hostOf(name))) {
       const present = (bound.get(name) ?? []).reduce((sum, { messages }) => sum + messages, list.length);
       add(name, present, [destroys('virtualHosts', present, false)]);
-    } else if (list.length > 0) add(name, list.length, yield* forecaster.examine(queue));
+    } else if (list.length > 0) {
+      const found = yield* forecaster.examine(queue);
+      add(name, list.length, found);
+      if (queue.isForward && routes !== null) add(name, list.length, yield* forecaster.filter(queue, routes, found));
+    }
   }
   for (const [name, arriving] of forecaster.deadLetters)
     add(name, queues.get(name)?.list.length ?? 0, yield* forecaster.examineTarget(name, arriving));
@@ -173,6 +184,21 @@ class Forecaster {
       ...(yield* this.#expire(queue, old, fresh)),
       ...(fresh.isStream ? [] : yield* this.#redeliver(queue, old, fresh)),
     ];
+  }
+
+  /** The loss of a forward queue under these routes, among the messages that its `earlier` losses leave. */
+  *filter({ name, list }: Queue, routes: LinkRoutes, earlier: readonly KeyLoss[]): Steps<readonly KeyLoss[]> {
+    const { links } = this.#broker.replica.state;
+    const fates = new Map<ForwardWay, Fate>();
+    let displaced = earlier.reduce((sum, loss) => sum + (loss.isConditional ? 0 : sizeOf(loss)), 0);
+    const counts = yield* this.#count(list, () => {
+      if (displaced-- > 0) return null;
+      const { way } = list.found.traits!.forward!;
+      if (!fates.has(way))
+        fates.set(way, links.isExcluded(way.topic, bareName(name), way.path, routes) ? 'destroyed' : null);
+      return fates.get(way)!;
+    });
+    return [{ key: 'links', ...counts, isConditional: false }];
   }
 
   /** The further loss of a queue that gets dead letters. */

@@ -213,6 +213,11 @@ export class Replica {
     return Array.from(this.#state.messages.streams.declared, (queue) => this.#state.declarations.streamOf(queue)!);
   }
 
+  /** True if linked brokers want the messages of the topic. */
+  hasRemoteDemand(topic: string): boolean {
+    return this.#state.links.hasRemoteDemand(topic);
+  }
+
   /** True for a declared stream, and for the queue that retains the messages of a topic. */
   isStream(queue: string): boolean {
     return this.#state.messages.streams.isStream(queue);

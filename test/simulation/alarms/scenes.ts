@@ -315,6 +315,32 @@ const links: readonly Scene[] = [
     },
   },
   {
+    name: 'long-outage',
+    nodes: 1,
+    file: journal({ hardLimitBytes: '8MiB' }),
+    other: {},
+    settings: linkTo,
+    async stage(site, other) {
+      const subscriber = await connectTo(other, 0, 'client-id:c\n');
+      await complete(other, subscriber, subscribeFrame('/topic/far', 'activemq.subscriptionName:s\n'));
+      const producer = await connectTo(site, 0);
+      await site.until('the subscription to be known', async () => {
+        await complete(site, producer, sendFrames('/topic/far'));
+        return subscriber.frames.some(({ command }) => command === 'MESSAGE');
+      });
+      other.freeze(0);
+      const isRefused = async (): Promise<boolean> =>
+        (await complete(site, await connectTo(site, 0), large('/topic/far')())) !== null;
+      while (!(await isRefused()));
+      const incident = { subject: '/topic/far', about: null, text: /\/forward\// };
+      return {
+        node: 0,
+        incidents: [{ ...incident, reasons: ['forwards-full'], alarm: 'forwards-full' }],
+        tick: async (number) => void (number % 40 === 0 && (await isRefused())),
+      };
+    },
+  },
+  {
     name: 'lost-broker',
     nodes: 1,
     other: {},

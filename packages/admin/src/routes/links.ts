@@ -53,6 +53,10 @@ const summaries = {
 const backlog: z.ZodType<RemoteBacklogView> = z
   .object({
     broker: z.string().describe('The broker that cannot be reached'),
+    isReplaced: z
+      .boolean()
+      .exactOptional()
+      .describe('An unrelated cluster is connected in its place, and does not get these messages'),
     durableSubscriptions: countSchema('Topics and patterns whose messages are kept until the broker returns'),
     messages: countSchema('Messages that wait for the broker'),
     bytes: countSchema('Size of their headers and bodies'),

@@ -1,5 +1,5 @@
 import { hasPrefix } from '@lockstep/kernel';
-import { formatByteCount, formatDuration, formatQuantity, formatTimestamp } from '@lockstep/node';
+import { describeReplaced, formatByteCount, formatDuration, formatQuantity, formatTimestamp } from '@lockstep/node';
 import type { DiscardOutcome, LinkOutcome, LinkView, RemoteBacklogView } from '@lockstep/node';
 import { CommandError, jsonText, printText, textTable } from '@lockstep/platform/program';
 
@@ -37,10 +37,12 @@ export function showLinks(
   return [table, ...links.flatMap((link) => drainLines(link, nowMs)), ...obstacles, ...away].join('\n');
 }
 
-function backlogLine(
-  { broker, durableSubscriptions, messages, bytes, sinceMs }: RemoteBacklogView,
-  nowMs: number,
-): string {
+function backlogLine(backlog: RemoteBacklogView, nowMs: number): string {
+  const { broker, durableSubscriptions, messages, bytes, sinceMs } = backlog;
+  if (backlog.isReplaced === true) {
+    const replaced = describeReplaced(backlog);
+    return `${replaced.reason}: ${replaced.remedy}`;
+  }
   const remedy = `if it never returns, delete them with \`lockstep links discard ${broker}\``;
   const subscriptions = formatQuantity(durableSubscriptions, 'durable subscription');
   if (messages === 0) return `broker ${broker} can't be reached, and has ${subscriptions} here; ${remedy}`;

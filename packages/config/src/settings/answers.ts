@@ -43,7 +43,7 @@ export interface MessageLoss {
 
 /** See `AccessEffect`. */
 export interface AccessChange {
-  readonly kind: 'disconnected' | 'link' | 'refused' | 'redirected' | 'monitor' | 'full';
+  readonly kind: 'disconnected' | 'link' | 'filter' | 'refused' | 'redirected' | 'monitor' | 'full';
   readonly user: string | null;
   readonly sentHost: string | null;
   readonly link: string | null;

@@ -36,6 +36,7 @@ const causes: Readonly<Record<QueueLoss['key'], string>> = {
   'x-expires': 'with the queue, unless a consumer comes within its x-expires',
   expired: 'on expiry, and not kept as dead letters',
   maxDeliveries: 'if one more delivery fails (maxDeliveries)',
+  links: 'because the new filters of the links stop their topics',
   virtualHosts: 'with its virtual host',
 };
 
@@ -58,6 +59,8 @@ export function formatAccessChange({ kind, user, sentHost, link, count, reason }
       return `${formatQuantity(count, 'client')} ${ofUser} ${count === 1 ? 'is' : 'are'} disconnected: ${reason}`;
     case 'link':
       return `link ${link}${user === null ? '' : ` ${ofUser}`} is disconnected: ${reason}`;
+    case 'filter':
+      return `link ${link} can lose messages at other brokers: ${reason}`;
     case 'refused':
       return `${who} is refused at its next CONNECT: ${reason}`;
     case 'redirected':

@@ -24,6 +24,7 @@ const accessOrder: readonly AccessChange['kind'][] = [
   'link',
   'monitor',
   'full',
+  'filter',
   'disconnected',
   'redirected',
   'refused',
@@ -53,10 +54,12 @@ export async function findEffect(
     clock,
     findWithOtherRules(names, before.security.permissions, after.security.permissions),
   );
-  const queues = changes.queues.size + withOtherPermissions.filter((name) => !changes.queues.has(name)).length;
   const found = await node.services.effects.find(document, [before.destinations, after.destinations]);
   const { clients, disconnected, aliases, missing } = found;
   const { destroyed, deadLettered, isEstimate, losses, count } = found.losses;
+  const filtered = losses.filter(({ key }) => key === 'links').map(({ queue }) => queue);
+  const others = new Set([...withOtherPermissions, ...filtered].filter((name) => !changes.queues.has(name)));
+  const queues = changes.queues.size + others.size;
   const access = found.access
     .toSorted((one, other) => accessOrder.indexOf(one.kind) - accessOrder.indexOf(other.kind))
     .slice(0, listedAccessMax);

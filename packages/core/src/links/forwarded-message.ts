@@ -8,14 +8,20 @@ import type { LogPosition } from '@lockstep/kernel';
 /** A broker that must receive a topic message, and the number that the origin has assigned for it. */
 export type ForwardingTarget = readonly [broker: string, number: number];
 
-/** What a link needs to route a message of a forward queue without its record. Immutable. */
-export interface Forward {
+/** What the messages of one topic have in common if they have come the same way. Immutable. */
+export interface ForwardWay {
   /** A topic, or a temporary destination. */
   readonly topic: string;
   /** See `ForwardedMessage.origin`. */
   readonly origin: string;
   /** Brokers that have forwarded it; empty: it was published here. */
   readonly path: readonly string[];
+}
+
+/** What a link needs to route a message of a forward queue without its record. Immutable. */
+export interface Forward {
+  /** From `ForwardWays.share`. */
+  readonly way: ForwardWay;
   /** When it arrived by a link; 0: it was published here. */
   readonly arrivedMs: number;
   /** The number that its origin has assigned for the queue's broker. */
@@ -23,7 +29,7 @@ export interface Forward {
 }
 
 /** One copy of such a message for several brokers. Immutable. */
-export interface TopicCopy extends Omit<Forward, 'number'> {
+export interface TopicCopy extends ForwardWay, Pick<Forward, 'arrivedMs'> {
   readonly position: LogPosition;
   /** Header block and body together, in bytes. */
   readonly size: number;

@@ -1,4 +1,4 @@
-import { aliasTargetOf, defaultHost, hostOf, isTemporary, plainName } from '@lockstep/kernel';
+import { aliasTargetOf, allTopics, defaultHost, hostOf, inHost, isTemporary, plainName } from '@lockstep/kernel';
 import { DestinationPattern, hasWildcard } from '../model/destinations/destination-pattern.ts';
 
 export interface LinkFilterOptions {
@@ -50,6 +50,18 @@ export class LinkFilter {
       ? [destination]
       : this.options.include.filter((included) => pattern?.covers(included) === true);
     return parts.filter((part) => !this.#exclude.some((excluded) => excluded.overlaps(part)));
+  }
+
+  /** The plain names and patterns of topics of which this filter passes some that the other one stops. */
+  findStoppedTopics(other: LinkFilter): readonly string[] {
+    const isOfTopics = (text: string): boolean => DestinationPattern.parse(allTopics)!.overlaps(text);
+    const passes = (text: string): boolean => isOfTopics(text) && this.passes(inHost(this.host, text));
+    const isIncluded = (text: string): boolean =>
+      other.#include.length === 0 || other.#include.some((pattern) => pattern.covers(text));
+    const included = this.#include.length === 0 ? [allTopics] : this.options.include;
+    return [...included.filter((text) => !isIncluded(text)), ...other.options.exclude]
+      .map((text) => (text === '>' ? allTopics : text))
+      .filter(passes);
   }
 
   /** The messages in `A::A` are those of `A`, so they stay with it. */

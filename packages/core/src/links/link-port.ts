@@ -4,6 +4,7 @@ import type { LinkDropCause } from '../model/topic-drops.ts';
 import type { BoundCopy, LinkChanges } from '../state/links/replicated-link-state.ts';
 import type { BoundSeries } from './bound-series.ts';
 import type { ForwardedMessage } from './forwarded-message.ts';
+import type { Founding } from './founding.ts';
 import type { LinkCommand, TopicBinding } from './link-command.ts';
 import type { TransferRefusal, SeriesProgress } from './received-series.ts';
 import type { RemoteInterest } from './remote-interests.ts';
@@ -14,8 +15,9 @@ import type { LinkExit, LinkRoute, LinkRoutes } from './link-routes.ts';
 /** The combined demand of this broker's clients for a destination. */
 export interface LocalDemand {
   /**
-   * Number of messages that they can accept at a time; null: unlimited. 0: the queue is paused, so the credit that links
-   * have granted must not be used. Its consumers keep their groups, and their rank as exclusive ones.
+   * Number of messages that they can accept at a time; null: unlimited. 0: the queue is paused, or its last workers are
+   * finishing their jobs. The credit that links have granted must not be used then, but the consumers keep their groups,
+   * and their rank as exclusive ones.
    */
   readonly credit: number | null;
   /** True if the demand continues while no client is connected. */
@@ -27,6 +29,8 @@ export interface LocalDemand {
    * names either. Absent: there are none.
    */
   readonly except?: readonly string[];
+  /** The queue collects topics, so it does not want the copies that other brokers have collected. */
+  readonly collects?: boolean;
   /** The highest priority of its exclusive consumers, and whether one holds messages. Absent: there are none. */
   readonly exclusive?: { readonly priority: number; readonly holdsMessages: boolean };
 }
@@ -63,6 +67,8 @@ export interface RemoteConsumer {
   readonly distance: number;
   /** True if the queue's exclusive consumer is behind the link. */
   readonly exclusive: boolean;
+  /** This broker and all those behind the link fill the queue themselves, so it takes only messages from elsewhere. */
+  readonly hasOwnCopies: boolean;
 }
 
 /** A queue and a link. */
@@ -76,6 +82,8 @@ export interface RemoteDemandSource {
   consumersFor(queue: string): readonly RemoteConsumer[];
   /** True if the links of that virtual host lead to the broker. */
   isReachable(broker: string, host: string): boolean;
+  /** True if the link towards the broker is in use or at its rate limit, and its messages are not refused. */
+  isLineBusy(broker: string, host: string): boolean;
   /** True if the link can take a message of the queue. Otherwise `DispatchPort.handleNewCredit` follows when it can. */
   hasCredit(queue: string, link: string): boolean;
   /** Returns the link's credit for a message, or the time at which to ask again; null: the link does not take it. */
@@ -148,8 +156,17 @@ export interface ForwardPort {
   /** True until the last `bind` for that link is applied. */
   isBinding(link: string): boolean;
   drop(queue: string, positions: readonly number[], reason: 'dropped' | 'purged'): boolean;
-  /** Deletes the messages that are in the queue or in flight to it, over as many turns as necessary. */
-  purge(queue: string): void;
+  /**
+   * Deletes the messages up to that log position, over as many turns as necessary. Default: all that are in the queue or
+   * in flight to it.
+   */
+  purge(queue: string, through?: number): void;
+  /** True if messages are in the queue, in flight to it, or in transfer from it. */
+  holdsMessages(queue: string): boolean;
+  /** The queues that keep messages for a former cluster of their broker, with the changes that the log lacks yet. */
+  readonly kept: ReadonlyMap<string, Founding>;
+  /** Keeps the queue's present messages from the cluster that was founded as that incarnation; 0: no longer. */
+  keep(queue: string, incarnation: number): void;
 }
 
 /** What this broker keeps for another one: messages of topics, and replies to temporary destinations. */
@@ -160,9 +177,14 @@ export interface RemoteBacklog {
   /** Messages that are bound to no link. */
   readonly messages: number;
   readonly bytes: number;
+  /** An unrelated cluster is connected in the broker's place, and does not get these messages. */
+  readonly isReplaced?: boolean;
 }
 
-/** What the log has committed about links. Proposals in flight are not part of it. */
+/**
+ * What the log has committed about links. Proposals in flight are not part of it. A link numbers the messages that it
+ * sends: these numbers are its series, and a message with a number is bound to it.
+ */
 export interface LinkStatePort {
   /** True if the state keeps the series and numbers of other brokers by virtual host, as it does from feature level 6. */
   readonly separatesHosts: boolean;
@@ -175,7 +197,7 @@ export interface LinkStatePort {
   /** Returns how far this broker has stored another broker's series. `lane`: see `seriesLane`. */
   received(lane: string): SeriesProgress | undefined;
   receivedSeries(): Iterable<SeriesProgress>;
-  /** The topics that other brokers want. */
+  /** The topics that other brokers want. An interest is such demand in the log, where it outlasts the link. */
   interests(): Iterable<RemoteInterest>;
   /** Topics that had durable subscriptions before. */
   endedTopics(): Iterable<string>;
@@ -192,6 +214,8 @@ export interface LocalDemandPort {
   /** Null: no client of this broker wants the destination. */
   demandFor(destination: string): LocalDemand | null;
   capacityFor(destination: string): LocalCapacity;
+  /** True if the queue collects topics here, or is declared in another way. */
+  isDeclared(queue: string): boolean;
 }
 
 /** Tells the dispatcher when to ask the `RemoteDemandSource` again. */
@@ -209,7 +233,7 @@ export type ReceivedTransfer = Extract<LinkCommand, { type: 'takeOver' }>;
 
 /** Takes the messages that arrive over links. */
 export interface IncomingPort {
-  /** Returns the limit that a received message would exceed now; null: none. */
+  /** Returns the limit that a message for this broker alone would exceed now; null: none. */
   findLimit(message: { destination: string; size: number }): Refusal | null;
   /** Returns the reason for refusing a received message; null: it is accepted, unless `receiveMessage` refuses it. */
   refusalOf(message: ForwardedMessage): TransferRefusal | null;
@@ -259,7 +283,17 @@ export interface LinkPort {
   /** The logical broker's time, in milliseconds since the epoch. */
   now(): number;
 
-  /** Returns this broker's identity for others; null: it was proposed and is not in the log yet. `broker`: its id. */
+  /**
+   * The incarnation with which this broker began on empty data. Demand of an earlier one is that of a former cluster. 0:
+   * it is unknown, or the broker continues another one's data. Read it once, after `identify`: an import that begins later
+   * has not brought all its subscriptions yet.
+   */
+  readonly foundedAs: number;
+
+  /**
+   * Returns this broker's identity for others; null: it was proposed and is not in the log yet. `broker`: its id. The
+   * incarnation changes when the broker loses data, so that others do not take its new numbers for old ones.
+   */
   identify(broker: string): LinkedBroker | null;
   /** Proposes an incarnation above `known`, which the next port has. False: the log accepts nothing now. */
   renewIncarnation(known: number): boolean;

@@ -85,6 +85,17 @@ export class LinkRoutes {
     return true;
   }
 
+  /** Returns a copy in which these links of this broker have other filters. */
+  withFilters(filters: ReadonlyMap<string, LinkFilter>): LinkRoutes {
+    const copy = new LinkRoutes();
+    for (const route of this.#routes.values()) {
+      const filter = route.kind === 'own' ? filters.get(route.name) : undefined;
+      if (filter?.host !== route.host) copy.set(route);
+      else copy.set({ ...route, exits: route.exits.map((exit) => ({ ...exit, filter: filter.options })) });
+    }
+    return copy;
+  }
+
   /** False: no filter is known in that virtual host. */
   hasFilters(host: string): boolean {
     return this.#graphOf(host).hasFilters;

@@ -100,6 +100,12 @@ export const featureLevels = {
   consumerClients: 8,
   /** Policies have `strictGroupOrder`. */
   strictGroups: 8,
+  /** A message of a forward queue needs no object on the heap. */
+  compactForwards: 8,
+  /** The state knows when this broker and others were set up with empty data. */
+  foundings: 8,
+  /** The preview of a change warns of the losses that a link's filter causes at other brokers. */
+  filterPreviews: 8,
 } as const;
 
 export type Feature = keyof typeof featureLevels;

@@ -16,7 +16,14 @@ import {
   writeSeries,
   writeText,
 } from '../model/commands/link-heads.ts';
-import { readInterest, readLinkRoute, writeInterest, writeLinkRoute } from '../model/commands/links.ts';
+import {
+  readFounding,
+  readInterest,
+  readLinkRoute,
+  writeFounding,
+  writeInterest,
+  writeLinkRoute,
+} from '../model/commands/links.ts';
 import { BoundSeries } from '../links/bound-series.ts';
 import { ReceivedSeries } from '../links/received-series.ts';
 import type { SeriesProgress } from '../links/received-series.ts';
@@ -25,7 +32,9 @@ import { ReceivedNumbers } from '../links/received-numbers.ts';
 import type { NumberRange } from '../links/received-numbers.ts';
 import type { LinkedBroker, SeriesId } from '../links/series-id.ts';
 import type { BoundCopy, BoundLink, QueuePlace } from '../state/links/replicated-link-state.ts';
-import type { Forward, TopicCopy } from '../links/forwarded-message.ts';
+import type { Forward, ForwardWay, TopicCopy } from '../links/forwarded-message.ts';
+import { setFounding } from '../links/founding.ts';
+import type { Founding } from '../links/founding.ts';
 import type { LinkRoute } from '../links/link-routes.ts';
 import { captureListedForwards, restoreListedForward } from '../upgrade/forward-snapshots.ts';
 import type { MessageTraits } from '../state/messages/message-traits.ts';
@@ -50,6 +59,8 @@ const kind = {
   /** These two from feature level 7. */
   hasQueues: 115,
   linkRoute: 116,
+  /** From feature level 8. */
+  founding: 135,
 } as const;
 
 /** An item of a broker's link state. */
@@ -64,6 +75,7 @@ type Item =
   | { readonly kind: typeof kind.doubtful; readonly through: number }
   | { readonly kind: typeof kind.hasQueues; readonly since: number }
   | { readonly kind: typeof kind.linkRoute; readonly route: LinkRoute }
+  | { readonly kind: typeof kind.founding; readonly founding: Founding }
   | { readonly kind: typeof kind.forward; readonly forward: TopicCopy }
   | {
       readonly kind: typeof kind.series;
@@ -94,6 +106,7 @@ export function captureLinkState(state: ReplicatedState): readonly Item[] {
   if (links.doubtfulThrough > 0) items.push({ kind: kind.doubtful, through: links.doubtfulThrough });
   if (links.hasQueues) items.push({ kind: kind.hasQueues, since: links.queuesSince });
   for (const [, route] of sortByKey(links.routes.all)) items.push({ kind: kind.linkRoute, route });
+  for (const [, founding] of sortByKey(links.foundings)) items.push({ kind: kind.founding, founding });
   for (const forward of captureListedForwards(state)) items.push({ kind: kind.forward, forward });
   for (const [, { series, reroutedUpTo }] of sortByKey(links.bound)) {
     const { id, peer, settled } = series;
@@ -154,6 +167,9 @@ export function writeLinkItem(out: ByteWriter, item: Item): void {
     case kind.linkRoute:
       writeLinkRoute(out, item.route);
       break;
+    case kind.founding:
+      writeFounding(out, item.founding);
+      break;
     case kind.forward:
       writeTopicCopy(out, item.forward);
       break;
@@ -169,7 +185,7 @@ export function writeLinkItem(out: ByteWriter, item: Item): void {
   }
 }
 
-function writeWay(out: ByteWriter, { topic, origin, path, arrivedMs }: Omit<Forward, 'number'>): void {
+function writeWay(out: ByteWriter, { topic, origin, path }: ForwardWay, arrivedMs: number): void {
   writeText(out, topic);
   writeText(out, origin);
   writeList(out, path, (broker) => writeText(out, broker));
@@ -178,14 +194,14 @@ function writeWay(out: ByteWriter, { topic, origin, path, arrivedMs }: Omit<Forw
 
 /** Follows each message of a forward queue. */
 export function writeForward(out: ByteWriter, forward: Forward): void {
-  writeWay(out, forward);
+  writeWay(out, forward.way, forward.arrivedMs);
   out.number(forward.number);
 }
 
 function writeTopicCopy(out: ByteWriter, copy: TopicCopy): void {
   out.number(copy.position);
   out.number(copy.size);
-  writeWay(out, copy);
+  writeWay(out, copy, copy.arrivedMs);
   writeAddressees(out, copy.to);
 }
 
@@ -273,6 +289,9 @@ export class LinkItemReader {
       case kind.linkRoute:
         links.routes.set(readLinkRoute(input));
         break;
+      case kind.founding:
+        setFounding(links.foundings, readFounding(input));
+        break;
       case kind.forward:
         restoreListedForward(this.#state, this.#topicCopy(input, 0));
         break;
@@ -290,11 +309,11 @@ export class LinkItemReader {
 
   /** Reverses `writeForward`. */
   readForward(input: ByteReader): Forward {
-    const { topic, origin, path, arrivedMs } = this.#way(input);
-    return { topic, origin, path, arrivedMs, number: input.number() };
+    const read = this.#way(input);
+    return { way: this.#state.messages.forwardWays.share(read), arrivedMs: read.arrivedMs, number: input.number() };
   }
 
-  #way(input: ByteReader): Omit<Forward, 'number'> {
+  #way(input: ByteReader): ForwardWay & Pick<Forward, 'arrivedMs'> {
     const [topic, origin] = [readText(input), readText(input)];
     const path = readList(input, () => readText(input));
     if (path.join() !== this.#path.join()) this.#path = path;

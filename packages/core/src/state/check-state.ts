@@ -156,14 +156,13 @@ function checkCosts(state: ReplicatedState, recount: Recount, parts: readonly Tr
   const { costs } = state;
   const expected = new CostAccount();
   const hosts = new Set<string>();
-  for (const { name, list, bytes, overheadBytes, isStream, isOfJobs, isForward } of state.queues.values()) {
+  for (const { name, list, bytes, overheadBytes, isStream, isOfJobs } of state.queues.values()) {
     const host = hostOf(name);
     hosts.add(host);
     if (list.length === 0) continue;
     expected.all.addMessages(list.length, 0, overheadBytes, 1, name);
     expected.ofHost(host).addMessages(list.length, bytes, overheadBytes, 1, name);
     if (isOfJobs) for (const cost of [expected.all, expected.ofHost(host)]) cost.addJobs(list.length);
-    if (isForward) for (const cost of [expected.all, expected.ofHost(host)]) cost.addForwards(list.length);
     for (let from = 0; list.findFrom(from); from = list.position + 1)
       expected.all.heapBytes += deadLetterBytesOf(list.deadLetter?.reason ?? '');
     if (isStream) expected.streams.addMessages(list.length, bytes, overheadBytes, 1, name);
@@ -172,6 +171,7 @@ function checkCosts(state: ReplicatedState, recount: Recount, parts: readonly Tr
     assert(state.messages.directory.findJob(position) !== undefined, 'a name has outlived its job');
     for (const cost of [expected.all, expected.ofHost(hostOf(key))]) cost.heapBytes += scheduleNameBytesOf(key);
   }
+  recountForwards(state, expected);
   for (const size of recount.sizes.values()) expected.all.bytes += size;
   for (const { size } of parts) expected.all.addMessages(1, size, recordOverheadBytes, 0);
   for (const { destination, size } of state.copies.all()) expected.addUnqueued(destination, 1, size);
@@ -180,5 +180,30 @@ function checkCosts(state: ReplicatedState, recount: Recount, parts: readonly Tr
   assert(costs.all.equals(expected.all), 'the size of the index is wrong');
   assert(costs.streams.equals(expected.streams), 'the cost of the streams is wrong');
   assert(costs.declarations.equals(expected.declarations), 'the cost of the declarations is wrong');
-  for (const host of hosts) assert(costs.ofHost(host).equals(expected.ofHost(host)), 'the cost of a host is wrong');
+  assert(costs.forwards.equals(expected.forwards), 'the cost of the forward queues is wrong');
+  for (const host of hosts) {
+    assert(costs.ofHost(host).equals(expected.ofHost(host)), 'the cost of a host is wrong');
+    assert(costs.forwardsOf(host).equals(expected.forwardsOf(host)), "the cost of a host's forward queues is wrong");
+  }
+}
+
+function recountForwards({ queues }: ReplicatedState, expected: CostAccount): void {
+  const sizes = new Map<number, number>();
+  const hostsByWay = new Map<string, string>();
+  for (const { name, list, bytes, overheadBytes, isForward } of queues.values()) {
+    if (!isForward || list.length === 0) continue;
+    const host = hostOf(name);
+    expected.forwards.addMessages(list.length, 0, overheadBytes, 1, name);
+    expected.forwardsOf(host).addMessages(list.length, bytes, overheadBytes, 1, name);
+    for (const cost of [expected.all, expected.forwards]) cost.addForwards(list.length, 0, 0);
+    for (const cost of [expected.ofHost(host), expected.forwardsOf(host)])
+      cost.addForwards(list.length, list.length, 0);
+    for (let from = 0; list.findFrom(from); from = list.position + 1) {
+      const { topic, origin, path } = list.found.traits!.forward!.way;
+      sizes.set(list.position, list.size);
+      hostsByWay.set(JSON.stringify([topic, origin, path]), hostOf(topic));
+    }
+  }
+  for (const size of sizes.values()) expected.addForwardRecord(1, size);
+  for (const host of hostsByWay.values()) expected.addForwardWays(host, 1);
 }

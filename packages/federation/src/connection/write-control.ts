@@ -79,7 +79,7 @@ function readExit(value: unknown): LinkExit {
 
 function readWant(value: unknown): BrokerDemand | null {
   if (value === null) return null;
-  const { credit, durable, selectors, except, filters, links, exclusive } = readObject(value);
+  const { credit, durable, selectors, except, filters, links, exclusive, collects, founded } = readObject(value);
   return {
     credit: credit === null ? null : readNatural(credit),
     durable: readBoolean(durable),
@@ -88,6 +88,8 @@ function readWant(value: unknown): BrokerDemand | null {
     ...(filters === undefined ? {} : { filters: readArray(filters, readFilter) }),
     ...(links === undefined ? {} : { links: readArray(links, readExit) }),
     ...(exclusive === undefined ? {} : { exclusive: readClaim(exclusive) }),
+    ...(collects === true ? { collects } : {}),
+    ...(founded === undefined ? {} : { founded: readNatural(founded) }),
   };
 }
 
@@ -210,6 +212,7 @@ function readMessage(fields: Fields): ControlMessage | null {
         ...(fields['locates'] === true ? { locates: true } : {}),
         ...(fields['closesAccounts'] === true ? { closesCredit: true } : {}),
         ...(fields['takesParts'] === true ? { takesParts: true } : {}),
+        ...(fields['knowsCollectors'] === true ? { knowsCollectors: true } : {}),
         ...(fields['formerClaims'] === undefined ? {} : { formerClaims: readFormerClaims(fields['formerClaims']) }),
         ...(fields['filter'] === undefined ? {} : { filter: readFilter(fields['filter']) }),
         ...(bytesPerSecondMax === undefined ? {} : { bytesPerSecondMax: readPositive(bytesPerSecondMax) }),

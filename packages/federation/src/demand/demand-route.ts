@@ -24,6 +24,11 @@ export interface BrokerDemand extends Omit<LocalDemand, 'exclusive'> {
   readonly filters?: readonly LinkFilterOptions[];
   /** Only in a general route: the broker's own links. Absent: like `filters`, or it does not know them all. */
   readonly links?: readonly LinkExit[];
+  /**
+   * Only in a general route and in the demand for temporary destinations: see `LinkPort.foundedAs`. Absent: it is unknown,
+   * or a broker of version 0.6.0 or older is on the way.
+   */
+  readonly founded?: number;
   /** Absent: no consumer asks to be exclusive, or a broker of version 0.2.0 or older is on the way. */
   readonly exclusive?: ExclusiveClaim;
 }
@@ -76,6 +81,11 @@ export function isTaking({ want }: DemandRoute): boolean {
   return want?.credit !== 0;
 }
 
+/** See `LocalDemand.collects`. */
+export function isCollecting({ want }: DemandRoute): boolean {
+  return want?.collects === true;
+}
+
 /** Changes in one broker's demand, as a neighbour announces them. */
 export interface BrokerAnnouncement {
   /** The broker with the demand. */
@@ -102,7 +112,8 @@ export function isSameDemand(left: BrokerDemand, right: BrokerDemand): boolean {
   const sameMessages = isSameList(left.selectors, right.selectors) && isSameList(left.except, right.except);
   const sameClaim =
     left.exclusive?.priority === right.exclusive?.priority && left.exclusive?.sinceMs === right.exclusive?.sinceMs;
-  return left.credit === right.credit && left.durable === right.durable && sameMessages && sameClaim;
+  const sameKind = left.durable === right.durable && left.collects === right.collects;
+  return left.credit === right.credit && sameKind && sameMessages && sameClaim;
 }
 
 function isSameList(left?: readonly string[] | null, right?: readonly string[] | null): boolean {

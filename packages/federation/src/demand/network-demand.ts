@@ -7,7 +7,14 @@ import type { FoundRoute } from './best-routes.ts';
 import { AnnouncedRoutes, Announcements } from './announcements.ts';
 import type { AnnouncementProgress } from './announcements.ts';
 import type { DemandUsage } from './demand-room.ts';
-import { isPresence, isSameDemand, isStoredRoute, presenceDestination, presenceIn } from './demand-route.ts';
+import {
+  isCollecting,
+  isPresence,
+  isSameDemand,
+  isStoredRoute,
+  presenceDestination,
+  presenceIn,
+} from './demand-route.ts';
 import type { DemandAnnouncement, DemandRoute, BrokerDemand, ExclusiveClaim, FormerClaims } from './demand-route.ts';
 
 export interface NetworkDemandOptions {
@@ -18,6 +25,8 @@ export interface NetworkDemandOptions {
   readonly mastership: number;
   /** The greatest number of hops between a broker and a consumer that its messages may go to. */
   readonly networkTtl: number;
+  /** See `LinkPort.foundedAs`. */
+  readonly founded?: number;
 }
 
 interface Neighbour {
@@ -25,6 +34,8 @@ interface Neighbour {
   readonly filter: LinkFilter;
   /** null: the neighbour gets none. */
   readonly announcements: Announcements | null;
+  /** See `LinkHello.knowsCollectors`. */
+  readonly knowsCollectors: boolean;
 }
 
 /** A destination for which another broker's demand has changed. */
@@ -40,6 +51,8 @@ const endedMax = 1000;
 const brokenPerTakeMax = 2000;
 
 const presence: BrokerDemand = { credit: null, durable: true, selectors: null, filters: [] };
+
+const replies: BrokerDemand = { credit: null, durable: false, selectors: null };
 
 export const isTopicDemand = (destination: string): boolean =>
   isNamedTopic(destination) || plainName(destination) === temporaryDestinationDemand;
@@ -57,6 +70,8 @@ export class NetworkDemand {
   /** Topics without local demand that had some, the earliest end first, and whether it was durable. */
   readonly #ended = new Map<string, boolean>();
   #changeCount = 0;
+  /** What the first and the last route of each virtual host say about this broker. */
+  readonly #founded: Pick<BrokerDemand, 'founded'>;
   /** The stamp of this broker's general routes. None of its durable demand is older. */
   #presenceSince: DemandStamp;
   /** The interests that this broker passes on because they have no route; by broker, then destination. */
@@ -81,6 +96,7 @@ export class NetworkDemand {
   constructor(options: NetworkDemandOptions) {
     this.options = options;
     this.#localPath = [options.broker];
+    this.#founded = options.founded ? { founded: options.founded } : {};
     this.#presenceSince = this.#nextStamp();
     this.#setPresence(presenceDestination);
   }
@@ -119,9 +135,14 @@ export class NetworkDemand {
     if (wasDurable && compareStamps(since, this.#presenceSince) > 0) this.#renewPresence();
   }
 
+  /** Each broker always wants the replies to its temporary destinations. */
+  wantReplies(host: string): void {
+    this.setDemand(inHost(host, temporaryDestinationDemand), { ...replies, ...this.#founded });
+  }
+
   /** Sets the links that this broker's general route in the virtual host names; null: they are unknown. */
   setLinks(host: string, links: readonly LinkExit[] | null): void {
-    const want = links === null ? presence : { ...presence, links };
+    const want = { ...presence, ...this.#founded, ...(links !== null && { links }) };
     if (JSON.stringify(want) !== JSON.stringify(this.localDemand(presenceIn(host))))
       this.#setPresence(presenceIn(host), want);
   }
@@ -155,11 +176,17 @@ export class NetworkDemand {
   }
 
   /** Adds a link that has connected. It has received and sent no announcements yet. `announces`: it will send some. */
-  openLink(link: string, peer: string, filter: LinkFilter, announces: boolean = true): void {
+  openLink(
+    link: string,
+    peer: string,
+    filter: LinkFilter,
+    announces: boolean = true,
+    knowsCollectors: boolean = true,
+  ): void {
     this.closeLink(link);
     if (!this.#localRoutes.has(presenceIn(filter.host))) this.#setPresence(presenceIn(filter.host));
     const announcements = announces ? new Announcements(filter.host) : null;
-    this.#neighbours.set(link, { peer, filter, announcements });
+    this.#neighbours.set(link, { peer, filter, announcements, knowsCollectors });
     if (announcements === null) return;
     for (const { broker, route } of this.#best.all()) announcements.markChanged(broker, route.destination);
     for (const [broker, routes] of this.#stored)
@@ -388,7 +415,8 @@ export class NetworkDemand {
     });
   }
 
-  #setPresence(destination: string, want: BrokerDemand = this.localDemand(destination) ?? presence): void {
+  #setPresence(destination: string, given?: BrokerDemand): void {
+    const want = given ?? this.localDemand(destination) ?? { ...presence, ...this.#founded };
     this.#setLocalRoute({ destination, want, since: this.#presenceSince, path: this.#localPath });
   }
 
@@ -444,14 +472,18 @@ export class NetworkDemand {
   }
 
   /** The route as announced to that neighbour; undefined: the neighbour does not learn about it. */
-  #routeFor({ peer, filter }: Neighbour, broker: string, destination: string): DemandRoute | undefined {
+  #routeFor(
+    { peer, filter, knowsCollectors }: Neighbour,
+    broker: string,
+    destination: string,
+  ): DemandRoute | undefined {
     const isLocal = broker === this.options.broker;
     const best = this.#best.get(destination, broker);
     const route = isLocal
       ? this.#localRoutes.get(destination)
       : (best?.route ?? this.#stored.get(broker)?.get(destination));
     if (route === undefined || broker === peer || !this.isRouteAround(route.path, peer)) return undefined;
-    if (!isAnnounced(destination, filter)) return undefined;
+    if (!isAnnounced(destination, filter) || (isCollecting(route) && !knowsCollectors)) return undefined;
     if (isLocal) return route;
     return route.path.length < this.options.networkTtl ? this.#forwardRoute(route, best?.link) : undefined;
   }

@@ -36,7 +36,7 @@ export const faultTexts: Readonly<Record<LinkFault, string>> = {
   'same-id': 'the remote broker has the same id as this broker: give each logical broker its own id (`broker`)',
   twin: 'another link is connected to a different broker with the same id: give each logical broker its own id (`broker`)',
   outdated:
-    'the clock of this broker was behind when it was restored or set up again, or ahead before that: its links start again',
+    'the clock of this broker was behind when it was restored or set up again, or ahead before that, or another cluster has run under its id: its links start again',
   'peer-went-back':
     'the remote broker has lost messages that it had confirmed: it was started with an old copy of its data; stop it, and run `lockstep restore DATA` there',
   'we-went-back':

@@ -164,6 +164,11 @@ export class Link<M> implements LinkCapacity {
     return Math.max(0, this.#options.inFlightMax - this.#store.bound()!.size - this.#outgoing.credit.reservedCount);
   }
 
+  /** Whether the link has messages in transfer or cannot send, while the remote broker refuses nothing. */
+  isBusy(nowMs: number): boolean {
+    return this.windowAvailable(nowMs) < this.#options.inFlightMax && this.refusals(nowMs).length === 0;
+  }
+
   /** Whether the link takes messages now, as far as its window has room for the stored ones. */
   isReady(nowMs: number): boolean {
     return this.isSending && this.#store.bound() !== null && this.#rateLimitedUntilMs <= nowMs;
@@ -260,7 +265,7 @@ export class Link<M> implements LinkCapacity {
     assert(this.#peer === null, 'the previous connection ends before the next one begins');
     this.#state = 'greeting';
     const { self, name, sends, takes } = this.#options;
-    const abilities = { locates: true, closesCredit: true, takesParts: true };
+    const abilities = { locates: true, closesCredit: true, takesParts: true, knowsCollectors: true };
     const hello = { type: 'hello', ...self, link: name, sends, takes, ...abilities } as const;
     const formerClaims = this.#formerClaims;
     out.push({ type: 'send', message: formerClaims === null ? hello : { ...hello, formerClaims } });
@@ -356,7 +361,8 @@ export class Link<M> implements LinkCapacity {
     this.#isRerouting = false;
     this.#nextAnnouncementMs = nowMs;
     if (hello.formerClaims !== undefined) this.#demand.restoreClaims(hello.formerClaims);
-    this.#demand.openLink(this.name, hello.broker, this.#options.filter, this.#announcesDemand);
+    const { broker, knowsCollectors = false } = hello;
+    this.#demand.openLink(this.name, broker, this.#options.filter, this.#announcesDemand, knowsCollectors);
     this.#announceDemand(nowMs, out);
     return undefined;
   }

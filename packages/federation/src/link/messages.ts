@@ -19,6 +19,8 @@ export interface LinkHello {
   readonly closesCredit?: boolean;
   /** This side understands `DemandAnnouncement.isLastPart`. Absent: the same. */
   readonly takesParts?: boolean;
+  /** This side understands `LocalDemand.collects`. Absent: the same, so it would send a second copy of each message. */
+  readonly knowsCollectors?: boolean;
   /** Those of the other side, which a new master there does not know. */
   readonly formerClaims?: FormerClaims;
   /** The filter of a duplex link, from the connecting side. Absent: everything passes, or it runs an older program. */

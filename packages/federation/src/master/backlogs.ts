@@ -4,15 +4,21 @@ import { forwardQueueName, hostOf } from '@lockstep/kernel';
 
 import type { NetworkDemand } from '../demand/network-demand.ts';
 import type { MessageRouter } from '../routing/message-router.ts';
+import { forwardQueueIn } from '../routing/replaced-brokers.ts';
 
-/** Lists what waits for brokers in the virtual hosts in which they can't be reached, directly or over other brokers. */
+/**
+ * Lists what waits for brokers in the virtual hosts in which they can't be reached, directly or over other brokers, or in
+ * which an unrelated cluster has their id.
+ */
 export function awayBacklogs(port: LinkPort, demand: NetworkDemand): readonly RemoteBacklog[] {
   const found = new Map<string, RemoteBacklog>();
   const add = (broker: string, host: string, subscriptions: number, messages: number, bytes: number): void => {
-    if (demand.isReached(host, broker)) return;
+    const isReached = demand.isReached(host, broker);
+    if (isReached && !port.forwards.kept.has(forwardQueueIn(host, broker))) return;
     const sum = found.get(broker) ?? { broker, durableSubscriptions: 0, messages: 0, bytes: 0 };
     const durableSubscriptions = sum.durableSubscriptions + subscriptions;
-    found.set(broker, { broker, durableSubscriptions, messages: sum.messages + messages, bytes: sum.bytes + bytes });
+    const amounts = { durableSubscriptions, messages: sum.messages + messages, bytes: sum.bytes + bytes };
+    found.set(broker, { ...sum, ...amounts, ...(isReached && { isReplaced: true }) });
   };
   for (const { broker, host, messages, bytes } of port.forwards.queues()) add(broker, host, 0, messages, bytes);
   for (const { broker, destination, durable } of port.state.interests())

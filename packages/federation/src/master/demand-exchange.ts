@@ -1,16 +1,13 @@
 import type { ForwardedMessage } from '@lockstep/core';
-import { allQueues, defaultHost, inHost, temporaryDestinationDemand } from '@lockstep/kernel';
+import { allQueues, defaultHost, inHost } from '@lockstep/kernel';
 
-import { completesDemand, isPresence } from '../demand/demand-route.ts';
+import { completesDemand, isCollecting, isPresence } from '../demand/demand-route.ts';
 import type { DemandAnnouncement } from '../demand/demand-route.ts';
 import { isTopicDemand } from '../demand/network-demand.ts';
 import type { LinkMessage } from '../link/messages.ts';
 import { noteRoutes } from '../routing/route-notes.ts';
 import type { BrokerLink } from './broker-links.ts';
 import type { LinkContext } from './link-context.ts';
-
-/** Each broker always wants the replies to its temporary destinations. */
-const temporaryDemand = { credit: null, durable: false, selectors: null };
 
 /**
  * Carries demand and credit between this broker and `NetworkDemand`, which the links announce from and to:
@@ -32,7 +29,7 @@ export class DemandExchange {
   start(): void {
     const { port, demand } = this.#context;
     this.updateLocalDemand();
-    demand.setDemand(temporaryDestinationDemand, temporaryDemand);
+    demand.wantReplies(defaultHost);
     // A broker that was away may not have heard of these ends from the previous master.
     for (const topic of port.state.endedTopics()) {
       if (port.localDemand.demandFor(topic) === null) demand.endDemand(topic);
@@ -42,7 +39,7 @@ export class DemandExchange {
   handleLinkAdded(link: BrokerLink): void {
     const { port, demand } = this.#context;
     const { host } = link.filter;
-    if (host !== defaultHost) demand.setDemand(inHost(host, temporaryDestinationDemand), temporaryDemand);
+    if (host !== defaultHost) demand.wantReplies(host);
     demand.setLinks(host, port.forwards.exitsIn(host));
     this.updateStaticQueues(link);
   }
@@ -101,17 +98,21 @@ export class DemandExchange {
       demand.setDemand(destination, want);
       creditWatch.markChanged(destination, null);
       // The queue's exclusive consumer may have moved between a local client and a link.
-      if (want?.exclusive !== before?.exclusive) port.dispatch.handleDemandChange([destination]);
+      const hasOtherClaim = want?.exclusive !== before?.exclusive;
+      // Or this broker has begun or ceased to collect a queue that others collect too.
+      const hasCollectors = demand.routesNamed(destination).some(({ route }) => isCollecting(route));
+      if (hasOtherClaim || hasCollectors) port.dispatch.handleDemandChange([destination]);
     }
   }
 
   /** Applies the changes in the demand of other brokers, and ends the interests whose time is up. */
   applyRemoteDemand(): void {
-    const { port, demand, interests, proposals, creditWatch } = this.#context;
+    const { port, demand, interests, replaced, proposals, creditWatch } = this.#context;
     const demanded = demand.takeChanges();
     if (port.checksInvariants) for (const change of demanded) demand.checkRoute(change);
 
-    const changes = interests.applyChanges(port.now(), demanded);
+    const released = replaced.update(demanded);
+    const changes = interests.applyChanges(port.now(), released.length === 0 ? demanded : [...demanded, ...released]);
     if (changes.length > 0) proposals.add(() => port.propose({ type: 'interests', changes }));
 
     const queues = new Set<string>();

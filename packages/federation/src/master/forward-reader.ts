@@ -1,4 +1,5 @@
 import type { ForwardedMessage, ForwardPort, ForwardQueue, TopicBinding, WaitingForward } from '@lockstep/core';
+import { isTemporary } from '@lockstep/kernel';
 
 import type { NetworkDemand } from '../demand/network-demand.ts';
 import type { Link } from '../link/link.ts';
@@ -15,6 +16,8 @@ export const retryMs = 100;
 interface Cursor {
   /** The first position that it has not examined. */
   from: number;
+  /** The messages up to this position are kept for a former cluster of the broker; 0: none are. */
+  readonly keptThrough: number;
   /**
    * What it has passed over, by `laneOf`. The messages of a lane take the same route, so the first one decides for all,
    * and none overtakes another.
@@ -143,11 +146,14 @@ export class ForwardReader {
   /** Moves the cursor back to the first lane that the link no longer has to pass over. */
   #open(queue: ForwardQueue, link: AnyLink): Source {
     const ofQueue = this.#cursors.get(queue.name);
-    const cursor: Cursor = ofQueue?.get(link) ?? { from: 0, skipped: new Map() };
+    const keptThrough = this.#port.kept.get(queue.name)?.through ?? 0;
+    const known = ofQueue?.get(link);
+    const cursor: Cursor = known?.keptThrough === keptThrough ? known : { from: 0, keptThrough, skipped: new Map() };
+    cursor.from = Math.max(cursor.from, keptThrough + 1);
     ofQueue?.set(link, cursor);
     for (const [lane, { first, lastPosition }] of cursor.skipped) {
       const isGone = lastPosition < queue.firstPosition;
-      if (!isGone && this.#judge(link, queue.broker, first) === 'skip') continue;
+      if (!isGone && this.#judge(link, queue, first) === 'skip') continue;
       cursor.skipped.delete(lane);
       if (!isGone) cursor.from = Math.min(cursor.from, first.position);
     }
@@ -164,14 +170,20 @@ export class ForwardReader {
       lane.lastPosition = Math.max(lane.lastPosition, message.position);
       return false;
     }
-    const verdict = this.#judge(link, queue.broker, message);
+    const verdict = this.#judge(link, queue, message);
     if (verdict === 'skip') skipped.set(laneOf(message), { first: message, lastPosition: message.position });
     else if (verdict === 'oversized') this.oversized.add(queue, message, this.#nowMs);
     else if (verdict === 'excluded') excluded.push(message.position);
     return verdict === 'send';
   }
 
-  #judge(link: AnyLink, broker: string, message: WaitingForward): Verdict {
+  /** Whether the cluster that is connected as that broker has asked for the message. */
+  #isWanted({ destination }: WaitingForward, broker: string): boolean {
+    return isTemporary(destination) || this.#demand.routesFor(destination).some((found) => found.broker === broker);
+  }
+
+  #judge(link: AnyLink, { name, broker }: ForwardQueue, message: WaitingForward): Verdict {
+    if (this.#port.kept.has(name) && !this.#isWanted(message, broker)) return 'skip';
     const chosen = this.#router.linkTo(message, broker, this.#nowMs);
     if (chosen === undefined) {
       if (this.#router.linkTo({ ...message, bytes: 0 }, broker, this.#nowMs) !== undefined) return 'oversized';

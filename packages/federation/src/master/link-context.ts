@@ -4,6 +4,7 @@ import { NetworkDemand } from '../demand/network-demand.ts';
 import type { Link } from '../link/link.ts';
 import { InterestSynchronizer } from '../routing/interest-synchronizer.ts';
 import { MessageRouter } from '../routing/message-router.ts';
+import { isKeptInterest, ReplacedBrokers } from '../routing/replaced-brokers.ts';
 import { isCutOff } from '../routing/route-notes.ts';
 import type { BrokerLink, MasterLinksOptions } from './broker-links.ts';
 import { CreditWatch } from './credit-watch.ts';
@@ -26,6 +27,8 @@ export interface LinkContext {
   readonly demand: NetworkDemand;
   /** Turns the demand for topics into interests in the log, which outlast the routes. */
   readonly interests: InterestSynchronizer;
+  /** Keeps backlogs from a broker that has returned without its data. */
+  readonly replaced: ReplacedBrokers;
   /** Chooses the link for a message. */
   readonly router: MessageRouter;
   /** Answers the dispatcher's questions about demand and credit. */
@@ -45,17 +48,23 @@ export function createLinkContext(port: LinkPort, self: LinkedBroker, options: M
   const { networkTtl, replayDelay, holdMs } = options;
   const links = new Map<string, Link<ForwardedMessage>>();
   const linkOptions = new Map<string, BrokerLink>();
-  const demand = new NetworkDemand({ ...self, mastership: port.startPosition, networkTtl });
+  const demand = new NetworkDemand({ ...self, mastership: port.startPosition, networkTtl, founded: port.foundedAs });
   const router = new MessageRouter(demand, links, replayDelay, port.forwards.routes);
   const remoteDemand = new RemoteDemandPort({
     demand,
     router,
     links,
     prefersLocal: (link) => linkOptions.get(link)!.preferLocal,
+    isDeclared: (queue) => port.localDemand.isDeclared(queue),
     now: () => port.now(),
   });
-  const interests = new InterestSynchronizer(demand, port.state.interests(), holdMs, port.now(), (interest) =>
-    isCutOff(port.forwards, demand, interest),
+  const interests = new InterestSynchronizer(
+    demand,
+    port.state.interests(),
+    holdMs,
+    port.now(),
+    (interest) => isCutOff(port.forwards, demand, interest),
+    (interest) => isKeptInterest(port.forwards, interest),
   );
   return {
     port,
@@ -66,6 +75,7 @@ export function createLinkContext(port: LinkPort, self: LinkedBroker, options: M
     outboxes: new Map(),
     demand,
     interests,
+    replaced: new ReplacedBrokers(port.forwards, demand, interests),
     router,
     remoteDemand,
     creditWatch: new CreditWatch(port, demand, router, remoteDemand),

@@ -2,7 +2,7 @@ import { idInHost, isHostedId, seriesInHost, seriesWithoutHost } from '@lockstep
 import type { ForwardedMessage, LinkedBroker, LinkPort, LinkRoute, SeriesId } from '@lockstep/core';
 import { bareName, defaultHost, hostMarkOf, hostOf, isForwardQueue } from '@lockstep/kernel';
 
-import { isTaking } from '../demand/demand-route.ts';
+import { isCollecting, isTaking } from '../demand/demand-route.ts';
 import type { NetworkDemand } from '../demand/network-demand.ts';
 import type { LinkDetails, LinkStore } from '../link/link-types.ts';
 import type { Link } from '../link/link.ts';
@@ -105,9 +105,10 @@ export function absentLinks(
 
 type Links = ReadonlyMap<string, Link<ForwardedMessage>>;
 
-/** Lists the brokers that take messages of the queue, and how many each takes now. */
+/** Lists the brokers that take messages of the queue, and how many each takes now. `isDeclared`: it is declared here. */
 export function remoteCapacityFor(
   queue: string,
+  isDeclared: boolean,
   demand: NetworkDemand,
   links: Links,
   nowMs: number,
@@ -128,7 +129,8 @@ export function remoteCapacityFor(
     if (link === undefined) return [];
     return [capacityOver(link.name, broker, link.window.isOpen ? link.windowAvailable(nowMs) : 0, false)];
   }
-  const wanted = demand.routesFor(queue).map(({ link, broker, route }) => ({
+  const routes = demand.routesFor(queue).filter(({ route }) => !isDeclared || !isCollecting(route));
+  const wanted = routes.map(({ link, broker, route }) => ({
     ...capacityOver(link, broker, links.get(link)?.availableFor(route.destination, nowMs) ?? 0, false),
     ...(route.want?.selectors && { selectors: route.want.selectors }),
     ...(!isTaking(route) && { room: 0, isPaused: true }),

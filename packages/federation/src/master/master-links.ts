@@ -2,6 +2,7 @@ import type { ForwardedMessage, InterestChange, LinkedBroker, LinkPort, RemoteBa
 import { assert } from '@lockstep/kernel';
 
 import type { LinkDetails, LinkInput } from '../link/link-types.ts';
+import { forwardQueueIn } from '../routing/replaced-brokers.ts';
 import { awayBacklogs, purgeBacklog } from './backlogs.ts';
 import type {
   BrokerLink,
@@ -86,7 +87,7 @@ export class MasterLinks {
     this.#exchange.updateStaticQueues(link);
   }
 
-  /** Reports an event of the link's connection, or an operator's command. */
+  /** Reports an event of the link's connection, or an operator's command. It does nothing if the link was removed. */
   notify(name: string, input: LinkInput<ForwardedMessage>): void {
     const state = this.#context.links.get(name)?.state;
     if (state === undefined) return;
@@ -179,7 +180,7 @@ export class MasterLinks {
   /** Other brokers with demand for that queue. */
   remoteDemand(queue: string): readonly RemoteCapacity[] {
     const { port, links, demand } = this.#context;
-    return remoteCapacityFor(queue, demand, links, port.now());
+    return remoteCapacityFor(queue, port.localDemand.isDeclared(queue), demand, links, port.now());
   }
 
   /** Messages that wait here because a linked broker refuses them. */
@@ -211,15 +212,17 @@ export class MasterLinks {
    * begin anew. Returns false if the log accepts no such proposals now.
    */
   discardBacklog(broker: string): boolean {
-    const { port, links, demand, interests, proposals } = this.#context;
+    const { port, links, demand, interests, replaced, proposals } = this.#context;
     // Changes of interests take effect in the order of their proposals.
     if (!proposals.isEmpty || !port.forwards.mayRemove) return false;
     const reachedHosts = demand.reachedIn(broker);
     const isAwayIn = (host: string): boolean => !reachedHosts.has(host);
-    const hasEnded = interests.endAll(broker, (changes) => this.#proposeInterests(changes), isAwayIn);
+    const isLostIn = (host: string): boolean => isAwayIn(host) || port.forwards.kept.has(forwardQueueIn(host, broker));
+    const hasEnded = interests.endAll(broker, (changes) => this.#proposeInterests(changes), isLostIn);
     if (!hasEnded) return false;
     const isOpen = (link: string): boolean => links.get(link)?.state === 'open';
     purgeBacklog(port, broker, isAwayIn, isOpen);
+    for (const host of reachedHosts) replaced.discard(forwardQueueIn(host, broker));
     return true;
   }
 

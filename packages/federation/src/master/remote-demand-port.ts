@@ -8,7 +8,7 @@ import type {
   RemoteDemandSource,
 } from '@lockstep/core';
 
-import { presenceIn } from '../demand/demand-route.ts';
+import { isCollecting, presenceIn } from '../demand/demand-route.ts';
 import type { NetworkDemand } from '../demand/network-demand.ts';
 import type { Link } from '../link/link.ts';
 import type { MessageRouter } from '../routing/message-router.ts';
@@ -28,6 +28,8 @@ export interface RemoteDemandParts {
   readonly links: ReadonlyMap<string, Link<ForwardedMessage>>;
   /** False: the link has the same rank as local clients. */
   readonly prefersLocal: (link: string) => boolean;
+  /** See `LocalDemandPort.isDeclared`. */
+  readonly isDeclared: (queue: string) => boolean;
   readonly now: () => number;
 }
 
@@ -48,7 +50,7 @@ export class RemoteDemandPort implements RemoteDemandSource {
   }
 
   consumersFor(queue: string): readonly RemoteConsumer[] {
-    const { demand, links, prefersLocal } = this.#parts;
+    const { demand, links, prefersLocal, isDeclared } = this.#parts;
     const routes = demand.routesFor(queue);
     const exclusiveLink = demand.findExclusive(queue)?.link;
     return [...links.values()].flatMap((link): RemoteConsumer[] => {
@@ -67,6 +69,7 @@ export class RemoteDemandPort implements RemoteDemandSource {
           selectors: isStatic || selectors.includes('') ? null : selectors,
           distance: behind.length > 0 && !prefersLocal(name) ? 0 : hops,
           exclusive: name === exclusiveLink,
+          hasOwnCopies: !isStatic && behind.every(({ route }) => isCollecting(route)) && isDeclared(queue),
         },
       ];
     });
@@ -74,6 +77,11 @@ export class RemoteDemandPort implements RemoteDemandSource {
 
   isReachable(broker: string, host: string): boolean {
     return this.#parts.demand.findRoute(presenceIn(host), broker) !== undefined;
+  }
+
+  isLineBusy(broker: string, host: string): boolean {
+    const { demand, links, now } = this.#parts;
+    return links.get(demand.findAnyRoute(host, broker)?.link ?? '')?.isBusy(now()) === true;
   }
 
   hasCredit(queue: string, name: string): boolean {

@@ -30,13 +30,14 @@ export class InterestSynchronizer {
   /** Since when interests have had no route; by destination, then broker. */
   readonly #unreachableSince = new Map<string, Map<string, number>>();
   readonly #isCutOff: (interest: RemoteInterest) => boolean;
+  readonly #isKept: (interest: RemoteInterest) => boolean;
   /** When the interests that are cut off end. */
   readonly #endsMs = new WeakMap<RemoteInterest, number>();
   #nextMs = Infinity;
 
   /**
    * `interests`: those in the replicated state when the mastership begins. They have no routes until links announce
-   * demand.
+   * demand. `isKept`: no announcement changes or ends that interest.
    */
   constructor(
     demand: NetworkDemand,
@@ -44,8 +45,10 @@ export class InterestSynchronizer {
     holdMs: number,
     nowMs: number,
     isCutOff: (interest: RemoteInterest) => boolean,
+    isKept: (interest: RemoteInterest) => boolean = () => false,
   ) {
     this.#isCutOff = isCutOff;
+    this.#isKept = isKept;
     this.#demand = demand;
     this.#holdMs = holdMs;
     for (const interest of interests) {
@@ -84,6 +87,13 @@ export class InterestSynchronizer {
     for (const stored of this.#demand.takeStored()) this.#adopt(stored, nowMs, changes);
     if (nowMs >= this.#nextMs) this.#endExpired(nowMs, changes);
     return changes;
+  }
+
+  /** The durable interests of a broker in a virtual host. */
+  durableOf(broker: string, host: string): readonly RemoteInterest[] {
+    return [...this.#interests.all()].filter(
+      (one) => one.durable && one.broker === broker && hostOf(one.destination) === host,
+    );
   }
 
   /** Like `NetworkDemand.measure`, for the interests. Those of the brokers in the announcement are the link's own. */
@@ -162,6 +172,7 @@ export class InterestSynchronizer {
   }
 
   #hasEnded(interest: RemoteInterest, sinceMs: number, nowMs: number): boolean {
+    if (this.#isKept(interest)) return false;
     if (this.hasExpired(interest, nowMs - sinceMs) || (interest.durable && this.#demand.isWithdrawn(interest)))
       return true;
     const endMs = this.#isCutOff(interest)
@@ -177,7 +188,7 @@ export class InterestSynchronizer {
     const { destination } = route;
     if (!isNamedTopic(destination) || this.#demand.findRoute(destination, broker) !== undefined) return;
     const known = this.#interests.get(destination, broker);
-    if (known?.durable === true && compareStamps(known.since, route.since) >= 0) return;
+    if (known?.durable === true && (compareStamps(known.since, route.since) >= 0 || this.#isKept(known))) return;
     const interest = interestOf(broker, route);
     if (this.#demand.isWithdrawn(interest)) return;
     changes.push(this.#set(interest));
@@ -195,6 +206,11 @@ export class InterestSynchronizer {
       return null;
     }
     const { since, want } = route;
+    if (known !== undefined && this.#isKept(known)) {
+      if (want === null) this.#markUnreachable(destination, broker, nowMs);
+      else this.#markReachable(destination, broker);
+      return null;
+    }
     const order = known === undefined ? 1 : compareStamps(since, known.since);
     // Also after an outdated announcement: that of a bridge is ordered by a clock, which may have been set back.
     if (want !== null) this.#markReachable(destination, broker);

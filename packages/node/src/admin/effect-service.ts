@@ -1,4 +1,4 @@
-import { forecastLosses } from '@lockstep/core';
+import { featureLevels, forecastLosses } from '@lockstep/core';
 import type { LossForecast } from '@lockstep/core';
 import { runInTurns } from '@lockstep/kernel';
 import type { NodeId, SessionId, Steps } from '@lockstep/kernel';
@@ -118,6 +118,11 @@ export class EffectService {
     };
     const ofNode = [...this.#findLinks(proposed, preview), ...this.#findFull(preview), ...preview.findMonitorEffects()];
     for (const effect of ofNode) list.add(effect);
+    const changedFilters = broker.isMaster ? this.#linking.nodeLinks.filtersChangedBy(proposed.links) : [];
+    // A node of an earlier version has no text for the other kind.
+    const kind = this.#parts.log.level >= featureLevels.filterPreviews ? 'filter' : 'link';
+    for (const { link, warning } of changedFilters)
+      if (warning !== null) list.add({ kind, ...nobody, link, reason: warning });
     for (const access of [...this.#linking.linkListener.incoming.map((link) => link.access), ...preview.recentLogins]) {
       noteNextConnect(access);
       yield connectionCost;
@@ -129,9 +134,10 @@ export class EffectService {
     if (!broker.isMaster) return effects;
     const inForce = options.destinations ?? new DestinationPolicies([]);
     const removed = [...(options.access?.virtualHosts?.keys() ?? [])].filter((name) => !preview.virtualHosts.has(name));
-    if (removed.length === 0 && JSON.stringify(inForce.rules) === JSON.stringify(policies.rules))
+    const filters = new Map(changedFilters.map(({ link, filter }) => [link, filter]));
+    if (removed.length === 0 && filters.size === 0 && JSON.stringify(inForce.rules) === JSON.stringify(policies.rules))
       return { ...effects, losses: noLosses };
-    return { ...effects, losses: yield* forecastLosses(broker, inForce, policies, removed) };
+    return { ...effects, losses: yield* forecastLosses(broker, inForce, policies, removed, filters) };
   }
 
   /** `ended`: the sessions that the policies end. */

@@ -11,11 +11,12 @@ export interface AccessEffect {
   /**
    * - `disconnected`: open connections get an ERROR.
    * - `link`: the connection of a link ends.
+   * - `filter`: a link stops topics, so other brokers may destroy messages that wait for it.
    * - `refused`, `redirected`: the next CONNECT is refused, or leads to another virtual host.
    * - `monitor`: a tool that reads metrics gets less.
    * - `full`: the virtual host in `sentHost` is at a new limit.
    */
-  readonly kind: 'disconnected' | 'link' | 'refused' | 'redirected' | 'monitor' | 'full';
+  readonly kind: 'disconnected' | 'link' | 'filter' | 'refused' | 'redirected' | 'monitor' | 'full';
   readonly user: string | null;
   /** The header `host` of CONNECT; null: it is absent, or does not matter. */
   readonly sentHost: string | null;

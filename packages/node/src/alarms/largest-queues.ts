@@ -1,5 +1,5 @@
 import type { StatusReader } from '@lockstep/core';
-import { runInTurns } from '@lockstep/kernel';
+import { isForwardQueue, runInTurns } from '@lockstep/kernel';
 import type { Clock, Steps } from '@lockstep/kernel';
 
 import type { AlarmCode, AlarmCondition, QueueSize } from './types.ts';
@@ -7,7 +7,7 @@ import type { AlarmCode, AlarmCondition, QueueSize } from './types.ts';
 const searchIntervalMs = 10_000;
 const namedMax = 3;
 
-type Measure = 'bytes' | 'messages' | 'streamBytes';
+type Measure = 'bytes' | 'messages' | 'streamBytes' | 'forwardBytes';
 
 /** What makes a queue large, for each alarm about space. */
 const measures: Readonly<Partial<Record<AlarmCode, Measure>>> = {
@@ -17,6 +17,7 @@ const measures: Readonly<Partial<Record<AlarmCode, Measure>>> = {
   'index-full': 'messages',
   'index-filling': 'messages',
   'streams-full': 'streamBytes',
+  'forwards-full': 'forwardBytes',
 };
 
 type Ranking = Record<Measure, QueueSize[]>;
@@ -49,11 +50,12 @@ export class LargestQueues {
 
   *#search(): Steps {
     this.#dueMs = Infinity;
-    const ranking: Ranking = { bytes: [], messages: [], streamBytes: [] };
+    const ranking: Ranking = { bytes: [], messages: [], streamBytes: [], forwardBytes: [] };
     for (const { isStream, ...queue } of this.#status.eachSize()) {
       insert(ranking.bytes, queue, 'bytes');
       insert(ranking.messages, queue, 'messages');
       if (isStream) insert(ranking.streamBytes, queue, 'bytes');
+      if (isForwardQueue(queue.name)) insert(ranking.forwardBytes, queue, 'bytes');
       yield 3;
     }
     this.#ranking = ranking;

@@ -4,7 +4,7 @@ import type { Clock } from '@lockstep/kernel';
 import type { DiskState } from '@lockstep/raft-log';
 import type { ConnectionCount, InputBudget } from '@lockstep/stomp-server';
 
-import { boundCodeOf } from '../explain/intake-reasons.ts';
+import { boundCodeOf, describeForwardShare } from '../explain/intake-reasons.ts';
 import { formatByteCount } from '../explain/wording.ts';
 import type { LimitOptions } from '../assembly/node-options.ts';
 import type { AlarmCheck, AlarmCondition } from './types.ts';
@@ -66,7 +66,18 @@ export function storeAlarms(usage: StoreUsage): readonly AlarmCondition[] {
       remedy,
     });
   }
-  return [...findings, ...streamAlarms(usage)];
+  return [...findings, ...streamAlarms(usage), ...forwardAlarms(usage.reached ?? [])];
+}
+
+/** One for the broker, and one for each virtual host, whichever resources have run out. */
+function forwardAlarms(reached: readonly ReachedBound[]): readonly AlarmCondition[] {
+  const byHost = new Map(reached.filter(({ owner }) => owner === 'forwards').map((bound) => [bound.host, bound]));
+  return [...byHost].map(([about, bound]) => ({
+    code: 'forwards-full',
+    severity: 'critical',
+    about,
+    ...describeForwardShare(bound),
+  }));
 }
 
 function streamAlarms(usage: StoreUsage): readonly AlarmCondition[] {

@@ -4,6 +4,7 @@ import type { LinkRefusal, OversizedMessages } from '@lockstep/federation';
 import { formatByteCount, formatQuantity } from '../explain/wording.ts';
 import { describeObstacle } from '../links/link-obstacle.ts';
 import type { LinkObstacle } from '../links/link-obstacle.ts';
+import { describeReplaced } from '../links/link-views.ts';
 import type { LinkView } from '../links/link-views.ts';
 import type { AlarmCondition } from './types.ts';
 
@@ -48,14 +49,22 @@ function remedyFor({ name, peer, configured }: LinkView): string {
 export function backlogAlarms(backlogs: readonly RemoteBacklog[]): readonly AlarmCondition[] {
   return backlogs
     .filter(({ messages }) => messages > 0)
-    .map(({ broker, messages, bytes }) => ({
-      code: 'broker-away',
-      severity: 'warning',
-      about: broker,
-      afterMs: awayMs,
-      reason: `${formatQuantity(messages, 'message')} (${formatByteCount(bytes)}) for subscribers of broker ${broker} ${messages === 1 ? 'waits' : 'wait'}, and that broker can't be reached`,
-      remedy: `start the broker, or repair the links to it; if it never returns, delete its messages and subscriptions with \`lockstep links discard ${broker}\``,
-    }));
+    .map((backlog) => (backlog.isReplaced === true ? replacedAlarm(backlog) : awayAlarm(backlog)));
+}
+
+function replacedAlarm(backlog: RemoteBacklog): AlarmCondition {
+  return { code: 'broker-away', severity: 'warning', about: backlog.broker, ...describeReplaced(backlog) };
+}
+
+function awayAlarm({ broker, messages, bytes }: RemoteBacklog): AlarmCondition {
+  return {
+    code: 'broker-away',
+    severity: 'warning',
+    about: broker,
+    afterMs: awayMs,
+    reason: `${formatQuantity(messages, 'message')} (${formatByteCount(bytes)}) for subscribers of broker ${broker} ${messages === 1 ? 'waits' : 'wait'}, and that broker can't be reached`,
+    remedy: `start the broker, or repair the links to it; if it never returns, delete its messages and subscriptions with \`lockstep links discard ${broker}\``,
+  };
 }
 
 /** Alarms for messages that stay here because the other broker does not accept them. */

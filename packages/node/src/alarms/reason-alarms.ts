@@ -53,6 +53,7 @@ export const reasonAlarms: Readonly<Record<ReasonCode, readonly AlarmCode[] | Ha
   'index-full': ['index-full'],
   'heap-full': ['heap-full'],
   'streams-full': ['streams-full'],
+  'forwards-full': ['forwards-full'],
   'host-full': ['host-full'],
   'disk-full': ['disk-full'],
   'disk-filling': ['disk-filling'],

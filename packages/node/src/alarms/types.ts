@@ -24,6 +24,7 @@ export type AlarmCode =
   | 'heap-full'
   | 'memory-low'
   | 'streams-full'
+  | 'forwards-full'
   | 'connections-full'
   | 'host-full'
   | 'host-connections-full'

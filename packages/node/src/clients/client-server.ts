@@ -124,7 +124,10 @@ export class ClientServer {
     access.onChange(() => parts.runner.accessChanged());
   }
 
-  /** @throws NetworkError (as rejection) if an address can't be bound. */
+  /**
+   * Checks that all addresses can be bound, and opens the listeners that need not wait for a master.
+   * @throws NetworkError (as rejection) if an address can't be bound.
+   */
   open(): Promise<void> {
     return this.#listeners.open(this.#wantedListeners);
   }

@@ -1,6 +1,6 @@
 import { defaultPolicyOf } from '@lockstep/core';
 import type { Broker, ReachedBound } from '@lockstep/core';
-import { hostOf, isTopic, retainedQueueName } from '@lockstep/kernel';
+import { hostOf, isForwardQueue, isTopic, retainedQueueName } from '@lockstep/kernel';
 
 import type { NodeParts } from '../assembly/node-parts.ts';
 import { reachableVoters } from '../status/node-status.ts';
@@ -49,9 +49,10 @@ function boundsFor({ master, replica }: Broker, destination: string, size: numbe
   const isStream = isTopic(destination)
     ? replica.hasQueue(retainedQueueName(destination))
     : replica.isStream(destination);
-  const recent = master.admission.reachedBounds.filter(({ owner, host }) =>
-    owner === 'host' ? host === hostOf(destination) : owner !== 'streams' || isStream,
-  );
+  const isForwarded = isForwardQueue(destination) || replica.hasRemoteDemand(destination);
+  const recent = master.admission.reachedBounds
+    .filter(({ host }) => host === null || host === hostOf(destination))
+    .filter(({ owner }) => (owner !== 'streams' || isStream) && (owner !== 'forwards' || isForwarded));
   const next = master.admission.boundFor({ destination, size });
   return next === null ? recent : [next, ...recent];
 }

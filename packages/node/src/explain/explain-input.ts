@@ -1,5 +1,5 @@
 import type { RemoteCapacity, LinkDetails, LostDemand } from '@lockstep/federation';
-import type { ReachedBound, SeriesId } from '@lockstep/core';
+import type { ReachedBound, RemoteBacklog, SeriesId } from '@lockstep/core';
 import type { DiskState } from '@lockstep/raft-log';
 
 import type { LinkObstacle } from '../links/link-obstacle.ts';
@@ -41,6 +41,7 @@ export interface KnownLinks {
   hostOf?(link: string): string;
   readonly details: readonly LinkDetails[];
   readonly obstacles?: readonly LinkObstacle[];
+  readonly awayBacklogs?: readonly RemoteBacklog[];
   remoteDemand(queue: string): readonly RemoteCapacity[];
   lostDemand(queue: string): readonly LostDemand[];
 }

@@ -57,7 +57,10 @@ export interface ExplainerPorts {
   readonly node: NodeId;
   readonly clock: Clock;
   readonly broker: {
-    readonly replica: Pick<Replica, 'applied' | 'collectorsOf' | 'queuesOf' | 'scheduledJobs' | 'transfersOf'>;
+    readonly replica: Pick<
+      Replica,
+      'applied' | 'collectorsOf' | 'hasRemoteDemand' | 'queuesOf' | 'scheduledJobs' | 'transfersOf'
+    >;
     readonly edge: Pick<Edge, 'subscriptions' | 'waitsForApply' | 'isAccepting' | 'blockedReason'>;
     readonly status: Pick<
       StatusReader,
@@ -222,7 +225,8 @@ export class Explainer {
     if (subject.kind === 'topic') {
       const queues = broker.status.queueStatuses(broker.replica.queuesOf(name, boundQueuesMax));
       const isRetained = retainsMessages(policyOf(name)) && !hasWildcard(name);
-      const isStored = isRetained || (queues.length > 0 && !hasWildcard(name));
+      const hasReceivers = queues.length > 0 || broker.replica.hasRemoteDemand(name);
+      const isStored = isRetained || (hasReceivers && !hasWildcard(name));
       const retained = isRetained ? broker.status.describeQueue(retainedQueueName(name)) : null;
       const reasons = [
         ...nodeProblems,

@@ -8,10 +8,18 @@ import { formatByteCount } from './wording.ts';
 export function boundCodeOf({
   owner,
   resource,
-}: ReachedBound): `${'host' | 'streams' | 'disk' | 'heap' | 'index' | 'store'}-full` {
-  if (owner === 'host' || owner === 'streams') return `${owner}-full`;
+}: ReachedBound): `${'host' | 'streams' | 'forwards' | 'disk' | 'heap' | 'index' | 'store'}-full` {
+  if (owner === 'host' || owner === 'streams' || owner === 'forwards') return `${owner}-full`;
   if (resource === 'disk') return 'disk-full';
   return resource === 'heapBytes' ? 'heap-full' : resource === 'indexBytes' ? 'index-full' : 'store-full';
+}
+
+export function describeForwardShare({ limit, host }: ReachedBound): { reason: string; remedy: string } {
+  const where = host === null ? '' : ` in virtual host ${host}`;
+  return {
+    reason: `SENDs to topics that linked brokers want are refused${where}: the messages that wait for these brokers have reached their share of ${limit}`,
+    remedy: `bring back the brokers that \`lockstep links\` lists, limit their /forward/ queues by a policy, delete a backlog with \`lockstep links discard BROKER\`, or ${limit.startsWith('the ') ? 'enlarge' : 'raise'} ${limit}`,
+  };
 }
 
 /** Null: the state of the disk gives the reason. */
@@ -36,6 +44,10 @@ function boundReason(bound: ReachedBound, intake: IntakeUsage): Reason | null {
     case 'streams-full': {
       const text = `SENDs to streams are refused: streams and retained messages take their share of ${limit}. Lower retain, retainFor or retainBytes in the policies, or delete streams`;
       return { code, text, limit };
+    }
+    case 'forwards-full': {
+      const { reason, remedy } = describeForwardShare(bound);
+      return { code, text: `${reason}. To make room, ${remedy}`, limit };
     }
     case 'host-full': {
       const which = bound.resource === 'bytes' ? 'its maxBytes' : `its share of ${limit}`;

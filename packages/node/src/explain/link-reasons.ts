@@ -4,6 +4,7 @@ import type { DispatchDetails, Replica } from '@lockstep/core';
 import { describeObstacle } from '../links/link-obstacle.ts';
 import type { NodeRequests } from '../requests/node-requests.ts';
 import type { ExplainInput, AskableLinks, DepartedMessage } from './explain-input.ts';
+import { describeReplaced } from '../links/link-views.ts';
 import type { Reason } from './types.ts';
 import { formatByteCount, formatQuantity, formatList, formatDuration } from './wording.ts';
 
@@ -44,7 +45,10 @@ export function linkReasons(
       );
     const unlimited = isPaused ? ' when the queue is resumed' : ', which are about to be sent there';
     const next = limits.length > 0 ? `, but ${limits.join(', and ')}` : unlimited;
-    const full = remote.isPaused === true ? 'can take none while the queue is paused there' : 'can take no more now';
+    const full =
+      remote.isPaused === true
+        ? 'can take none while the queue is paused there, or its last worker is leaving'
+        : 'can take no more now';
     const capacity = room > 0 ? `can take ${formatQuantity(room, 'message')}${next}` : full;
     const text = isStatic
       ? `link ${link} forwards messages of ${queue} without demand (\`static\`) and ${capacity}`
@@ -77,6 +81,11 @@ export function linkReasons(
 export function forwardReasons(queue: string, dispatch: DispatchDetails, input: ExplainInput): readonly Reason[] {
   const broker = bareName(queue);
   const [route] = input.links.remoteDemand(queue);
+  const replaced = input.links.awayBacklogs?.find((one) => one.broker === broker && one.isReplaced === true);
+  if (route !== undefined && replaced !== undefined) {
+    const { reason, remedy } = describeReplaced(replaced);
+    return [{ code: 'far-consumers-lost', text: `${reason}: ${remedy}`, link: route.link, broker }];
+  }
   if (route !== undefined) {
     const { link, room } = route;
     const text = `the messages are for subscribers of broker ${broker}, and leave as link ${link} has room. If some stay, look for the alarm link-refused`;

@@ -57,6 +57,7 @@ export const reasonCodes = [
   'index-full',
   'heap-full',
   'streams-full',
+  'forwards-full',
   'host-full',
   'disk-full',
   'disk-filling',

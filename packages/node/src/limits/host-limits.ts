@@ -67,7 +67,8 @@ export class HostLimits {
 
   /** All nodes know the same bytes, so only the master reports them. `admission` null: this node is a slave. */
   findAlarms(admission: Mastership['admission'] | null): readonly AlarmCondition[] {
-    const reached = new Map(admission?.reachedBounds.map((bound) => [bound.host, bound]));
+    const ofHosts = admission?.reachedBounds.filter(({ owner }) => owner === 'host');
+    const reached = new Map(ofHosts?.map((bound) => [bound.host, bound]));
     return this.list().flatMap(({ name, bytes, maxBytes, connections, maxConnections }) => {
       const found: AlarmCondition[] = [];
       const other = maxBytes === 0 ? undefined : admission?.fullnessOf(name);

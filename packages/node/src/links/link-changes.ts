@@ -1,7 +1,7 @@
-import type { LinkDetails } from '@lockstep/federation';
+import type { LinkDetails, LinkFilter } from '@lockstep/federation';
 
-import { formatQuantity } from '../explain/wording.ts';
-import { networkOptions } from './link-options.ts';
+import { formatList, formatQuantity } from '../explain/wording.ts';
+import { linkFilterOf, networkOptions } from './link-options.ts';
 import type { LinkSettings } from './link-settings.ts';
 
 interface LinkChanges {
@@ -19,6 +19,27 @@ export function compareLinks(before: ReadonlyMap<string, LinkSettings>, after: r
     renewed: after.filter((link) => JSON.stringify(before.get(link.name)) !== JSON.stringify(link)),
     restartsAll: JSON.stringify(networkOptions([...before.values()])) !== JSON.stringify(networkOptions(after)),
   };
+}
+
+/** A link that gets another filter. `warning` null: it stops no topic that passes now. */
+export interface FilterChange {
+  readonly link: string;
+  readonly filter: LinkFilter;
+  readonly warning: string | null;
+}
+
+export function compareFilters(
+  before: ReadonlyMap<string, LinkSettings>,
+  after: readonly LinkSettings[],
+): readonly FilterChange[] {
+  return after.flatMap((link) => {
+    const former = before.get(link.name);
+    const [old, filter] = [former && linkFilterOf(former), linkFilterOf(link)];
+    if (JSON.stringify(old?.options) === JSON.stringify(filter.options)) return [];
+    const stopped = old?.findStoppedTopics(filter) ?? [];
+    const warning = `the new filter stops topics of ${formatList(stopped)}. Other brokers destroy the messages of these topics that wait for this link, and the preview does not count them: look at the /forward/ queues there first`;
+    return [{ link: link.name, filter, warning: stopped.length === 0 ? null : warning }];
+  });
 }
 
 export function describeEndedLinks(

@@ -30,8 +30,6 @@ export function outgoingLinkOptions(
   bridges: { admits(link: string, destination: string, bytes: number): boolean },
 ): BrokerLink {
   const { name, duplex, preferLocal, bytesPerSecondMax, messageBytesMax, drains } = link;
-  const configured = filterOf(link);
-  const filter = new LinkFilter({ ...configured, exclude: [...configured.exclude, ...drains] }, link.localHost);
   const bridged = {
     // A bridge announces these as demand.
     statics: [],
@@ -48,10 +46,16 @@ export function outgoingLinkOptions(
     connects: true,
     sends: true,
     takes: duplex || drains.length > 0,
-    filter,
+    filter: linkFilterOf(link),
     preferLocal,
     ...(link.peer === 'lockstep' ? { statics: link.statics } : bridged),
   };
+}
+
+/** The filter for the messages that this broker sends over a configured link. */
+export function linkFilterOf(link: LinkSettings): LinkFilter {
+  const { include, exclude } = filterOf(link);
+  return new LinkFilter({ include, exclude: [...exclude, ...link.drains] }, link.localHost);
 }
 
 /**

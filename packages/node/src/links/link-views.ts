@@ -1,6 +1,8 @@
 import type { RemoteBacklog } from '@lockstep/core';
 import type { DrainedQueue, LinkDetails } from '@lockstep/federation';
 
+import { formatByteCount, formatQuantity } from '../explain/wording.ts';
+
 /** A link between this broker and another one, as operators see it. */
 export interface LinkView extends LinkDetails {
   /**
@@ -30,6 +32,14 @@ export type LinkOutcome =
 export interface RemoteBacklogView extends RemoteBacklog {
   /** When the oldest of the messages was sent, in milliseconds since the epoch; null: there are none. */
   readonly sinceMs: number | null;
+}
+
+/** Describes a backlog with `isReplaced`. */
+export function describeReplaced({ broker, messages, bytes }: RemoteBacklog): { reason: string; remedy: string } {
+  return {
+    reason: `broker ${broker} has connected as an unrelated cluster, without its former data. It gets new messages, and ${formatQuantity(messages, 'message')} (${formatByteCount(bytes)}) for its former subscribers ${messages === 1 ? 'is' : 'are'} kept`,
+    remedy: `start that broker with its former data directory, or restore its backup, and it gets them. If its data is lost for good, delete them with \`lockstep links discard ${broker}\``,
+  };
 }
 
 export type DiscardOutcome =

@@ -17,7 +17,8 @@ import type {
 import { assert, defaultHost, inHost } from '@lockstep/kernel';
 import type { Connection, Logger, Timer } from '@lockstep/kernel';
 
-import { compareLinks, describeEndedLinks } from './link-changes.ts';
+import { compareFilters, compareLinks, describeEndedLinks } from './link-changes.ts';
+import type { FilterChange } from './link-changes.ts';
 import type { LinkConnector } from './link-connector.ts';
 import type { LinkObstacle } from './link-obstacle.ts';
 import type { LinkSettings } from './link-settings.ts';
@@ -194,6 +195,11 @@ export class NodeLinks implements ConnectionPort {
   /** The links whose connections `reload` would end. */
   endedBy(settings: readonly LinkSettings[]): ReturnType<typeof describeEndedLinks> {
     return describeEndedLinks(compareLinks(this.#settings, settings), this.details);
+  }
+
+  /** The links to which `reload` would give other filters. */
+  filtersChangedBy(settings: readonly LinkSettings[]): readonly FilterChange[] {
+    return compareFilters(this.#settings, settings);
   }
 
   /** Applies new settings: adds new links, restarts changed ones and removes the others. */

@@ -77,7 +77,10 @@ t.test('messages are not about to be sent if a queue is paused, or the remote co
   };
   t.equal(textFor({}, false), '5 messages, which are about to be sent there');
   t.equal(textFor({}, true), '5 messages when the queue is resumed');
-  t.equal(textFor({ room: 0, isPaused: true }, false), 'none while the queue is paused there');
+  t.equal(
+    textFor({ room: 0, isPaused: true }, false),
+    'none while the queue is paused there, or its last worker is leaving',
+  );
   t.equal(
     textFor({ selectors: ['a = 1', 'b = 2'] }, false),
     '5 messages, but only those that match `a = 1` or `b = 2`',

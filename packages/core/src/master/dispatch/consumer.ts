@@ -59,6 +59,8 @@ export class Consumer<Queue extends ConsumerQueue = ConsumerQueue> {
   isServed = false;
   /** It receives nothing more, and stays only until its settlements are applied. */
   isClosing = false;
+  /** It is closing, and others may have its groups and its exclusive place. */
+  hasHandedOver = false;
   isGone = false;
   /** The priority in the list of ready consumers; usually that of its attributes. */
   currentPriority: number;

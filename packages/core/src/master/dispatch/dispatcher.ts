@@ -203,8 +203,13 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
     queue.releaseOthers(consumer, new Set(held));
     this.changedDestinations?.add(queue.queue.name);
     if (isWorker) return;
-    if (consumer.window.messages === 0) queue.handOver(consumer);
-    else this.timers.after(handOverMs, () => queue.handOver(consumer));
+    const handOver = (): void => {
+      consumer.hasHandedOver = true;
+      queue.handOver(consumer);
+      this.changedDestinations?.add(queue.queue.name);
+    };
+    if (consumer.window.messages === 0) handOver();
+    else this.timers.after(handOverMs, handOver);
   }
 
   /** Offers the message to linked brokers again at that time. */

@@ -1,4 +1,4 @@
-import { hostOf, isForwardQueue, isNamedQueue, isReadableLength } from '@lockstep/kernel';
+import { hostOf, isNamedQueue, isReadableLength } from '@lockstep/kernel';
 
 import type { DestinationNames } from '../../model/commands/destination-names.ts';
 import { SequencedMessageReader } from '../../model/commands/sequenced-message-reader.ts';
@@ -10,15 +10,25 @@ import type { BrokerOptions, DiskRoom } from '../../model/options.ts';
 import { badDestination, hostClosed, hostFull, storeFull, tooLarge } from '../../model/refusals.ts';
 import type { Refusal } from '../../model/requests.ts';
 import { isStreamByPolicy } from '../../model/stream-rules.ts';
-import type { Cost, CostAccount } from '../../state/limits/cost-account.ts';
+import type { Cost } from '../../state/limits/cost-account.ts';
 import type { ReplicatedState } from '../../state/replicated-state.ts';
-import { boundedResources, boundOf, exceedsStreamShare, limitNameOf, streamShare } from './bounds.ts';
-import type { Owner, Resource } from './bounds.ts';
+import { fillsOlderHeap } from '../../upgrade/forward-heap.ts';
+import {
+  boundOf,
+  costOfOwner,
+  exceedsStreamShare,
+  hostOwnerOf,
+  limitNameOf,
+  resourcesOf,
+  streamShare,
+} from './bounds.ts';
+import type { HostOwner, Owner, Resource } from './bounds.ts';
 import { ClosedHosts } from './closed-hosts.ts';
 import { Credit } from './credit.ts';
+import { ForwardLimits } from './forward-limits.ts';
 import { NetCost } from './net-cost.ts';
-import type { PricingPorts } from './net-cost.ts';
-import { QueueLimits } from './queue-limits.ts';
+import type { PricedMessage, PricingPorts } from './net-cost.ts';
+import { QueueLimits, removesOldest } from './queue-limits.ts';
 import type { QueueConsumers } from './queue-limits.ts';
 import { ReachedBounds } from './reached-bounds.ts';
 import type { ReachedBound } from './reached-bounds.ts';
@@ -29,6 +39,10 @@ const openedOnCreditMax = 64;
 
 const broker: Owner = { kind: 'broker' };
 const declarations: Owner = { kind: 'declarations' };
+const allForwards: Owner = { kind: 'forwards', within: null };
+
+/** `batch`: several requests. `received`: a message from another broker, which keeps it if it is refused. */
+type CostKind = 'request' | 'batch' | 'received';
 
 const brokerLimits: Readonly<Partial<Record<Resource, string>>> = {
   storeBytes: 'waiting messages take all of journal.hardLimitBytes',
@@ -50,6 +64,7 @@ export interface Fullness {
  */
 export class CostAdmission {
   readonly queues: QueueLimits;
+  readonly forwards: ForwardLimits;
   readonly closedHosts: ClosedHosts;
   readonly reservations: Reservations = new Reservations();
   readonly #state: ReplicatedState;
@@ -59,7 +74,7 @@ export class CostAdmission {
   readonly #ofExchanges: Credit;
   readonly #ofJobs: Credit;
   readonly #refused: ReachedBounds;
-  /** What exchanges have written to a full disk since that measurement. */
+  /** What exchanges and links have written to a full disk since that measurement. */
   #spent: { readonly room: DiskRoom | null; readonly bytes: number } = { room: null, bytes: 0 };
 
   constructor(
@@ -78,6 +93,7 @@ export class CostAdmission {
     this.#refused = new ReachedBounds(options.monotonicMs);
     this.#reader = new SequencedMessageReader(names);
     this.queues = new QueueLimits(state, options, consumers, this.reservations.queues);
+    this.forwards = new ForwardLimits(state, options, consumers, this.reservations.passing);
   }
 
   /** Returns the cost of nothing, to which the caller adds. */
@@ -177,26 +193,29 @@ export class CostAdmission {
   }
 
   /** Returns why a message from another broker is refused. It reserves nothing: see `reserve`. */
-  refusalOfReceived(message: SequencedMessage): Refusal | null {
+  refusalOfReceived(message: PricedMessage): Refusal | null {
     const { messageBytesMax } = this.#options;
     if (message.size > messageBytesMax) return tooLarge(message.destination, message.size, messageBytesMax);
     // No client could subscribe to it.
     if (!isReadableLength(readRouteTopic(message.destination)))
       return { ...badDestination(message.destination), code: 'too-large' };
-    const cost = this.newCost().addMessages(message);
-    // The message names its further brokers itself: see `RefusedTopicTransfers`.
-    for (const queue of cost.queues?.keys() ?? []) if (isForwardQueue(queue)) cost.queues!.delete(queue);
-    return this.#refusalOf(cost, 'received');
+    return this.#refusalOf(this.newCost().addMessages(message), 'received');
   }
 
   /** Reserves the cost of a message in the next proposal, whatever the limits say. */
-  reserve(message: SequencedMessage): void {
-    this.reservations.add(this.newCost().addMessages(message), Infinity);
+  reserve(message: PricedMessage): void {
+    const { destination, size } = message;
+    const cost = this.newCost().addMessages(message);
+    const isLimited = this.#options.hasQueueLimits() && isNamedQueue(destination);
+    if (isLimited && removesOldest(this.#options.policyOf(destination)))
+      cost.passing = new Map([[destination, { messages: 1, bytes: size }]]);
+    this.#noteWritten(cost);
+    this.reservations.add(cost, Infinity);
   }
 
   /** Returns the bound for which a message would be refused now; null: none. It reserves nothing. */
   boundFor(message: SequencedMessage): ReachedBound | null {
-    return this.#findBound(this.newCost().addMessages(message), true);
+    return this.#findBound(this.newCost().addMessages(message), 'request');
   }
 
   /** See `ReachedBounds.list`. */
@@ -227,7 +246,7 @@ export class CostAdmission {
   /** Describes a virtual host with `maxBytes` by its other bounds. */
   fullnessOf(name: string): Fullness {
     const owner = this.#hostOwner(name);
-    return boundedResources.host
+    return resourcesOf(owner)
       .filter((resource) => resource !== 'bytes')
       .map((resource) => ({
         ratio: this.#ratioOf(owner, resource, this.#state.costs.ofHost(name)),
@@ -240,39 +259,39 @@ export class CostAdmission {
     return own === 0 ? 0 : own / Math.max(1, boundOf(this.#options, owner, resource, own, this.#state.costs.all));
   }
 
-  #hostOwner(name: string): Owner {
+  #hostOwner(name: string): HostOwner {
     return { kind: 'host', name, maxBytes: this.#options.hostBytesMax(name) };
   }
 
-  /** `received`: the other broker keeps a refused message, so queues that make clients wait refuse it too. */
-  #refusalOf(cost: NetCost, kind: 'request' | 'batch' | 'received'): Refusal | null {
+  /** Queues that make clients wait refuse a received message. */
+  #refusalOf(cost: NetCost, kind: CostKind): Refusal | null {
     // Links treat it as a full host, and keep their messages.
     if (cost.closedHost !== null) return hostClosed(cost.closedHost, kind === 'received' ? 'host-full' : 'overloaded');
-    const bound = this.#findBound(cost, kind !== 'batch');
+    const bound = this.#findBound(cost, kind);
     if (bound === null) return cost.queues === null ? null : this.queues.refusalOf(cost.queues, kind === 'received');
     if (kind !== 'batch') this.#refused.note(bound);
     return bound.refusal;
   }
 
-  /** `isOne`: see `#findBoundOfHosts`. */
-  #findBound(cost: NetCost, isOne: boolean): ReachedBound | null {
+  #findBound(cost: NetCost, kind: CostKind): ReachedBound | null {
     const { destination } = cost;
     const options = this.#options;
-    const ofHost = cost.hosts === null ? null : this.#findBoundOfHosts(cost, isOne);
+    const ofHost = cost.hosts === null ? null : this.#findBoundOfHosts(cost, kind);
     if (ofHost !== null) return ofHost;
-    const ofBroker = this.#findExceeded(broker, cost.all, ofAll);
+    const ofBroker = this.#findExceeded(broker, cost.all, kind === 'received');
     if (ofBroker !== null) return this.#reached(broker, ofBroker, storeFull(destination, brokerLimits[ofBroker]!));
     const ofDisk = cost.writtenBytes === 0 ? null : options.sendsRefused();
-    if (ofDisk !== null && !this.#fitsOnFullDisk(cost))
+    if (ofDisk !== null && !this.#fitsOnFullDisk(cost, kind))
       return this.#reached(broker, 'disk', storeFull(destination, ofDisk));
+    const ofForwards = cost.passing === null ? null : this.#findBoundOfForwards(cost);
+    if (ofForwards !== null) return ofForwards;
     const { streams, streamShare: share } = cost;
-    const resource = streams && this.#findExceeded({ kind: 'streams', share }, streams, ofStreams);
+    const resource = streams && this.#findExceeded({ kind: 'streams', share }, streams);
     if (resource !== null) {
       const limit = `streams take ${share * 100}% of ${limitNameOf(options, resource)}`;
       return this.#reached({ kind: 'streams', share }, resource, storeFull(cost.streamDestination, limit));
     }
-    if (cost.declarations === null || this.#findExceeded(declarations, cost.declarations, ofDeclarations) === null)
-      return null;
+    if (cost.declarations === null || this.#findExceeded(declarations, cost.declarations) === null) return null;
     const limit = 'subscriptions and declared queues take their share of the heap';
     return this.#reached(declarations, 'heapBytes', storeFull(destination, limit));
   }
@@ -280,28 +299,46 @@ export class CostAdmission {
   #reached(owner: Owner, resource: ReachedBound['resource'], refusal: Refusal): ReachedBound {
     const limit =
       resource === 'disk' ? 'the disk' : resource === 'bytes' ? 'maxBytes' : limitNameOf(this.#options, resource);
-    const host = owner.kind === 'host' ? owner.name : null;
+    const host = hostOwnerOf(owner)?.name ?? null;
     const measure = (): number => {
-      const { costs } = this.#state;
       if (resource === 'disk') return this.#options.sendsRefused() === null ? 0 : 1;
-      if (owner.kind === 'host') return this.#ratioOf(this.#hostOwner(owner.name), resource, costs.ofHost(owner.name));
-      return this.#ratioOf(owner, resource, costs[owner.kind === 'broker' ? 'all' : owner.kind]);
+      // The host's limit may have changed.
+      let current = owner;
+      if (host !== null)
+        current = owner.kind === 'forwards' ? { ...owner, within: this.#hostOwner(host) } : this.#hostOwner(host);
+      return this.#ratioOf(current, resource, costOfOwner(this.#state.costs, owner));
     };
     return { owner: owner.kind, resource, host, limit, refusal, measure };
   }
 
+  #findBoundOfForwards({ forwards, hosts, passing, forwardDestination }: NetCost): ReachedBound | null {
+    const added: [Owner, Cost | null][] = [[allForwards, forwards]];
+    for (const [name, cost] of hosts ?? [])
+      added.push([{ kind: 'forwards', within: this.#hostOwner(name) }, cost.forwards]);
+    for (const [owner, cost] of added) {
+      let resource = cost && this.#findExceeded(owner, cost);
+      if (owner === allForwards && fillsOlderHeap(this.#options, this.#state.costs)) resource ??= 'heapBytes';
+      if (resource === null) continue;
+      if (this.forwards.fitsWindows(passing!)) return null;
+      const limit = resource === 'bytes' ? 'maxBytes' : limitNameOf(this.#options, resource);
+      const refusal = storeFull(forwardDestination, `backlogs of links take their share of ${limit}`);
+      return this.#reached(owner, resource, refusal);
+    }
+    return null;
+  }
+
   /**
-   * `isOne`: the cost is that of one request. A host within `maxBytes` accepts it if it has room for each message once.
-   * Otherwise a topic with many subscriptions could be refused in an empty host.
+   * A host within `maxBytes` accepts one request if it has room for each message once. Otherwise a topic with many
+   * subscriptions could be refused in an empty host.
    */
-  #findBoundOfHosts({ hosts }: NetCost, isOne: boolean): ReachedBound | null {
+  #findBoundOfHosts({ hosts }: NetCost, kind: CostKind): ReachedBound | null {
     for (const [name, cost] of hosts!) {
       const owner = this.#hostOwner(name);
-      const ofHost = (account: CostAccount): Cost => account.ofHost(name);
-      const usedBytes = ofHost(this.#state.costs).bytes + ofHost(this.reservations.costs).bytes;
+      const usedBytes = this.#state.costs.ofHost(name).bytes + this.reservations.costs.ofHost(name).bytes;
       const fitsOnce =
-        isOne && usedBytes + Math.max(0, cost.bytes - cost.repeatedBytes) <= this.#options.hostBytesMax(name);
-      const resource = this.#findExceeded(owner, cost, ofHost, fitsOnce ? 'bytes' : null);
+        kind !== 'batch' &&
+        usedBytes + Math.max(0, cost.bytes - cost.repeatedBytes) <= this.#options.hostBytesMax(name);
+      const resource = this.#findExceeded(owner, cost, kind === 'received', fitsOnce ? 'bytes' : null);
       if (resource === null) continue;
       const refusal = hostFull(
         name,
@@ -314,25 +351,27 @@ export class CostAdmission {
     return null;
   }
 
-  #findExceeded(
-    owner: Owner,
-    added: Cost,
-    select: (account: CostAccount) => Cost,
-    except: Resource | null = null,
-  ): Resource | null {
+  /** `hasAllowance`: see `ForwardLimits.allowanceOf`. */
+  #findExceeded(owner: Owner, added: Cost, hasAllowance = false, except: Resource | null = null): Resource | null {
     const { costs } = this.#state;
-    const [kept, reserved] = [select(costs), select(this.reservations.costs)];
-    for (const resource of boundedResources[owner.kind]) {
+    const [kept, reserved] = [costOfOwner(costs, owner), costOfOwner(this.reservations.costs, owner)];
+    for (const resource of resourcesOf(owner)) {
       if (added[resource] <= 0 || resource === except) continue;
       const bound = boundOf(this.#options, owner, resource, kept[resource], costs.all);
-      if (kept[resource] + reserved[resource] + added[resource] > bound) return resource;
+      const excess = kept[resource] + reserved[resource] + added[resource] - bound;
+      if (excess > 0 && (!hasAllowance || excess > this.forwards.allowanceOf(owner, resource))) return resource;
     }
     return null;
   }
 
-  /** The disk gets back what an exchange frees only after a compaction, so it must have some room meanwhile. */
-  #fitsOnFullDisk({ isExchange, all, writtenBytes }: NetCost): boolean {
-    return isExchange && all.storeBytes <= 0 && this.#spentBytes + writtenBytes <= this.#options.diskRoom().spareBytes;
+  /**
+   * The disk gets back what an exchange frees only after a compaction, so it must have some room meanwhile. The same holds
+   * for two brokers that exchange backlogs.
+   */
+  #fitsOnFullDisk({ isExchange, all, writtenBytes }: NetCost, kind: CostKind): boolean {
+    const makesRoom =
+      kind === 'received' ? this.forwards.allowanceOf(broker, 'storeBytes') > 0 : isExchange && all.storeBytes <= 0;
+    return makesRoom && this.#spentBytes + writtenBytes <= this.#options.diskRoom().spareBytes;
   }
 
   get #spentBytes(): number {
@@ -362,10 +401,14 @@ export class CostAdmission {
   }
 
   #accept(cost: NetCost, index: number): null {
-    if (cost.isExchange && this.#options.sendsRefused() !== null)
-      this.#spent = { room: this.#options.diskRoom(), bytes: this.#spentBytes + cost.writtenBytes };
+    if (cost.isExchange) this.#noteWritten(cost);
     this.reservations.add(cost, index);
     return null;
+  }
+
+  #noteWritten({ writtenBytes }: NetCost): void {
+    if (this.#options.sendsRefused() !== null)
+      this.#spent = { room: this.#options.diskRoom(), bytes: this.#spentBytes + writtenBytes };
   }
 
   /** A cost that has passed without credit or removals, and fills a queue with bytes, shows that its host has room. */
@@ -374,10 +417,6 @@ export class CostAdmission {
     for (const queue of opened) for (const credit of [this.#ofExchanges, this.#ofJobs]) credit.forget(hostOf(queue));
   }
 }
-
-const ofAll = (account: CostAccount): Cost => account.all;
-const ofStreams = (account: CostAccount): Cost => account.streams;
-const ofDeclarations = (account: CostAccount): Cost => account.declarations;
 
 function isAlike(one: SequencedMessage, other: SequencedMessage): boolean {
   return one.destination === other.destination && !one.attributes?.schedule && !other.attributes?.schedule;

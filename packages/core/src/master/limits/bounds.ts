@@ -1,29 +1,59 @@
 import { memorySteps } from '@lockstep/kernel';
 
 import type { BrokerOptions } from '../../model/options.ts';
-import type { Cost } from '../../state/limits/cost-account.ts';
+import type { Cost, CostAccount } from '../../state/limits/cost-account.ts';
 
 /** Streams together may take this share of the store, the index and the heap, so that queues keep the rest. */
 export const streamShare = 0.5;
 /** The share at which topics with `retain` alone are refused. Earlier versions let them take everything. */
 export const retainShare = 0.8;
 
+/** The share of all forward queues: in the broker, and in a virtual host with `maxBytes`. */
+export const forwardShare = 0.5;
+/** With more, the forward queues could have more records than the `Map` of `SharedRecords` takes. */
+const forwardHeapBytesMax = 768 * 1024 * 1024;
+
+export interface HostOwner {
+  readonly kind: 'host';
+  readonly name: string;
+  readonly maxBytes: number;
+}
+
 /** The owners of `CostAccount`, with what their bounds depend on. */
 export type Owner =
   | { readonly kind: 'broker' | 'declarations' }
   | { readonly kind: 'streams'; readonly share: number }
-  | { readonly kind: 'host'; readonly name: string; readonly maxBytes: number };
+  | { readonly kind: 'forwards'; readonly within: HostOwner | null }
+  | HostOwner;
 
 export type Resource = 'bytes' | 'overheadBytes' | 'storeBytes' | 'indexBytes' | 'heapBytes';
 
-export const boundedResources: Readonly<Record<Owner['kind'], readonly Resource[]>> = {
+const boundedResources: Readonly<Record<Owner['kind'], readonly Resource[]>> = {
   broker: ['storeBytes', 'indexBytes', 'heapBytes'],
   streams: ['storeBytes', 'indexBytes', 'heapBytes'],
+  forwards: ['storeBytes', 'indexBytes', 'heapBytes'],
   declarations: ['heapBytes'],
   host: ['bytes', 'overheadBytes', 'indexBytes', 'heapBytes'],
 };
 
-function capacityOf(options: BrokerOptions, resource: Resource): number {
+/** The virtual host that is the owner, or contains it. */
+export function hostOwnerOf(owner: Owner): HostOwner | null {
+  if (owner.kind === 'forwards') return owner.within;
+  return owner.kind === 'host' ? owner : null;
+}
+
+export function resourcesOf(owner: Owner): readonly Resource[] {
+  return boundedResources[(hostOwnerOf(owner) ?? owner).kind];
+}
+
+export function costOfOwner(account: CostAccount, owner: Owner): Cost {
+  if (owner.kind === 'broker') return account.all;
+  if (owner.kind === 'host') return account.ofHost(owner.name);
+  if (owner.kind === 'forwards' && owner.within !== null) return account.forwardsOf(owner.within.name);
+  return account[owner.kind];
+}
+
+export function capacityOf(options: BrokerOptions, resource: Resource): number {
   if (resource === 'indexBytes') return options.indexBytesMax;
   if (resource === 'heapBytes') return options.heapBytesMax;
   return Math.min(options.storeBytesMax, options.diskRoom().capacityBytes);
@@ -41,9 +71,13 @@ export function boundOf(options: BrokerOptions, owner: Owner, resource: Resource
   // Without a limit of its own, the store is full when the disk says so (`sendsRefused`).
   if (owner.kind === 'broker') return resource === 'storeBytes' ? options.storeBytesMax : capacityOf(options, resource);
   if (owner.kind === 'host' && resource === 'bytes') return owner.maxBytes;
+  if (owner.kind === 'forwards' && owner.within !== null)
+    return forwardShare * boundOf(options, owner.within, resource, own, all);
   const capacity = capacityOf(options, resource);
   const left = capacity - Math.max(0, all[resource === 'overheadBytes' ? 'storeBytes' : resource] - own);
   if (owner.kind === 'streams') return Math.min(owner.share * capacity, retainShare * left);
+  if (owner.kind === 'forwards')
+    return Math.min(forwardShare * capacity, retainShare * left, resource === 'heapBytes' ? forwardHeapBytesMax : left);
   if (owner.kind !== 'host') return left / 2;
   // Small hosts together get one half, and a large one is not stopped long before its `maxBytes`.
   const equalPart = capacity / 2 / Math.max(1, options.limitedHostCount());

@@ -4,6 +4,7 @@ import {
   hostOf,
   inHostOf,
   isRetainedQueue,
+  isTemporaryQueue,
   isTopic,
   jobQueue,
   topicOfRetained,
@@ -27,10 +28,12 @@ import {
 } from '../../state/limits/costs.ts';
 import { scheduleKeyOf } from '../../state/messages/schedule-names.ts';
 import type { ReplicatedState } from '../../state/replicated-state.ts';
-import { receiversOf, streamGrowthOf } from '../../state/streams/stream-growth.ts';
+import { fullGrowth, growthOf, receiversOf, streamGrowthOf } from '../../state/streams/stream-growth.ts';
 import { retainShare, streamShare } from './bounds.ts';
-import { keepsOut } from './queue-limits.ts';
+import { keepsOut, removesOldest } from './queue-limits.ts';
 import { routedBrokers } from '../../state/messages/enqueue-message.ts';
+
+const noNames: readonly string[] = [];
 
 export interface PricingPorts {
   readonly state: ReplicatedState;
@@ -46,6 +49,13 @@ export interface PricingPorts {
 export class HostCost extends Cost {
   /** The part of `bytes` for the second and further queues of a message. */
   repeatedBytes = 0;
+  /** The part for forward queues, in which the `bytes` of a message count once. */
+  forwards: Cost | null = null;
+}
+
+export interface PricedMessage extends SequencedMessage {
+  /** The receivers that a message from a link names. Absent: those with demand get it. */
+  readonly addressees?: { readonly includesThisBroker: boolean; readonly others: readonly string[] };
 }
 
 /**
@@ -55,17 +65,21 @@ export class HostCost extends Cost {
 export class NetCost {
   readonly all: Cost = new Cost();
   streams: Cost | null = null;
+  forwards: Cost | null = null;
   declarations: Cost | null = null;
   hosts: Map<string, HostCost> | null = null;
   /** For the queues whose policy keeps messages out. */
   queues: QueueAmounts | null = null;
+  /** For the forward queues that grow, and for other queues with a limit that get a message from a link. */
+  passing: QueueAmounts | null = null;
   /** The empty queues that get messages. */
   opened: Set<string> | null = null;
   /** A virtual host that would get messages, and accepts none. */
   closedHost: string | null = null;
-  /** The destination that a refusal names, and the same for the streams. */
+  /** The destination that a refusal names, and the same for the streams and the forward queues. */
   destination = '';
   streamDestination = '';
+  forwardDestination = '';
   /** The lowest share of the streams that grow. */
   streamShare: number = retainShare;
   /** What the log has to take before anything is freed. */
@@ -79,12 +93,17 @@ export class NetCost {
   }
 
   /** Adds `count` messages with that destination and those attributes. `size`: of all together. */
-  addMessages({ destination, size, attributes = null }: SequencedMessage, count: number = 1): this {
+  addMessages(message: PricedMessage, count: number = 1): this {
+    const { destination, size, attributes = null, addressees } = message;
     const { state, options, closedHosts } = this.#ports;
     // The name of an existing queue is no topic and no list, and need not be read.
     const known = state.queues.get(destination);
     const isOfTopic = known === undefined && isTopic(destination);
-    const receivers = known === undefined ? receiversOf(state, options, destination) : [destination];
+    const isAddressed = isOfTopic || (known === undefined && isTemporaryQueue(destination));
+    const brokers = isAddressed ? this.#brokersFor(message) : noNames;
+    const isPassing = addressees?.includesThisBroker === false || (!isOfTopic && brokers.length > 0);
+    let receivers = noNames;
+    if (!isPassing) receivers = known === undefined ? receiversOf(state, options, destination) : [destination];
     const waits =
       Boolean(attributes?.schedule) &&
       (isJob(destination, attributes) || receivers.some((queue) => state.messages.streams.isDeclared(queue)));
@@ -116,13 +135,9 @@ export class NetCost {
     if (waits) {
       recordBytes = this.#addToQueue(inHostOf(destination, jobQueue), count, size, this.all, host);
       for (const cost of [this.all, host]) cost?.addJobs(count);
-    } else if (isOfTopic) {
-      for (const broker of routedBrokers(destination, state.links.brokersFor(readRouteTopic(destination)))) {
-        const queue = forwardQueueName(destination, broker);
-        recordBytes = this.#addToQueue(queue, count, size, this.all, host);
-        for (const cost of [this.all, host]) cost?.addForwards(count);
-        if (options.hasQueueLimits()) this.#addToLimit(queue, count, size, true);
-      }
+    } else if (brokers.length > 0) {
+      this.#addForwards(destination, brokers, count, size, host);
+      recordBytes = size;
     }
     this.all.bytes += recordBytes;
     if (host !== null) host.repeatedBytes += host.bytes - before - recordBytes;
@@ -177,12 +192,58 @@ export class NetCost {
     this.#hostOf(queue)?.addMessages(-1, -bytes, overheadBytesOf(queue), -1, queue);
   }
 
+  #brokersFor({ destination, addressees }: PricedMessage): readonly string[] {
+    const brokers = addressees?.others ?? this.#ports.state.links.brokersFor(readRouteTopic(destination));
+    return routedBrokers(destination, brokers);
+  }
+
+  #addForwards(route: string, brokers: readonly string[], count: number, size: number, host: HostCost | null): void {
+    const { state, options } = this.#ports;
+    const ways = state.messages.forwardWays.hasTopic(readRouteTopic(route)) ? 0 : 1;
+    const growth = new Cost();
+    let records = 0;
+    for (const broker of brokers) {
+      const name = forwardQueueName(route, broker);
+      const opens = this.#opens(name);
+      this.#addToQueue(name, count, size, this.all, host);
+      if (options.hasQueueLimits() && isTopic(route)) this.#addToLimit(name, count, size, true);
+
+      // A queue that replaces its oldest message takes no more of the share.
+      const { keepsCount, keepsSize } = this.#forwardGrowthOf(name, size / count);
+      if (keepsCount && keepsSize) continue;
+      const [messages, bytes] = [keepsCount ? 0 : count, keepsSize ? 0 : size];
+      growth.addMessages(messages, 0, keepsSize ? 0 : overheadBytesOf(name), Number(opens), name);
+      growth.bytes = Math.max(growth.bytes, bytes);
+      records = Math.max(records, messages);
+      addAmount((this.passing ??= new Map()), name, count, size);
+    }
+    for (const cost of [this.all, host]) cost?.addForwards(count * brokers.length, count, ways);
+    growth.addForwards(growth.messages, records, records === 0 ? 0 : ways);
+    this.forwardDestination ||= route;
+    (this.forwards ??= new Cost()).addGrowth(growth, 1);
+    if (host !== null) (host.forwards ??= new Cost()).addGrowth(growth, 1);
+  }
+
+  #forwardGrowthOf(name: string, size: number): ReturnType<typeof growthOf> {
+    const { state, options } = this.#ports;
+    const queue = options.hasQueueLimits() ? state.queues.get(name) : undefined;
+    if (queue === undefined) return fullGrowth;
+    const policy = options.policyOf(name);
+    return removesOldest(policy) ? growthOf(queue, policy.messagesMax, policy.bytesMax, size) : fullGrowth;
+  }
+
+  /** Whether the queue is empty, and no other message on its way pays for it. */
+  #opens(name: string): boolean {
+    const { state, opening } = this.#ports;
+    return (state.queues.get(name)?.list.length ?? 0) === 0 && !opening.has(name) && this.opened?.has(name) !== true;
+  }
+
   /** Returns the bytes by which the queue grows. `all` null: the message is a job, and does not enter it yet. */
   #addToQueue(name: string, count: number, size: number, all: Cost | null, host: Cost | null): number {
-    const { state, options, opening } = this.#ports;
+    const { state, options } = this.#ports;
     const queue = state.queues.get(name);
     const isEmpty = queue === undefined || queue.list.length === 0;
-    const opens = isEmpty && !opening.has(name) && this.opened?.has(name) !== true;
+    const opens = isEmpty && this.#opens(name);
     const isStream = (queue?.isStream ?? state.messages.streams.isStream(name)) || isStreamByPolicy(options, name);
     let [messages, bytes] = [count, size];
     const overheadBytes = queue?.overheadBytes ?? overheadBytesOf(name);

@@ -66,13 +66,6 @@ export class QueueLimits {
     return found !== undefined && (found.list.length >= policy.messagesMax || found.bytes >= policy.bytesMax);
   }
 
-  /** Returns whether a queue with `rejectsTopics` is too full for a message. */
-  refusesTopic(queue: string, size: number): boolean {
-    return (
-      this.#options.hasQueueLimits() && this.#options.policyOf(queue).rejectsTopics && this.misses(queue, size, false)
-    );
-  }
-
   /** Returns the limit of the queue that the added messages would exceed. */
   #excess(queue: string, added: MessageTotals): Refusal | null {
     const policy = this.#options.policyOf(queue);
@@ -102,4 +95,9 @@ export class QueueLimits {
 /** Whether the policy keeps new messages out of a full queue. Others have no limit, or remove old messages. */
 export function keepsOut({ messagesMax, bytesMax, whenFull }: DestinationPolicy): boolean {
   return (messagesMax !== Infinity || bytesMax !== Infinity) && (whenFull === 'wait' || whenFull === 'reject');
+}
+
+/** Whether the policy has a limit at which a queue removes old messages. */
+export function removesOldest(policy: DestinationPolicy): boolean {
+  return (policy.messagesMax !== Infinity || policy.bytesMax !== Infinity) && !keepsOut(policy);
 }

@@ -6,7 +6,7 @@ export interface ReachedBound {
   readonly owner: Owner['kind'];
   /** `disk`: the master's disk is full. */
   readonly resource: Resource | 'disk';
-  /** The virtual host that is the owner; null: the owner is none. */
+  /** The virtual host that is the owner, or contains it; null: there is none. */
   readonly host: string | null;
   /** The limit from which the bound is derived, for people. */
   readonly limit: string;

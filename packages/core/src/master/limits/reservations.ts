@@ -12,6 +12,8 @@ export class Reservations {
   readonly costs: CostAccount = new CostAccount();
   /** See `NetCost.queues`. */
   readonly queues: QueueAmounts = new Map();
+  /** See `NetCost.passing`. */
+  readonly passing: QueueAmounts = new Map();
   /** See `PricingPorts.opening`. */
   readonly opening: Set<string> = new Set();
   #unproposed: { readonly cost: NetCost; readonly index: number }[] = [];
@@ -41,18 +43,27 @@ export class Reservations {
       this.#count(this.#proposed.shift()!.cost, -1);
   }
 
-  #count({ all, streams, declarations, hosts, queues, opened }: NetCost, sign: 1 | -1): void {
+  #count({ all, streams, forwards, declarations, hosts, queues, passing, opened }: NetCost, sign: 1 | -1): void {
     const { costs } = this;
     costs.all.addGrowth(all, sign);
     if (streams !== null) costs.streams.addGrowth(streams, sign);
     if (declarations !== null) costs.declarations.addGrowth(declarations, sign);
-    if (hosts !== null) for (const [host, cost] of hosts) costs.ofHost(host).addGrowth(cost, sign);
+    if (forwards !== null) costs.forwards.addGrowth(forwards, sign);
+    if (hosts !== null)
+      for (const [host, cost] of hosts) {
+        costs.ofHost(host).addGrowth(cost, sign);
+        if (cost.forwards !== null) costs.forwardsOf(host).addGrowth(cost.forwards, sign);
+      }
     if (opened !== null) for (const queue of opened) this.opening[sign === 1 ? 'add' : 'delete'](queue);
-    if (queues === null) return;
-    for (const [queue, { messages, bytes }] of queues) {
-      addAmount(this.queues, queue, sign * Math.max(0, messages), sign * Math.max(0, bytes));
-      const left = this.queues.get(queue)!;
-      if (left.messages + left.bytes === 0) this.queues.delete(queue);
-    }
+    if (queues !== null) addGrowth(this.queues, queues, sign);
+    if (passing !== null) addGrowth(this.passing, passing, sign);
+  }
+}
+
+function addGrowth(reserved: QueueAmounts, amounts: QueueAmounts, sign: 1 | -1): void {
+  for (const [queue, { messages, bytes }] of amounts) {
+    addAmount(reserved, queue, sign * Math.max(0, messages), sign * Math.max(0, bytes));
+    const left = reserved.get(queue)!;
+    if (left.messages + left.bytes === 0) reserved.delete(queue);
   }
 }

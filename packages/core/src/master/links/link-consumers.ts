@@ -232,6 +232,7 @@ export class LinkConsumers implements ConsumerNode {
     const { name, list } = consumer.queue.queue;
     if (list.size > remote.bytesMax || remote.selectors?.some(selects) === false) return false;
     const { path, arrivedMs } = readOriginInQueue(message);
+    if (remote.hasOwnCopies && path.length === 0) return false;
     // The other broker has sent the group here. If some of its messages went back, two consumers would share it.
     const splitsGroup = list.group !== 0 && path.includes(remote.peer) && this.#isWantedAhead(consumer, path, selects);
     if (splitsGroup || this.#ports.isExclusive(name)) return this.#retryLater(known);

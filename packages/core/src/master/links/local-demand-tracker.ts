@@ -83,19 +83,28 @@ export class LocalDemandTracker implements LocalDemandPort {
       return { credit: null, durable: bound, selectors: null };
     }
     // The messages that a topic puts into a bound queue are on this broker already, and likewise on brokers where
-    // others consume it. A declared queue belongs to this broker alone, and is deleted with its messages.
-    if (this.#context.state.declarations.keeps(destination)) return null;
+    // others consume it. A declared queue belongs to this broker alone, and is deleted with its messages. But a collecting
+    // queue has workers at other brokers, and must get back the messages that they leave.
+    const collects = this.#context.state.declarations.onlyCollects(destination);
+    if (this.isDeclared(destination) && !collects) return null;
     if (hasWildcard(destination)) return this.patterns.demandFor(destination);
-    const consumers = this.#consumersOf(destination);
+    const active = this.#consumersOf(destination);
+    const consumers = [...active, ...[...this.#context.dispatcher.consumersOf(destination)].filter(isFinishingInOrder)];
     if (consumers.length === 0) return null;
     const isPaused = this.#context.state.queues.get(destination)?.paused === true;
-    const credit = isPaused ? 0 : consumers.reduce((sum, { window }) => sum + window.messagesMax, 0);
+    const credit = isPaused ? 0 : active.reduce((sum, { window }) => sum + window.messagesMax, 0);
     const selectors = new Set(consumers.map(({ attributes }) => attributes.selector));
     const demand = { credit, durable: false, selectors: selectors.has('') ? null : [...selectors].toSorted() };
+    // Its claim would stop the workers at another broker that collects its own copies.
+    if (collects) return { ...demand, collects };
     const exclusive = consumers.filter(({ attributes }) => attributes.exclusive);
     if (exclusive.length === 0) return demand;
     const priority = exclusive.reduce((highest, { attributes }) => Math.max(highest, attributes.priority), -Infinity);
     return { ...demand, exclusive: { priority, holdsMessages: exclusive.some(({ window }) => window.messages > 0) } };
+  }
+
+  isDeclared(queue: string): boolean {
+    return this.#context.state.declarations.keeps(queue);
   }
 
   /** A message from another broker has been proposed for the queue at that position. */
@@ -147,6 +156,15 @@ export class LocalDemandTracker implements LocalDemandPort {
     for (const connection of this.#context.connections.values()) count += connection.topics.get(topic) ?? 0;
     return count;
   }
+}
+
+/** Whether a leaving consumer holds a message that the rest of its group, or of its queue, must wait for. */
+function isFinishingInOrder(consumer: DispatchConsumer): boolean {
+  if (!consumer.isClosing || consumer.hasHandedOver) return false;
+  const { list } = consumer.queue.queue;
+  const isOrdered = (position: number): boolean =>
+    consumer.attributes.exclusive || (list.find(position) && list.group !== 0);
+  return consumer.unacknowledged(list).some(isOrdered);
 }
 
 /** Excludes advisories, which describe this broker alone, and queues that store messages for one subscriber. */

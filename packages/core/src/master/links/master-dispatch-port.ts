@@ -44,9 +44,10 @@ export class MasterDispatchPort implements DispatchPort {
   }
 
   connect(remoteDemand: RemoteDemandSource): void {
-    const { dispatcher, options, state } = this.#context;
+    const { dispatcher, options, state, limits } = this.#context;
     const { queues, declarations } = state;
     this.#remoteDemand = remoteDemand;
+    limits.forwards.links = remoteDemand;
     this.#linkConsumers = new LinkConsumers(remoteDemand, {
       dispatcher,
       queues,
@@ -60,6 +61,7 @@ export class MasterDispatchPort implements DispatchPort {
 
   close(): void {
     this.#context.dispatcher.changedQueues = null;
+    this.#context.limits.forwards.links = null;
     this.#linkConsumers?.close();
     this.#linkConsumers = null;
     this.#remoteDemand = null;

@@ -1,5 +1,7 @@
 import { hostOf } from '@lockstep/kernel';
 
+import { ownFounding, setFounding } from '../../links/founding.ts';
+import type { Founding } from '../../links/founding.ts';
 import type { TopicBinding } from '../../links/link-command.ts';
 import type { ForwardPort, ForwardQueue, WaitingForward } from '../../links/link-port.ts';
 import { LinkRoutes, routeKeyOf } from '../../links/link-routes.ts';
@@ -25,6 +27,9 @@ export class MasterForwardPort implements ForwardPort {
   readonly routes: LinkRoutes = new LinkRoutes();
   /** The changes of `routes` that the log has not accepted yet: the last one of each name, in their order. */
   readonly #newRoutes = new Map<string, LinkRoute>();
+  readonly kept: Map<string, Founding>;
+  /** The foundings that the log has not accepted yet, by name. */
+  readonly #newFoundings = new Map<string, Founding>();
   /** The position of the last entry that binds topic messages, by link. */
   readonly #lastBindings = new Map<string, number>();
   /** By queue: the positions to delete, and the entry that the next step waits for. */
@@ -35,6 +40,7 @@ export class MasterForwardPort implements ForwardPort {
     this.#proposer = proposer;
     this.#changes = changes;
     for (const route of context.state.links.routes.all.values()) this.routes.set(route);
+    this.kept = new Map([...context.state.links.foundings].filter(([name]) => name !== ownFounding));
   }
 
   get mayRemove(): boolean {
@@ -63,7 +69,8 @@ export class MasterForwardPort implements ForwardPort {
     const list = this.#context.state.queues.get(queue)?.list;
     if (list?.findFrom(from) !== true) return null;
     const { forward, expiresAtMs } = list.found.traits!;
-    const { topic: destination, path, arrivedMs } = forward!;
+    const { way, arrivedMs } = forward!;
+    const { topic: destination, path } = way;
     const isLeaving = list.holder !== 0 || (expiresAtMs !== 0 && expiresAtMs <= this.#context.now());
     return { destination, path, arrivedMs, position: list.position, bytes: list.size, isLeaving };
   }
@@ -105,14 +112,32 @@ export class MasterForwardPort implements ForwardPort {
     return this.mayRemove && this.#context.settlements.propose(queue, positions, reason) !== null;
   }
 
-  purge(queue: string): void {
+  purge(queue: string, through?: number): void {
     const { position } = this.#context.proposer;
-    this.#purges.set(queue, { from: 0, through: position, after: position });
+    this.#purges.set(queue, { from: 0, through: through ?? position, after: position });
+  }
+
+  holdsMessages(queue: string): boolean {
+    const { state, limits } = this.#context;
+    return (state.queues.get(queue)?.list.length ?? 0) > 0 || limits.forwards.countHeld(queue).messages > 0;
+  }
+
+  keep(queue: string, incarnation: number): void {
+    const founding = { name: queue, incarnation, through: this.#context.proposer.position };
+    setFounding(this.kept, founding);
+    this.noteFounding(founding);
+  }
+
+  /** Puts it into the log as soon as that is possible. */
+  noteFounding(founding: Founding): void {
+    this.#newFoundings.set(founding.name, founding);
+    this.#proposeFoundings();
   }
 
   /** Proposes what has waited for the log or for the feature level. Call it in each turn. */
   flush(): void {
     if (this.#newRoutes.size > 0 || !this.mayRemove) this.#proposeRoutes();
+    if (this.#newFoundings.size > 0) this.#proposeFoundings();
     if (this.mayRemove) this.converted ??= new ConvertedExpiry(this.#context);
     for (const [queue, purge] of this.#purges) {
       const { state, proposer } = this.#context;
@@ -126,6 +151,14 @@ export class MasterForwardPort implements ForwardPort {
       }
       if (positions.length === 0) this.#purges.delete(queue);
       else if (this.drop(queue, positions, 'purged')) [purge.from, purge.after] = [from, proposer.position];
+    }
+  }
+
+  #proposeFoundings(): void {
+    if (!hasFeature(this.#context.options, 'foundings')) return;
+    for (const [name, founding] of this.#newFoundings) {
+      if (!this.#proposer.propose({ type: 'founding', founding })) return;
+      this.#newFoundings.delete(name);
     }
   }
 

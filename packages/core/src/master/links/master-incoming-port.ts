@@ -12,11 +12,14 @@ import { hasFeature } from '../../model/features.ts';
 import type { Refusal } from '../../model/requests.ts';
 import { toTopicDelivery } from '../../protocol/to-topic-delivery.ts';
 import { originOf } from '../../state/queues/dead-letter-origins.ts';
+import type { PricedMessage } from '../limits/net-cost.ts';
 import type { MasterContext } from '../master-context.ts';
 import { retainUnstored } from '../streams/retain-unstored.ts';
 import type { LocalDemandTracker } from './local-demand-tracker.ts';
 import type { MasterOutgoingPort } from './master-outgoing-port.ts';
 import { RefusedTopicTransfers } from './refused-topic-transfers.ts';
+
+const onlyHere = { includesThisBroker: true, others: [] };
 
 /**
  * Takes the messages that arrive over links. A stored message becomes an entry of the log, even if it is refused: the
@@ -63,20 +66,15 @@ export class MasterIncomingPort implements IncomingPort {
   }
 
   findLimit(message: { destination: string; size: number }): Refusal | null {
-    return this.#context.limits.refusalOfReceived(message);
+    return this.#context.limits.refusalOfReceived({ ...message, addressees: onlyHere });
   }
 
   refusalOf({ destination, headerBlock, body, to }: ForwardedMessage): TransferRefusal | null {
-    const { limits, state } = this.#context;
-    const limit = limits.refusalOfReceived({ destination, size: headerBlock.length + body.length });
+    const limit = this.findLimit({ destination, size: headerBlock.length + body.length });
     if (limit?.code === 'too-large') return 'message';
     if (this.#isAbandoned(destination)) return 'gone';
-    if (limit === null) return null;
-    if (!isTopic(destination)) return 'destination';
-    // In these two cases, `receiveMessage` decides, because it knows which queues select the message.
-    if (limit.code === 'queue-full') return null;
-    const isForThisBroker = to.some(([broker]) => broker === state.links.self.broker);
-    return isForThisBroker ? null : 'destination';
+    // `receiveMessage` decides about an addressed message, because it knows which queues get it.
+    return limit === null || to.length > 0 ? null : 'destination';
   }
 
   receiveMessage(received: ReceivedTransfer): boolean {
@@ -91,12 +89,35 @@ export class MasterIncomingPort implements IncomingPort {
       const topicRoute = this.#routeTopic(message);
       if (topicRoute === null) return false;
       route = topicRoute;
-      if (this.#refusedTopics.refuses(transfer, route)) transfer = { ...transfer, refusal: 'destination' };
     }
+    const priced = this.#toPriced(message, route);
+    if (transfer.refusal === null && this.#lacksRoom(transfer, priced))
+      transfer = { ...transfer, refusal: 'destination' };
 
     // See `RecordCopier.holdsBackMessages`.
     if (copier.holdsBackMessages) return false;
-    return this.#propose(transfer, route);
+    return this.#propose(transfer, priced);
+  }
+
+  /** A message that names its brokers costs nothing for others, even if they want its topic. */
+  #toPriced({ destination, headerBlock, body, to, path }: ForwardedMessage, route: string): PricedMessage {
+    const { links } = this.#context.state;
+    const size = headerBlock.length + body.length;
+    if (to.length === 0) return { destination: route, size, addressees: onlyHere };
+    const brokers = to.map(([broker]) => broker);
+    const others = brokers.filter((one) => one !== links.self.broker && !links.isExcluded(destination, one, path));
+    return {
+      destination: route,
+      size,
+      addressees: { includesThisBroker: brokers.includes(links.self.broker), others },
+    };
+  }
+
+  #lacksRoom(transfer: ReceivedTransfer, priced: PricedMessage): boolean {
+    const { limits, options } = this.#context;
+    const { destination, to } = transfer.message;
+    if (to.length > 0) return this.#refusedTopics.refuses(transfer, priced);
+    return options.hasQueueLimits() && limits.forwards.refusesQueued(destination, priced.size);
   }
 
   /** Returns the route of a topic's message; null: the message must wait. */
@@ -115,9 +136,10 @@ export class MasterIncomingPort implements IncomingPort {
   }
 
   /** Proposes the entry that stores or refuses the message. False: the log accepts nothing now. */
-  #propose(transfer: ReceivedTransfer, route: string): boolean {
+  #propose(transfer: ReceivedTransfer, priced: PricedMessage): boolean {
     const { options, limits, proposer, router } = this.#context;
-    const { destination, headerBlock, body } = transfer.message;
+    const { destination } = transfer.message;
+    const route = priced.destination;
     let { refusal } = transfer;
     let command = receiveMessageCommand(transfer, route, this.#now(), hasFeature(options, 'linkHistory'));
     // A message within its own limit can still be too large, because the command adds its path and its route.
@@ -126,7 +148,7 @@ export class MasterIncomingPort implements IncomingPort {
       command = receiveMessageCommand({ ...transfer, refusal }, route, this.#now(), false);
     }
 
-    if (refusal === null) limits.reserve({ destination: route, size: headerBlock.length + body.length });
+    if (refusal === null) limits.reserve(priced);
     const position = proposer.propose([command]);
     if (position === null) return false;
 

@@ -1,5 +1,6 @@
 import type { LogPosition } from '@lockstep/kernel';
 
+import { ownFounding } from '../../links/founding.ts';
 import type { LinkPort, RemoteDemandSource, UnstoredMessage } from '../../links/link-port.ts';
 import { nextIncarnation } from '../../links/series-id.ts';
 import type { LinkedBroker } from '../../links/series-id.ts';
@@ -45,6 +46,8 @@ export class MasterLinkPort implements LinkPort {
   readonly #proposer: LinkProposer;
   /** The incarnation whose successor `identify` has proposed; null: it has proposed none. */
   #replacedIncarnation: number | null = null;
+  /** The first incarnation, if this port has proposed it. A new cluster needs a moment for the feature level to log it. */
+  #firstIncarnation = 0;
 
   /** `now`: see `Timekeeping.steadyMs`. */
   constructor(context: MasterContext, startPosition: number, now: () => number) {
@@ -96,8 +99,20 @@ export class MasterLinkPort implements LinkPort {
     if (isProposed) return null;
     const successor = { broker, incarnation: nextIncarnation(self.incarnation, this.now()) };
     const isAccepted = this.propose({ type: 'setIncarnation', after: self.incarnation, self: successor });
-    if (isAccepted) this.#replacedIncarnation = self.incarnation;
+    if (!isAccepted) return null;
+    this.#replacedIncarnation = self.incarnation;
+    if (self.incarnation === 0) {
+      this.#firstIncarnation = successor.incarnation;
+      this.forwards.noteFounding({ name: ownFounding, incarnation: successor.incarnation, through: 0 });
+    }
     return null;
+  }
+
+  get foundedAs(): number {
+    const { links, messages } = this.#context.state;
+    // The offsets jump when a broker takes over the data of another history: by an import, a restore or a repair.
+    if (messages.streams.offsets.jumps.length > 0) return 0;
+    return links.foundings.get(ownFounding)?.incarnation ?? this.#firstIncarnation;
   }
 
   renewIncarnation(known: number): boolean {

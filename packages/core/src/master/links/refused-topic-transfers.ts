@@ -4,6 +4,7 @@ import type { ReceivedTransfer } from '../../links/link-port.ts';
 import { compareSeries, seriesLane } from '../../links/series-id.ts';
 import type { SeriesId } from '../../links/series-id.ts';
 import { RecentSet } from '../../model/recent-set.ts';
+import type { PricedMessage } from '../limits/net-cost.ts';
 import type { MasterContext } from '../master-context.ts';
 
 type Ports = Pick<MasterContext, 'limits' | 'state' | 'streams'>;
@@ -17,7 +18,7 @@ interface Refused {
   readonly transfers: Map<string, number>;
 }
 
-/** Decides which topic messages from links stay at their senders, because a limit refuses them. */
+/** Decides which topic messages and replies from links stay at their senders, because a limit refuses them. */
 export class RefusedTopicTransfers {
   readonly #ports: Ports;
   /** The messages that their sender has to transfer again, by lane and topic. */
@@ -37,20 +38,21 @@ export class RefusedTopicTransfers {
       streams.noteMissed(destination, false);
   }
 
-  /** `route`: the queues that select the message. */
-  refuses(transfer: ReceivedTransfer, route: string): boolean {
+  /** `priced`: the message with its route, which names the queues that select it. */
+  refuses(transfer: ReceivedTransfer, priced: PricedMessage): boolean {
     const { limits, state } = this.#ports;
     const { series, number, message } = transfer;
-    const { destination, headerBlock, body, origin, to } = message;
+    const { destination, origin, to } = message;
     const mine = to.find(([broker]) => broker === state.links.self.broker);
-    const size = headerBlock.length + body.length;
-    const isFull =
-      (mine !== undefined && limits.refusalOfReceived({ destination: route, size }) !== null) ||
-      to.some(([broker]) => limits.queues.refusesTopic(forwardQueueName(destination, broker), size));
+    const lacksRoom = (broker: string): boolean =>
+      limits.forwards.refusesTransit(forwardQueueName(destination, broker), priced.size);
+    const isFull = limits.refusalOfReceived(priced) !== null || priced.addressees!.others.some(lacksRoom);
     if (!isFull && this.#refused.size === 0) return false;
     const [key, id] = [`${seriesLane(series)} ${destination}`, `${origin} ${(mine ?? to[0])?.join()}`];
     const known = this.#refused.get(key);
     const transfers = known !== undefined && compareSeries(known.series, series) === 0 ? known.transfers : null;
+    // A sender repeats its transfers if this broker's log is slow. Only the first entry for a number has an effect.
+    if (transfers?.get(id) === number) return true;
     const isRefused = (transfers !== null && wouldOvertake(id, transfer, transfers)) || isFull;
     if (isRefused) {
       this.#refused.set(key, { series, transfers: (transfers ?? new Map<string, number>()).set(id, number) });

@@ -1,4 +1,5 @@
 import { assert } from '@lockstep/kernel';
+import type { Founding } from '../../links/founding.ts';
 import { hasHistory } from '../../links/forwarded-message.ts';
 import type { InterestChange, LinkCommand, QueueBinding, TopicBinding } from '../../links/link-command.ts';
 import type { LinkedBroker, SeriesId } from '../../links/series-id.ts';
@@ -43,6 +44,8 @@ const kind = {
   /** These two need feature level 7. */
   beginForwardQueues: 115,
   route: 116,
+  /** Needs feature level 8. */
+  founding: 135,
 } as const;
 
 /** All known kinds of `link` commands. */
@@ -58,6 +61,7 @@ export type LinkEntry =
   | { readonly type: 'bindTopic'; readonly link: string; readonly messages: readonly TopicBinding[] }
   /** See `ReplicatedLinkState.hasQueues`. */
   | { readonly type: 'beginForwardQueues' }
+  | { readonly type: 'founding'; readonly founding: Founding }
   | { readonly type: 'route'; readonly route: LinkRoute }
   | { readonly type: 'interests'; readonly changes: readonly InterestChange[] };
 
@@ -145,6 +149,9 @@ function writeEntry(out: ByteWriter, entry: LinkEntry): void {
       break;
     case 'beginForwardQueues':
       break;
+    case 'founding':
+      writeFounding(out, entry.founding);
+      break;
     case 'route':
       writeLinkRoute(out, entry.route);
       break;
@@ -185,6 +192,8 @@ export function readLinkEntry(input: ByteReader): LinkEntry {
     }
     case kind.beginForwardQueues:
       return { type: 'beginForwardQueues' };
+    case kind.founding:
+      return { type: 'founding', founding: readFounding(input) };
     case kind.route:
       return { type: 'route', route: readLinkRoute(input) };
     default:
@@ -239,6 +248,16 @@ export function readInterest(input: ByteReader): InterestChange {
   const since = [input.number(), input.number(), input.number()] as const;
   const via = code === 3 && { via: readList(input, () => readText(input)) };
   return { destination, broker, interest: { destination, broker, since, durable: code >= 2, ...via } };
+}
+
+export function writeFounding(out: ByteWriter, { name, incarnation, through }: Founding): void {
+  writeText(out, name);
+  out.number(incarnation);
+  out.number(through);
+}
+
+export function readFounding(input: ByteReader): Founding {
+  return { name: readText(input), incarnation: input.number(), through: input.number() };
 }
 
 export function writeLinkRoute(out: ByteWriter, route: LinkRoute): void {

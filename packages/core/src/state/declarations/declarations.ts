@@ -142,6 +142,11 @@ export class Declarations {
     return this.#byKey.has(queue) || this.#collectors.has(queue) || this.#streams.has(queue);
   }
 
+  /** Only the `topics` of its policy keep the queue. */
+  onlyCollects(queue: string): boolean {
+    return this.#collectors.has(queue) && !this.#byKey.has(queue) && !this.#streams.has(queue);
+  }
+
   /** The topics whose messages the queue receives, as one destination; null: none. */
   topicOf(queue: string): string | null {
     const topic = this.bindingOf(queue)?.topic ?? null;

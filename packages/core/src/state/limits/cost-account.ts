@@ -4,6 +4,8 @@ import type { Declaration } from '../../model/declarations.ts';
 import {
   declarationBytesOf,
   forwardHeapBytes,
+  forwardRecordHeapBytes,
+  forwardWayHeapBytes,
   indexBytesOf,
   jobHeapBytes,
   queueHeapBytesOf,
@@ -47,9 +49,9 @@ export class Cost {
     this.heapBytes += jobs * jobHeapBytes;
   }
 
-  /** Adds what the messages of a forward queue cost besides `addMessages`. */
-  addForwards(messages: number): void {
-    this.heapBytes += messages * forwardHeapBytes;
+  /** Adds what the messages of forward queues cost besides `addMessages`, with their records and ways. */
+  addForwards(messages: number, records: number, ways: number): void {
+    this.heapBytes += messages * forwardHeapBytes + records * forwardRecordHeapBytes + ways * forwardWayHeapBytes;
   }
 
   /** Adds messages that wait for a copy of their record. */
@@ -71,17 +73,19 @@ export class Cost {
 
 /**
  * The cost of everything that clients make the broker keep, by owner (ADR 0035). Each thing belongs to the broker and to
- * its virtual host, and some also to the streams or to the declarations. The account follows from the state, and is not
- * stored.
+ * its virtual host, and some also to the streams, the forward queues or the declarations. The account follows from the
+ * state, and is not stored.
  */
 export class CostAccount {
-  /** Here the `bytes` of a record count once. For all other owners they count once for each queue. */
+  /** For these two, a record counts once. For all other owners it counts once for each queue. */
   readonly all: Cost = new Cost();
+  readonly forwards: Cost = new Cost();
   readonly streams: Cost = new Cost();
   readonly declarations: Cost = new Cost();
   /** No client is refused for duplicate ids, because new ones displace old ones. */
   duplicateIdBytes = 0;
   readonly #hosts = new Map<string, Cost>();
+  readonly #forwardsByHost = new Map<string, Cost>();
 
   /** All memory that the account knows, on the heap and outside of it. */
   get memoryBytes(): number {
@@ -96,6 +100,25 @@ export class CostAccount {
     let cost = this.#hosts.get(host);
     if (cost === undefined) this.#hosts.set(host, (cost = new Cost()));
     return cost;
+  }
+
+  /** The part of `ofHost` that is in forward queues. */
+  forwardsOf(host: string): Cost {
+    let cost = this.#forwardsByHost.get(host);
+    if (cost === undefined) this.#forwardsByHost.set(host, (cost = new Cost()));
+    return cost;
+  }
+
+  /** The first forward queue has got a record of that size (1), or the last one has lost it (-1). */
+  addForwardRecord(sign: 1 | -1, size: number): void {
+    this.all.addForwards(0, sign, 0);
+    this.forwards.addForwards(0, sign, 0);
+    this.forwards.bytes += sign * size;
+  }
+
+  addForwardWays(host: string, ways: number): void {
+    for (const cost of [this.all, this.forwards, this.ofHost(host), this.forwardsOf(host)])
+      cost.addForwards(0, 0, ways);
   }
 
   /** See `Cost.addUnqueued`. The caller counts the record. */

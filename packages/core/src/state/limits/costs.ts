@@ -49,8 +49,12 @@ const queueIndexBytes = 1536;
 export function queueHeapBytesOf(queue: string): number {
   return 2560 + (isNamedQueue(queue) ? matchHeapBytes : 0);
 }
-/** A message of a forward queue, besides its place in the index: see `Forward`. */
-export const forwardHeapBytes = 224;
+/** A message of a forward queue, besides its place in the index: the reference to its way. */
+export const forwardHeapBytes = 8;
+/** A record that any number of forward queues have: its entry in `SharedRecords`. */
+export const forwardRecordHeapBytes = 48;
+/** An entry of `ForwardWays`. */
+export const forwardWayHeapBytes = 168;
 /** A message that waits for a copy of its record. */
 export const unqueuedHeapBytes = 256;
 /** A job, besides its place in the index: the master may keep its due time and its place in a line. */

@@ -16,7 +16,8 @@ import type { ReplicatedState } from '../replicated-state.ts';
  */
 export function addForward(state: ReplicatedState, copy: TopicCopy, how: 'new' | 'returned' | 'oversized'): void {
   const { links, messages, accounts } = state;
-  const { topic, origin, path, arrivedMs, position, size } = copy;
+  const { topic, arrivedMs, position, size } = copy;
+  const way = messages.forwardWays.share(copy);
   const expiresAtMs = links.hasQueues ? copy.expiresAtMs : 0;
   for (const [broker, number] of copy.to) {
     const queue = messages.queue(forwardQueueName(topic, broker));
@@ -26,7 +27,7 @@ export function addForward(state: ReplicatedState, copy: TopicCopy, how: 'new' |
       continue;
     }
     if (how === 'new') accounts.enter(queue.name);
-    const forward = { topic, origin, path, arrivedMs, number };
+    const forward = { way, arrivedMs, number };
     const traits = { deadLetter: null, expiresAtMs, notBeforeMs: 0, group: 0, forward };
     messages.retainShared(position, size);
     messages.add(queue, defaultPriority, position, size, sharedFlag, traits);
@@ -53,7 +54,8 @@ export function describeForward(
     const list = findForward(state, broker, position)?.list;
     if (list === undefined) continue;
     const { forward, expiresAtMs } = list.found.traits!;
-    const { topic, origin, path, arrivedMs, number } = forward!;
+    const { way, arrivedMs, number } = forward!;
+    const { topic, origin, path } = way;
     copy ??= { topic, origin, path, arrivedMs, position: list.position, size: list.size, expiresAtMs, to };
     to.push([broker, number]);
   }

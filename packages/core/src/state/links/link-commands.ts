@@ -11,6 +11,7 @@ import { readRouteTopic } from '../../model/destinations/topic-route.ts';
 import { BoundSeries } from '../../links/bound-series.ts';
 import type { ReleasedMessages } from '../../links/bound-series.ts';
 import type { DeliveryHistory, TopicCopy } from '../../links/forwarded-message.ts';
+import { setFounding } from '../../links/founding.ts';
 import { seriesWithoutHost } from '../../links/hosted-ids.ts';
 import { ReceivedSeries } from '../../links/received-series.ts';
 import type { TransferRefusal } from '../../links/received-series.ts';
@@ -106,6 +107,8 @@ export class LinkCommands {
         break;
       case 'beginForwardQueues':
         return beginForwardQueues(this.#state);
+      case 'founding':
+        return setFounding(links.foundings, entry.founding);
       case 'route':
         return void links.routes.set(entry.route);
       case 'interests':

@@ -10,6 +10,7 @@ import {
 } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
 import type { ForwardingTarget, TopicCopy } from '../../links/forwarded-message.ts';
+import type { Founding } from '../../links/founding.ts';
 import type { BoundSeries } from '../../links/bound-series.ts';
 import { idInHost, isHostedId, keyInHost } from '../../links/hosted-ids.ts';
 import { TransferHistory } from '../../links/transfer-history.ts';
@@ -108,6 +109,8 @@ export class ReplicatedLinkState {
   /** The position of the entry from which `hasQueues` is true; 0: there is none. */
   queuesSince = 0;
   readonly routes: LinkRoutes = new LinkRoutes();
+  /** By name. */
+  readonly foundings: Map<string, Founding> = new Map();
   readonly interests: RemoteInterests = new RemoteInterests();
   /** The topic that ended first comes first. */
   readonly endedTopics: Set<string> = new Set();
@@ -187,12 +190,16 @@ export class ReplicatedLinkState {
     return this.#interestedIn(destination).filter((broker) => !this.isExcluded(destination, broker, noBrokers));
   }
 
-  /** True if no way to the broker admits the message. `path`: the brokers that it has passed. */
-  isExcluded(destination: string, broker: string, path: readonly string[]): boolean {
-    const [{ routes }, host] = [this, hostOf(destination)];
+  /**
+   * True if no way to the broker admits the message. `path`: the brokers that it has passed. `proposed`: answers for other
+   * routes, and for the time when the interests that they cut off have ended.
+   */
+  isExcluded(destination: string, broker: string, path: readonly string[], proposed?: LinkRoutes): boolean {
+    const [routes, host] = [proposed ?? this.routes, hostOf(destination)];
     if (!routes.hasFilters(host) || routes.linksTo(destination, broker, path).length > 0) return false;
     // Demand that no known way admits has come by an unknown one.
-    const isAdmitted = (demand: string): boolean => routes.linksTo(demand, broker, noBrokers).length > 0;
+    const isAdmitted = (demand: string): boolean =>
+      routes.linksTo(demand, broker, noBrokers).length > 0 || proposed?.stops(demand, broker, noBrokers) === true;
     const isKnown = routes.allLinksTo(broker, host).length > 0 && this.hasAllLinks(routes);
     return isKnown && this.interests.covering(destination, broker).every(isAdmitted);
   }

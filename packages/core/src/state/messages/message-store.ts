@@ -1,8 +1,10 @@
 import { assert } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
 
+import type { Forward } from '../../links/forwarded-message.ts';
 import type { LiveRecords } from '../../model/live-records.ts';
 import type { QueueEpochs } from '../queues/queue-messages.ts';
+import { ForwardWays } from '../links/forward-ways.ts';
 import { LateArrivals } from '../queues/late-arrivals.ts';
 import { sharedFlag } from './message-chunk.ts';
 import type { MessageTraits } from './message-traits.ts';
@@ -37,26 +39,42 @@ class LiveCounts {
   }
 }
 
+/** No record has this many holders, because no `Map` has more queues. */
+const forwardUnit = 2 ** 24;
+
 /**
  * Reference counts of records that are in several queues. A record is kept as long as one of them holds it. Part of the
  * replicated state.
  */
 class SharedRecords {
+  /** The holders, and `forwardUnit` for each that is a forward queue. A second map would double the memory. */
   readonly #references = new Map<number, number>();
 
   get isEmpty(): boolean {
     return this.#references.size === 0;
   }
 
-  get all(): ReadonlyMap<number, number> {
-    return this.#references;
+  get size(): number {
+    return this.#references.size;
+  }
+
+  countHolders(position: number): number {
+    return (this.#references.get(position) ?? 0) % forwardUnit;
+  }
+
+  /** Counts a holder as a forward queue (1), or no longer (-1). True: it is the first or the last such holder. */
+  countForward(position: number, sign: 1 | -1): boolean {
+    const before = this.#references.get(position) ?? 0;
+    const after = before + sign * forwardUnit;
+    this.#references.set(position, after);
+    return Math.min(before, after) < forwardUnit;
   }
 
   /** Adds references. True: they are the first. */
   add(position: number, queues: number = 1): boolean {
     const references = this.#references.get(position) ?? 0;
     this.#references.set(position, references + queues);
-    return references === 0;
+    return references % forwardUnit === 0;
   }
 
   /** Removes a reference. True: it was the last. */
@@ -84,6 +102,7 @@ export class MessageStore {
   readonly accounts: QueueAccounts;
   readonly costs: CostAccount = new CostAccount();
   readonly scheduleNames: ScheduleNames = new ScheduleNames(this.costs);
+  readonly forwardWays: ForwardWays = new ForwardWays(this.costs);
   readonly lateArrivals: LateArrivals;
   readonly #onRareChange: () => void;
   readonly #counts = new LiveCounts();
@@ -134,7 +153,7 @@ export class MessageStore {
 
   /** The number of holders of a shared record. */
   countHolders(position: number): number {
-    return this.#shared.all.get(position) ?? 1;
+    return this.#shared.countHolders(position) || 1;
   }
 
   get counts(): Readonly<LiveCounts> {
@@ -166,6 +185,7 @@ export class MessageStore {
     if (traits !== null && traits.expiresAtMs !== 0) this.#countExpiring(queue, 1);
     this.changes.note(queue);
     queue.add(priority, position, size, counts, traits);
+    if (queue.isForward) this.#countForward(position, size, traits!.forward!, 1);
     if (this.lateArrivals.isImporting) this.lateArrivals.add(queue, position);
     this.grownQueues?.add(queue);
     if (queue.isStream) this.streams.count(queue, 1);
@@ -182,6 +202,7 @@ export class MessageStore {
     if (!found.isShared) this.costs.all.bytes -= found.size;
     if (found.expiresAtMs !== 0) this.#countExpiring(queue, -1);
     if (queue.isOfJobs) this.scheduleNames.deleteAt(found.position);
+    if (queue.isForward) this.#countForward(found.position, found.size, found.traits!.forward!, -1);
     this.changes.note(queue);
     const { records, hasOrigin } = this.streams;
     if (!queue.isStream && records.hasEnded(queue.name) && hasOrigin) records.noteConsumed(queue.name, found.position);
@@ -192,6 +213,12 @@ export class MessageStore {
     if (this.newlyNonEmpty !== null) this.newlyEmpty.add(queue.name);
     this.qualified.delete(queue);
     queue.suspectBelow = 0;
+  }
+
+  #countForward(position: number, size: number, { way }: Forward, sign: 1 | -1): void {
+    if (this.#shared.isEmpty) this.#onRareChange();
+    if (this.#shared.countForward(position, sign)) this.costs.addForwardRecord(sign, size);
+    this.forwardWays.count(way, sign);
   }
 
   #countExpiring(queue: Queue, change: 1 | -1): void {
@@ -250,10 +277,9 @@ export class MessageStore {
 
   /** For `checkState`. `holders`: the number of holders of each shared record, by position. */
   checkReferences(holders: ReadonlyMap<number, number>): void {
-    const { all } = this.#shared;
-    assert(all.size === holders.size, 'the shared records are not those that have holders');
+    assert(this.#shared.size === holders.size, 'the shared records are not those that have holders');
     for (const [position, count] of holders)
-      assert(all.get(position) === count, 'a shared record miscounts its holders');
+      assert(this.#shared.countHolders(position) === count, 'a shared record miscounts its holders');
   }
 
   /**

@@ -1,7 +1,7 @@
 import type { DeadLetter } from '../../model/effects.ts';
 import { noTraits } from './message-traits.ts';
 import type { MessageTraits } from './message-traits.ts';
-import type { Forward } from '../../links/forwarded-message.ts';
+import type { Forward, ForwardWay } from '../../links/forwarded-message.ts';
 
 /**
  * The traits of a chunk's messages, with one array per kind. An array is allocated with the first message that needs
@@ -13,7 +13,10 @@ export class TraitColumns {
   #expires: Float64Array | null = null;
   #notBefore: Float64Array | null = null;
   #groups: Uint32Array | null = null;
-  #forwards: (Forward | undefined)[] | null = null;
+  /** These three hold the fields of `Forward`. */
+  #ways: (ForwardWay | undefined)[] | null = null;
+  #numbers: Float64Array | null = null;
+  #arrivals: Float64Array | null = null;
   /** Lower bound for the expiry times in the chunk. The message that set it may be gone. */
   #earliestExpiryMs = Infinity;
 
@@ -27,7 +30,9 @@ export class TraitColumns {
     copy.#expires = this.#expires?.slice() ?? null;
     copy.#notBefore = this.#notBefore?.slice() ?? null;
     copy.#groups = this.#groups?.slice() ?? null;
-    copy.#forwards = this.#forwards?.slice() ?? null;
+    copy.#ways = this.#ways?.slice() ?? null;
+    copy.#numbers = this.#numbers?.slice() ?? null;
+    copy.#arrivals = this.#arrivals?.slice() ?? null;
     copy.#earliestExpiryMs = this.#earliestExpiryMs;
     return copy;
   }
@@ -63,7 +68,8 @@ export class TraitColumns {
   }
 
   forward(slot: number): Forward | undefined {
-    return this.#forwards?.[slot];
+    const way = this.#ways?.[slot];
+    return way && { way, arrivedMs: this.#arrivals?.[slot] ?? 0, number: this.#numbers![slot]! };
   }
 
   setNotBefore(slot: number, timeMs: number): void {
@@ -83,14 +89,25 @@ export class TraitColumns {
     if (this.#deadLetters !== null) this.#deadLetters[slot] = deadLetter;
     if (this.#expires !== null) this.#expires[slot] = expiresAtMs;
     if (this.#groups !== null) this.#groups[slot] = group;
-    if (forward !== undefined) this.#forwards ??= Array.from({ length: this.#capacity });
-    if (this.#forwards !== null) this.#forwards[slot] = forward;
+    if (forward !== undefined) this.#putForward(slot, forward);
+    else if (this.#ways !== null) this.#ways[slot] = undefined;
     this.setNotBefore(slot, notBeforeMs);
+  }
+
+  #putForward(slot: number, { way, arrivedMs, number }: Forward): void {
+    this.#ways ??= Array.from({ length: this.#capacity });
+    this.#numbers ??= new Float64Array(this.#capacity);
+    if (arrivedMs !== 0) this.#arrivals ??= new Float64Array(this.#capacity);
+    this.#ways[slot] = way;
+    this.#numbers[slot] = number;
+    if (this.#arrivals !== null) this.#arrivals[slot] = arrivedMs;
   }
 
   /** Moves the slots from `slot` to `used` up by one. */
   shift(slot: number, used: number): void {
-    this.#forwards?.copyWithin(slot + 1, slot, used);
+    this.#ways?.copyWithin(slot + 1, slot, used);
+    this.#numbers?.copyWithin(slot + 1, slot, used);
+    this.#arrivals?.copyWithin(slot + 1, slot, used);
     this.#deadLetters?.copyWithin(slot + 1, slot, used);
     this.#expires?.copyWithin(slot + 1, slot, used);
     this.#notBefore?.copyWithin(slot + 1, slot, used);

@@ -165,13 +165,21 @@ export class Queue {
     this.#costs.all.addMessages(messages, 0, overheadBytes, queues, this.name);
     this.#hostCost.addMessages(messages, bytes, overheadBytes, queues, this.name);
     if (this.#isStream) this.#costs.streams.addMessages(messages, bytes, overheadBytes, queues, this.name);
-    if (this.isForward) {
-      this.#costs.all.addForwards(messages);
-      this.#hostCost.addForwards(messages);
-    }
+    if (this.isForward) this.#countForward(messages, bytes, queues);
     if (!this.isOfJobs) return;
     this.#costs.all.addJobs(messages);
     this.#hostCost.addJobs(messages);
+  }
+
+  #countForward(messages: number, bytes: number, queues: number): void {
+    const { all, forwards } = this.#costs;
+    const ofHost = this.#costs.forwardsOf(hostOf(this.name));
+    forwards.addMessages(messages, 0, this.overheadBytes, queues, this.name);
+    ofHost.addMessages(messages, bytes, this.overheadBytes, queues, this.name);
+    all.addForwards(messages, 0, 0);
+    forwards.addForwards(messages, 0, 0);
+    this.#hostCost.addForwards(messages, messages, 0);
+    ofHost.addForwards(messages, messages, 0);
   }
 
   /** Returns the dead-letter details for that reason, one shared object for all messages without an error. */

@@ -5,6 +5,7 @@ import { splitComposite } from '../../model/destinations/composite.ts';
 import { isTopicNote, readRouteTopic } from '../../model/destinations/topic-route.ts';
 import type { BrokerOptions } from '../../model/options.ts';
 import { boundQueues } from '../messages/enqueue-message.ts';
+import type { Queue } from '../queues/queue.ts';
 import type { ReplicatedState } from '../replicated-state.ts';
 
 type Policies = Pick<BrokerOptions, 'policyOf'>;
@@ -23,18 +24,26 @@ export function receiversOf(state: ReplicatedState, options: Policies, destinati
  * Tells whether a stream grows with a message of that size. One at its own limit removes its oldest message for the new
  * one. If another limit refused that message, the stream would stay full.
  */
-export function streamGrowthOf(
-  state: ReplicatedState,
-  options: Policies,
-  name: string,
-  size: number,
-): { readonly keepsSize: boolean; readonly keepsCount: boolean } {
+export function streamGrowthOf(state: ReplicatedState, options: Policies, name: string, size: number): Growth {
   const queue = state.queues.get(name);
-  if (queue?.isStream !== true || !queue.list.findFrom(0)) return { keepsSize: false, keepsCount: false };
-  const oldest = queue.list.size;
+  if (queue?.isStream !== true) return fullGrowth;
   const { retained, retainedBytes } = options.policyOf(name);
-  const isAtCount = queue.list.length >= (retained || Infinity);
-  const isAtSize = queue.bytes + size > (retainedBytes || Infinity);
+  return growthOf(queue, retained || Infinity, retainedBytes || Infinity, size);
+}
+
+interface Growth {
+  readonly keepsSize: boolean;
+  readonly keepsCount: boolean;
+}
+
+export const fullGrowth: Growth = { keepsSize: false, keepsCount: false };
+
+/** Like `streamGrowthOf`, for any queue that removes its oldest messages at these limits. */
+export function growthOf(queue: Queue, messagesMax: number, bytesMax: number, size: number): Growth {
+  if (!queue.list.findFrom(0)) return fullGrowth;
+  const oldest = queue.list.size;
+  const isAtCount = queue.list.length >= messagesMax;
+  const isAtSize = queue.bytes + size > bytesMax;
   return {
     keepsSize: isAtSize || (isAtCount && size <= oldest),
     keepsCount: isAtCount || (isAtSize && size >= oldest),

@@ -1,0 +1,184 @@
+import { bareName, forwardQueueName, hostOf } from '@lockstep/kernel';
+
+import type { RemoteDemandSource } from '../../links/link-port.ts';
+import type { DestinationPolicy } from '../../model/destination-policy.ts';
+import { addAmount } from '../../model/destinations/queue-amounts.ts';
+import type { QueueAmounts } from '../../model/destinations/queue-amounts.ts';
+import type { BrokerOptions } from '../../model/options.ts';
+import type { MessageTotals } from '../../model/status.ts';
+import {
+  forwardRecordHeapBytes,
+  forwardWayHeapBytes,
+  indexBytesOf,
+  recordOverheadBytes,
+} from '../../state/limits/costs.ts';
+import type { ReplicatedState } from '../../state/replicated-state.ts';
+import { boundOf, capacityOf, costOfOwner, forwardShare, hostOwnerOf } from './bounds.ts';
+import type { Owner, Resource } from './bounds.ts';
+import { removesOldest } from './queue-limits.ts';
+import type { QueueConsumers } from './queue-limits.ts';
+
+/** What the queue of a connected broker may hold while the forward queues are beyond their share. */
+const window: MessageTotals = { messages: 4000, bytes: 4 * 1024 * 1024 };
+/** All windows together take at most this part of each resource. */
+const windowShare = 0.1;
+/** Messages in transit fill only this part of a forward queue's limit. The rest is for this broker's producers. */
+const transitShare = 0.5;
+/** A broker that has stored nothing for this long takes no messages. A sender's fifth retry comes a little later. */
+const stuckMs = 25_000;
+/** A sender that still has messages repeats them within this time. */
+const retryMsMax = 90_000;
+
+const nothing: MessageTotals = { messages: 0, bytes: 0 };
+
+/** A time in which a forward queue has refused messages in transit, and none of its own has arrived. */
+interface Standstill {
+  readonly forwarded: number;
+  readonly sinceMs: number;
+  refusedMs: number;
+}
+
+/** The exceptions to the limits for messages on their way to other brokers (ADR 0055). */
+export class ForwardLimits {
+  /** Null: the links are not open, so no broker is connected. */
+  links: RemoteDemandSource | null = null;
+  readonly #state: ReplicatedState;
+  readonly #options: BrokerOptions;
+  readonly #consumers: () => QueueConsumers;
+  readonly #reserved: QueueAmounts;
+  readonly #standstills = new Map<string, Standstill>();
+  /** The copies that were bound to links at that position, by forward queue. */
+  #inTransfer: { readonly applied: number; readonly amounts: QueueAmounts } | null = null;
+
+  /** `reserved`: see `NetCost.passing`. */
+  constructor(state: ReplicatedState, options: BrokerOptions, consumers: () => QueueConsumers, reserved: QueueAmounts) {
+    this.#state = state;
+    this.#options = options;
+    this.#consumers = consumers;
+    this.#reserved = reserved;
+  }
+
+  /**
+   * Whether these forward queues may grow beyond the share. A message then waits only for its own broker's queue at the
+   * next hop, which no backlog for another broker can fill.
+   */
+  fitsWindows(added: QueueAmounts): boolean {
+    for (const [queue, amount] of added) {
+      if (this.links?.isReachable(bareName(queue), hostOf(queue)) !== true) return false;
+      const held = this.countHeld(queue);
+      const messages = held.messages + amount.messages;
+      const storeBytes = held.bytes + amount.bytes + messages * recordOverheadBytes;
+      const limit = this.#windowOf(hostOf(queue));
+      if (messages > 1 && (messages > limit.messages || storeBytes > limit.bytes)) return false;
+    }
+    return true;
+  }
+
+  /**
+   * Returns by how much received messages may exceed the bound of the broker or a host. After an upgrade, or with a lower
+   * limit, backlogs can fill both ends of a link. Neither could then shrink before the other.
+   */
+  allowanceOf(owner: Owner, resource: Resource): number {
+    const { costs } = this.#state;
+    const own = costOfOwner(costs, { kind: 'forwards', within: hostOwnerOf(owner) })[resource];
+    if (own === 0 || resource === 'heapBytes') return 0;
+    const bound = boundOf(this.#options, owner, resource, costOfOwner(costs, owner)[resource], costs.all);
+    const excess = own - (forwardShare + windowShare) * bound;
+    return excess > 0 ? Math.min(excess, windowShare * bound) : 0;
+  }
+
+  /**
+   * Whether a topic's message in transit stays at the previous broker, because the forward queue would miss it or remove
+   * another one. `QueueLimits` decides for a queue with `rejectsTopics`.
+   */
+  refusesTransit(queue: string, size: number): boolean {
+    if (!this.#options.hasQueueLimits()) return false;
+    const policy = this.#options.policyOf(queue);
+    if (policy.rejectsTopics || (policy.messagesMax === Infinity && policy.bytesMax === Infinity)) return false;
+    const held = this.countHeld(queue);
+    if (held.messages > 0 && exceeds(held, size, policy, transitShare)) return !this.#isStuck(queue);
+    this.#standstills.delete(queue);
+    return false;
+  }
+
+  /** Like `refusesTransit`, for a message of an ordinary queue that no local consumer would take at once. */
+  refusesQueued(queue: string, size: number): boolean {
+    const { links } = this;
+    const policy = this.#options.policyOf(queue);
+    if (links === null || !removesOldest(policy)) return false;
+    const consumers = this.#consumers();
+    const arriving = this.#reserved.get(queue) ?? nothing;
+    if (!exceeds(sumOf(consumers.countForLimits(queue, policy), arriving), size, policy, 1)) return false;
+    if (consumers.countTakenAtOnce(queue, size) > arriving.messages) return false;
+    const remote = links.consumersFor(queue);
+    // A link with credit has passed over the waiting messages, so they will not make room.
+    const isIdle = arriving.messages === 0 && !consumers.isDispatching(queue);
+    return remote.length > 0 && !(isIdle && remote.some(({ link }) => links.hasCredit(queue, link)));
+  }
+
+  /** Counts the messages of a forward queue, with those that will enter it and those that a link may return to it. */
+  countHeld(name: string): MessageTotals {
+    const queue = this.#state.queues.get(name);
+    const waiting = { messages: queue?.list.length ?? 0, bytes: queue?.bytes ?? 0 };
+    return sumOf(sumOf(waiting, this.#reserved.get(name)), this.#countInTransfer().get(name));
+  }
+
+  /** A refusal stops the topic for all brokers behind this one. So it ends if the queue's own broker takes nothing. */
+  #isStuck(queue: string): boolean {
+    const { links } = this;
+    const [broker, host] = [bareName(queue), hostOf(queue)];
+    // The senders lose their routes too, and then keep the broker's messages by themselves.
+    if (links?.isReachable(broker, host) !== true) return false;
+    if (this.#state.queues.get(queue)?.paused === true) return true;
+    const nowMs = this.#options.monotonicMs();
+    const forwarded = this.#state.accounts.all.get(queue)?.left.forwarded ?? 0;
+    const known = this.#standstills.get(queue);
+    if (known?.forwarded !== forwarded || nowMs - known.refusedMs > retryMsMax) {
+      this.#standstills.set(queue, { forwarded, sinceMs: nowMs, refusedMs: nowMs });
+      return false;
+    }
+    known.refusedMs = nowMs;
+    return nowMs - known.sinceMs >= stuckMs && !links.isLineBusy(broker, host);
+  }
+
+  #windowOf(host: string): MessageTotals {
+    const options = this.#options;
+    const part = windowShare / Math.max(1, this.#state.messages.directory.forwardQueues.size);
+    const byIndex = capacityOf(options, 'indexBytes') / indexBytesOf(1, 0);
+    const byHeap = capacityOf(options, 'heapBytes') / (forwardRecordHeapBytes + forwardWayHeapBytes);
+    return {
+      messages: Math.min(window.messages, part * byIndex, part * byHeap),
+      bytes: Math.min(window.bytes, part * capacityOf(options, 'storeBytes'), part * options.hostBytesMax(host)),
+    };
+  }
+
+  #countInTransfer(): QueueAmounts {
+    const { applied, links } = this.#state;
+    if (this.#inTransfer?.applied === applied) return this.#inTransfer.amounts;
+    const amounts: QueueAmounts = new Map();
+    for (const { series, reroutedUpTo } of links.bound.values()) {
+      // The copies of a link are of one virtual host, so any of their topics gives the names of the queues.
+      const byBroker: QueueAmounts = new Map();
+      let topic = '';
+      for (let number = Math.max(series.settled, reroutedUpTo) + 1; number <= series.last; number++) {
+        const { forward, size } = series.at(number)!;
+        if (forward === null || forward.to.length === 0) continue;
+        topic = forward.topic;
+        for (const [broker] of forward.to) addAmount(byBroker, broker, 1, size);
+      }
+      for (const [broker, { messages, bytes }] of byBroker)
+        addAmount(amounts, forwardQueueName(topic, broker), messages, bytes);
+    }
+    this.#inTransfer = { applied, amounts };
+    return amounts;
+  }
+}
+
+function sumOf(one: MessageTotals, other: MessageTotals = nothing): MessageTotals {
+  return { messages: one.messages + other.messages, bytes: one.bytes + other.bytes };
+}
+
+/** Whether one more message of that size would exceed that part of the policy's limits. */
+function exceeds(held: MessageTotals, size: number, policy: DestinationPolicy, part: number): boolean {
+  return held.messages + 1 > part * policy.messagesMax || held.bytes + size > part * policy.bytesMax;
+}

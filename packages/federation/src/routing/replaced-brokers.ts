@@ -1,0 +1,94 @@
+import { compareStamps } from '@lockstep/core';
+import type { ForwardPort, RemoteInterest } from '@lockstep/core';
+import { bareName, forwardQueueName, hostOf, inHost, plainName, temporaryDestinationDemand } from '@lockstep/kernel';
+
+import { isPresence, presenceIn } from '../demand/demand-route.ts';
+import type { DemandChange, NetworkDemand } from '../demand/network-demand.ts';
+import type { InterestSynchronizer } from './interest-synchronizer.ts';
+
+/** The name of a broker's forward queue in a virtual host. */
+export function forwardQueueIn(host: string, broker: string): string {
+  return forwardQueueName(inHost(host, temporaryDestinationDemand), broker);
+}
+
+/** Whether the interest is of a former cluster whose messages are kept. The present cluster cannot change or end it. */
+export function isKeptInterest(
+  { kept }: ForwardPort,
+  { destination, broker, durable, since }: RemoteInterest,
+): boolean {
+  return kept.size > 0 && durable && since[0] < (kept.get(forwardQueueName(destination, broker))?.incarnation ?? 0);
+}
+
+/**
+ * Keeps the backlog of a broker in whose place an unrelated cluster has connected (ADR 0055). For example:
+ *
+ * 1. Lyon has subscribed durably as incarnation 100, and goes down. 200 messages wait for it.
+ * 2. Lyon starts without its volume, and announces that it was founded as incarnation 150. It cannot know the interest
+ *    of incarnation 100, so its silence ends nothing. The 200 messages stay, and it gets only later ones that it wants.
+ * 3. Lyon starts with its volume, and announces that it was founded as incarnation 100. It gets the rest.
+ */
+export class ReplacedBrokers {
+  readonly #forwards: ForwardPort;
+  readonly #demand: NetworkDemand;
+  readonly #interests: InterestSynchronizer;
+  /** The queues whose kept messages are being deleted. */
+  readonly #discarded = new Set<string>();
+
+  constructor(forwards: ForwardPort, demand: NetworkDemand, interests: InterestSynchronizer) {
+    this.#forwards = forwards;
+    this.#demand = demand;
+    this.#interests = interests;
+  }
+
+  /** Call it before the interests learn of these changes. Returns the interests that are no longer kept as they were. */
+  update(changes: readonly DemandChange[]): readonly DemandChange[] {
+    const ended = new Set<string>();
+    for (const { destination, broker } of changes) {
+      if (!isPresence(destination) && plainName(destination) !== temporaryDestinationDemand) continue;
+      const queue = forwardQueueIn(hostOf(destination), broker);
+      if (this.#examine(queue) === 'returned') ended.add(queue);
+    }
+    for (const [queue, { through }] of this.#forwards.kept) if (this.#isGone(queue, through)) ended.add(queue);
+    return [...ended].flatMap((queue) => {
+      this.#forwards.keep(queue, 0);
+      this.#discarded.delete(queue);
+      this.#interests.recheck();
+      return this.#interests.durableOf(bareName(queue), hostOf(queue));
+    });
+  }
+
+  /** Deletes the messages that the queue keeps for a former cluster. */
+  discard(queue: string): void {
+    const kept = this.#forwards.kept.get(queue);
+    if (kept === undefined) return;
+    this.#forwards.purge(queue, kept.through);
+    this.#discarded.add(queue);
+  }
+
+  /** Begins to keep the queue's messages if its broker has been replaced. `returned`: the former cluster is back. */
+  #examine(queue: string): 'returned' | null {
+    const [broker, host] = [bareName(queue), hostOf(queue)];
+    const founded = this.#findFounding(broker, host);
+    const kept = this.#forwards.kept.get(queue);
+    if (founded === null || founded === kept?.incarnation || !this.#forwards.mayRemove) return null;
+    if (!this.#forwards.holdsMessages(queue)) return null;
+    const isReplaced = founded > 0 && this.#interests.durableOf(broker, host).some(({ since }) => since[0] < founded);
+    if (!isReplaced) return kept === undefined ? null : 'returned';
+    this.#forwards.keep(queue, founded);
+    this.#discarded.delete(queue);
+    return null;
+  }
+
+  /** Returns what the broker has last announced as its first incarnation; null: it can't be reached. */
+  #findFounding(broker: string, host: string): number | null {
+    const [latest] = [presenceIn(host), inHost(host, temporaryDestinationDemand)]
+      .flatMap((destination) => this.#demand.findRoute(destination, broker)?.route ?? [])
+      .sort((one, other) => compareStamps(other.since, one.since));
+    return latest === undefined ? null : (latest.want?.founded ?? 0);
+  }
+
+  #isGone(queue: string, through: number): boolean {
+    if (!this.#forwards.holdsMessages(queue)) return true;
+    return this.#discarded.has(queue) && (this.#forwards.next(queue, 0)?.position ?? Infinity) > through;
+  }
+}
