@@ -31,6 +31,26 @@ function after(file: string, text: string, code: string): SourceEdit {
 /** Bugs in links between brokers. This module must not load the edited code. */
 export const networkMutants: readonly NetworkMutant[] = [
   broken(
+    'the forward queues have no share',
+    { shape: 'pair', outage: { limit: 'store', event: 'none' } },
+    after('core/build/src/master/limits/forward-limits.js', 'fitsWindows(added) {', 'return true;'),
+  ),
+  broken(
+    'a full forward queue takes messages in transit',
+    { shape: 'star', outage: { limit: 'drop-oldest', event: 'none' } },
+    after('core/build/src/master/limits/forward-limits.js', 'refusesTransit(queue, size) {', 'return false;'),
+  ),
+  broken(
+    'an empty broker passes for its former cluster',
+    { shape: 'pair', outage: { limit: 'wait', event: 'empty' } },
+    after(port, 'get foundedAs() {', 'return 0;'),
+  ),
+  broken(
+    'a collecting queue announces no demand',
+    { shape: 'pair', outage: { limit: 'wait', event: 'none' } },
+    after('core/build/src/state/declarations/declarations.js', 'onlyCollects(queue) {', 'return false;'),
+  ),
+  broken(
     'routes are not checked for loops',
     { ...quiet, shape: 'ring' },
     {

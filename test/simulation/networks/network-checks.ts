@@ -1,4 +1,5 @@
 import { destroyingReasons } from '@lockstep/core';
+import type { SimWorld } from '@lockstep/testkit';
 
 import { findLost } from '../../history/delivery-rules.ts';
 import type { HistoryEvent } from '../../history/history.ts';
@@ -7,6 +8,7 @@ import { findMissed } from '../../history/topic-rules.ts';
 import { retainedTopics } from '../features/policies.ts';
 import { InvariantViolation } from '../invariants.ts';
 import { findDifference } from '../run-seed.ts';
+import type { stepper } from '../run-seed.ts';
 import type { LinkWatch } from './link-watch.ts';
 import type { NetworkHistory } from './network-history.ts';
 import type { LinkPlan } from './network-scenario.ts';
@@ -14,6 +16,29 @@ import { queues } from './network-workload.ts';
 import { coverageOf } from './receivers.ts';
 import type { Receiver } from './receivers.ts';
 import type { SimBroker } from './sim-broker.ts';
+
+interface Goal {
+  readonly invariant: string;
+  /** Describes what is missing; null: the goal is reached. */
+  readonly missing: () => string | null;
+  readonly withinMs: number;
+}
+
+/** Runs a network until it reaches the goal. The invariant is broken if that takes too long. */
+export function reachGoal(
+  step: ReturnType<typeof stepper>,
+  { simulation }: SimWorld,
+  watch: LinkWatch,
+  { invariant, missing, withinMs }: Goal,
+): Promise<void> {
+  const endMs = simulation.nowMs + withinMs;
+  return step(() => {
+    if (watch.violation !== null) throw watch.violation;
+    const missingNow = missing();
+    if (missingNow !== null && simulation.nowMs > endMs) throw new InvariantViolation(invariant, missingNow);
+    return missingNow;
+  }, Infinity);
+}
 
 /** Describes a broker that still has a message, lacks a link, or whose nodes differ; null if there is none. */
 export function findStranded(brokers: readonly SimBroker[]): string | null {

@@ -18,12 +18,22 @@ export interface LinkPlan {
   readonly exclude?: readonly string[];
   readonly inFlightMax: number;
   readonly preferLocal: boolean;
+  /** Absent: no limit. */
+  readonly bytesPerSecondMax?: number;
   /** The virtual host at both ends. Absent: the default one. */
   readonly host?: string;
 }
 
 /** Actions of operators that may lose or repeat messages. A run has at most one kind. */
 export type Intervention = 'release' | 'repair' | 'restore';
+
+/** The same as `NetworkChoices`, for a long outage of one broker. */
+export interface OutageChoices {
+  /** A small index or store, or the `whenFull` of a small limit for each forward queue. */
+  readonly limit?: 'index' | 'store' | 'drop-oldest' | 'wait' | 'reject-publish';
+  /** While the backlogs drain, a master is killed or the line breaks. Or the broker first returns with an empty disk. */
+  readonly event?: 'none' | 'kill' | 'break' | 'empty';
+}
 
 /** The choices that a test or a deliberate bug can make instead of the seed. */
 export interface NetworkChoices {
@@ -33,6 +43,7 @@ export interface NetworkChoices {
   readonly intervention?: Intervention | null;
   /** The most routes in one part of an announcement. No seed has enough demand to exceed the product's limit. */
   readonly announcedRoutesMax?: number;
+  readonly outage?: OutageChoices;
 }
 
 /** The parameters of a network that its seed selects, except for the faults and the behaviour of single clients. */

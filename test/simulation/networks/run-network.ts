@@ -13,12 +13,14 @@ import {
   findStranded,
   findWrongDemand,
   listLosses,
+  reachGoal,
 } from './network-checks.ts';
 import { NetworkHistory } from './network-history.ts';
 import { NetworkNemesis } from './network-nemesis.ts';
 import { drawNetwork } from './network-scenario.ts';
 import type { NetworkChoices, NetworkScenario } from './network-scenario.ts';
 import { NetworkWorkload } from './network-workload.ts';
+import { runOutage } from './run-outage.ts';
 import { SimBroker } from './sim-broker.ts';
 
 export interface NetworkOptions extends Pick<SeedOptions, 'seed' | 'log'> {
@@ -34,9 +36,14 @@ export interface NetworkOptions extends Pick<SeedOptions, 'seed' | 'log'> {
 const convergeMs = 120_000;
 /** The links are idle after this time without a frame. */
 const idleMs = 1500;
+/** One seed of this many has a long outage in place of many short faults. */
+const outageEvery = 5;
 
 /** Runs a network of logical brokers with clients and faults, all selected by one seed, and checks it after every step. */
 export async function runNetwork(options: NetworkOptions): Promise<SeedReport> {
+  const { seed, choices = {} } = options;
+  const hasOutage = Object.keys(choices).length === 0 ? seed % outageEvery === 3 : choices.outage !== undefined;
+  if (hasOutage) return runOutage(options, choices);
   const run = new NetworkRun(options);
   try {
     await run.load(options.choices?.faults);
@@ -169,16 +176,7 @@ class NetworkRun {
     return this.#reach('time passes', () => (simulation.nowMs >= endMs ? null : 'it does not'));
   }
 
-  /** Runs until `missing` returns null. The invariant is broken if that takes too long. */
   #reach(invariant: string, missing: () => string | null): Promise<void> {
-    const { simulation } = this.#world;
-    const endMs = simulation.nowMs + convergeMs;
-    return this.#step(() => {
-      const { violation } = this.#watch;
-      if (violation !== null) throw violation;
-      const missingNow = missing();
-      if (missingNow !== null && simulation.nowMs > endMs) throw new InvariantViolation(invariant, missingNow);
-      return missingNow;
-    }, Infinity);
+    return reachGoal(this.#step, this.#world, this.#watch, { invariant, missing, withinMs: convergeMs });
   }
 }

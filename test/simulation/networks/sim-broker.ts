@@ -20,6 +20,8 @@ export interface NetworkContext {
   readonly scenario: NetworkScenario;
   readonly watch: LinkWatch;
   readonly log: ((node: string) => Logger) | null;
+  /** Changes the options of each node. */
+  readonly configure?: (options: BrokerNodeOptions) => BrokerNodeOptions;
 }
 
 /** A logical broker of a network: a simulated cluster with links, and the checks of that cluster. */
@@ -66,12 +68,11 @@ export class SimBroker {
   }
 
   #createCluster(): SimCluster {
-    const { world, scenario, watch, log } = this.#context;
+    const { world, scenario, watch, log, configure = (same) => same } = this.#context;
     const settings = scenario.links.filter(({ from }) => from === this.id).map((link) => settingsOf(link, scenario));
     const { announcedRoutesMax } = scenario;
     const options = (plain: BrokerNodeOptions): BrokerNodeOptions => ({
-      ...plain,
-      broker: this.id as BrokerId,
+      ...configure({ ...plain, broker: this.id as BrokerId }),
       network: watch.network(this.id, plain.network, linkPort),
       listeners: [...plain.listeners, { kind: 'stomp', listen: { host: plain.node, port: linkPort }, advertise: null }],
       links: { settings, ...(announcedRoutesMax !== undefined && { announcedRoutesMax }) },
@@ -104,7 +105,7 @@ export function settingsOf(link: LinkPlan, { brokers }: Pick<NetworkScenario, 'b
     tls: { ca: null, cert: null, key: null },
     inFlightMax: link.inFlightMax,
     replayDelayMs: 100,
-    bytesPerSecondMax: Infinity,
+    bytesPerSecondMax: link.bytesPerSecondMax ?? Infinity,
     messageBytesMax: Infinity,
   };
 }
