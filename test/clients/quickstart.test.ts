@@ -9,6 +9,7 @@ import { until } from '../harness/until.ts';
 const hosts = await PrivateHosts.make(['host'], t.testdir({}));
 t.teardown(() => hosts.remove());
 const terminal = async (name: string): Promise<Terminal> => Terminal.open(hosts, 'host', '/opt/lockstep', name);
+const networkGuide = (): Guide => new Guide('docs/start/quickstart.md', 'A network of brokers');
 
 t.test('the commands of README.md work', async (t) => {
   const guide = new Guide('README.md');
@@ -29,7 +30,7 @@ t.test('the commands of README.md work', async (t) => {
 t.test('the commands of docs/start/quickstart.md work', async (t) => {
   const guide = new Guide('docs/start/quickstart.md');
   const [first, second, third] = [await terminal('one'), await terminal('two'), await terminal('three')];
-  first.start(guide.next('run cluster'));
+  first.start(`${guide.next('run cluster')}\necho 'the ports are free'`);
   await first.shows(/^ready failover:/m);
   const output = await second.run(guide.next('lockstep send'));
   t.match(output, /^hello$/m, 'the message arrives');
@@ -56,5 +57,29 @@ t.test('the commands of docs/start/quickstart.md work', async (t) => {
   await first.shows(/a was ended by SIGKILL/);
   const status = await third.run('node packages/broker/bin/lockstep.js status');
   t.match(status, /node a does not answer, so node ([bc]) was asked.*broker lockstep: node \1 /s);
+  first.type('q');
+  await first.shows(/the ports are free/);
+  t.same(guide.rest, networkGuide().rest, 'every other command was run');
+});
+
+t.test('the network of the quickstart works', async (t) => {
+  const guide = networkGuide();
+  const [first, second] = [await terminal('four'), await terminal('five')];
+  first.start(guide.next('--brokers 3'));
+  await first.shows(/^network: http:\/\/127.0.0.1:8161\/#\/links/m);
+  let output = await second.run(guide.next('/queue/jobs --follow'));
+  const jobs = guide.next('lockstep links');
+  const repeatUntil = async (commands: string, wanted: RegExp): Promise<unknown> =>
+    until(`${wanted}`, async () => wanted.test((output += await second.run(commands))));
+  await repeatUntil(jobs, /a got job.*b got job|b got job.*a got job/s);
+  t.match(output, /^a\/c +up .* 0 +0 +0\s+b\/c +up .* 0 +0 +0\s/m, 'nothing reaches c');
+  await second.run(guide.next('c got'));
+  await repeatUntil(jobs, /c got job/);
+  await second.run(guide.next('/topic/news --follow'));
+  await repeatUntil(guide.next('/topic/news extra'), /(?:extra.*){3}/s);
+  first.type('b');
+  await first.shows(/broker b was stopped/);
+  first.type('b');
+  await first.shows(/b1 is the master/);
   t.same(guide.rest, [], 'every command was run');
 });

@@ -13,20 +13,28 @@ import {
   programVersion,
 } from '@lockstep/platform/program';
 
-import { clusterLayout, claimClusterDirectory, findTakenPort } from './cluster/cluster-layout.ts';
+import { defaultClusterDirectory, defaultNetworkDirectory } from './cluster/cluster-file.ts';
+import { clusterLayout, claimClusterDirectory, clusterUri, findTakenPort } from './cluster/cluster-layout.ts';
 import type { NodeLayout } from './cluster/cluster-layout.ts';
 import { LocalCluster } from './cluster/local-cluster.ts';
+import type { LocalClusterOptions } from './cluster/local-cluster.ts';
+import { LocalNetwork } from './cluster/local-network.ts';
+import { brokerLayouts, parseNetworkPlan } from './cluster/network-shapes.ts';
+import type { NetworkPlan } from './cluster/network-shapes.ts';
 import { watchRunners } from './cluster/runner-parents.ts';
 
 export interface ClusterFlags {
-  readonly nodes: string;
+  readonly nodes?: string;
+  readonly brokers?: string;
+  readonly shape?: string;
   readonly basePort?: string;
-  readonly data: string;
+  readonly data?: string;
   readonly fresh?: boolean;
 }
 
 const KEYS =
   'keys: k kill the master · p pause the master · r revive nodes that are down · s send a few messages · q quit';
+const NO_KEYS = 'SIGINT or SIGTERM stops the cluster';
 const DEMO_QUEUE = queueNamed('demo');
 const DEMO_MESSAGES = 5;
 
@@ -34,20 +42,28 @@ function printEvent(line: string): void {
   printText(`${new Date().toTimeString().slice(0, 8)}  ${line}`);
 }
 
-function createLayout(flags: ClusterFlags): readonly NodeLayout[] {
+function createLayout(flags: ClusterFlags): { layout: readonly NodeLayout[]; plan: NetworkPlan | null } {
   try {
-    return clusterLayout(
-      Number(flags.nodes),
+    const plan = parseNetworkPlan(flags.brokers, flags.shape);
+    const layout = clusterLayout(
+      Number(flags.nodes ?? (plan === null ? 3 : 1)),
       flags.basePort === undefined ? undefined : parseWholeNumber('--base-port', flags.basePort, 1),
+      plan?.brokers,
     );
+    return { layout, plan };
   } catch (error) {
     throw new CommandError(exitCodes.usage, (error as Error).message, error);
   }
 }
 
-async function claimDirectory(data: string, layout: readonly NodeLayout[], fresh: boolean): Promise<DataLock> {
+async function claimDirectory(
+  data: string,
+  layout: readonly NodeLayout[],
+  fresh: boolean,
+  shape?: string,
+): Promise<DataLock> {
   try {
-    return await claimClusterDirectory(data, layout, fresh);
+    return await claimClusterDirectory(data, layout, fresh, shape);
   } catch (error) {
     const hint =
       error instanceof DataLockedError ? ', which runs a cluster there: select another directory with --data' : '';
@@ -72,36 +88,72 @@ async function sendDemoMessages({ uri, master }: LocalCluster): Promise<void> {
   }
 }
 
-function handleKeys(cluster: LocalCluster, quit: () => void): void {
+/** `network`: the brokers of which `cluster` is the first; null: it is alone. */
+function handleKeys(cluster: LocalCluster, network: LocalNetwork | null, keysText: string, quit: () => void): void {
   const { stdin } = process;
   if (!stdin.isTTY) return;
+  const all = network ?? cluster;
   stdin.setRawMode(true);
   stdin.setEncoding('utf8').on('data', (keys: string) => {
     for (const key of keys) {
-      if (key === 'k') void cluster.killMaster();
+      if (network?.has(key) === true) void network.toggle(key);
+      else if (key === 'k') void cluster.killMaster();
       else if (key === 'p') cluster.pauseMaster();
-      else if (key === 'r') void cluster.revive();
+      else if (key === 'r') void all.revive();
       else if (key === 's') void sendDemoMessages(cluster);
       else if (key === 'q' || key === '\u0003' || key === '\u0004') quit();
-      else if (key >= ' ' || key === '\r') printEvent(`${cluster.summary}   (${KEYS})`);
+      else if (key >= ' ' || key === '\r') printEvent(`${all.summary}   (${keysText})`);
     }
   });
 }
 
-function printAddresses(cluster: LocalCluster, layout: readonly NodeLayout[], data: string): void {
-  printText(`ready ${cluster.uri}`);
+function printNodes(layout: readonly NodeLayout[], data: string): void {
   printText(`WebSocket: ${layout.map(({ id, ws }) => `${id} ws://${ws}`).join('  ')}`);
   printText(`console: ${layout.map(({ id, admin }) => `${id} http://${admin}/`).join('  ')}`);
   const ids = layout.map(({ id }) => id).join(',');
   printText(`logs: ${data}/${layout.length > 1 ? `{${ids}}` : ids}.log`);
-  printText(process.stdin.isTTY ? KEYS : 'SIGINT or SIGTERM stops the cluster');
+}
+
+type StartOptions = Omit<LocalClusterOptions, 'onReady'>;
+
+function startBroker(options: StartOptions, quit: () => void): LocalCluster {
+  const { layout, data } = options;
+  const size = layout.length === 1 ? 'one node' : `${layout.length} nodes`;
+  printEvent(`Lockstep ${programVersion()}: starting ${size}, with data in ${data}`);
+  const onReady = (): void => {
+    printText(`ready ${clusterUri(layout)}`);
+    printNodes(layout, data);
+    printText(process.stdin.isTTY ? KEYS : NO_KEYS);
+  };
+  const nodes = new LocalCluster({ ...options, onReady });
+  handleKeys(nodes, null, KEYS, quit);
+  return nodes;
+}
+
+function startNetwork(options: StartOptions, { shape }: NetworkPlan, quit: () => void): LocalNetwork {
+  const { layout, data } = options;
+  const brokers = brokerLayouts(layout, shape);
+  const ids = brokers.map(({ id }) => id);
+  const keys = `keys: ${ids.join(', ')} stop or revive that broker · k kill the master of a · p pause it · r revive all · s send a few messages at a · q quit`;
+  printEvent(`Lockstep ${programVersion()}: starting ${ids.length} brokers as a ${shape}, with data in ${data}`);
+  const onReady = (): void => {
+    printText(`ready ${brokers.map(({ id, nodes }) => `${id} ${clusterUri(nodes)}`).join('  ')}`);
+    printText(`links: ${brokers.flatMap(({ id, linksTo }) => linksTo.map((to) => `${id}–${to}`)).join('  ')}`);
+    printText(`network: http://${layout[0]!.admin}/#/links`);
+    printNodes(layout, data);
+    printText(`configuration: ${data}/{${ids.join(',')}}.yaml`);
+    printText(process.stdin.isTTY ? keys : NO_KEYS);
+  };
+  const network = new LocalNetwork({ ...options, brokers, onReady });
+  handleKeys(network.first, network, keys, quit);
+  return network;
 }
 
 /** Runs a cluster until a signal, a key or the end of its parent stops it. @throws CommandError */
 export async function cluster(flags: ClusterFlags): Promise<void> {
-  const layout = createLayout(flags);
-  const data = resolve(flags.data);
-  const lock = await claimDirectory(data, layout, flags.fresh === true);
+  const { layout, plan } = createLayout(flags);
+  const data = resolve(flags.data ?? (plan === null ? defaultClusterDirectory : defaultNetworkDirectory));
+  const lock = await claimDirectory(data, layout, flags.fresh === true, plan?.shape);
   let end: (failure: CommandError | null) => void = () => {};
   const ended = new Promise<CommandError | null>((settle) => (end = settle));
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, () => end(null));
@@ -112,17 +164,15 @@ export async function cluster(flags: ClusterFlags): Promise<void> {
     await lock.release();
     throw new CommandError(exitCodes.failed, portProblem);
   }
-  const size = layout.length === 1 ? 'one node' : `${layout.length} nodes`;
-  printEvent(`Lockstep ${programVersion()}: starting ${size}, with data in ${data}`);
-  const nodes: LocalCluster = new LocalCluster({
+  const options: StartOptions = {
     command: [process.execPath, launcherPath()],
     layout,
     data,
     say: printEvent,
-    onReady: () => printAddresses(nodes, layout, data),
     onStartFailure: (reason) => end(new CommandError(exitCodes.failed, reason)),
-  });
-  handleKeys(nodes, () => end(null));
+  };
+  const quit = (): void => end(null);
+  const nodes = plan === null ? startBroker(options, quit) : startNetwork(options, plan, quit);
   const failure = await ended;
   if (failure === null) printEvent('stopping all nodes');
   await nodes.stop();

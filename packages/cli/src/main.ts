@@ -21,7 +21,7 @@ import type { BenchFlags } from './client/bench.ts';
 import type { BrowseFlags, ReceiveFlags } from './client/receive.ts';
 import type { SendFlags } from './client/send.ts';
 import type { ClusterFlags } from './cluster.ts';
-import { defaultClusterDirectory } from './cluster/cluster-file.ts';
+import { defaultClusterDirectory, defaultNetworkDirectory } from './cluster/cluster-file.ts';
 import { addOfflineCommands, addRestoreCommand } from './offline/commands.ts';
 import { reloadSignal } from './reload-signal.ts';
 
@@ -224,22 +224,24 @@ function addClientCommands(program: Command): void {
 function addClusterCommands(program: Command): void {
   program
     .command('cluster')
-    .description('run all nodes of a logical broker on this machine, for trials and tests')
-    .option('--nodes <n>', 'number of nodes', '3')
+    .description('run all nodes of a logical broker, or a network of brokers, on this machine, for trials and tests')
+    .option('--nodes <n>', 'number of nodes of each broker (default: 3, or 1 with --brokers)')
+    .option('--brokers <n>', 'start this many linked brokers')
+    .option('--shape <shape>', 'how the brokers are linked: ring, chain or hub (default: ring)')
     .option(
       '--base-port <port>',
       'node i: STOMP at base+10i, WebSocket at base+1+10i, peers at base+6+10i, admin at 8161+i, or base+7+10i with another base (default: 61613)',
     )
     .option(
       '--data <dir>',
-      'directory for the data and logs of the nodes, reused by later runs',
-      defaultClusterDirectory,
+      `directory for the data and logs of the nodes, reused by later runs (default: ${defaultClusterDirectory}, or ${defaultNetworkDirectory} with --brokers)`,
     )
     .option('--fresh', 'delete the data of earlier runs first')
     .addHelpText(
       'after',
       '\nPrints `ready failover:(…)` when the broker has a master. In a terminal, the keys k, p, r, s and q kill the master,' +
-        '\npause the master, revive nodes that are down, send a few messages, and quit.',
+        '\npause the master, revive nodes that are down, send a few messages, and quit.' +
+        '\nWith --brokers, it prints `ready` and all addresses when the links are up, and the key a, b, c … stops or revives\nthat broker.',
     )
     .action(async (flags: ClusterFlags) => (await import('./cluster.ts')).cluster(flags));
   addWatchCommand(program, 'status', 'show the nodes of a broker, as seen by one of them').action(

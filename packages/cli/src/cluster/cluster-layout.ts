@@ -6,12 +6,13 @@ import { join } from 'node:path';
 import { lockDataDirectory } from '@lockstep/platform';
 import type { DataLock } from '@lockstep/platform';
 
-import { readNodeIds, writeClusterFile } from './cluster-file.ts';
+import { readNodeIds, readShape, writeClusterFile } from './cluster-file.ts';
 
 const DEFAULT_BASE_PORT = 61_613;
 const FIRST_DEFAULT_ADMIN = 8161;
 const HOST = '127.0.0.1';
 const NODES_MAX = 9;
+const LETTERS = 'abcdefghi';
 
 /** Listen addresses of a node of the local cluster, as `host:port`. */
 export interface NodeLayout {
@@ -20,25 +21,34 @@ export interface NodeLayout {
   readonly ws: string;
   readonly peers: string;
   readonly admin: string;
+  /** Its logical broker, if there are several. */
+  readonly broker?: string;
 }
 
 /**
  * Assigns the ports of a local cluster: node i has STOMP at base+10i, WebSocket at base+1+10i, peers at base+6+10i, and
  * its admin port at 8161+i. With another base, the admin port is base+7+10i, so that two clusters can run side by side.
+ * With several `brokers`, each has that many nodes, and i counts through all of them.
  * @throws RangeError that names the allowed values
  */
-export function clusterLayout(nodes: number, basePort: number = DEFAULT_BASE_PORT): readonly NodeLayout[] {
+export function clusterLayout(
+  nodes: number,
+  basePort: number = DEFAULT_BASE_PORT,
+  brokers: number = 1,
+): readonly NodeLayout[] {
   if (!Number.isInteger(nodes) || nodes < 1 || nodes > NODES_MAX) {
     throw new RangeError(`--nodes: '${nodes}': must be a whole number from 1 to ${NODES_MAX}`);
   }
-  const highest = 65_535 - 10 * (nodes - 1) - 7;
+  const total = nodes * brokers;
+  const highest = 65_535 - 10 * (total - 1) - 7;
   if (!Number.isInteger(basePort) || basePort < 1 || basePort > highest) {
-    throw new RangeError(`--base-port: '${basePort}': must be a whole number from 1 to ${highest} for ${nodes} nodes`);
+    throw new RangeError(`--base-port: '${basePort}': must be a whole number from 1 to ${highest} for ${total} nodes`);
   }
-  return Array.from({ length: nodes }, (_, index) => {
+  return Array.from({ length: total }, (_, index) => {
     const admin = basePort === DEFAULT_BASE_PORT ? FIRST_DEFAULT_ADMIN + index : basePort + 7 + 10 * index;
+    const broker = LETTERS[Math.floor(index / nodes)]!;
     return {
-      id: 'abcdefghi'[index] as string,
+      ...(brokers === 1 ? { id: LETTERS[index]! } : { id: `${broker}${(index % nodes) + 1}`, broker }),
       stomp: `${HOST}:${basePort + 10 * index}`,
       ws: `${HOST}:${basePort + 1 + 10 * index}`,
       peers: `${HOST}:${basePort + 6 + 10 * index}`,
@@ -96,26 +106,38 @@ export async function findTakenPort(layout: readonly NodeLayout[]): Promise<stri
  * Locks the directory for one local cluster. With `fresh`, removes the data of the nodes of an earlier cluster, and
  * nothing else.
  * @throws DataLockedError when another cluster uses the directory
- * @throws RangeError when its data belongs to a different number of nodes
+ * @throws RangeError when its data belongs to a different number of nodes, or to a network of another `shape`
  */
 export async function claimClusterDirectory(
   directory: string,
   layout: readonly NodeLayout[],
   fresh: boolean,
+  shape?: string,
 ): Promise<DataLock> {
   mkdirSync(directory, { recursive: true, mode: 0o700 });
   const lock = await lockDataDirectory(directory);
   const ids = layout.map(({ id }) => id);
   const previousIds = readNodeIds(directory);
+  const previousShape = readShape(directory);
+  const hasOtherNodes = previousIds !== null && previousIds.join() !== ids.join();
   if (fresh) {
     for (const id of previousIds ?? []) rmSync(join(directory, id), { recursive: true, force: true });
-  } else if (previousIds !== null && previousIds.join() !== ids.join()) {
+  } else if (
+    previousIds !== null &&
+    (shape ?? previousShape) !== undefined &&
+    (hasOtherNodes || shape !== previousShape)
+  ) {
+    await lock.release();
+    throw new RangeError(
+      `${directory} holds the data of a ${previousShape ?? 'single broker'} with the nodes ${previousIds.join(', ')}: use the same --brokers, --nodes and --shape, another --data, or --fresh to delete that data`,
+    );
+  } else if (hasOtherNodes) {
     await lock.release();
     throw new RangeError(
       `--nodes: '${ids.length}': ${directory} holds the data of ${previousIds.length} nodes: use the same number, another --data, or --fresh to delete that data`,
     );
   }
   for (const id of new Set([...ids, ...(previousIds ?? [])])) rmSync(join(directory, `${id}.log`), { force: true });
-  writeClusterFile(directory, layout);
+  writeClusterFile(directory, layout, shape);
   return lock;
 }

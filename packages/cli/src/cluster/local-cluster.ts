@@ -22,6 +22,8 @@ export interface LocalClusterOptions {
   readonly command: readonly [string, ...string[]];
   readonly layout: readonly NodeLayout[];
   readonly data: string;
+  /** The configuration file of all nodes. Absent: they have none. */
+  readonly config?: string;
   readonly say: (line: string) => void;
   /** Called once, when the cluster has its first master. */
   readonly onReady: () => void;
@@ -82,6 +84,21 @@ export class LocalCluster {
     await member.process.kill();
   }
 
+  /** Whether any node is down or paused. */
+  get needsRevival(): boolean {
+    return this.#view.nodes.some(({ condition }) => condition === 'down' || condition === 'paused');
+  }
+
+  get isDown(): boolean {
+    return this.#view.nodes.every(({ condition }) => condition === 'down');
+  }
+
+  /** Kills all nodes with SIGKILL. */
+  async killAll(): Promise<void> {
+    for (const id of this.#members.keys()) this.#view.recordCondition(id, 'down', 'was killed (SIGKILL)');
+    await Promise.all([...this.#members.values()].map(({ process }) => process.kill()));
+  }
+
   /** Pauses the master with SIGSTOP. */
   pauseMaster(): void {
     if (!hasSignals()) return this.#say('this system cannot pause a process');
@@ -129,10 +146,11 @@ export class LocalCluster {
 
   #spawn(layout: NodeLayout): NodeProcess {
     const { id } = layout;
-    const { command, data } = this.#options;
+    const { command, data, config } = this.#options;
+    const args = nodeArguments(layout, this.#options.layout, join(data, id));
     return new NodeProcess({
       command,
-      args: nodeArguments(layout, this.#options.layout, join(data, id)),
+      args: config === undefined ? args : [...args, '--config', config],
       logFile: join(data, `${id}.log`),
       onLine: (text) => this.#handleLine(id, text),
       onExit: (how) => this.#handleExit(id, how),
