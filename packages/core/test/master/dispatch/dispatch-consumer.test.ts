@@ -73,7 +73,7 @@ t.test('deliveries keep their order when billions of others lie between them', a
     t.equal(list.deliveryNumber, expected);
     t.notOk(consumer.wasReported(list.deliveryNumber), 'it is later than the report');
   }
-  t.same(consumer.unacknowledged(list).toSorted(), [1, 2]);
+  t.same(new Set(consumer.unacknowledged(list)), new Set([1, 2]));
 });
 
 t.test('holder ids are unique, and start over after the highest number of 32 bits', async (t) => {
