@@ -33,6 +33,26 @@ t.test('the first message behind each loss has the gap, for every reader that cr
   t.equal(got(bench.do(read('/queue/s', 'last'))), '6');
 });
 
+t.test('each loss between the messages that a stream adopts is a gap', async (t) => {
+  let isStream = false;
+  const bench = new Bench({ policyOf: () => ({ ...defaultPolicy, isStream }), hasStreamPolicies: () => isStream });
+  bench.do(write('other'));
+  for (const body of ['1', '2']) {
+    bench.do(send('p', '/queue/q', body));
+    bench.log.propose([lostCommand, lostCommand]);
+  }
+  bench.do(send('p', '/queue/q', '3'));
+  bench.broker.replica.loseEnd();
+  restart(bench);
+  bench.do(send('p', '/queue/q', '4'));
+  isStream = true;
+  bench.broker.edge.handlePolicyChange();
+  bench.broker.master!.updateCollectors();
+  bench.pass(1100);
+  t.equal(got(bench.do(read('/queue/q', 'first'))), '1 !2 !3 !4');
+  t.equal(bench.broker.replica.state.messages.streams.records.capture().holes.length, 3, 'neighbours share a hole');
+});
+
 t.test('the RECEIPT reports a lost end that no message follows', async (t) => {
   const bench = new Bench();
   bench.do(write('1'));

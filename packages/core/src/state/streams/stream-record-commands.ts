@@ -33,7 +33,8 @@ export function applyRecordChange(state: ReplicatedState, position: number, inpu
       streams.advance(position, null);
       return streams.offsets.jump(text(), position, input.number());
     case recordChange.loss:
-      return streams.lose(position);
+      // Members of earlier versions apply this command too, and must get the same holes.
+      return streams.lose(position, streams.end);
     case recordChange.join:
       return streams.offsets.joinHistoriesAfter(input.number());
     default:

@@ -122,10 +122,10 @@ export class StreamRecords {
     this.#blur(holes.splice(Math.max(0, oldest), 1)[0]!);
   }
 
-  /** Adds a hole in all streams. It replaces one at `end`, since no message lies between the two. */
-  noteLoss(position: number, end: number): void {
+  /** Adds a hole in all streams. It replaces one at `previous`, so no message may lie between the two. */
+  noteLoss(position: number, previous: number): void {
     const last = this.#holes.at(-1);
-    if (last?.place === anyStream && last.position === end) this.#holes.pop();
+    if (last?.place === anyStream && last.position === previous) this.#holes.pop();
     this.noteHole(anyStream, position);
   }
 

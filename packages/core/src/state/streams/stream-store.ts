@@ -121,10 +121,13 @@ export class StreamStore {
     return Math.min(position, this.end + 1);
   }
 
-  /** Any stream may have lost messages between `end` and that position. */
-  lose(position: number): void {
+  /**
+   * Any stream may have lost messages at that position. The hole replaces one at `previous`. An earlier one stays,
+   * because a stream may yet adopt the messages of a queue that lie between the two.
+   */
+  lose(position: number, previous: number = position - 1): void {
     if (!this.isEnabled) return;
-    this.records.noteLoss(position, this.end);
+    this.records.noteLoss(position, previous);
     this.end = position;
     this.isEndLost = false;
   }
