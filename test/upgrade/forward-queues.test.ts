@@ -14,7 +14,10 @@ const queue = '/forward/branch';
 const [batchMessages, padding] = [10, ' '.repeat(20_000)];
 const settings = { journal: { snapshotBytes: '64KiB' } };
 
-for (const version of testedReleases)
+/** From this release on, the backlog for a linked broker is a queue that an operator can change. */
+const firstWithQueues = '0.6.0';
+
+for (const version of new Set(['0.5.0', ...testedReleases] as const))
   t.test(`the backlog of a hub of ${version} reaches its old branch, through an upgrade and a rollback`, async (t) => {
     const released = { build: await buildReleased(version) };
     const network = await Network.start([
@@ -72,7 +75,10 @@ for (const version of testedReleases)
     await lead(a);
     await sendBatch();
     t.ok((await network.depth('hub', queue)) >= sent.length, 'the new master shows the queue');
-    t.match((await lockstep('purge', queue, '--admin', `127.0.0.1:${a.adminPort}`)).stderr, 'finish the upgrade');
+    if (version < firstWithQueues) {
+      const { stderr } = await lockstep('purge', queue, '--admin', `127.0.0.1:${a.adminPort}`);
+      t.match(stderr, 'finish the upgrade');
+    }
     await visit();
     await sendBatch();
     // The old version opens the snapshot of the new one.
