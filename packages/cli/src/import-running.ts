@@ -87,7 +87,8 @@ export async function sendExport(
   machine: MachinePorts,
   isThisVersion = false,
 ): Promise<string> {
-  const [queue, select] = [readTargetQueue(flags), readItemSelector(flags)];
+  const queue = readTargetQueue(flags);
+  const select = readItemSelector(flags);
   const isWhole = queue === null && (flags.only ?? flags.host) === undefined;
   const bar = new ProgressBar('importing', flags.json === true);
   await blocks.begin();

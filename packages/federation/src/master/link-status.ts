@@ -88,7 +88,8 @@ export function absentLinks(
   return [...names]
     .filter((name) => !isKnown(name))
     .map((name) => {
-      const [series, route] = [port.state.bound(name), port.forwards.routes.ofLink(name)];
+      const series = port.state.bound(name);
+      const route = port.forwards.routes.ofLink(name);
       const peer = series?.peer.broker ?? route?.exits[0]!.peer ?? name.slice(0, name.indexOf(separator));
       return {
         name,

@@ -67,7 +67,8 @@ export class ReplacedBrokers {
 
   /** Begins to keep the queue's messages if its broker has been replaced. `returned`: the former cluster is back. */
   #examine(queue: string): 'returned' | null {
-    const [broker, host] = [bareName(queue), hostOf(queue)];
+    const broker = bareName(queue);
+    const host = hostOf(queue);
     const founded = this.#findFounding(broker, host);
     const kept = this.#forwards.kept.get(queue);
     if (founded === null || founded === kept?.incarnation || !this.#forwards.mayRemove) return null;

@@ -354,7 +354,8 @@ export class CostAdmission {
   /** `hasAllowance`: see `ForwardLimits.allowanceOf`. */
   #findExceeded(owner: Owner, added: Cost, hasAllowance = false, except: Resource | null = null): Resource | null {
     const { costs } = this.#state;
-    const [kept, reserved] = [costOfOwner(costs, owner), costOfOwner(this.reservations.costs, owner)];
+    const kept = costOfOwner(costs, owner);
+    const reserved = costOfOwner(this.reservations.costs, owner);
     for (const resource of resourcesOf(owner)) {
       if (added[resource] <= 0 || resource === except) continue;
       const bound = boundOf(this.#options, owner, resource, kept[resource], costs.all);

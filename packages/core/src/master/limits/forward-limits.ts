@@ -126,7 +126,8 @@ export class ForwardLimits {
   /** A refusal stops the topic for all brokers behind this one. So it ends if the queue's own broker takes nothing. */
   #isStuck(queue: string): boolean {
     const { links } = this;
-    const [broker, host] = [bareName(queue), hostOf(queue)];
+    const broker = bareName(queue);
+    const host = hostOf(queue);
     // The senders lose their routes too, and then keep the broker's messages by themselves.
     if (links?.isReachable(broker, host) !== true) return false;
     if (this.#state.queues.get(queue)?.paused === true) return true;

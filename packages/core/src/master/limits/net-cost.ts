@@ -211,7 +211,8 @@ export class NetCost {
       // A queue that replaces its oldest message takes no more of the share.
       const { keepsCount, keepsSize } = this.#forwardGrowthOf(name, size / count);
       if (keepsCount && keepsSize) continue;
-      const [messages, bytes] = [keepsCount ? 0 : count, keepsSize ? 0 : size];
+      const messages = keepsCount ? 0 : count;
+      const bytes = keepsSize ? 0 : size;
       growth.addMessages(messages, 0, keepsSize ? 0 : overheadBytesOf(name), Number(opens), name);
       growth.bytes = Math.max(growth.bytes, bytes);
       records = Math.max(records, messages);

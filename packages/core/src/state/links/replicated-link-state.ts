@@ -195,7 +195,8 @@ export class ReplicatedLinkState {
    * routes, and for the time when the interests that they cut off have ended.
    */
   isExcluded(destination: string, broker: string, path: readonly string[], proposed?: LinkRoutes): boolean {
-    const [routes, host] = [proposed ?? this.routes, hostOf(destination)];
+    const routes = proposed ?? this.routes;
+    const host = hostOf(destination);
     if (!routes.hasFilters(host) || routes.linksTo(destination, broker, path).length > 0) return false;
     // Demand that no known way admits has come by an unknown one.
     const isAdmitted = (demand: string): boolean =>
