@@ -53,7 +53,7 @@ t.test('`ackTimeout` of a policy takes messages from consumers that hang', async
     ],
   });
   const [site] = await SimulatedSite.start({ name: 'timeout', nodes: 1, settings });
-  const [client, deaf] = [await connectTo(site, 0, 'client-id:c\n'), await connectTo(site, 0)];
+  const [client, deaf] = [await connectTo(site, 0), await connectTo(site, 0)];
   await complete(site, deaf, subscribeFrame('/queue/auto', ''));
   deaf.stopReading();
   const held = 'ack:client-individual\n';
@@ -65,7 +65,13 @@ t.test('`ackTimeout` of a policy takes messages from consumers that hang', async
     '/topic/t': subscribeFrame('/topic/t', `${held}activemq.subscriptionName:s\n`),
   };
   const names = Object.keys(subscriptions);
-  await complete(site, client, Object.values(subscriptions).join(''));
+  // On one connection, the time of a message would wait for the older messages of the other subscriptions.
+  const workers = new Map<string, typeof client>();
+  for (const [name, frame] of Object.entries(subscriptions)) {
+    const worker = await connectTo(site, 0, `client-id:worker-${workers.size}\n`);
+    await complete(site, worker, frame);
+    workers.set(name, worker);
+  }
   await complete(
     site,
     client,
@@ -74,7 +80,7 @@ t.test('`ackTimeout` of a policy takes messages from consumers that hang', async
   await complete(site, client, subscribeFrame('/queue/auto', ''));
   await site.pass(7000);
   t.same(
-    names.map((name) => messagesOf(client, name).length),
+    names.map((name) => messagesOf(workers.get(name)!, name).length),
     [2, 2, 2, 4, 2],
   );
   t.ok((await readQueue(site, 0, 'auto')).unsettled > 0);
