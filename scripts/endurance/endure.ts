@@ -52,6 +52,9 @@ export interface EndurancePlan {
  * permanent clients.
  */
 export async function endure(brokers: Brokers, plan: EndurancePlan): Promise<readonly string[]> {
+  const churn = new NameChurn(brokers);
+  // It adds the first user, which closes the connections that the broker has accepted without users.
+  await churn.play(plan.firstChurn);
   const context = { places: brokers.places('near'), dialect: lockstepDialect };
   const permanentClients = new PermanentClients(context, plan.permanentMessages);
   const startedMs = monotonicMs();
@@ -59,8 +62,6 @@ export async function endure(brokers: Brokers, plan: EndurancePlan): Promise<rea
     await until('the permanent clients', () => permanentClients.isReady);
     permanentClients.refill();
     await until('the permanent clients', () => permanentClients.isReady);
-    const churn = new NameChurn(brokers);
-    await churn.play(plan.firstChurn);
     const probes = brokers.nodes.map((node) => new NodeProbe(brokers, node));
     const probesOf = (round: number): readonly NodeProbe[] => (plan.isMeasured?.(round) === false ? [] : probes);
     await Promise.all(probesOf(0).map(async (probe) => probe.sample()));
