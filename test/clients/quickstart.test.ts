@@ -72,7 +72,10 @@ t.test('the network of the quickstart works', async (t) => {
   const repeatUntil = async (commands: string, wanted: RegExp): Promise<unknown> =>
     until(`${wanted}`, async () => wanted.test((output += await second.run(commands))));
   await repeatUntil(jobs, /a got job.*b got job|b got job.*a got job/s);
-  t.match(output, /^a\/c +up .* 0 +0 +0\s+b\/c +up .* 0 +0 +0\s/m, 'nothing reaches c');
+  // The links are listed in the order in which they have connected.
+  const lastTable = output.slice(output.lastIndexOf('link  state'));
+  t.match(lastTable, /^a\/c +up .* 0 +0 +0\s/m, 'nothing reaches c from a');
+  t.match(lastTable, /^b\/c +up .* 0 +0 +0\s/m, 'nothing reaches c from b');
   await second.run(guide.next('c got'));
   await repeatUntil(jobs, /c got job/);
   await second.run(guide.next('/topic/news --follow'));
