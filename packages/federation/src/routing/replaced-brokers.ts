@@ -82,7 +82,8 @@ export class ReplacedBrokers {
 
   /** Returns what the broker has last announced as its first incarnation; null: it can't be reached. */
   #findFounding(broker: string, host: string): number | null {
-    const [latest] = [presenceIn(host), inHost(host, temporaryDestinationDemand)]
+    const destinations = [presenceIn(host), inHost(host, temporaryDestinationDemand)];
+    const [latest] = destinations
       .flatMap((destination) => this.#demand.findRoute(destination, broker)?.route ?? [])
       .sort((one, other) => compareStamps(other.since, one.since));
     return latest === undefined ? null : (latest.want?.founded ?? 0);

@@ -139,7 +139,8 @@ function consumerRequest<Rest>(
       rest.write(out, request);
     },
     read(frame) {
-      const [consumer, first] = [frame.number(), frame.text()];
+      const consumer = frame.number();
+      const first = frame.text();
       if (first !== '') return { consumer, destination: first, ...rest.read(frame) };
       return { consumer, client: frame.number() || 'worker', destination: frame.text(), ...rest.read(frame) };
     },

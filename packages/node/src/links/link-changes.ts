@@ -34,7 +34,8 @@ export function compareFilters(
 ): readonly FilterChange[] {
   return after.flatMap((link) => {
     const former = before.get(link.name);
-    const [old, filter] = [former && linkFilterOf(former), linkFilterOf(link)];
+    const old = former && linkFilterOf(former);
+    const filter = linkFilterOf(link);
     if (JSON.stringify(old?.options) === JSON.stringify(filter.options)) return [];
     const stopped = old?.findStoppedTopics(filter) ?? [];
     const warning = `the new filter stops topics of ${formatList(stopped)}. Other brokers destroy the messages of these topics that wait for this link, and the preview does not count them: look at the /forward/ queues there first`;
