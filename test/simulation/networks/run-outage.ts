@@ -139,7 +139,7 @@ class OutageRun {
     const jobs = worker.doubled.filter((id) => event !== 'empty' || !worker.marked.has(id));
     const doubled = [...jobs, ...this.#sites.flatMap(({ subscriber }) => subscriber.doubled)];
     if (doubled.length > 0) throw new InvariantViolation('a repetition is marked', doubled.join(', '));
-    if (event === 'none' && this.#scenario.hasSingleRoutes) this.#checkOrder();
+    if (event !== 'empty' && this.#scenario.hasSingleRoutes) this.#checkOrder();
   }
 
   report(seed: number, violation: SeedReport['violation']): SeedReport {

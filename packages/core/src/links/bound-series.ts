@@ -22,10 +22,13 @@ export class BoundSeries<T> {
    * series from it.
    */
   readonly peer: LinkedBroker;
-  readonly #items = new Map<number, T>();
+  /** The bound messages, from number `#settled + 1` on. */
+  readonly #items: T[] = [];
+  /** For each of them, `#settledBefore` when it was bound. */
+  readonly #settledAtBinding: number[] = [];
   #settled = 0;
+  /** The value of `#settled` before its last change, or 0. Not part of the replicated state. */
   #settledBefore = 0;
-  #last = 0;
 
   constructor(id: SeriesId, peer: LinkedBroker) {
     this.id = id;
@@ -35,7 +38,7 @@ export class BoundSeries<T> {
   /** Restores a series from a snapshot: the numbers up to `settled` are settled, and `items` are bound after them. */
   static restore<T>(id: SeriesId, peer: LinkedBroker, settled: number, items: Iterable<T>): BoundSeries<T> {
     const series = new BoundSeries<T>(id, peer);
-    series.#settled = series.#last = settled;
+    series.#settled = settled;
     for (const item of items) series.bind(item);
     return series;
   }
@@ -46,20 +49,24 @@ export class BoundSeries<T> {
   }
 
   /**
-   * The value of `settled` before its last change, or 0. The receiver keeps its refusals after this number, so that a
-   * repair that loses the last answer can ask for it again. Not part of the replicated state.
+   * The number that the transfer of a bound message reports as settled. It tells the receiver two things:
+   *
+   * - It may forget its refusals up to there. The number lags by one answer, so that a repair that loses the last answer
+   *   can ask for it again.
+   * - These refused messages were back in their queues when this one was chosen, so it does not overtake them. The
+   *   number therefore dates from the binding, however late and often the message is sent.
    */
-  get settledBefore(): number {
-    return this.#settledBefore;
+  settledFor(number: number): number {
+    return this.#settledAtBinding[number - this.#settled - 1]!;
   }
 
   /** The last assigned number; equal to `settled` if no message is bound. */
   get last(): number {
-    return this.#last;
+    return this.#settled + this.#items.length;
   }
 
   get size(): number {
-    return this.#items.size;
+    return this.#items.length;
   }
 
   /** Returns the bound messages by number; the first number is `settled + 1`. */
@@ -68,14 +75,14 @@ export class BoundSeries<T> {
   }
 
   at(number: number): T | undefined {
-    return this.#items.get(number);
+    return number > this.#settled ? this.#items[number - this.#settled - 1] : undefined;
   }
 
   /** Binds a message and returns its number. */
   bind(item: T): number {
-    this.#items.set(++this.#last, item);
-    this.#assertConsecutive();
-    return this.#last;
+    this.#items.push(item);
+    this.#settledAtBinding.push(this.#settledBefore);
+    return this.last;
   }
 
   /**
@@ -83,19 +90,18 @@ export class BoundSeries<T> {
    * effect.
    */
   settle(upTo: number, refused: readonly RefusedNumber[]): ReleasedMessages<T> {
-    assert(upTo <= this.#last, 'the receiver has settled a number that was never assigned');
+    assert(upTo <= this.last, 'the receiver has settled a number that was never assigned');
     const gone: { item: T; number: number }[] = [];
     const back: { item: T; reason: RefusedNumber['reason'] }[] = [];
-    if (this.#settled < upTo) this.#settledBefore = this.#settled;
-    while (this.#settled < upTo) {
-      const number = ++this.#settled;
-      const item = this.#items.get(number)!;
-      this.#items.delete(number);
-      const refusal = refused.find((one) => one.number === number);
-      if (refusal === undefined) gone.push({ item, number });
-      else back.push({ item, reason: refusal.reason });
+    if (upTo <= this.#settled) return { gone, back };
+    const reasons = reasonsByNumber(refused);
+    let number = this.#settled;
+    this.#settledBefore = this.#settled;
+    for (const item of this.#releaseUpTo(upTo)) {
+      const reason = reasons.get(++number);
+      if (reason === undefined) gone.push({ item, number });
+      else back.push({ item, reason });
     }
-    this.#assertConsecutive();
     return { gone, back };
   }
 
@@ -104,17 +110,21 @@ export class BoundSeries<T> {
    * broker restored from a backup may have assigned fewer numbers than the receiver reports.
    */
   end(received: number, refused: readonly RefusedNumber[]): ReleasedMessages<T> {
-    const { gone, back } = this.settle(Math.min(Math.max(received, this.#settled), this.#last), refused);
-    const rest = [...this.#items].map(([number, item]) => ({
-      item,
-      reason: refused.find((one) => one.number === number)?.reason ?? null,
-    }));
-    this.#items.clear();
-    this.#settled = this.#last;
+    const { gone, back } = this.settle(Math.min(received, this.last), refused);
+    const reasons = reasonsByNumber(refused);
+    const first = this.#settled + 1;
+    const rest = this.#releaseUpTo(this.last).map((item, i) => ({ item, reason: reasons.get(first + i) ?? null }));
     return { gone, back: [...back, ...rest] };
   }
 
-  #assertConsecutive(): void {
-    assert(this.#items.size === this.#last - this.#settled, 'each number that is not settled has one message');
+  #releaseUpTo(number: number): T[] {
+    const count = number - this.#settled;
+    this.#settled = number;
+    this.#settledAtBinding.splice(0, count);
+    return this.#items.splice(0, count);
   }
+}
+
+function reasonsByNumber(refused: readonly RefusedNumber[]): Map<number, RefusedNumber['reason']> {
+  return new Map(refused.map(({ number, reason }) => [number, reason]));
 }

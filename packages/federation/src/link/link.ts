@@ -122,6 +122,11 @@ export class Link<M> implements LinkCapacity {
     return this.#state === 'open' && this.#outgoing.isOpen;
   }
 
+  /** Whether refused messages are returning to their queues. A message that is bound now could overtake them. */
+  get isTakingBack(): boolean {
+    return this.#outgoing.isTakingBack;
+  }
+
   get messageBytesMax(): number {
     return this.#options.messageBytesMax;
   }

@@ -50,6 +50,8 @@ export class OutgoingMessages<M> {
   #sentUpTo = 0;
   /** The log has a proposal to settle the series up to this number. */
   #settlingUpTo = 0;
+  /** The last number of the open series that the receiver has refused; 0: none. */
+  #lastRefused = 0;
   #credit = new LinkCredit();
   readonly window: SendWindow;
   /** The series whose messages `#confirmedCount` counts, and the last number counted. */
@@ -77,6 +79,11 @@ export class OutgoingMessages<M> {
   /** Whether messages may be bound to the link. */
   get isOpen(): boolean {
     return this.#phase === 'open';
+  }
+
+  /** Whether the receiver has refused messages that are not back in their queues yet. */
+  get isTakingBack(): boolean {
+    return this.#lastRefused > (this.#store.bound()?.settled ?? 0);
   }
 
   /** Begins to send, once the remote broker and the first part of its demand are known. */
@@ -134,8 +141,8 @@ export class OutgoingMessages<M> {
     if (series === null || (this.#phase !== 'asking' && this.#phase !== 'open')) return null;
     const fault = findOldCopy(series, progress);
     if (fault !== null) return fault;
-    if (progress.ended) {
-      // An earlier request to end the series was carried out, but its reply was lost.
+    // If it has ended, the reply to an earlier request was lost.
+    if (progress.ended || (this.#phase === 'asking' && couldOvertakeRefused(series, progress))) {
       this.#phase = 'ending';
       out.push({ type: 'send', message: { type: 'end', series: series.id } });
       return null;
@@ -149,6 +156,7 @@ export class OutgoingMessages<M> {
     this.#phase = 'open';
     this.#sentUpTo = progress.received;
     this.#settlingUpTo = series.settled;
+    this.#lastRefused = 0;
     this.handleTaken(progress.received, progress.refused, out);
     this.pump(out);
     return null;
@@ -164,6 +172,7 @@ export class OutgoingMessages<M> {
     const series = this.#store.bound();
     if (this.#phase !== 'open' || series === null || upTo <= this.#settlingUpTo || upTo > series.last) return;
     this.#settlingUpTo = upTo;
+    this.#lastRefused = refused.at(-1)?.number ?? this.#lastRefused;
     this.#countConfirmed(upTo, refused);
     out.push({ type: 'propose', command: { type: 'settleSeries', series: series.id, upTo, refused } });
   }
@@ -235,9 +244,17 @@ export class OutgoingMessages<M> {
       const { creditKey, size = 0 } = message;
       this.window.noteSent(number, size);
       this.#credit.spend(creditKey);
-      out.push({ type: 'sendBound', series: series.id, number, settled: series.settledBefore, creditKey });
+      out.push({ type: 'sendBound', series: series.id, number, settled: series.settledFor(number), creditKey });
     }
   }
+}
+
+/**
+ * Whether a new connection must take all messages back, and begin again with the oldest. The receiver refuses those
+ * that would overtake a refused one, but only from the memory of its master, which may have changed.
+ */
+function couldOvertakeRefused(series: BoundSeries<BoundMessage>, { refused }: SeriesProgress): boolean {
+  return series.size > 0 && refused.some(({ reason }) => reason === 'destination');
 }
 
 /** Returns the fault if the receiver's progress shows that one side runs on an old copy of its data. */

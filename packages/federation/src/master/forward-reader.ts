@@ -105,7 +105,7 @@ export class ForwardReader {
     const sources = this.#queues
       .filter((queue) => !queue.isPaused && queue.host === link.filter.host && this.#leadsTo(link.name, queue))
       .map((queue) => this.#open(queue, link));
-    const hasRoom = (): boolean => link.window.isOpen && link.windowAvailable(this.#nowMs) > 0;
+    const hasRoom = (): boolean => !link.isTakingBack && link.window.isOpen && link.windowAvailable(this.#nowMs) > 0;
     const yields = hasRoom() && this.#served.delete(link) && this.#credit.isAwaited(link.name);
     const taken = { link: link.name, creditKey: null };
     const bindings: TopicBinding[] = [];

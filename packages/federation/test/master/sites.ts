@@ -384,11 +384,12 @@ export class Net {
   }
 
   connect(link: string, from: Site): void {
-    if (this.down.has(link)) {
+    const other = this.#other(link, from);
+    const hasNoMaster = other.isStopped && other.links === null;
+    if (this.down.has(link) || hasNoMaster) {
       this.#wires.push({ link, to: from, input: { type: 'disconnected', reason: 'down', refused: null } });
       return;
     }
-    const other = this.#other(link, from);
     this.#open.add(link);
     for (const to of [from, other]) this.#wires.push({ link, to, input: { type: 'connected' } });
   }

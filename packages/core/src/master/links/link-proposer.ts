@@ -80,7 +80,9 @@ export class LinkProposer {
       lastRefused: proposed.lastRefused,
       topics,
     };
-    const position = proposer.propose([linkCommand(entry, note)], entry.type === 'settleSeries' ? settlementWaitMs : 0);
+    // The link's topics wait until refused messages are back in their queues.
+    const mayWait = entry.type === 'settleSeries' && entry.refused.length === 0;
+    const position = proposer.propose([linkCommand(entry, note)], mayWait ? settlementWaitMs : 0);
     if (position === null) return false;
     if ('messages' in entry) {
       proposed.binds.push({ position, messages: entry.messages.length });
