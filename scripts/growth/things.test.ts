@@ -54,6 +54,8 @@ const unused: Readonly<Record<string, string>> = {
   'it decides what happens at an event, and keeps nothing':
     'destinations.maxDeliveries destinations.countLostConnections destinations.deadLetter destinations.deadLetterQueue destinations.redeliveryDelay destinations.redeliveryBackoff destinations.redeliveryDelayMax destinations.expired destinations.countUnacknowledged destinations.whenFull destinations.subscribeByName destinations.slowSubscriber destinations.sharedSubscriptions',
   'it keeps a bounded number of groups for each queue, and each has a stored message': 'destinations.strictGroupOrder',
+  'it keeps a counter for each queue with a consumer, and for a bounded number of others':
+    'destinations.rateLimit destinations.rateLimitPeriod destinations.maxUnacknowledged',
   'it sets a time for each consumer or queue that has messages': 'destinations.ackTimeout destinations.alarmAfter',
   'each needs a port, or another broker with heart-beats, and a broker has a few': 'listeners links',
 };

@@ -116,6 +116,15 @@ export const destinationKey = sectionKey('', {
   strictGroupOrder: flagKey(
     'Whether a message with `JMSXGroupID` waits until the one before it in its group has left the queue, also during a redelivery delay. Other groups go on: see docs/clients/queues.md#strict-order-in-groups.',
   ).prefault(defaultPolicy.hasStrictGroups),
+  rateLimit: wholeNumberKey(
+    'no limit',
+    'Maximum number of deliveries in each `rateLimitPeriod`, to all consumers of a queue together: see docs/clients/queues.md#limit-the-deliveries-of-a-queue.',
+  ).prefault(0),
+  rateLimitPeriod: durationKey('1ms', 'The period of `rateLimit`.').prefault(defaultPolicy.ratePeriodMs),
+  maxUnacknowledged: wholeNumberKey(
+    'no limit',
+    'Maximum number of messages that all consumers of a queue together hold without an acknowledgement.',
+  ).prefault(0),
   alarmAfter: timeKey(
     'never',
     'How long a message can wait, or stay unacknowledged, before an alarm names the reason. Without it, only faults raise alarms: see docs/operate/monitoring.md#messages-that-do-not-move.',

@@ -81,6 +81,7 @@ const clients: Scene = {
     destinations: [
       { match: '/queue/stream.>', stream: true },
       { match: '/queue/full', maxMessages: 3 },
+      { match: '/queue/limited', rateLimit: 1, rateLimitPeriod: '1h', alarmAfter: '1m' },
       { match: '/queue/later', alarmAfter: 0 },
       { match: '/queue/long-job', alarmAfter: '1h' },
       ...limitWaits('picky', 'lonely', 'paused', 'outpaced'),
@@ -96,6 +97,7 @@ const clients: Scene = {
       subscribeFrame(name, oneAtATime),
     );
     await complete(site, worker, subscriptions.join('') + subscribeFrame('/queue/draining'));
+    await complete(site, worker, subscribeFrame('/queue/limited', ''));
     const backlogs = [
       sendFrames('/queue/draining', 3000),
       sendFrames('/queue/long-job', 2),
@@ -117,6 +119,7 @@ const clients: Scene = {
       incidents: [
         ...incidents,
         { subject: '/queue/outpaced', reasons: ['windows-full'], alarm: 'consumers-slow' },
+        { subject: '/queue/limited', reasons: ['delivery-limit'], alarm: 'consumers-slow' },
         { subject: '/queue/dying', reasons: ['died'], ...dead },
         { subject: dead.about, reasons: ['dead-letters'], ...dead },
         { subject: dying!['message-id']!, reasons: ['dead-letter'], ...dead },
@@ -127,6 +130,7 @@ const clients: Scene = {
         producer.say(
           [...busy, '/queue/later'].map((name) => sendFrames(name)).join('') + sendFrames('/queue/outpaced', 3),
         );
+        producer.say(sendFrames('/queue/limited', 3));
         for (const acknowledge of acknowledgers) acknowledge();
       },
     };

@@ -40,6 +40,7 @@ const newerValues: readonly NewerValue[] = [
   ],
   ...['ackTimeout', 'alarmAfter'].map((key) => policyKey('stallAlarms', key)),
   policyKey('strictGroups', 'strictGroupOrder'),
+  ...['rateLimit', 'rateLimitPeriod', 'maxUnacknowledged'].map((key) => policyKey('deliveryLimits', key)),
   ['exchanges', '`exchanges`', ({ exchanges }) => exchanges !== undefined],
   ['virtualHosts', '`virtualHosts`', ({ virtualHosts }) => virtualHosts !== undefined],
   [

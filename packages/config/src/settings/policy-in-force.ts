@@ -69,6 +69,7 @@ const queueKeys: ReadonlySet<Key> = new Set([
 ] as const);
 const timeKeys: ReadonlySet<Key> = new Set([
   'ackTimeout',
+  'rateLimitPeriod',
   'alarmAfter',
   'redeliveryDelay',
   'redeliveryDelayMax',

@@ -15,6 +15,11 @@ export interface DestinationPolicy {
   readonly ackTimeoutMs: number;
   /** A message of a group is delivered only when the one before it has left the queue (`strictGroupOrder`). */
   readonly hasStrictGroups: boolean;
+  /** Deliveries to all consumers together within `ratePeriodMs` (`rateLimit`); Infinity: no limit. */
+  readonly deliveriesPerPeriod: number;
+  readonly ratePeriodMs: number;
+  /** Messages that all consumers together hold at a time; Infinity: no limit. */
+  readonly unacknowledgedMax: number;
   /**
    * How long messages may wait before an alarm names the reason, in milliseconds; Infinity: for ever. Null: only faults
    * raise alarms.
@@ -76,6 +81,9 @@ export const defaultPolicy: DestinationPolicy = {
   countsLostConnections: true,
   ackTimeoutMs: Infinity,
   hasStrictGroups: false,
+  deliveriesPerPeriod: Infinity,
+  ratePeriodMs: 1000,
+  unacknowledgedMax: Infinity,
   alarmAfterMs: null,
   deadLetterQueue: sharedDeadLetterQueue,
   redeliveryDelayMs: 0,

@@ -100,6 +100,8 @@ export const featureLevels = {
   consumerClients: 8,
   /** Policies have `strictGroupOrder`. */
   strictGroups: 8,
+  /** Policies have `rateLimit` and `maxUnacknowledged`. */
+  deliveryLimits: 8,
   /** A message of a forward queue needs no object on the heap. */
   compactForwards: 8,
   /** The state knows when this broker and others were set up with empty data. */

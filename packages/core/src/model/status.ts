@@ -134,6 +134,11 @@ export interface DeadLetterCounts {
   })[];
 }
 
+/** A policy that allows no delivery at present. `forMs`: the rest of the period. */
+export type ReachedDeliveryLimit =
+  | { readonly policy: 'maxUnacknowledged'; readonly limit: number }
+  | { readonly policy: 'rateLimit'; readonly limit: number; readonly periodMs: number; readonly forMs: number };
+
 /** Details of a queue that only the master knows. Times are by its wall clock, in milliseconds since the epoch. */
 export interface DispatchDetails {
   /** Start of the mastership. The master knows nothing from before. */
@@ -151,6 +156,7 @@ export interface DispatchDetails {
   readonly nextDueMs: number | null;
   /** With `strictGroupOrder`: the groups in which messages wait for an earlier one. Absent: there are none. */
   readonly blockedGroups?: number;
+  readonly reachedLimit?: ReachedDeliveryLimit;
   /** Messages whose settlement is in flight through the log. */
   readonly settling: number;
   /** Messages that can't be read. They are tried again later. */

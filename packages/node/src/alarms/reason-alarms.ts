@@ -35,6 +35,7 @@ export const reasonAlarms: Readonly<Record<ReasonCode, readonly AlarmCode[] | Ha
   exclusive: ofConsumers,
   held: ['consumer-stuck'],
   outpaced: ['consumers-slow'],
+  'delivery-limit': ['consumers-slow'],
   'slow-socket': ['consumer-stuck', 'subscriber-slow'],
   'subscriber-behind': ['subscriber-slow'],
   'reader-behind': ['subscriber-slow'],

@@ -46,6 +46,7 @@ export function queueReasons(queue: QueueDetails, input: ExplainInput, nearest: 
     ...bound,
     ...slowReasons(dispatch, input),
     ...linkReasons(queue.name, dispatch, input, queue.paused),
+    ...deliveryLimitReason(dispatch),
     ...waitingReasons(queue, dispatch, input, nearest),
     ...groupReasons(dispatch, input),
     ...groupOrderReason(dispatch),
@@ -90,6 +91,7 @@ const workingCodes: ReadonlySet<Reason['code']> = new Set([
   'all-held',
   'group-held',
   'group-order',
+  'delivery-limit',
   'outpaced',
 ]);
 /** A consumer that holds a message for this time may hang. */
@@ -193,6 +195,8 @@ function waitingReasons(
     return [{ code: 'no-consumer', text, ready }];
   }
   const served = consumersInState(dispatch, 'served');
+  // The advice to start more consumers would be wrong.
+  if (dispatch.reachedLimit !== undefined) return [];
   if (served.length === 0 || served.some(({ isFull }) => !isFull)) return [];
   const named = describeConsumers(input, dispatch, served);
   const subject = consumers.length === 1 ? 'its only consumer' : 'the only consumer that may get them';
@@ -332,6 +336,17 @@ function groupOrderReason({ blockedGroups: count = 0, ready, consumers }: Dispat
   if (count === 0 || ready === 0 || !consumers.some(hasRoom)) return [];
   const text = `messages of ${formatQuantity(count, 'group')} (JMSXGroupID) wait until an earlier one of their group has left the queue, because the policy has strictGroupOrder. More consumers do not help; more groups or shorter jobs do`;
   return [{ code: 'group-order', text, count }];
+}
+
+/** Messages are due, but the policy allows no further delivery. */
+function deliveryLimitReason({ reachedLimit: reached, ready, delayed }: DispatchDetails): readonly Reason[] {
+  if (reached === undefined || ready <= delayed) return [];
+  const allowed =
+    reached.policy === 'rateLimit'
+      ? `${reached.limit} ${reached.limit === 1 ? 'delivery' : 'deliveries'} in ${formatDuration(reached.periodMs)}, and the next period begins in ${formatDuration(reached.forMs)}`
+      : `${formatQuantity(reached.limit, 'unacknowledged message')} for all consumers together`;
+  const text = `${formatWaiting(ready)}: the policy allows ${allowed}. More consumers do not help; a higher ${reached.policy} does`;
+  return [{ code: 'delivery-limit', text, ready, ...reached }];
 }
 
 /** Consumers that could take more have selectors that match none of the waiting messages. */

@@ -26,6 +26,7 @@ export const reasonCodes = [
   'exclusive',
   'group-held',
   'group-order',
+  'delivery-limit',
   'not-selected',
   'all-held',
   'consumer-joining',

@@ -1,4 +1,4 @@
-import { defaultPolicyOf, hasWildcard, parsePolicyPattern } from '@lockstep/core';
+import { defaultPolicy, defaultPolicyOf, hasWildcard, parsePolicyPattern } from '@lockstep/core';
 import type { Collector, DestinationPattern, DestinationPolicy, RetentionRule } from '@lockstep/core';
 import {
   aliasTargetOf,
@@ -30,6 +30,9 @@ export interface DestinationRule {
   /** Milliseconds. */
   readonly ackTimeout?: number;
   readonly strictGroupOrder?: boolean;
+  readonly rateLimit?: number;
+  readonly rateLimitPeriod?: number;
+  readonly maxUnacknowledged?: number;
   readonly alarmAfter?: number | undefined;
   readonly deadLetter: 'shared' | 'individual' | 'none';
   /** Used when `deadLetter` is `shared`: `/queue/…`. */
@@ -244,6 +247,9 @@ function createPolicy(
     countsLostConnections: rule.countLostConnections,
     ackTimeoutMs: orUnlimited(rule.ackTimeout ?? 0),
     hasStrictGroups: rule.strictGroupOrder === true,
+    deliveriesPerPeriod: orUnlimited(rule.rateLimit ?? 0),
+    ratePeriodMs: rule.rateLimitPeriod ?? defaultPolicy.ratePeriodMs,
+    unacknowledgedMax: orUnlimited(rule.maxUnacknowledged ?? 0),
     alarmAfterMs: rule.alarmAfter === undefined ? null : orUnlimited(rule.alarmAfter),
     deadLetterQueue: deadLetterQueues[rule.deadLetter],
     redeliveryDelayMs: rule.redeliveryDelay,

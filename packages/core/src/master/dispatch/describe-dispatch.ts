@@ -61,7 +61,8 @@ export function describeDispatch(
   const nextDueMs = nextMs === Infinity ? null : nextMs;
   const blockedGroups = dispatch.picker.heads?.countBlocked() ?? 0;
   const details = { ready: depth - inFlight, delayed, nextDueMs, settling, setAside, consumers };
-  return blockedGroups === 0 ? details : { ...details, blockedGroups };
+  const reachedLimit = dispatch.limit?.findReached(dispatch.unacknowledged) ?? null;
+  return { ...details, ...(blockedGroups > 0 && { blockedGroups }), ...(reachedLimit !== null && { reachedLimit }) };
 }
 
 /**

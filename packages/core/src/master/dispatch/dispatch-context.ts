@@ -25,6 +25,8 @@ export interface DispatchContext<Queue extends ConsumerQueue> {
   isStream(queue: { readonly name: string; readonly isStream: boolean }): boolean;
   /** Whether the queue has the policy `strictGroupOrder`. */
   hasStrictGroups(queue: string): boolean;
+  /** Gives the queue the `DeliveryLimit` of its present policy. */
+  renewLimit(queue: Queue): void;
   readonly awaitedLinks: AwaitedLinks;
   readonly groupRoom: GroupRoom;
   /** The message that the queue's list has found becomes a dead letter. */

@@ -10,6 +10,7 @@ import type { QueueMessages } from '../../state/queues/queue-messages.ts';
 import type { ReplicatedState } from '../../state/replicated-state.ts';
 import type { ConsumerRequest, SessionKey } from '../../protocol/messages.ts';
 import type { DispatchDetails, HolderDetails, MessageTotals } from '../../model/status.ts';
+import { policyDestinationOf } from '../../model/destination-policy.ts';
 import type { DestinationPolicy } from '../../model/destination-policy.ts';
 import type { Timers } from '../../time/timers.ts';
 import { AckTimeout } from './ack-timeout.ts';
@@ -18,6 +19,7 @@ import { checkDispatch } from './check-dispatch.ts';
 import { beforeAllDeliveries, ConnectionProgress } from './connection-progress.ts';
 import { describeDelayed, describeDispatch, describeHolder } from './describe-dispatch.ts';
 import type { MessageHolder } from './describe-dispatch.ts';
+import { DeliveryLimits } from './delivery-limit.ts';
 import { DeliveryTimes } from './delivery-times.ts';
 import { GroupRoom } from './group-room.ts';
 import { SelectorScan } from './selector-scan.ts';
@@ -90,6 +92,7 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
   /** The deliveries that remain in this turn of the event loop. */
   readonly turnBudget: TurnBudget = new TurnBudget(deliveriesPerTurn);
   readonly #deliveryTimes = new DeliveryTimes();
+  readonly #limits: DeliveryLimits;
   readonly #windows = new SharedPrefetchWindows();
 
   constructor(state: ReplicatedState, options: DispatcherOptions) {
@@ -98,6 +101,7 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
     this.#options = options;
     this.now = options.now;
     this.timers = options.timers;
+    this.#limits = new DeliveryLimits(options);
     this.groupRoom = new GroupRoom(options.heapBytesMax);
     this.awaitedLinks = new AwaitedLinks(state.links.owningLinks.values(), this.timers, (queue) =>
       this.resumeQueue(queue),
@@ -122,7 +126,19 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
   }
 
   handlePolicyChange(): void {
-    for (const { picker } of this.#queues.values()) picker.handlePolicyChange();
+    for (const queue of this.#queues.values()) {
+      queue.picker.handlePolicyChange();
+      this.renewLimit(queue);
+    }
+  }
+
+  renewLimit(queue: QueueDispatch): void {
+    const { name } = queue.queue;
+    // The runs of a schedule meet the limit in their destination.
+    if (isJobQueue(name)) return;
+    const policy = this.#options.policyOf(policyDestinationOf(name, this.#state.declarations.topicOf(name)));
+    if (queue.limit !== null) this.wake(queue);
+    queue.limit = this.#limits.renew(name, queue.limit, policy);
   }
 
   /** Stops listening to the queues. The next mastership resets the holders of messages. */
@@ -329,7 +345,8 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
       const byBytes = Math.ceil((window.bytesMax - window.bytes) / Math.max(1, size));
       messages += Math.max(1, Math.min(window.messagesMax - window.messages, byBytes));
     }
-    return messages;
+    const dispatch = this.#queues.get(destination);
+    return Math.min(messages, dispatch?.limit?.countAllowed(dispatch.unacknowledged) ?? Infinity);
   }
 
   /** Notes that deliveries from now on happen at `nowMs` or later, for `describeQueue`. */
@@ -410,6 +427,9 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
   removeIdleQueue(queue: QueueDispatch): void {
     queue.queue.listener = null;
     queue.close();
+    if (queue.limit !== null) this.#limits.noteIdle(queue.queue.name, queue.limit);
+    // It may still be in the list of queues with work, and must not use the limit of its successor.
+    queue.limit = null;
     this.#queues.delete(queue.queue.name);
   }
 

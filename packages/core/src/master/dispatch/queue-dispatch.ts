@@ -9,6 +9,7 @@ import type { DispatchContext } from './dispatch-context.ts';
 import { ReadyConsumers } from './ready-consumers.ts';
 import { DelayedMessages } from './delayed-messages.ts';
 import type { DelayedMessagesPorts } from './delayed-messages.ts';
+import type { DeliveryLimit } from './delivery-limit.ts';
 import { isSettling, noHolder, setAside, settledByOther } from './message-holder.ts';
 import { UnreadableMessages } from './unreadable-messages.ts';
 import { ExclusiveConsumer } from './exclusive-consumer.ts';
@@ -99,6 +100,8 @@ export class QueueDispatch implements QueueListener {
   #delayed: DelayedMessages | null = null;
   /** Created with the first call of `examineAt`. */
   #examinedLater: DelayedMessages | null = null;
+  /** Null: the policy does not limit the deliveries. */
+  limit: DeliveryLimit | null = null;
   /** The number of consumers that represent linked brokers (`LinkConsumers`). */
   linkConsumers = 0;
   /** Set while the queue is in the dispatcher's list of queues with work. */
@@ -147,11 +150,16 @@ export class QueueDispatch implements QueueListener {
     return this.#setAside;
   }
 
+  /** Messages that the consumers hold. */
+  get unacknowledged(): number {
+    let count = 0;
+    for (const { window } of this.consumers) count += window.messages;
+    return count;
+  }
+
   /** Messages whose settlement is in flight in the log. */
   get settling(): number {
-    let unacknowledged = 0;
-    for (const { window } of this.consumers) unacknowledged += window.messages;
-    return this.#inFlight - this.#setAside - unacknowledged;
+    return this.#inFlight - this.#setAside - this.unacknowledged;
   }
 
   get hasWork(): boolean {
@@ -197,6 +205,8 @@ export class QueueDispatch implements QueueListener {
 
   /** Starts delivery to the consumer, or (`served` false) stops it. The consumer keeps its unacknowledged messages. */
   setServed(consumer: Consumer, served: boolean): void {
+    // A durable subscription has the policy of its topic, which the state knows only by now.
+    if (served) this.#context.renewLimit(this);
     const wasServed = consumer.isServed;
     consumer.isServed = served && !consumer.isClosing;
     // A consumer on standby must not get groups, because their messages would wait for it.
@@ -294,10 +304,7 @@ export class QueueDispatch implements QueueListener {
     this.#releaseIfIdle();
   }
 
-  /**
-   * Delivers messages as far as the consumers have capacity. It takes another round while a selector has more messages
-   * to examine, or a group has released some.
-   */
+  /** Delivers messages as far as the consumers have capacity, and the policy allows. */
   dispatch(): void {
     this.picker.heads?.advance();
     if (this.queue.paused || !this.#context.canDispatch(this.queue.name)) return;
@@ -311,22 +318,33 @@ export class QueueDispatch implements QueueListener {
     }
     const { views } = this.picker;
     const { turnBudget } = this.#context;
-    for (;;) {
+    const { limit } = this;
+    const inFlightBefore = this.#inFlight;
+    const inFlightMax = limit === null ? Infinity : inFlightBefore + limit.countAllowed(this.unacknowledged);
+    // It takes another round while a selector has more messages to examine, or a group has released some.
+    while (this.#inFlight < inFlightMax) {
       views.startRound();
       this.#readyConsumers.restart();
-      this.#serveRound();
-      if (!views.isLimitReached && !views.hasNewMessages) return;
+      this.#serveRound(inFlightMax);
+      if (!views.isLimitReached && !views.hasNewMessages) break;
       // Rounds without a delivery count as well, so that their number can't hold up the event loop.
       turnBudget.spend();
-      if (turnBudget.isSpent) return;
+      if (turnBudget.isSpent) break;
     }
+    if (limit !== null) this.#spendLimit(limit, this.#inFlight - inFlightBefore, this.#inFlight >= inFlightMax);
+  }
+
+  /** A settlement wakes a queue that waits for `maxUnacknowledged`, and a timer one that waits for `rateLimit`. */
+  #spendLimit(limit: DeliveryLimit, delivered: number, isReached: boolean): void {
+    limit.noteDeliveries(delivered);
+    if (isReached) limit.awaitNextPeriod(this.unacknowledged, () => this.#context.wake(this));
   }
 
   /** Serves each ready consumer in turn, repeatedly while messages are available. */
-  #serveRound(): void {
+  #serveRound(inFlightMax: number): void {
     const { turnBudget } = this.#context;
     for (let consumer = this.#nextReadyConsumer(); consumer !== undefined; consumer = this.#nextReadyConsumer()) {
-      if (turnBudget.isSpent) return;
+      if (turnBudget.isSpent || this.#inFlight >= inFlightMax) return;
       if (this.picker.find(consumer) === cursorDecision.take) this.#deliver(consumer, this.queue.list.found);
       else if (this.picker.isDry) return;
       else this.#readyConsumers.skip(consumer);
