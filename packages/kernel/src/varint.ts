@@ -19,7 +19,8 @@ export function writeVarint(bytes: Uint8Array, from: number, value: number): num
   let at = from;
   let rest = value;
   if (rest >= bits28) {
-    const low = rest % bits28;
+    // `&` keeps the lowest bits of any safe integer. `%` is a call into the C library for numbers beyond 32 bits.
+    const low = rest & (bits28 - 1);
     bytes[at++] = (low & 0x7f) | 0x80;
     bytes[at++] = ((low >>> 7) & 0x7f) | 0x80;
     bytes[at++] = ((low >>> 14) & 0x7f) | 0x80;
@@ -61,7 +62,7 @@ export function matchVarint(bytes: Uint8Array, from: number, value: number): num
   let rest = value;
   for (let at = from; at < bytes.length; at++) {
     const byte = bytes[at]!;
-    const low = rest % 0x80;
+    const low = rest & 0x7f;
     if (low !== (byte & 0x7f)) return 0;
     rest = (rest - low) / 0x80;
     if (byte < 0x80) return rest === 0 ? at + 1 : 0;

@@ -31,6 +31,7 @@ export class LinkFilter {
   /** A pattern passes if some of its destinations do. Each message is checked again by its own destination. */
   passes(canonical: string): boolean {
     if (hostOf(canonical) !== this.host) return false;
+    if (this.#include.length + this.#exclude.length === 0) return true;
     const destination = plainName(canonical);
     if (this.#excludes(destination)) return false;
     if (this.#include.length === 0 || isTemporary(destination)) return true;

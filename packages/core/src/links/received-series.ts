@@ -62,9 +62,10 @@ export class ReceivedSeries {
    */
   take(id: SeriesId, number: number, settled: number, refusal: TransferRefusal | null): boolean {
     if (!this.takes(id, number)) return false;
-    const refused = this.#progress.refused.filter((one) => one.number > settled);
-    if (refusal !== null) refused.push({ number, reason: refusal });
-    this.#progress = { ...this.#progress, received: number, refused };
+    let { refused } = this.#progress;
+    if (refused.length > 0 && refused[0]!.number <= settled) refused = refused.filter((one) => one.number > settled);
+    if (refusal !== null) refused = [...refused, { number, reason: refusal }];
+    this.#progress = { id: this.#progress.id, received: number, ended: false, refused };
     return true;
   }
 

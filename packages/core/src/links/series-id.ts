@@ -38,9 +38,13 @@ export function compareSeries(left: SeriesId, right: SeriesId): number {
   return left.incarnation - right.incarnation || left.opened - right.opened;
 }
 
+/** The last result of `seriesLane`. Each message from a link needs it, and a map must hash a new text again. */
+let lastLane = { broker: '', link: '', key: '/' };
+
 /** Returns the key under which a receiver stores its progress in a sender's series. */
-export function seriesLane(id: Pick<SeriesId, 'broker' | 'link'>): string {
-  return `${id.broker}/${id.link}`;
+export function seriesLane({ broker, link }: Pick<SeriesId, 'broker' | 'link'>): string {
+  if (broker !== lastLane.broker || link !== lastLane.link) lastLane = { broker, link, key: `${broker}/${link}` };
+  return lastLane.key;
 }
 
 /** Versions up to 0.5.0 bind messages to such a series in order to delete them. No link can have its name. */

@@ -28,10 +28,10 @@ export interface LinkHeartBeats {
   stop(): void;
 }
 
-/** Frames that are handled at a time, so that a thousand transfers in one chunk do not block the event loop. */
-const framesPerTurnMax = 50;
+/** Frames that are handled at a time, so that thousands of transfers do not block the event loop. They share one write. */
+const framesPerTurnMax = 400;
 /** A control frame counts once more for each such part of its body. */
-const controlBytesPerFrame = 1024;
+const controlBytesPerFrame = 128;
 
 export interface LinkConnectionEvents {
   /** More frames are waiting. Call `pull` after other work has had its turn; the connection is paused until then. */
@@ -157,8 +157,9 @@ export class LinkConnection {
         if (taken >= framesPerTurnMax) return this.#wait();
         const frame = this.#parser.next();
         if (frame === null) return;
-        if (isControlFrame(frame)) taken += Math.floor(frame.body.length / controlBytesPerFrame);
-        this.#handleFrame(frame);
+        const isControl = isControlFrame(frame);
+        if (isControl) taken += Math.floor(frame.bodyLength / controlBytesPerFrame);
+        this.#handleFrame(frame, isControl);
       }
     } catch (error) {
       if (!(error instanceof StompError)) throw error;
@@ -172,7 +173,7 @@ export class LinkConnection {
     this.#events.more();
   }
 
-  #handleFrame(frame: Frame): void {
+  #handleFrame(frame: Frame, isControl: boolean): void {
     if (this.#events.relayed !== undefined && !this.#hasHost) {
       this.#hasHost = true;
       return this.#events.relayed(decodeText(frame.body));
@@ -184,7 +185,7 @@ export class LinkConnection {
       return this.#abort(reason, Number.isSafeInteger(refused) ? refused : null);
     }
     // Versions up to 0.4.0 announce all demand in one frame.
-    if (isControlFrame(frame) && parsedBytesOf(frame.body) > this.#demandBytesMax)
+    if (isControl && parsedBytesOf(frame.body) > this.#demandBytesMax)
       return this.#refuse(faultTexts['too-much-demand'], null);
     const message = frame.command === 'SEND' || frame.command === 'MESSAGE' ? readLinkMessage(frame) : null;
     if (message === null)

@@ -13,6 +13,47 @@ const controlDestination = '/link';
 /** Headers that the link adds. The sender's own headers stand between them. */
 const linkHeaders = new HeaderNameSet(['destination', 'content-length'], ['lockstep-']);
 
+/** The names that nearly every transfer has are encoded once. */
+const names = {
+  destination: encodeText('destination'),
+  contentLength: encodeText('content-length'),
+  series: encodeText('lockstep-series'),
+  number: encodeText('lockstep-number'),
+  settled: encodeText('lockstep-settled'),
+  account: encodeText('lockstep-account'),
+  timestamp: encodeText('lockstep-timestamp'),
+  envelope: encodeText('lockstep-envelope'),
+  path: encodeText('lockstep-path'),
+};
+
+/** A header that mostly has the same value as in the previous transfer. Only a new value is decoded and parsed. */
+class SteadyHeader<Value> {
+  readonly #name: string;
+  readonly #parse: (text: string) => Value;
+  #last: { readonly text: string; readonly value: Value } | null = null;
+
+  constructor(name: string, parse: (text: string) => Value) {
+    this.#name = name;
+    this.#parse = parse;
+  }
+
+  /** Undefined: the frame lacks it. */
+  read(frame: Frame): Value | undefined {
+    const text = frame.header(this.#name, this.#last?.text);
+    if (text === undefined) return undefined;
+    if (text !== this.#last?.text) this.#last = { text, value: this.#parse(text) };
+    return this.#last.value;
+  }
+}
+
+const steady = {
+  destination: new SteadyHeader('destination', String),
+  account: new SteadyHeader('lockstep-account', String),
+  origin: new SteadyHeader('lockstep-origin', String),
+  series: new SteadyHeader('lockstep-series', parseSeries),
+  path: new SteadyHeader('lockstep-path', (text): readonly string[] => text.split(',')),
+};
+
 const lineFeed = 0x0a;
 const deadLetterLines = /^dead-letter-reason:[^\n]+\noriginal-destination:[^\n]+\n$/;
 
@@ -32,21 +73,21 @@ export function writeLinkMessage(
 ): void {
   writer.begin(command);
   if (message.type !== 'handOver' && message.type !== 'pass') {
-    writer.header('destination', controlDestination);
+    writer.header(names.destination, controlDestination);
     const body = encodeText(writeControl(message));
-    writer.number('content-length', body.length);
+    writer.number(names.contentLength, body.length);
     writer.end(body);
     return;
   }
   const { creditKey, message: carried } = message;
-  writer.header('destination', carried.destination);
-  writer.number('content-length', carried.body.length);
+  writer.header(names.destination, carried.destination);
+  writer.number(names.contentLength, carried.body.length);
   if (message.type === 'handOver') {
-    writer.header('lockstep-series', seriesText(message.series));
-    writer.number('lockstep-number', message.number);
-    writer.number('lockstep-settled', message.settled);
+    writer.header(names.series, seriesText(message.series));
+    writer.number(names.number, message.number);
+    writer.number(names.settled, message.settled);
   }
-  if (creditKey !== null) writer.header('lockstep-account', creditKey);
+  if (creditKey !== null) writer.header(names.account, creditKey);
   writeCarried(writer, carried);
   writer.end(carried.body);
 }
@@ -54,9 +95,9 @@ export function writeLinkMessage(
 function writeCarried(writer: FrameWriter, carried: ForwardedMessage): void {
   const { timestampMs, envelope, attributes, path, origin, to, headerBlock, deliveries = 0, deadLetter } = carried;
   const { home } = carried;
-  writer.number('lockstep-timestamp', timestampMs);
-  writer.number('lockstep-envelope', (envelope & ~versionMask) | versions.indexOf(carriedVersion));
-  if (path.length > 0) writer.header('lockstep-path', path.join(','));
+  writer.number(names.timestamp, timestampMs);
+  writer.number(names.envelope, (envelope & ~versionMask) | versions.indexOf(carriedVersion));
+  if (path.length > 0) writer.header(names.path, path.join(','));
   if (deliveries > 0) writer.number('lockstep-deliveries', deliveries);
   if (carried.redelivered === true) writer.header('lockstep-redelivered', 'true');
   if (origin !== '') writer.header('lockstep-origin', origin);
@@ -76,7 +117,7 @@ function writeCarried(writer: FrameWriter, carried: ForwardedMessage): void {
 
 /** Whether the frame's body is JSON for the link itself. */
 export function isControlFrame(frame: Frame): boolean {
-  return frame.header('destination') === controlDestination;
+  return steady.destination.read(frame) === controlDestination;
 }
 
 /**
@@ -89,14 +130,11 @@ export function readLinkMessage(frame: Frame): LinkMessage<ForwardedMessage> | n
   }
   const message = readCarried(frame);
   if (message === null) return null;
-  const creditKey = frame.header('lockstep-account') ?? null;
-  const seriesHeader = frame.header('lockstep-series');
-  if (seriesHeader === undefined) return { type: 'pass', creditKey, message };
-  const [series, number, settled] = [
-    readSeriesText(seriesHeader),
-    readNatural(frame, 'lockstep-number'),
-    readNatural(frame, 'lockstep-settled'),
-  ];
+  const creditKey = steady.account.read(frame) ?? null;
+  const series = steady.series.read(frame);
+  if (series === undefined) return { type: 'pass', creditKey, message };
+  const number = frame.naturalNumber('lockstep-number');
+  const settled = frame.naturalNumber('lockstep-settled');
   if (series === null || number === null || settled === null) return null;
   return { type: 'handOver', series, number, settled, creditKey, message };
 }
@@ -106,22 +144,23 @@ export function readLinkMessage(frame: Frame): LinkMessage<ForwardedMessage> | n
  * no number.
  */
 export function readTransferNumber(frame: Frame): number | null {
-  return readNatural(frame, 'lockstep-number');
+  return frame.naturalNumber('lockstep-number');
 }
 
 function readCarried(frame: Frame): ForwardedMessage | null {
-  const destination = frame.header('destination');
-  const [timestampMs, envelope] = [readNatural(frame, 'lockstep-timestamp'), readNatural(frame, 'lockstep-envelope')];
+  const destination = steady.destination.read(frame);
+  const timestampMs = frame.naturalNumber('lockstep-timestamp');
+  const envelope = frame.naturalNumber('lockstep-envelope');
   const to = readAddressees(frame.header('lockstep-to'));
   const hex = frame.header('lockstep-attributes');
   const attributes = hex === undefined ? null : decodeAttributes(fromHex(hex));
   if (destination === undefined || timestampMs === null || envelope === null || envelope > 0xff) return null;
   if (to === null || attributes === undefined) return null;
-  const path = frame.header('lockstep-path')?.split(',') ?? [];
-  const origin = frame.header('lockstep-origin') ?? '';
+  const path = steady.path.read(frame) ?? [];
+  const origin = steady.origin.read(frame) ?? '';
   const { headerBlock, deadLetter } = readSendersHeaders(frame);
   // Older programs do not send it.
-  const deliveries = readNatural(frame, 'lockstep-deliveries') ?? 0;
+  const deliveries = frame.naturalNumber('lockstep-deliveries') ?? 0;
   return {
     destination,
     timestampMs,
@@ -157,14 +196,8 @@ function readSendersHeaders(frame: Frame): { headerBlock: Uint8Array; deadLetter
   return { headerBlock: block.subarray(end), deadLetter: { reason, originalDestination } };
 }
 
-function readNatural(frame: Frame, name: string): number | null {
-  const text = frame.header(name) ?? '';
-  return /^\d{1,16}$/.test(text) && Number.isSafeInteger(Number(text)) ? Number(text) : null;
-}
-
-/** The series written and read last, with its text. Consecutive messages mostly belong to the same series. */
+/** The series written last, with its text. Consecutive messages mostly belong to the same series. */
 let lastWritten: { readonly id: SeriesId; readonly text: string } | null = null;
-let lastRead: { readonly id: SeriesId; readonly text: string } | null = null;
 
 /**
  * Every transfer has this header, so the text needs no escaping, which would slow down reading the whole frame. Broker
@@ -173,13 +206,6 @@ let lastRead: { readonly id: SeriesId; readonly text: string } | null = null;
 function seriesText(id: SeriesId): string {
   if (lastWritten?.id !== id) lastWritten = { id, text: `${id.incarnation} ${id.opened} ${id.broker} ${id.link}` };
   return lastWritten.text;
-}
-
-function readSeriesText(text: string): SeriesId | null {
-  if (lastRead?.text === text) return lastRead.id;
-  const id = parseSeries(text);
-  if (id !== null) lastRead = { id, text };
-  return id;
 }
 
 function parseSeries(text: string): SeriesId | null {
@@ -201,12 +227,23 @@ function readAddressees(text: string | undefined): readonly ForwardingTarget[] |
   return to;
 }
 
+const hexPairs = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, '0'));
+
 function toHex(bytes: Uint8Array): string {
-  return Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('');
+  let text = '';
+  for (const byte of bytes) text += hexPairs[byte]!;
+  return text;
 }
 
 /** Returns a byte that no encoded attributes begin with if the text is not hexadecimal. */
 function fromHex(text: string): Uint8Array {
   if (!/^(?:[0-9a-f]{2})*$/.test(text)) return Uint8Array.of(0xff);
-  return Uint8Array.from(text.match(/../g) ?? [], (pair) => Number.parseInt(pair, 16));
+  const bytes = new Uint8Array(text.length / 2);
+  for (let i = 0; i < bytes.length; i++) bytes[i] = 16 * hexDigitAt(text, 2 * i) + hexDigitAt(text, 2 * i + 1);
+  return bytes;
+}
+
+function hexDigitAt(text: string, index: number): number {
+  const code = text.charCodeAt(index);
+  return code <= 0x39 ? code - 0x30 : code - 0x61 + 10;
 }

@@ -93,7 +93,7 @@ export class LinkRunner {
         const { command } = action;
         if (command.type === 'takeOver') {
           const message = withinFilter(linkOptions.get(name)!.filter, command.message);
-          const transfer = { ...command, message };
+          const transfer = message === command.message ? command : { ...command, message };
           proposals.add(() => port.incoming.receiveMessage(transfer));
         } else {
           proposals.add(() => port.propose(command));

@@ -152,12 +152,12 @@ function renameAll(message: Message, rename: Rename): Message {
     case 'closeCredit':
       return { ...message, creditKeys: message.creditKeys.map(rename) };
     case 'handOver':
-    case 'pass':
-      return {
-        ...message,
-        creditKey: message.creditKey && rename(message.creditKey),
-        message: renameCarried(message.message, rename),
-      };
+    case 'pass': {
+      const creditKey = message.creditKey && rename(message.creditKey);
+      const carried = renameCarried(message.message, rename);
+      const isSame = creditKey === message.creditKey && carried === message.message;
+      return isSame ? message : { ...message, creditKey, message: carried };
+    }
     case 'begin':
     case 'progress':
     case 'taken':

@@ -104,6 +104,22 @@ export class Frame {
     return value === '' && this.rule === '1.0' ? undefined : value;
   }
 
+  /** The first header of that name as a safe integer; null: it is absent, or has anything but digits. */
+  naturalNumber(name: string): number | null {
+    const line = this.#findLine(name);
+    if (line < 0) return null;
+    const { bytes, base, lines } = this.head;
+    const start = base + lines[line + 1]! + 1;
+    const end = base + lines[line + 2]!;
+    let value = 0;
+    for (let at = start; at < end; at++) {
+      const digit = bytes[at]! - 0x30;
+      if (digit < 0 || digit > 9) return null;
+      value = value * 10 + digit;
+    }
+    return start < end && value <= Number.MAX_SAFE_INTEGER ? value : null;
+  }
+
   /** The value of the first header of that name as it was received; undefined if absent. */
   headerBytes(name: string): Uint8Array | undefined {
     const line = this.#findLine(name);

@@ -153,7 +153,8 @@ export class LinkConsumers implements ConsumerNode {
   deliver(key: ConsumerKey, position: number, size: number): void {
     const { consumer, chosen } = this.#byKey.get(key)!;
     this.#remoteDemand.reserve(chosen!, size);
-    this.#assigned.push({ consumer, queue: consumer.queue.queue.name, position, ...chosen! });
+    const { link, creditKey } = chosen!;
+    this.#assigned.push({ consumer, queue: consumer.queue.queue.name, position, link, creditKey });
   }
 
   #localFilter(selector: string): MessageFilter {

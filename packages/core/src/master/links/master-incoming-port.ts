@@ -65,8 +65,8 @@ export class MasterIncomingPort implements IncomingPort {
     this.#lastInterestPosition = position;
   }
 
-  findLimit(message: { destination: string; size: number }): Refusal | null {
-    return this.#context.limits.refusalOfReceived({ ...message, addressees: onlyHere });
+  findLimit({ destination, size }: { destination: string; size: number }): Refusal | null {
+    return this.#context.limits.refusalOfReceived({ destination, size, addressees: onlyHere });
   }
 
   refusalOf({ destination, headerBlock, body, to }: ForwardedMessage): TransferRefusal | null {

@@ -23,6 +23,8 @@ const field = {
 const allFields = 127;
 /** Maximum size of all fields without their texts. */
 const fieldBytesMax = 80;
+/** Reused by `encodeAttributes`, because a new writer allocates far more than attributes need. */
+const encoded = new ByteWriter(4096);
 
 /** Returns the maximum size of `writeAttributes`. `ttlMs` must be 0. */
 export function attributesBytesMax(attributes: MessageAttributes | null): number {
@@ -124,9 +126,9 @@ function readSchedule(input: ByteReader, hasName: boolean): MessageSchedule {
 
 /** Encodes attributes on their own; null gives no bytes. `ttlMs` must be 0, because it is not stored. */
 export function encodeAttributes(attributes: MessageAttributes | null): Uint8Array {
-  const out = new ByteWriter(0);
-  if (attributes !== null) writeFields(out, attributes);
-  return out.view(0, out.length);
+  encoded.clear();
+  if (attributes !== null) writeFields(encoded, attributes);
+  return encoded.view(0, encoded.length).slice();
 }
 
 /** Decodes the result of `encodeAttributes`; undefined for invalid bytes, which may come from anywhere. */

@@ -31,7 +31,10 @@ export function writeList<T>(out: ByteWriter, items: readonly T[], write: (item:
 }
 
 export function readList<T>(input: ByteReader, read: () => T): readonly T[] {
-  return Array.from({ length: input.number() }, read);
+  // `Array.from` is many times slower, and each message from a link has two lists.
+  const items: T[] = [];
+  for (let left = input.number(); left > 0; left--) items.push(read());
+  return items;
 }
 
 export function writePeer(out: ByteWriter, { broker, incarnation, hostMark = '' }: LinkedBroker): void {

@@ -222,11 +222,18 @@ function writeBindings(out: ByteWriter, messages: readonly QueueBinding[]): void
 }
 
 function readBindings(input: ByteReader): readonly QueueBinding[] {
-  let last: QueueBinding = { queue: '', creditKey: null, position: 0 };
+  let queue = '';
+  let creditKey: string | null = null;
+  let position = 0;
   return readList(input, () => {
-    if (input.byte() === 1) last = { queue: readText(input), creditKey: readText(input) || null, position: 0 };
-    last = { ...last, position: last.position + input.signed() };
-    return last;
+    const beginsRun = input.byte() === 1;
+    if (beginsRun) {
+      queue = readText(input);
+      creditKey = readText(input) || null;
+      position = 0;
+    }
+    position += input.signed();
+    return { queue, creditKey, position };
   });
 }
 

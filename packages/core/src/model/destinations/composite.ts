@@ -10,7 +10,7 @@ export function isComposite(destination: string): boolean {
 
 /** Returns the destinations of a composite, in order; the destination itself if it is none. */
 export function splitComposite(destination: string): readonly string[] {
-  return destination.split(separator);
+  return destination.includes(separator) ? destination.split(separator) : [destination];
 }
 
 /** Joins at least one destination into a composite without duplicates. */

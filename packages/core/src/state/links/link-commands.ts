@@ -123,7 +123,8 @@ export class LinkCommands {
    */
   takeOver(type: number, position: LogPosition, input: ByteReader, read: () => TransactionPart): boolean {
     input.number();
-    const { series, number, settled, refusal, ...routing } = readReceivedMessageHead(input);
+    const routing = readReceivedMessageHead(input);
+    const { series, number, settled, refusal } = routing;
     const received = this.#findReceived(series);
     const followsLoss = this.#lost.lastPosition > (this.#lastTaken.get(received) ?? 0);
     if (followsLoss) received.skipTo(series, number);
