@@ -36,7 +36,7 @@ jobs:
           path: build/release
           if-no-files-found: error
 
-  # Nothing is published unless npm trusts this workflow, and lacks this version.
+  # Nothing is published unless npm trusts this workflow, and lacks this version or has no other.
   check-npm:
     needs: pack
     runs-on: ubuntu-latest

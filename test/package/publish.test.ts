@@ -19,7 +19,7 @@ t.setTimeout(0);
 const { name, version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as Record<string, string>;
 // For a private repository, npm asks no further service for a provenance.
 const identity = `e30.${btoa('{"repository_visibility":"private"}')}.signature`;
-const registry = { isTrusting: false, isPublished: false };
+const registry = { isTrusting: false, isPublished: false, versions: ['0.0.1'] };
 
 function answer({ method, url, headers: { authorization } }: IncomingMessage): readonly [number, object] {
   const request = `${method} ${decodeURIComponent(url!)} ${authorization}`;
@@ -27,8 +27,11 @@ function answer({ method, url, headers: { authorization } }: IncomingMessage): r
   if (request === `POST /-/npm/v1/oidc/token/exchange/package/${name} Bearer ${identity}` && registry.isTrusting)
     return [201, { token: 'short-lived' }];
   if (request === `PUT /${name} Bearer short-lived`) return [200, { ok: (registry.isPublished = true) }];
-  if (request.startsWith(`GET /${name} `) && registry.isPublished)
-    return [200, { name, versions: { [version!]: { name, version } } }];
+  if (request.startsWith(`GET /${name} `)) {
+    const all = registry.isPublished ? [...registry.versions, version!] : registry.versions;
+    const versions = Object.fromEntries(all.map((one) => [one, { name, version: one }]));
+    return [200, { name, versions, 'dist-tags': { latest: all.at(-1) } }];
+  }
   return [404, { message: 'not found' }];
 }
 
@@ -72,6 +75,11 @@ t.test('a release checks that npm trusts it, and publishes without a stored toke
   await run('package');
   t.ok(registry.isPublished);
   await t.rejects(run('check-npm'), { message: /previously published/ });
+
+  Object.assign(registry, { isPublished: false, versions: [version] });
+  await t.resolves(run('check-npm'), 'the version that was published by hand gets its image and its chart');
+  await run('package');
+  t.notOk(registry.isPublished);
 });
 
 t.test('the workflow has no secret, and publishes nothing before that check', async (t) => {
