@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { defineConfig } from 'vite';
 import type { UserConfig } from 'vite';
 
+import { licenses } from '../../scripts/package/licenses.ts';
 import { renderManual } from '../../scripts/package/manual.ts';
 import { packageSources } from '../../scripts/package/package-sources.ts';
 
@@ -12,7 +13,7 @@ const config: UserConfig = defineConfig({
   root: import.meta.dirname,
   base: './',
   resolve: { alias: packageSources(root) },
-  plugins: [renderManual(root)],
+  plugins: [renderManual(root), licenses('console')],
   build: {
     rolldownOptions: {
       // Rendering the manual takes most of the time.
@@ -22,6 +23,7 @@ const config: UserConfig = defineConfig({
     outDir: join(root, 'build/console'),
     emptyOutDir: true,
     assetsInlineLimit: 0,
+    // The admin port serves this page with the console.
     license: { fileName: 'licenses.md' },
   },
   logLevel: 'warn',

@@ -1,6 +1,7 @@
 /** Bundles the clients for browsers: ES modules without imports, for bundlers and for pages that load one as it is. */
 import type { BuildOptions } from 'rolldown';
 
+import { licenses } from './licenses.ts';
 import { packageSources } from './package-sources.ts';
 
 /** Properties that neither programs nor the browser use, so that the minifier may shorten them. */
@@ -31,5 +32,6 @@ export const browserClients: readonly BuildOptions[] = Object.entries(entries).m
   // Removes the branches for Node.js from the codec. Some bundlers add a polyfill when they see the name.
   transform: { target: 'es2022', define: { 'typeof Buffer': '"undefined"' } },
   treeshake: { moduleSideEffects: false },
+  plugins: [licenses(name)],
   output: { dir: 'build/browser', cleanDir: index === 0, format: 'esm', minify, comments: false },
 }));

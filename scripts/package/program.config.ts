@@ -55,7 +55,7 @@ const config: RolldownOptions = defineConfig({
   transform: { define: { BUNDLED_CLIENT_WORKER: clientWorkerLiteral } },
   // hdr-histogram-js uses `eval` in functions that the program never calls.
   checks: { eval: false, ineffectiveChunkOptimization: false },
-  plugins: [licenses, asciiOnly],
+  plugins: [licenses('program'), asciiOnly],
   output: {
     dir: 'build/program',
     cleanDir: true,

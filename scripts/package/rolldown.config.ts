@@ -111,7 +111,7 @@ function bundleEntry([name, path]: [string, string], index: number): RolldownOpt
       ...shared,
       input,
       transform: { inject: injectedGlobals, define },
-      plugins: [isolatedModules, licenses, entryFiles],
+      plugins: [isolatedModules, licenses(name), entryFiles],
       output: {
         dir: folder,
         cleanDir: index === 0,
