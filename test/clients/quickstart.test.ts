@@ -14,6 +14,8 @@ const networkGuide = (): Guide => new Guide('docs/start/quickstart.md', 'A netwo
 t.test('the commands of README.md work', async (t) => {
   const guide = new Guide('README.md');
   const first = await terminal('first');
+  // The diagram.
+  guide.next('master');
   // The second command of this block is the first one of the gate (.ci/run).
   const [cluster = '', tests = ''] = guide.next('run cluster').split('\n');
   t.match(tests, /^npx --yes pnpm@12 test /);
