@@ -225,7 +225,7 @@ export interface ReceivedMessage<Data = unknown> {
   readonly headers: ReadonlyMap<string, string>;
   /** A view of received bytes. Copy it if the program keeps it for long, since it keeps its neighbours in memory. */
   readonly body: Uint8Array;
-  /** Whether the broker may have delivered the message before. */
+  /** Whether the broker may have delivered the message before, or the caller of `request` has sent it again. */
   readonly redelivered: boolean;
   /** 1, plus the number of failed deliveries that Lockstep has counted. */
   readonly attempt: number;

@@ -15,7 +15,7 @@ import { messageFrame } from './outgoing-message.ts';
 import { RequestQueue } from './request-queue.ts';
 import { REPLIES, OpenRequests } from './open-requests.ts';
 import { sendAll } from './send-all.ts';
-import { TokenRenewal } from './token-renewal.ts';
+import { TokenRenewal, withTokenCheck } from './token-renewal.ts';
 import { PendingTransaction, staleMessageError } from './transaction.ts';
 import type * as api from './api.ts';
 import type { HeaderList, OutgoingFrame, ProgramConnection } from './connection/client-connection.ts';
@@ -40,6 +40,7 @@ export abstract class FailoverClient implements Omit<api.StompClient, keyof api.
   /** The broker of the current connection, or of the last one. */
   broker: BrokerAbilities = new BrokerAbilities({ connectedHeader: () => '' });
   readonly #options: api.ConnectOptions;
+  readonly #getToken: ReturnType<typeof withTokenCheck> | null;
   readonly #runtime: ClientRuntime;
   readonly #connector: BrokerConnector;
   readonly #requests: RequestQueue;
@@ -64,7 +65,9 @@ export abstract class FailoverClient implements Omit<api.StompClient, keyof api.
 
   constructor(uri: string, options: api.ConnectOptions, runtime: ClientRuntime) {
     const parsed = parseBrokerUri(uri);
+    const { passcode } = options;
     this.#options = options;
+    this.#getToken = typeof passcode === 'function' ? withTokenCheck(passcode) : null;
     this.#runtime = runtime;
     this.#id = runtime.createId();
     this.#abandoned = new AbandonedMessages(
@@ -87,7 +90,7 @@ export abstract class FailoverClient implements Omit<api.StompClient, keyof api.
       attemptOf: (...given) => this.attemptOf(...given),
     });
     this.#connector = new BrokerConnector(parsed, {
-      connection: toConnectionOptions(options, runtime),
+      connection: { ...toConnectionOptions(options, runtime), ...(this.#getToken && { passcode: this.#getToken }) },
       randomBelow: (bound) => runtime.randomBelow(bound),
       onFailedAttempt: (error) => this.#notify(() => options.onDisconnected?.(error)),
     });
@@ -362,12 +365,11 @@ export abstract class FailoverClient implements Omit<api.StompClient, keyof api.
   }
 
   #renewTokens({ token }: ProgramConnection): void {
-    const { passcode } = this.#options;
-    if (token === null || typeof passcode !== 'function' || !this.broker.isLockstep) return;
+    if (token === null || this.#getToken === null || !this.broker.isLockstep) return;
     this.#tokenRenewal = new TokenRenewal(token, {
       clock: this.#runtime.clock,
       wallMs: () => this.#runtime.wallMs(),
-      getToken: passcode,
+      getToken: this.#getToken,
       send: (frame) => this.enqueue({ frames: [frame], isRepeatable: false }),
     });
   }

@@ -26,6 +26,9 @@ export interface SourceSubscription {
   hasCopyOf?(job: IncomingMessage): boolean;
 }
 
+/** Marks a request that its caller has sent before. Brokers do not pass on a sender's `redelivered`. */
+export const REPEATED_REQUEST = 'request-repeated';
+
 const HEAD_BYTES = 512;
 const utf8 = new TextDecoder();
 
@@ -92,7 +95,7 @@ export class IncomingMessage implements Job {
   }
 
   get redelivered(): boolean {
-    return this.#frame.header('redelivered') === 'true';
+    return this.#frame.header('redelivered') === 'true' || this.#frame.header(REPEATED_REQUEST) === 'true';
   }
 
   get attempt(): number {

@@ -1,6 +1,7 @@
 import { checkNotAborted, onAbort } from './abort.ts';
 import { checkDestination, checkMs, checkOptions } from './check-arguments.ts';
 import { HandlerError, StompClientError } from './connection/client-error.ts';
+import { REPEATED_REQUEST } from './incoming-message.ts';
 import { hasHeader, frameWithBody, toHeaderList } from './outgoing-message.ts';
 import { REPLY_ERROR } from './responder.ts';
 import type { ReceivedMessage, RequestOptions } from './api.ts';
@@ -124,10 +125,16 @@ export class OpenRequests {
     const isRepetition = open.isConfirmed;
     open.isConfirmed = false;
     const onReceipt = (): void => void (open.isConfirmed = true);
-    submit({ frames: [open.frame()], isRepeatable: true, onReceipt }, open.sending.signal).catch(
+    const repetition = (): OutgoingFrame[] => [markRepeated(open.frame())];
+    const frames = isRepetition ? repetition() : [open.frame()];
+    submit({ frames, isRepeatable: true, repetition, onReceipt }, open.sending.signal).catch(
       (error: StompClientError) => open.end(isRepetition ? mayHaveRun(error) : error),
     );
   }
+}
+
+function markRepeated(frame: OutgoingFrame): OutgoingFrame {
+  return { ...frame, headers: [[REPEATED_REQUEST, 'true'], ...frame.headers] };
 }
 
 function mayHaveRun({ code, message, cause, isTemporary }: StompClientError): StompClientError {

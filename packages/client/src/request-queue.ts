@@ -11,6 +11,8 @@ export interface ClientRequest {
   readonly frames: readonly OutgoingFrame[];
   /** Whether the frames mean the same over another connection. */
   readonly isRepeatable: boolean;
+  /** Returns as many other frames, which are written instead if the broker may have the first ones. */
+  readonly repetition?: () => readonly OutgoingFrame[];
   /** Sees the RECEIPT before the frames that follow it. */
   readonly onReceipt?: (receipt: ReceivedFrame) => void;
 }
@@ -20,6 +22,7 @@ class QueuedRequest {
   readonly id: number;
   readonly frames: readonly OutgoingFrame[];
   readonly isRepeatable: boolean;
+  readonly repetition: ClientRequest['repetition'];
   readonly onReceipt: ClientRequest['onReceipt'];
   readonly done: Promise<void>;
   resolve!: () => void;
@@ -35,10 +38,11 @@ class QueuedRequest {
   /** Since when it has been without a connection. */
   waitsSinceMs = 0;
 
-  constructor(id: number, { frames, isRepeatable, onReceipt }: ClientRequest) {
+  constructor(id: number, { frames, isRepeatable, repetition, onReceipt }: ClientRequest) {
     this.id = id;
     this.frames = frames;
     this.isRepeatable = isRepeatable;
+    this.repetition = repetition;
     this.onReceipt = onReceipt;
     this.done = new Promise((resolve, reject) => {
       this.resolve = resolve;
@@ -247,7 +251,8 @@ function write(connection: ProgramConnection, request: QueuedRequest): void {
   request.isWritten = true;
   request.isRepeated = request.isInDoubt;
   request.isInDoubt = true;
+  const frames = request.isRepeated && request.repetition !== undefined ? request.repetition() : request.frames;
   // Every frame has a receipt of its own, by which an ERROR can name it.
-  let receipt = request.id - request.frames.length;
-  for (const frame of request.frames) connection.writeWithReceipt(frame.command, ++receipt, frame.headers, frame.body);
+  let receipt = request.id - frames.length;
+  for (const frame of frames) connection.writeWithReceipt(frame.command, ++receipt, frame.headers, frame.body);
 }

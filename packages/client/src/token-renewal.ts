@@ -71,6 +71,20 @@ export class TokenRenewal {
   }
 }
 
+/**
+ * Once the function has returned a JWT, any other text counts as its failure. That is usually the error page of a web
+ * server. As a passcode it would be refused, and the client gives up after refused logins.
+ */
+export function withTokenCheck(getToken: TokenRenewalPorts['getToken']): TokenRenewalPorts['getToken'] {
+  let expectsJwt = false;
+  const check = (token: string): string => {
+    if (readClaims(token).exp !== undefined) expectsJwt = true;
+    else if (expectsJwt && typeof token === 'string') throw new Error('it returned a text that is no token');
+    return token;
+  };
+  return () => Promise.resolve(getToken()).then(check);
+}
+
 function readClaims(token: string): { readonly exp?: number; readonly iat?: number } {
   try {
     return Object(JSON.parse(atob(token.split('.')[1]!.replaceAll('-', '+').replaceAll('_', '/')))) as object;

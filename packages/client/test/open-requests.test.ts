@@ -38,6 +38,9 @@ for (const [server, subscribes] of [
     const [first, again] = [one.frames.at(-2)!, two.frames.at(-2)!];
     t.same([again.header('correlation-id'), again.header('duplicate-id')], [first.header('correlation-id'), undefined]);
     t.ok(Number(again.header('expiration')) < 25_000, 'it lives as long as its caller waits');
+    const marksAt = ({ frames }: ScriptedBroker) => frames.slice(-2).map((frame) => frame.header('request-repeated'));
+    t.strictSame(marksAt(one), [undefined, undefined]);
+    t.same(marksAt(two), ['true', 'true'], 'with or without a receipt, the first broker may have stored it');
     answerAll(two);
     t.same(await bench.run(() => Promise.all(replies)), ['re answered', 're confirmed', 're unconfirmed']);
   });

@@ -36,3 +36,19 @@ t.test('a source of tokens that is too slow is named in the error', async (t) =>
   const connecting = bench.connect('tcp://one:61613', { passcode: () => new Promise<string>(() => {}) });
   await t.rejects(connecting, { code: 'unreachable', message: /passcode did not return within 3000 ms/ });
 });
+
+t.test('an error page in place of a token is not sent, and the client reconnects afterwards', async (t) => {
+  const bench = new ClientBench();
+  await bench.broker('one');
+  const two = await bench.broker('two');
+  const token = `e30.${btoa('{"exp":9999999999}')}.x`;
+  let answer = token;
+  const client = await bench.connect(FAILOVER, { passcode: async () => answer });
+  answer = '<h1>502 Bad Gateway</h1>';
+  bench.world.host('one').kill();
+  await bench.pass(600_000);
+  t.same(two.said, []);
+  answer = token;
+  await bench.until(() => client.isConnected);
+  t.equal(two.frames[0]!.header('passcode'), token);
+});
