@@ -17,7 +17,8 @@ const [far] = await freePorts(1);
 
 async function writeCertificate(endsInDays: number): Promise<void> {
   const notAfterDate = new Date(Date.now() + endsInDays * dayMs);
-  const host = await generate([{ name: 'commonName', value: 'host' }], { notAfterDate });
+  const notBeforeDate = new Date(Date.now() - 300 * dayMs);
+  const host = await generate([{ name: 'commonName', value: 'host' }], { notBeforeDate, notAfterDate });
   await writeFile(join(directory, 'host.crt'), host.cert);
   await writeFile(join(directory, 'host.key'), host.private);
 }

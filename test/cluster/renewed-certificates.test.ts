@@ -58,6 +58,12 @@ t.test('nodes use renewed certificates on all ports without a signal, and keep t
   }
 
   const other = nodes.find((node) => node !== master)!;
+  next.certifiesOnlyServers = true;
+  for (const node of nodes.filter((one) => one !== other)) {
+    await mountSecret(directory, node.id, 'fourth', next, next.cert);
+    cluster.signal(node, 'SIGHUP');
+    await cluster.logged(node, /lacks the extended key usage clientAuth.*was not reloaded/);
+  }
   await cluster.kill(other);
   const { length } = cluster.log(other);
   cluster.revive(other);

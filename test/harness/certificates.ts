@@ -12,6 +12,8 @@ const yesterday = (): Date => new Date(Date.now() - 24 * 3_600_000);
 export class Authority {
   readonly #key: string;
   readonly cert: string;
+  /** Its next certificates have only the extended key usage `serverAuth`. */
+  certifiesOnlyServers = false;
 
   private constructor(key: string, cert: string) {
     this.#key = key;
@@ -61,6 +63,7 @@ export class Authority {
         { name: 'basicConstraints', cA: false },
         { name: 'keyUsage', digitalSignature: true, critical: true },
         { name: 'subjectAltName', altNames },
+        ...(this.certifiesOnlyServers ? [{ name: 'extKeyUsage', serverAuth: true } as const] : []),
       ],
     });
     await writeFile(join(directory, `${id}.crt`), made.cert);

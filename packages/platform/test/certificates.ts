@@ -29,27 +29,32 @@ export interface CertificateOptions {
   readonly uris?: readonly string[];
   readonly dns?: readonly string[];
   readonly expired?: boolean;
+  /** It is valid from now on for this many days. Default: since 10 days ago, for 40. */
+  readonly days?: number;
+  /** Its only extended key usage. */
+  readonly usage?: 'serverAuth' | 'clientAuth';
   /** The authority that the holder trusts. Default: the one that signs its certificate. */
   readonly trusts?: Authority;
 }
 
 /** Creates a key, a certificate signed by `authority`, and the certificate of the authority that the holder trusts. */
 export async function makeCertificate(authority: Authority, options: CertificateOptions): Promise<MutualTls> {
-  const { name, uris = [], dns = [], expired = false, trusts = authority } = options;
+  const { name, uris = [], dns = [], expired = false, days, usage, trusts = authority } = options;
   const alternative = [
     ...dns.map((value) => ({ type: 2 as const, value })),
     ...uris.map((value) => ({ type: 6 as const, value })),
   ];
-  const end = Date.now() + (expired ? -DAY_MS : 30 * DAY_MS);
+  const end = Date.now() + (expired ? -DAY_MS : (days ?? 30) * DAY_MS);
   const made = await generate([{ name: 'commonName', value: name }], {
     keyType: 'ec',
     algorithm: 'sha256',
-    notBeforeDate: new Date(end - 40 * DAY_MS),
+    notBeforeDate: new Date(end - (days ?? 40) * DAY_MS),
     notAfterDate: new Date(end),
     ca: authority,
     extensions: [
       { name: 'basicConstraints', cA: false },
       { name: 'keyUsage', digitalSignature: true, critical: true },
+      ...(usage === undefined ? [] : [{ name: 'extKeyUsage' as const, [usage]: true }]),
       ...(alternative.length === 0 ? [] : [{ name: 'subjectAltName' as const, altNames: alternative }]),
     ],
   });

@@ -1,11 +1,25 @@
 import { X509Certificate } from 'node:crypto';
 
 import type { Clock } from '@lockstep/kernel';
+import { formatQuantity } from '@lockstep/node';
 import type { AlarmCondition } from '@lockstep/node';
 
-const dayMs = 86_400_000;
-const soonDays = 30;
-const criticalDays = 2;
+const hourMs = 3_600_000;
+const dayMs = 24 * hourMs;
+
+/** An alarm begins this long before a certificate expires: the shorter of a time and a part of its life. */
+interface Notice {
+  readonly ms: number;
+  readonly part: number;
+}
+
+/** Programs usually renew a certificate when a third of its life is left. */
+const warningNotice: Notice = { ms: 30 * dayMs, part: 1 / 4 };
+const criticalNotice: Notice = { ms: 2 * dayMs, part: 1 / 10 };
+const noNotice: Notice = { ms: 0, part: 0 };
+
+/** Extended key usages (RFC 5280, 4.2.1.12). */
+const usageIds = { serverAuth: '1.3.6.1.5.5.7.3.1', clientAuth: '1.3.6.1.5.5.7.3.2' } as const;
 
 /** A file of PEM that the configuration names. */
 export interface CertificateFile {
@@ -15,6 +29,8 @@ export interface CertificateFile {
   readonly pem: Uint8Array;
   /** Any one of them will do; otherwise all are needed. */
   readonly areAuthorities: boolean;
+  /** The private key of a certificate. */
+  readonly key?: { readonly path: string; readonly pem: Uint8Array };
 }
 
 /** Returns the problem of a file that has no certificate or a damaged one; otherwise null. */
@@ -33,6 +49,21 @@ export function findWrongDate(file: CertificateFile, nowMs: number): string | nu
   return startMs > nowMs ? `${what} is not valid before ${new Date(startMs).toISOString()}` : null;
 }
 
+/** Returns the problem of an intact file whose certificate is not meant for its use; otherwise null. */
+export function findWrongUsage(file: CertificateFile): string | null {
+  if (file.areAuthorities) return null;
+  // A certificate without this extension has every usage.
+  const allowed = new X509Certificate(file.pem).keyUsage as readonly string[] | undefined;
+  const missing = usagesOf(file.about).filter((usage) => allowed?.includes(usageIds[usage]) === false);
+  return missing.length === 0 ? null : `${describeFile(file)} lacks the extended key usage ${missing.join(' and ')}`;
+}
+
+/** Members connect to each other, listeners are servers, and links are clients. */
+function usagesOf(section: string): readonly (keyof typeof usageIds)[] {
+  if (section === 'cluster.tls') return ['serverAuth', 'clientAuth'];
+  return section === 'tls' ? ['serverAuth'] : ['clientAuth'];
+}
+
 /** Returns alarms for certificates that expire soon, have expired or are damaged. */
 export function certificateAlarms(files: readonly CertificateFile[], clock: Clock): readonly AlarmCondition[] {
   return files.flatMap((file): readonly AlarmCondition[] => {
@@ -48,25 +79,30 @@ export function certificateAlarms(files: readonly CertificateFile[], clock: Cloc
         },
       ];
     }
+    const nowMs = clock.wallMs();
+    const wrongDate = findWrongDate(file, nowMs);
+    if (nowMs <= endOf(file, warningNotice) && wrongDate === null) return [];
     const endMs = endOf(file);
-    const days = Math.floor((endMs - clock.wallMs()) / dayMs);
-    const wrongDate = findWrongDate(file, clock.wallMs());
-    if (days >= soonDays && wrongDate === null) return [];
     const date = new Date(endMs).toISOString().slice(0, 10);
     const reason =
       wrongDate === null
-        ? `${describeFile(file)} expires on ${date}, in ${days === 1 ? '1 day' : `${days} days`}`
+        ? `${describeFile(file)} expires on ${date}, in ${formatRest(endMs - nowMs)}`
         : `${wrongDate}: clients and nodes that verify it can't connect`;
     return [
       {
         code: 'certificate-ends',
-        severity: wrongDate !== null || days < criticalDays ? 'critical' : 'warning',
+        severity: wrongDate !== null || nowMs > endOf(file, criticalNotice) ? 'critical' : 'warning',
         about: file.about,
         reason,
         remedy: 'replace the file with a renewed certificate',
       },
     ];
   });
+}
+
+function formatRest(ms: number): string {
+  if (ms >= dayMs) return formatQuantity(Math.floor(ms / dayMs), 'day');
+  return ms >= hourMs ? formatQuantity(Math.floor(ms / hourMs), 'hour') : 'less than an hour';
 }
 
 function describeFile({ areAuthorities, about, path }: CertificateFile): string {
@@ -78,8 +114,12 @@ function startOf({ pem, areAuthorities }: CertificateFile): number {
   return areAuthorities ? Math.min(...starts) : Math.max(...starts);
 }
 
-function endOf({ pem, areAuthorities }: CertificateFile): number {
-  const ends = readCertificateBlocks(pem).map((block) => Date.parse(new X509Certificate(block).validTo));
+/** When the file expires, or when the notice of that begins. */
+function endOf({ pem, areAuthorities }: CertificateFile, notice: Notice = noNotice): number {
+  const ends = parse(pem).map(({ validFrom, validTo }) => {
+    const endMs = Date.parse(validTo);
+    return endMs - Math.min(notice.ms, notice.part * (endMs - Date.parse(validFrom)));
+  });
   return areAuthorities ? Math.max(...ends) : Math.min(...ends);
 }
 
@@ -92,7 +132,7 @@ function isCertificate(block: string): boolean {
 }
 
 /**
- * Returns an alarm if the authorities in `cluster.tls.ca` have not signed this node's own certificate. Connections
+ * Returns an alarm if members with the same `cluster.tls.ca` would refuse this node's own certificate. Connections
  * outlive a reload, so without it the mistake would show only when they break.
  */
 export function peerCertificateAlarms(files: readonly CertificateFile[]): readonly AlarmCondition[] {
@@ -100,12 +140,16 @@ export function peerCertificateAlarms(files: readonly CertificateFile[]): readon
   const authorities = files.find(({ about }) => about === 'cluster.tls.ca');
   if (certificate === undefined || authorities === undefined) return [];
   if (findDamage(certificate) !== null || findDamage(authorities) !== null) return [];
+  const alarm = { code: 'certificate-untrusted', severity: 'critical', about: certificate.about } as const;
+  const wrongUsage = findWrongUsage(certificate);
+  if (wrongUsage !== null) {
+    const reason = `${wrongUsage}: members refuse new connections with this node`;
+    return [{ ...alarm, reason, remedy: 'replace it with a certificate that has both serverAuth and clientAuth' }];
+  }
   if (isSignedBy(certificate.pem, authorities.pem)) return [];
   return [
     {
-      code: 'certificate-untrusted',
-      severity: 'critical',
-      about: certificate.about,
+      ...alarm,
       reason: `no authority in \`cluster.tls.ca\` (${authorities.path}) has signed the certificate of \`cluster.tls\` (${certificate.path}): members with the same authorities refuse new connections with this node`,
       remedy: 'add the authority that signed the certificate to `cluster.tls.ca` of all members',
     },

@@ -14,7 +14,7 @@ export interface RenewedCertificates {
   /** The certificates in force. */
   readonly certificates: readonly CertificateFile[];
   /** Puts the files of a section of the configuration in force. @throws CommandError if they cannot be used */
-  renewCertificates(section: string, nowMs: number): void;
+  renewCertificates(section: string, nowMs: number): Promise<void>;
 }
 
 /** The section of the configuration that names the file, such as `cluster.tls`. */
@@ -57,25 +57,29 @@ export class CertificateWatch {
     const files = this.#renewed.certificates;
     const changed = new Map<string, string>();
     for (const file of files) {
-      // A file that is gone has nothing new.
-      const pem = await readFile(file.path).catch(() => null);
       const section = sectionOf(file);
-      if (pem?.equals(file.pem) === false) changed.set(section, (changed.get(section) ?? '') + pem.toString('latin1'));
+      for (const inForce of file.key === undefined ? [file] : [file, file.key]) {
+        // A file that is gone has changed too, because the next start needs it.
+        const pem = await readFile(inForce.path).catch(() => Buffer.alloc(0));
+        if (!pem.equals(inForce.pem)) changed.set(section, (changed.get(section) ?? '') + pem.toString('latin1'));
+      }
     }
     if (this.#timer === null) return;
     // A reload may have come in between.
     if (files === this.#renewed.certificates) {
       // A chain that is still being written can look whole, so two readings must agree.
       const settled = [...changed].filter(([section, text]) => this.#changed.get(section) === text);
-      this.#alarms = settled.flatMap(([section]) => this.#renew(section));
+      const alarms: AlarmCondition[] = [];
+      for (const [section] of settled) alarms.push(...(await this.#renew(section)));
+      this.#alarms = alarms;
       this.#changed = changed;
     }
-    this.start();
+    if (this.#timer !== null) this.start();
   }
 
-  #renew(section: string): readonly AlarmCondition[] {
+  async #renew(section: string): Promise<readonly AlarmCondition[]> {
     try {
-      this.#renewed.renewCertificates(section, this.#clock.wallMs());
+      await this.#renewed.renewCertificates(section, this.#clock.wallMs());
       return [];
     } catch (error) {
       if (!(error instanceof CommandError)) throw error;

@@ -11,8 +11,9 @@ import { CommandError, exitCodes } from '@lockstep/platform/program';
 import { certifies } from '@lockstep/raft-log';
 
 import { parseKeysFile } from '../logins/keys-file.ts';
-import { findDamage, findWrongDate, peerCertificateAlarms } from './certificate-alarms.ts';
+import { findDamage, findWrongDate, findWrongUsage, peerCertificateAlarms } from './certificate-alarms.ts';
 import type { CertificateFile } from './certificate-alarms.ts';
+import { tryPeerHandshake } from './trial-handshake.ts';
 
 /** All configured certificates and keys, from a single read. */
 export interface Certificates {
@@ -92,13 +93,36 @@ export function requireUsable(
   if (problem !== undefined) throw new CommandError(exitCodes.usage, problem);
 }
 
+/**
+ * Refuses intact files with which new connections would fail, unless those in force have that fault too. Open connections
+ * would hide it until a node restarts.
+ * @throws CommandError with exit code 2
+ */
+export async function requireConnectable(
+  files: readonly CertificateFile[],
+  inForce: readonly CertificateFile[],
+): Promise<void> {
+  for (const file of files) {
+    const wrongUsage = findWrongUsage(file);
+    const isNew = inForce.some((old) => old.about === file.about && findWrongUsage(old) === null);
+    if (wrongUsage !== null && isNew) throw new CommandError(exitCodes.usage, wrongUsage);
+  }
+  // An operator can reload one half of a change of authorities. That raises an alarm.
+  if (peerCertificateAlarms(files).length > 0) return;
+  const objection = await tryPeerHandshake(files);
+  if (objection === null || (await tryPeerHandshake(inForce)) !== null) return;
+  throw new CommandError(exitCodes.usage, `cluster.tls: members could not connect with these files: ${objection}`);
+}
+
 interface Paths {
   readonly cert: string | null;
+  readonly key: string | null;
   readonly ca: string | null;
 }
 
 interface Contents {
   readonly cert: Uint8Array | null;
+  readonly key: Uint8Array | null;
   readonly ca: Uint8Array | null;
 }
 
@@ -107,7 +131,8 @@ export function filesOf(section: string, paths: Paths | null, contents: Contents
   const files: CertificateFile[] = [];
   if (paths === null || contents === null) return files;
   if (paths.cert !== null && contents.cert !== null) {
-    files.push({ about: section, path: paths.cert, pem: contents.cert, areAuthorities: false });
+    const key = { path: paths.key!, pem: contents.key! };
+    files.push({ about: section, path: paths.cert, pem: contents.cert, areAuthorities: false, key });
   }
   if (paths.ca !== null && contents.ca !== null) {
     files.push({ about: `${section}.ca`, path: paths.ca, pem: contents.ca, areAuthorities: true });

@@ -38,6 +38,7 @@ import {
   readLoginFile,
   readPem,
   readTrust,
+  requireConnectable,
   requireIntact,
   requireUsable,
 } from './certificates.ts';
@@ -150,14 +151,15 @@ export class Reloader implements SettingsFollower {
   }
 
   /** Reads the files of one section again, and nothing else. @throws CommandError, and then changes nothing */
-  renewCertificates(section: string, nowMs: number): void {
+  async renewCertificates(section: string, nowMs: number): Promise<void> {
     const options = this.#options!;
     const [files, use] = this.#readSection(options, section);
-    requireUsable(
-      files,
-      this.#certificates.filter((file) => sectionOf(file) === section),
-      nowMs,
-    );
+    const all = this.#certificates;
+    const inForce = all.filter((file) => sectionOf(file) === section);
+    requireUsable(files, inForce, nowMs);
+    await requireConnectable(files, inForce);
+    // A reload or a revision has come in between. The watch tries again if the files still differ.
+    if (all !== this.#certificates) return;
     use();
     this.#certificates = [...this.#certificates.filter((file) => sectionOf(file) !== section), ...files];
     options.log.info('new connections use the renewed certificates', { key: section });
@@ -297,14 +299,17 @@ export class Reloader implements SettingsFollower {
     let fresh: NodeSettings;
     try {
       const local = await read();
+      const { broker, node } = settings;
+      // The node's own files come first, so that no revision of the settings can arrive between the later steps.
+      const certificates = readCertificates({ ...local, broker, node, links: [], loginFiles: [] });
+      requireIntact(certificates);
+      await requireConnectable(certificates.files, this.#certificates);
       fresh = this.#combine(local);
       if (fresh.unprotected.length === 0) requireLogins(settings, fresh);
       else if ((this.#settings ?? settings).unprotected.length === 0)
         throw new CommandError(exitCodes.usage, fresh.unprotected.join('\n'));
       // All steps that can fail come before the first change.
-      const { broker, node } = settings;
-      const certificates = readCertificates({ ...fresh, broker, node });
-      requireIntact(certificates);
+      requireIntact(readCertificates({ ...fresh, tls: null, clusterTls: null }));
       auditFile.open(fresh.log.auditFile);
       log.setLevel(fresh.log.level);
       const { listeners, peers: ofPeers } = certificates;

@@ -1,3 +1,4 @@
+import type { Clock } from '@lockstep/kernel';
 import { damageCertificate, makeAuthority, makeCertificate } from '@lockstep/platform/testing';
 import { SimWorld } from '@lockstep/testkit';
 import t from 'tap';
@@ -7,7 +8,7 @@ import type { CertificateFile } from '../../src/instance/certificate-alarms.ts';
 
 const dayMs = 86_400_000;
 
-t.test('an alarm reports a certificate file 30 days before it expires, with its path and the date', async (t) => {
+t.test('an alarm reports a certificate file before it expires, with its path and the date', async (t) => {
   const authority = await makeAuthority('ours');
   // One is valid for 30 days, and one has expired.
   const { cert: valid } = await makeCertificate(authority, { name: 'a' });
@@ -21,12 +22,12 @@ t.test('an alarm reports a certificate file 30 days before it expires, with its 
   const date = (days: number): string => new Date(Date.now() + days * dayMs).toISOString().slice(0, 10);
 
   t.same(certificateAlarms([file(valid)], at(-1)), []);
-  t.match(certificateAlarms([file(valid)], at(0.5)), [
+  t.match(certificateAlarms([file(valid)], at(20.5)), [
     {
       code: 'certificate-ends',
       severity: 'warning',
       about: 'cluster.tls',
-      reason: `the certificate of \`cluster.tls\` (/etc/a.crt) expires on ${date(30)}, in 29 days`,
+      reason: `the certificate of \`cluster.tls\` (/etc/a.crt) expires on ${date(30)}, in 9 days`,
     },
   ]);
   t.match(certificateAlarms([file(valid)], at(29.5)), [{ severity: 'critical' }]);
@@ -42,6 +43,22 @@ t.test('an alarm reports a certificate file 30 days before it expires, with its 
     0,
     'an expired authority beside a valid one causes no alarm',
   );
+});
+
+t.test('a certificate with a short life raises its alarms later', async (t) => {
+  const authority = await makeAuthority('ours');
+  for (const [days, warningDay, criticalDay] of [
+    [1, 0.75, 0.9],
+    [30, 22.5, 28],
+    [365, 335, 363],
+  ] as const) {
+    const { cert: pem } = await makeCertificate(authority, { name: 'a', days });
+    const file = { about: 'tls', path: '/etc/a.crt', pem, areAuthorities: false };
+    const severityAt = (day: number): string =>
+      certificateAlarms([file], { wallMs: () => Date.now() + day * dayMs } as Clock)[0]?.severity ?? 'none';
+    const times = [0, warningDay - 0.02, warningDay + 0.02, criticalDay - 0.02, criticalDay + 0.02];
+    t.same(times.map(severityAt), ['none', 'none', 'warning', 'warning', 'critical'], `${days} days`);
+  }
 });
 
 t.test('an alarm reports a file with a damaged certificate or none', async (t) => {

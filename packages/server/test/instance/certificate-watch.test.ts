@@ -71,7 +71,7 @@ t.test('changed certificates are used when they are whole, each section by itsel
   ]);
 
   write({ 'tls.key': fresh.key, 'peer.ca': next.cert });
-  rmSync(join(directory, 'rome.ca'));
+  write({ 'rome.ca': former.cert });
   aheadMs = -1000 * 86_400_000;
   t.same(await read(), []);
   t.match(watch.alarms, [{ reason: /is not valid before/ }, { reason: /is not valid before/ }]);
@@ -79,4 +79,28 @@ t.test('changed certificates are used when they are whole, each section by itsel
   t.same(await read(), ['clients true', 'admin true', 'peers true']);
   t.same(watch.alarms, []);
   t.same(await read(), [], 'files are put in force once');
+
+  const isRefused = async (changes: Parameters<typeof write>[0], reason: RegExp): Promise<void> => {
+    write(changes);
+    t.same(await read(), []);
+    t.match(watch.alarms, { length: 1, 0: { code: 'reload-refused', reason } });
+    write({ 'tls.crt': fresh.cert, 'tls.key': fresh.key });
+    write({ 'peer.crt': fresh.cert, 'peer.key': fresh.key, 'peer.ca': next.cert });
+  };
+  const server = await makeCertificate(next, { name: 'a', usage: 'serverAuth' });
+  const client = await makeCertificate(next, { name: 'a', usage: 'clientAuth' });
+  const rootless = await makeCertificate(await makeAuthority('between', next), { name: 'a' });
+  await isRefused({ 'peer.crt': server.cert, 'peer.key': server.key }, /lacks the extended key usage clientAuth/);
+  await isRefused({ 'peer.crt': client.cert, 'peer.key': client.key }, /lacks the extended key usage serverAuth/);
+  await isRefused({ 'tls.crt': client.cert, 'tls.key': client.key }, /lacks the extended key usage serverAuth/);
+  await isRefused(
+    { 'peer.crt': rootless.cert, 'peer.key': rootless.key, 'peer.ca': rootless.ca },
+    /members could not connect/,
+  );
+  await isRefused({ 'peer.key': old.key }, /is not the private key of/);
+  rmSync(join(directory, 'peer.ca'));
+  await isRefused({}, /peer\.ca/);
+  write({ 'tls.crt': server.cert, 'tls.key': server.key });
+  t.same(await read(), ['clients false', 'admin false'], 'a listener is only a server');
+  t.same(watch.alarms, []);
 });

@@ -40,6 +40,8 @@ t.test('an alarm reports that the own authorities have not signed the certificat
   t.same(codesWith([own], [impostor.cert]), ['certificate-untrusted']);
   t.same(codesWith([own, ours.cert], [theirs.cert]), ['certificate-untrusted'], 'an untrusted chain');
   t.same(codesWith([own, ours.cert], [ours.cert]), []);
+  const { cert: ofServer } = await makeCertificate(ours, { name: 'a', usage: 'serverAuth' });
+  t.same(codesWith([Buffer.from(ofServer).toString()], [ours.cert]), ['certificate-untrusted']);
   const belowText = Buffer.from(below).toString();
   t.same(codesWith([belowText, intermediate.cert], [theirs.cert]), [], 'through an intermediate certificate');
   t.same(codesWith([belowText], [theirs.cert]), ['certificate-untrusted'], 'the intermediate certificate is missing');
