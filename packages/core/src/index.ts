@@ -50,7 +50,7 @@ export type {
 export { Broker, describeStoredQueue } from './broker.ts';
 export { isCron } from './schedule/cron.ts';
 export { isJob } from './schedule/job.ts';
-export { isTimeZone } from './schedule/time-zone.ts';
+export { isAmbiguousTimeZone, isTimeZone } from './schedule/time-zone.ts';
 export { repeatForever as endlessRepeat } from './schedule/turns.ts';
 export type { Advisory, AdvisoryEvent, AdvisoryKind } from './model/advisories.ts';
 export type { JobRemoval } from './master/jobs/job-removal.ts';

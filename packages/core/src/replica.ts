@@ -17,6 +17,7 @@ import type { LinkRecovery } from './state/links/link-recovery.ts';
 import { liveMessages } from './state/messages/live-messages.ts';
 import type { LiveMessage } from './state/messages/live-messages.ts';
 import { noteSuccession } from './state/recovery/recovery-history.ts';
+import { scheduleKeyOf } from './state/messages/schedule-names.ts';
 import { ReplicatedState } from './state/replicated-state.ts';
 import type { SettingsRevision } from './state/settings-history.ts';
 import { StateCommands } from './state/state-commands.ts';
@@ -296,6 +297,11 @@ export class Replica {
   get nodesWithClients(): readonly string[] {
     const sequences = [...this.#state.sequences.values()];
     return sequences.flatMap(({ node, marks, owners }) => (marks.size + owners.size > 0 ? [node] : []));
+  }
+
+  /** See `ScheduleName.digest`; null: the destination has no schedule of that name. */
+  scheduleDigestOf(destination: string, name: string): string | null {
+    return this.#state.messages.scheduleNames.get(scheduleKeyOf(destination, name))?.digest ?? null;
   }
 
   /** Scheduled jobs (`AMQ_SCHEDULED_…`) of one virtual host, or of all. `QueueAdmin.removeJobs` deletes them. */

@@ -122,6 +122,8 @@ export interface BrokerPort {
   needsLiteralName(destination: string): boolean;
   /** Whether the queue is a stream, by its policy or by a declaration that this node has applied. Absent: none is. */
   isStream?(queue: string): boolean;
+  /** See `Replica.scheduleDigestOf`. Absent: there are no schedules. */
+  scheduleDigestOf?(destination: string, name: string): string | null;
   /** Whether all members have the feature. Absent: they have none of those that sessions ask for. */
   hasFeature?(feature: Feature): boolean;
   /** The policy in force on this node. */

@@ -79,3 +79,11 @@ export class TimeZone {
 export function isTimeZone(name: string): boolean {
   return name === '' || TimeZone.named(name) !== null;
 }
+
+/**
+ * True for an abbreviation that `Intl` knows, and that people use for another time too. `BST` is Dhaka there, `AST` is
+ * Alaska, and `EST` has no summer time.
+ */
+export function isAmbiguousTimeZone(name: string): boolean {
+  return /^(?:ACT|ART|AST|BST|CST|ECT|EST|IST|MIT|MST|NST|PST|SST)$/i.test(name);
+}

@@ -222,6 +222,8 @@ export class BrokerRunner implements BrokerPort {
 
   readonly isStream = (queue: string): boolean => this.#broker.edge.isStream(queue);
 
+  readonly scheduleDigestOf: NonNullable<BrokerPort['scheduleDigestOf']> = (destination, name) =>
+    this.#broker.replica.scheduleDigestOf(destination, name);
   readonly hasFeature: NonNullable<BrokerPort['hasFeature']> = (feature) => this.#broker.edge.hasFeature(feature);
 
   needsLiteralName(destination: string): boolean {

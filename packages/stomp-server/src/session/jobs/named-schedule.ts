@@ -1,6 +1,6 @@
 // The headers of named schedules (ADR 0050).
 import { createHash } from 'node:crypto';
-import { endlessRepeat, featureLevels, isComposite } from '@lockstep/core';
+import { endlessRepeat, featureLevels, isAmbiguousTimeZone, isComposite } from '@lockstep/core';
 import type { MessageSchedule, NewMessage } from '@lockstep/core';
 
 import { HeaderSearch } from '../../codec/index.ts';
@@ -8,6 +8,7 @@ import type { HeaderSource } from '../../headers/header-rule.ts';
 import type { SendHeaders } from '../../headers/send-headers.ts';
 import { versionOf } from '../deliveries/message-frame.ts';
 import { FrameError } from '../frame-error.ts';
+import type { HostBroker } from '../names/host-broker.ts';
 
 const NAME = 'lockstep-schedule';
 const REMOVAL = 'lockstep-unschedule';
@@ -44,13 +45,13 @@ export function toNamedSchedule(frame: HeaderSource, headers: SendHeaders): Mess
   return { delayMs: 0, periodMs, repeat: periodMs > 0 ? endlessRepeat : 0, cron, named: { name, zone, digest: '' } };
 }
 
-/** Adds the digest to a message with the result of `toNamedSchedule`. `isAvailable`: the feature level has names. */
+/** Adds the digest to a message with the result of `toNamedSchedule`. */
 export function completeNamedSchedule(
   message: NewMessage,
   destination: string,
-  isAvailable: boolean,
+  broker: Pick<HostBroker, 'hasFeature' | 'scheduleDigestOf'>,
 ): NewMessage | FrameError {
-  if (!isAvailable) {
+  if (!broker.hasFeature('namedSchedules')) {
     const problem = `named schedules need feature level ${featureLevels.namedSchedules}`;
     return refuse(problem, 'Upgrade and start all members first.');
   }
@@ -64,6 +65,12 @@ export function completeNamedSchedule(
     JSON.stringify([{ ...attributes, duplicateId: '' }, envelope, headers.length]),
   );
   const digest = hash.update(headers).update(body).digest().toString('base64url', 0, 15);
+  const { name, zone } = schedule.named!;
+  // A program repeats its stored definition at each start, also one that an earlier version has accepted.
+  if (isAmbiguousTimeZone(zone) && broker.scheduleDigestOf(destination, name) !== digest) {
+    const hint = 'Name the zone by a city, such as Europe/London, America/New_York or Asia/Kolkata.';
+    return refuse(`lockstep-time-zone:${zone} is ambiguous`, hint);
+  }
   return {
     ...message,
     attributes: { ...attributes, schedule: { ...schedule, named: { ...schedule.named!, digest } } },

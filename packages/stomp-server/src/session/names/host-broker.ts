@@ -11,6 +11,7 @@ export type SessionBroker = Pick<
   | 'durableChange'
   | 'needsLiteralName'
   | 'isStream'
+  | 'scheduleDigestOf'
   | 'hasFeature'
   | 'policyOf'
   | 'sendStatusOf'
@@ -62,6 +63,10 @@ export class HostBroker implements SessionBroker {
 
   isStream(queue: string): boolean {
     return this.#broker.isStream?.(this.host === defaultHost ? queue : this.toCanonical(queue)) === true;
+  }
+
+  scheduleDigestOf(destination: string, name: string): string | null {
+    return this.#broker.scheduleDigestOf?.(this.toCanonical(destination), name) ?? null;
   }
 
   hasFeature(feature: Feature): boolean {

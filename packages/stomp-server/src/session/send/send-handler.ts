@@ -150,7 +150,7 @@ export class SendHandler {
       attributes,
     };
     if (attributes?.schedule?.named !== undefined)
-      return completeNamedSchedule(message, plan.destination, this.#context.broker.hasFeature('namedSchedules'));
+      return completeNamedSchedule(message, plan.destination, this.#context.broker);
     return this.#context.restricted === null ? message : withSender(message, frame, access.user);
   }
 

@@ -1,0 +1,38 @@
+/** Version 0.6.0 accepts ambiguous abbreviations as time zones. */
+import { connect } from '@lockstep/client';
+import type { JobView } from '@lockstep/node';
+import t from 'tap';
+
+import { ProcessCluster } from '../harness/process-cluster.ts';
+import { buildReleased } from '../harness/released-build.ts';
+import { until } from '../harness/until.ts';
+
+t.setTimeout(0);
+
+const cluster = await ProcessCluster.start({ nodes: 1, launch: { build: await buildReleased('0.6.0') } });
+t.teardown(async () => cluster.stop(!t.passing()));
+const node = await cluster.settled();
+await cluster.logged(node, /all members support feature level/);
+
+async function schedule(name: string, timeZone: string): Promise<void> {
+  await using client = await connect(cluster.uriOf(node));
+  await client.schedule(name, { destination: '/queue/reports', cron: '0 9 29 2 *', timeZone });
+}
+
+t.test('an ambiguous zone is refused, except in the definition that the broker has', async (t) => {
+  await schedule('old', 'BST');
+  await cluster.kill(node);
+  node.launch = {};
+  cluster.revive(node);
+  await cluster.settled();
+  await t.resolves(schedule('old', 'BST'));
+  const nextMs = await until('the next run', async () => {
+    const jobs = (await (await fetch(`http://127.0.0.1:${node.adminPort}/api/v1/jobs`)).json()) as readonly JobView[];
+    return jobs[0]?.nextMs ?? false;
+  });
+  t.equal(new Date(nextMs).getUTCHours(), 3, 'it keeps the time of Dhaka');
+  await t.rejects(schedule('old', 'IST'), /IST is ambiguous/);
+  for (const zone of ['BST', 'cst', 'EST'])
+    await t.rejects(schedule('new', zone), { message: /is ambiguous/, advice: /Europe\/London/ });
+  for (const zone of ['UTC', 'CET', 'Europe/London']) await t.resolves(schedule('new', zone));
+});
