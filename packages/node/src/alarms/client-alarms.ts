@@ -4,6 +4,8 @@ import { runInTurns } from '@lockstep/kernel';
 import type { Clock, NodeId, Steps } from '@lockstep/kernel';
 
 import type { Explainer } from '../explain/explainer.ts';
+import { findGrowth, growthSpanMs } from '../history/backlog-growth.ts';
+import type { DepthSample } from '../history/backlog-growth.ts';
 import { backlogMin, faultAlarmMs, formatLongerWait } from './alarm-policy.ts';
 import type { AlarmPolicies } from './alarm-policy.ts';
 import { keepLargest } from './keep-largest.ts';
@@ -12,9 +14,10 @@ import { LastingReasons } from './reason-alarms.ts';
 import type { AlarmCheck, AlarmCondition } from './types.ts';
 
 const checkIntervalMs = 10_000;
-/** In the units of `Steps`: the work of one check, and the price of a subscriber that holds messages. */
+/** In the units of `Steps`: the work of one check, and the prices of a subscriber that holds messages and of its samples. */
 const checkCost = 20_000;
 const subscriberCost = 10;
+const sampleCost = 0.2;
 /** How long the clients of a node may wait without progress. */
 const nodeWaitMs = 30_000;
 
@@ -25,6 +28,12 @@ export interface SubscriberAlarmsPorts extends AlarmPolicies {
   readonly subscribers: () => Iterable<SubscriberDetails | number>;
 }
 
+interface LaggingSubscriber {
+  readonly reasons: LastingReasons;
+  /** Since it has been far behind. The broker's history has only queues. */
+  readonly samples: readonly DepthSample[];
+}
+
 /**
  * Detects subscribers of topics and readers of streams that stay behind. Each node checks its own. If there are many, a
  * round through all of them takes several checks.
@@ -33,7 +42,7 @@ export class SubscriberAlarms {
   readonly #ports: SubscriberAlarmsPorts;
   #round: Steps | null = null;
   /** The subscribers that were behind in the last round. */
-  #behind: ReadonlyMap<string, LastingReasons> = new Map();
+  #behind: ReadonlyMap<string, LaggingSubscriber> = new Map();
   #findings: readonly AlarmCondition[] = [];
   #checkedAtMs = -Infinity;
   #isChecking = false;
@@ -68,7 +77,7 @@ export class SubscriberAlarms {
 
   *#examineAll(): Steps {
     const { clock, explainer, subscribers, alarmAfterMs } = this.#ports;
-    const behind = new Map<string, LastingReasons>();
+    const behind = new Map<string, LaggingSubscriber>();
     const worst = new Map<string, Ranked & { readonly finding: AlarmCondition }>();
     for (const subscriber of subscribers()) {
       yield typeof subscriber === 'number' ? subscriber : subscriberCost;
@@ -76,16 +85,22 @@ export class SubscriberAlarms {
       const { session, subscription, waitingMessages: depth, progress } = subscriber;
       const name = splitComposite(subscriber.destination)[0]!;
       const key = `${session} ${subscription}`;
-      const reasons = this.#behind.get(key) ?? new LastingReasons();
+      const before = this.#behind.get(key);
+      const reasons = before?.reasons ?? new LastingReasons();
+      const nowMs = clock.monotonicMs();
+      const earlier = before?.samples.filter(({ atMs }) => nowMs - atMs < growthSpanMs) ?? [];
+      const samples = depth < backlogMin ? [] : [...earlier, { atMs: nowMs, depth }];
+      const isGrowing = samples.length > 0 && findGrowth(samples, nowMs) !== null;
       // A subscriber that is far behind must catch up. For others it is enough to get messages.
-      const backlog = { level: depth >= backlogMin ? depth : -progress };
+      const backlog = { level: depth >= backlogMin ? depth : -progress, isGrowing };
       const [lasting] = reasons.update(
         explainer.examineSubscriber(subscriber),
         ({ alarm }) => (alarm === 'subscriber-slow' ? backlog : null),
-        clock.monotonicMs(),
+        nowMs,
         alarmAfterMs(name) ?? faultAlarmMs,
       );
-      if (!reasons.isEmpty) behind.set(key, reasons);
+      if (!reasons.isEmpty) behind.set(key, { reasons, samples });
+      if (samples.length > 0) yield samples.length * sampleCost;
       if (lasting === undefined || depth <= (worst.get(name)?.depth ?? -1)) continue;
       const finding: AlarmCondition = {
         code: lasting.alarm,

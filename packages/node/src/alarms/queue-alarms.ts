@@ -18,6 +18,8 @@ const growthAlarmMs = 600_000;
 export interface QueueAlarmsPorts extends StalledQueuesPorts {
   /** Whether this node is the master. Other nodes know no consumers. */
   readonly isMaster: () => boolean;
+  /** Whether a link takes messages of the queue. Its backlog then raises `link-stuck`. */
+  readonly hasRemoteDemand: (queue: string) => boolean;
   readonly followQueues: () => QueueFeed;
 }
 
@@ -77,7 +79,7 @@ export class QueueAlarms {
 
   /** Returns the alarms for growth. */
   *#check(): Steps<readonly AlarmCondition[]> {
-    const { clock, followQueues, isForDeadLetters, alarmAfterMs } = this.#ports;
+    const { clock, followQueues, hasRemoteDemand, isForDeadLetters, alarmAfterMs } = this.#ports;
     const now = clock.monotonicMs();
     const isFirst = this.#feed === null;
     for (const [name, queue] of (this.#feed ??= followQueues()).read()) {
@@ -91,7 +93,8 @@ export class QueueAlarms {
       if (now - queue.grewAtMs >= growthAlarmMs || afterMs === Infinity) this.#grown.delete(queue.name);
       else if (isForDeadLetters(queue.name)) withDeadLetters.push(queue);
       // A longer time says that the queue is filled for later.
-      else if (afterMs <= faultAlarmMs && isAbandoned(queue)) withoutConsumer.push(queue);
+      else if (afterMs <= faultAlarmMs && isAbandoned(queue) && !hasRemoteDemand(queue.name))
+        withoutConsumer.push(queue);
       yield queueCost;
     }
     yield* this.#stalled.check();

@@ -89,6 +89,8 @@ export interface ProgressMeasure {
   readonly level: number;
   /** The alarm needs a higher level than at the start. */
   readonly mustRise?: true;
+  /** The backlog has grown for minutes, so a falling level is no progress. */
+  readonly isGrowing?: boolean;
 }
 
 interface Wait {
@@ -128,12 +130,15 @@ export class LastingReasons {
     for (const found of reasons.flatMap(alarmsOf)) {
       const backlog = waits.has(found.alarm) ? null : measure(found);
       if (backlog === null) continue;
-      const { level, mustRise = false } = backlog;
+      const { level, mustRise = false, isGrowing = false } = backlog;
       const before = this.#waits.get(found.alarm);
       // A small dip does not end an alarm, which would then come and go.
-      const goesOn = before !== undefined && level >= (before.hasLasted ? before.firstLevel : before.lastLevel);
-      const { sinceMs, firstLevel } = goesOn ? before : { sinceMs: nowMs, firstLevel: level };
-      const hasLasted = goesOn && nowMs - sinceMs >= waitMs && (!mustRise || level > firstLevel);
+      const goesOn =
+        before !== undefined && (isGrowing || level >= (before.hasLasted ? before.firstLevel : before.lastLevel));
+      const sinceMs = goesOn ? before.sinceMs : nowMs;
+      // When the growth has ended, the first progress ends the alarm.
+      const firstLevel = goesOn && !isGrowing ? before.firstLevel : level;
+      const hasLasted = goesOn && nowMs - sinceMs >= waitMs && (isGrowing || !mustRise || level > firstLevel);
       waits.set(found.alarm, { sinceMs, firstLevel, lastLevel: level, goesOn, hasLasted });
       if (hasLasted) lasting.push(found);
     }

@@ -1,7 +1,9 @@
 import type { ConsumerDetails, OldestMessage, QueueCounters, QueueDetails } from '@lockstep/core';
+import { isForwardQueue } from '@lockstep/kernel';
 import type { Clock, Steps } from '@lockstep/kernel';
 
 import { takeoverMs } from '../explain/consumer-text.ts';
+import type { QueueWithTrend } from '../explain/explain-input.ts';
 import type { Explainer } from '../explain/explainer.ts';
 import type { NodeClientsView, Reason } from '../explain/types.ts';
 import { formatCommand, formatDuration } from '../explain/wording.ts';
@@ -144,7 +146,7 @@ export class StalledQueues {
   /** Null: its messages may still wait. */
   #timesOf(name: string): Times | null {
     const oldest = this.#ports.oldestOf(name);
-    const limitMs = this.#ports.alarmAfterMs(name);
+    const limitMs = isForwardQueue(name) ? null : this.#ports.alarmAfterMs(name);
     const afterMs = limitMs ?? faultAlarmMs;
     const ageMs = oldest?.ageMs ?? null;
     const waitMs = ageMs === null ? afterMs : Math.min(afterMs / 2, lastingMsMax);
@@ -204,8 +206,11 @@ function countTaken({ account }: QueueDetails): number {
 }
 
 /** Says for each alarm about a queue what counts as progress. Null: the alarm does not apply. */
-function backlogOf(alarm: AlarmCode, queue: QueueDetails, times: Times, wallMs: number): ProgressMeasure | null {
+function backlogOf(alarm: AlarmCode, queue: QueueWithTrend, times: Times, wallMs: number): ProgressMeasure | null {
   const { consumers = [], sinceMs = 0 } = queue.dispatch ?? {};
+  const isGrowing = queue.growth !== undefined;
+  // The alarms about links report all other causes for which topic messages wait for a broker.
+  if (isForwardQueue(queue.name) && (alarm !== 'link-stuck' || !isGrowing || queue.paused)) return null;
   if (alarm === 'consumer-stuck') {
     const holders = consumers.filter((one) => wallMs - stuckSinceMs(one, times, sinceMs) >= times.ageMinMs);
     const oldest = holders.reduce((lowest, { oldestDelivery = 0 }) => Math.min(lowest, oldestDelivery), Infinity);
@@ -215,7 +220,7 @@ function backlogOf(alarm: AlarmCode, queue: QueueDetails, times: Times, wallMs: 
   if (alarm === 'queue-full') return { level: 0 };
   if (!causeOrder.includes(alarm)) return null;
   // The others say only that messages wait.
-  const growth = { level: queue.depth, mustRise: true } as const;
+  const growth = { level: queue.depth, mustRise: true, isGrowing } as const;
   if (!times.hasLimit) {
     // `QueueAlarms` reports a growing queue without any consumer.
     return queue.depth < backlogMin || (alarm === 'no-consumer' && consumers.length === 0) ? null : growth;
@@ -223,7 +228,7 @@ function backlogOf(alarm: AlarmCode, queue: QueueDetails, times: Times, wallMs: 
   if (alarm === 'consumers-slow') return growth;
   // Some programs connect for each message.
   if (alarm === 'no-consumer') return { level: consumers.length === 0 ? -countTaken(queue) : 0 };
-  if (alarm === 'link-stuck') return queue.account ? { level: -countTaken(queue) } : null;
+  if (alarm === 'link-stuck') return queue.account ? { level: -countTaken(queue), isGrowing } : null;
   return { level: 0 };
 }
 

@@ -40,7 +40,9 @@ export function createNodeServices(node: Omit<NodeParts, 'requests'>): NodeServi
   });
   const parts = { ...node, requests };
   const linking = createNodeLinking(parts);
-  const explainer = createExplainer(parts, linking.nodeLinks);
+  const explainer: Explainer = createExplainer(parts, linking.nodeLinks, (queue, depth) =>
+    watch.history.growthOf(queue, depth),
+  );
   const watch = createMonitoring(parts, linking, explainer);
   const users = memberUsersOf(parts);
   const handover = new DiskHandover({

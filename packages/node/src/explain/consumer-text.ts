@@ -1,6 +1,7 @@
 import type { ConsumerDetails, DispatchDetails } from '@lockstep/core';
 import { escapeControls } from '@lockstep/kernel';
 
+import type { BacklogGrowth } from '../history/backlog-growth.ts';
 import { findSubscription } from './explain-input.ts';
 import type { ExplainInput } from './explain-input.ts';
 import { formatByteCount, formatQuantity, formatDuration } from './wording.ts';
@@ -109,6 +110,8 @@ export interface QueueFlow {
   readonly consumers: number;
   /** Messages that these consumers hold together. */
   readonly held: number;
+  /** With it, `inPerSecond` is the average of its time. */
+  readonly growth?: BacklogGrowth;
 }
 
 /** What helps: consumers that acknowledge at all, nothing, a larger prefetch count, or more consumers. */
@@ -123,22 +126,23 @@ const growthTolerance = 1.1;
  */
 const roundTripMs = 20;
 
-export function chooseFlowRemedy({ inPerSecond, outPerSecond, held }: QueueFlow): FlowRemedy {
+export function chooseFlowRemedy({ inPerSecond, outPerSecond, held, growth }: QueueFlow): FlowRemedy {
   if (outPerSecond === 0) return 'acknowledge';
-  if (inPerSecond <= outPerSecond * growthTolerance) return 'none';
+  if (growth === undefined && inPerSecond <= outPerSecond * growthTolerance) return 'none';
   // Little's law gives the time for which each message is held.
   return (held * 1000) / outPerSecond <= roundTripMs ? 'prefetch' : 'consumers';
 }
 
 /** Formats the remedy as a sentence with the rates that support it. */
 export function formatFlowAdvice(flow: QueueFlow): string {
-  const { inPerSecond, outPerSecond, consumers } = flow;
-  const rates = `${formatRate(inPerSecond)} messages per second arrive, and ${formatRate(outPerSecond)} leave`;
+  const { inPerSecond, outPerSecond, consumers, growth } = flow;
+  const trend = growth === undefined ? '' : `${formatGrowth(growth)}. On average, `;
+  const rates = `${trend}${formatRate(inPerSecond)} messages per second arrive, and ${formatRate(outPerSecond)} leave`;
   switch (chooseFlowRemedy(flow)) {
     case 'acknowledge':
       return `${consumers === 1 ? 'It' : 'They'} must acknowledge ${consumers === 1 ? 'its' : 'their'} messages; if ${consumers === 1 ? 'it' : 'one'} hangs, stop it, and its messages are redelivered to others`;
     case 'none':
-      return `${rates}: the consumers keep up, and the backlog does not grow`;
+      return `${rates}: the consumers keep up at the moment`;
     case 'prefetch':
       return `${rates}: the consumers acknowledge at once and then wait for the next message. Subscribe with a larger prefetch-count`;
     case 'consumers': {
@@ -146,6 +150,10 @@ export function formatFlowAdvice(flow: QueueFlow): string {
       return `${rates}: start ${formatQuantity(more, 'more consumer')}, or make ${consumers === 1 ? 'this one' : 'these'} faster`;
     }
   }
+}
+
+export function formatGrowth({ messages, spanMs }: BacklogGrowth): string {
+  return `The backlog has grown by about ${formatQuantity(messages, 'message')} in ${formatDuration(spanMs)}`;
 }
 
 function formatRate(perSecond: number): string {

@@ -5,10 +5,15 @@ import { hostOf, isForwardQueue, isTopic, retainedQueueName } from '@lockstep/ke
 import type { NodeParts } from '../assembly/node-parts.ts';
 import { reachableVoters } from '../status/node-status.ts';
 import { Explainer } from './explainer.ts';
+import type { ExplainerPorts } from './explainer.ts';
 import type { AskableLinks } from './explain-input.ts';
 
 /** Creates the explainer of a node. */
-export function createExplainer(parts: NodeParts, links: AskableLinks): Explainer {
+export function createExplainer(
+  parts: NodeParts,
+  links: AskableLinks,
+  growthOf: ExplainerPorts['growthOf'],
+): Explainer {
   const { options, log, requests, broker, runner, status, readiness } = parts;
   const { node, clock, journal, limits } = options;
   return new Explainer({
@@ -17,6 +22,7 @@ export function createExplainer(parts: NodeParts, links: AskableLinks): Explaine
     broker,
     requests,
     links,
+    growthOf,
     topicBacklogBytes: limits.topicBacklogBytes,
     topicDrops: () => parts.topicDrops.list(),
     readRecords: (positions) => log.readPayloads(positions),

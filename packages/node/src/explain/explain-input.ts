@@ -1,7 +1,8 @@
 import type { RemoteCapacity, LinkDetails, LostDemand } from '@lockstep/federation';
-import type { ReachedBound, RemoteBacklog, SeriesId } from '@lockstep/core';
+import type { QueueDetails, ReachedBound, RemoteBacklog, SeriesId } from '@lockstep/core';
 import type { DiskState } from '@lockstep/raft-log';
 
+import type { BacklogGrowth } from '../history/backlog-growth.ts';
 import type { LinkObstacle } from '../links/link-obstacle.ts';
 import type { NodeSubscription, NodeClientsView } from './types.ts';
 
@@ -20,6 +21,12 @@ export interface ExplainInput {
   readonly links: KnownLinks;
   /** The links by which the message in question has left. */
   readonly left: DepartedMessage;
+}
+
+/** A queue with its trend. Its own rates cover only a few seconds. */
+export interface QueueWithTrend extends QueueDetails {
+  /** Absent: its backlog does not grow. */
+  readonly growth?: BacklogGrowth;
 }
 
 /** Links by which a message has gone to other brokers. */

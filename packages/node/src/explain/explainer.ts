@@ -3,7 +3,6 @@ import type {
   DestinationPolicy,
   Edge,
   MessageDetails,
-  QueueDetails,
   Replica,
   StatusReader,
   SubscriptionDetails,
@@ -12,6 +11,7 @@ import { isJobQueue, isNamedTopic, retainedQueueName } from '@lockstep/kernel';
 import type { Clock, NodeId, SessionId } from '@lockstep/kernel';
 
 import type { ClientFacts } from '../clients/client-sessions.ts';
+import type { BrokerHistory } from '../history/broker-history.ts';
 import type { NodeRequests } from '../requests/node-requests.ts';
 import { declined } from '../requests/request-router.ts';
 import type { TopicDropView } from '../watch/topic-drops.ts';
@@ -35,7 +35,7 @@ import {
   unknownMessageReason,
 } from './message-reasons.ts';
 import { findSubscription } from './explain-input.ts';
-import type { AskableLinks, ExplainInput, IntakeUsage } from './explain-input.ts';
+import type { AskableLinks, ExplainInput, IntakeUsage, QueueWithTrend } from './explain-input.ts';
 import { queueLimitReasons, intakeReasons } from './intake-reasons.ts';
 import { scheduledReason } from './delay-reasons.ts';
 import type { JobPorts } from './delay-reasons.ts';
@@ -82,6 +82,7 @@ export interface ExplainerPorts {
   readonly leaseLeftMs: (node: string) => number | null;
   readonly intake: () => IntakeUsage;
   readonly links: AskableLinks;
+  readonly growthOf: BrokerHistory['growthOf'];
   /** Bytes of messages that may wait for one topic subscriber. */
   readonly topicBacklogBytes: number;
   readonly topicDrops: () => readonly TopicDropView[];
@@ -89,7 +90,7 @@ export interface ExplainerPorts {
 }
 
 interface ExaminedQueue {
-  readonly queue: QueueDetails;
+  readonly queue: QueueWithTrend;
   readonly summary: string;
   readonly reasons: readonly Reason[];
 }
@@ -276,7 +277,7 @@ export class Explainer {
   }
 
   #describeQueue(name: string, input: ExplainInput, countsDeadLetters = true): ExaminedQueue {
-    const queue = this.#ports.broker.status.describeQueue(name);
+    const queue = this.#readQueue(name);
     if (queue.stream !== undefined) {
       const reasons = [
         ...intakeReasons(input.intake, name, expectedMessageBytes),
@@ -309,6 +310,16 @@ export class Explainer {
       ...others,
     ];
     return { queue, summary: summarizeQueue(queue), reasons };
+  }
+
+  /** Only a backlog that somebody takes messages from can shrink and still grow. */
+  #readQueue(name: string): QueueWithTrend {
+    const { broker, links, growthOf } = this.#ports;
+    const queue = broker.status.describeQueue(name);
+    const consumers = queue.dispatch?.consumers.length ?? 0;
+    const hasTrend = queue.depth > consumers && (consumers > 0 || links.remoteDemand(name).length > 0);
+    const growth = hasTrend ? growthOf(name, queue.depth) : null;
+    return growth === null ? queue : { ...queue, growth };
   }
 
   #findSimilarName(name: string, isVisible = anyQueue): string | null {

@@ -9,11 +9,12 @@ import {
   slowBytes,
   formatClient,
   formatFlowAdvice,
+  formatGrowth,
   chooseFlowRemedy,
 } from './consumer-text.ts';
 import type { ConsumerDescription, QueueFlow } from './consumer-text.ts';
 import { delayedReason } from './delay-reasons.ts';
-import type { ExplainInput } from './explain-input.ts';
+import type { ExplainInput, QueueWithTrend } from './explain-input.ts';
 import { forwardReasons, linkReasons } from './link-reasons.ts';
 import { boundReason, lostConnectionsRemedy } from './message-reasons.ts';
 import { retryText } from './retry-obstacles.ts';
@@ -34,12 +35,12 @@ export function summarizeQueue({ depth, bytes, dispatch }: QueueDetails): string
 /**
  * Why the queue's messages move or do not, as the master sees it. `nearest` is an existing queue with a similar name.
  */
-export function queueReasons(queue: QueueDetails, input: ExplainInput, nearest: string | null): readonly Reason[] {
+export function queueReasons(queue: QueueWithTrend, input: ExplainInput, nearest: string | null): readonly Reason[] {
   const { dispatch } = queue;
   if (dispatch === null) return [];
   const bound = queue.bound.map((one) => boundReason(one, one.messages));
   if (isForwardQueue(queue.name) && queue.depth > 0)
-    return [...pausedReason(queue), ...bound, ...forwardReasons(queue.name, dispatch, input)];
+    return withLinkGrowth(queue, [...pausedReason(queue), ...bound, ...forwardReasons(queue.name, dispatch, input)]);
   const reasons = [
     ...awaitedReason(queue, dispatch, input),
     ...pausedReason(queue),
@@ -65,7 +66,15 @@ export function queueReasons(queue: QueueDetails, input: ExplainInput, nearest: 
   } else markNormal(all, workingCodes);
   if (dispatch.delayed > 0 && dispatch.delayed >= Math.min(dispatch.ready, delayedCountMax))
     markNormal(all, demandCodes);
-  return all;
+  return withLinkGrowth(queue, all);
+}
+
+/** If the backlog for another broker grows, that reason gets the trend, and comes before the messages in transit. */
+function withLinkGrowth({ growth, paused }: QueueWithTrend, reasons: readonly Reason[]): readonly Reason[] {
+  const far = reasons.find(({ code, isNormal }) => code === 'far-consumers' && isNormal !== true);
+  if (growth === undefined || paused || far === undefined) return reasons;
+  const text = `${far.text}. ${formatGrowth(growth)}: the link or the consumers beyond it are too slow`;
+  return [{ ...far, text }, ...reasons.filter((reason) => reason !== far)];
 }
 
 function markNormal(reasons: Reason[], codes: ReadonlySet<Reason['code']>): void {
@@ -98,13 +107,14 @@ const workingCodes: ReadonlySet<Reason['code']> = new Set([
 const hangMs = 10_000;
 
 /** Whether no consumer seems to hang, and no backlog builds up. */
-function keepsUp(queue: QueueDetails, { consumers }: DispatchDetails, { nowMs }: ExplainInput): boolean {
+function keepsUp(queue: QueueWithTrend, { consumers }: DispatchDetails, { nowMs }: ExplainInput): boolean {
   if (consumers.some(({ longestSinceMs }) => longestSinceMs !== null && nowMs - longestSinceMs >= hangMs)) return false;
   const flow = flowOf(queue, consumers);
   // At low rates, a single message makes one rate exceed the other.
   if (queue.depth <= consumers.length) return true;
   // So does a burst that the consumers finish within a second.
   if (queue.depth <= flow.outPerSecond && flow.inPerSecond <= 2 * flow.outPerSecond) return true;
+  if (queue.growth !== undefined) return false;
   const remedy = chooseFlowRemedy(flow);
   return remedy === 'none' || remedy === 'acknowledge';
 }
@@ -138,10 +148,12 @@ export function pausedReason({ name, paused, depth }: QueueDetails): readonly Re
 }
 
 /** Messages that expire or are displaced say nothing about the speed of the consumers. */
-function flowOf(queue: QueueDetails, consumers: readonly ConsumerDetails[]): QueueFlow {
-  const { inPerSecond, consumedPerSecond: outPerSecond = queue.outPerSecond } = queue;
+function flowOf(queue: QueueWithTrend, consumers: readonly ConsumerDetails[]): QueueFlow {
+  const { growth, inPerSecond, consumedPerSecond: outPerSecond = queue.outPerSecond } = queue;
   const held = consumers.reduce((sum, { messages }) => sum + messages, 0);
-  return { inPerSecond, outPerSecond, consumers: consumers.length, held };
+  const flow = { inPerSecond, outPerSecond, consumers: consumers.length, held };
+  if (growth === undefined) return flow;
+  return { ...flow, growth, inPerSecond: outPerSecond + (1000 * growth.messages) / growth.spanMs };
 }
 
 /** Number of queue names among which a similar name is searched. */
@@ -173,7 +185,7 @@ export function unknownDestinationReason(name: string, nearest: string | null): 
 
 /** Why ready messages are not delivered. */
 function waitingReasons(
-  queue: QueueDetails,
+  queue: QueueWithTrend,
   dispatch: DispatchDetails,
   input: ExplainInput,
   nearest: string | null,
@@ -244,7 +256,7 @@ function joiningReason(dispatch: DispatchDetails): readonly Reason[] {
 }
 
 /** No message is ready: all are held by consumers or being settled. */
-function heldReasons(queue: QueueDetails, dispatch: DispatchDetails, input: ExplainInput): readonly Reason[] {
+function heldReasons(queue: QueueWithTrend, dispatch: DispatchDetails, input: ExplainInput): readonly Reason[] {
   const { depth } = queue;
   const { ready, settling, consumers } = dispatch;
   if (depth === 0 || ready > 0) return [];
@@ -293,11 +305,11 @@ function slowReasons({ consumers }: DispatchDetails, input: ExplainInput): reado
   );
 }
 
-function idleReason(queue: QueueDetails, { ready, consumers, expired = 0 }: DispatchDetails): Reason {
+function idleReason(queue: QueueWithTrend, { ready, consumers, expired = 0 }: DispatchDetails): Reason {
   const { name, depth, inPerSecond, outPerSecond } = queue;
   const consumerText = formatQuantity(consumers.length, 'consumer');
   const flow = flowOf(queue, consumers);
-  if (depth > 0 && chooseFlowRemedy(flow) === 'consumers') {
+  if (depth > 0 && (queue.growth !== undefined || chooseFlowRemedy(flow) === 'consumers')) {
     const text = `${formatWaiting(ready)}, and ${consumerText} ${consumers.length === 1 ? 'falls' : 'fall'} behind. ${formatFlowAdvice(flow)}`;
     return { code: 'outpaced', text, ready, count: consumers.length, inPerSecond, outPerSecond };
   }

@@ -4,6 +4,8 @@ import type { Clock, Disk, Steps, Timer } from '@lockstep/kernel';
 
 import type { NodeRequests } from '../requests/node-requests.ts';
 import type { FiguresEvent } from '../watch/events.ts';
+import { findGrowth, growthSpanMs } from './backlog-growth.ts';
+import type { BacklogGrowth } from './backlog-growth.ts';
 import { SampleStore } from './sample-store.ts';
 import type { StoredSample } from './sample-store.ts';
 import { decodeSample, encodeRows, encodeSample, keyOf, noFigures, unconsumedKeyOf } from './sample.ts';
@@ -116,6 +118,13 @@ export class BrokerHistory {
       const consumedPerSecond = moved > 0 && destroyed > 0 && rest <= 1 ? 0 : Math.max(0, rest) / 1000;
       return { ...sample, consumedPerSecond, destroyedPerSecond: destroyed };
     });
+  }
+
+  /** The trend of a queue that has `depth` messages now; null: its backlog does not grow. */
+  growthOf(name: string, depth: number): BacklogGrowth | null {
+    const nowMs = this.#ports.clock.wallMs();
+    const samples = this.#store.historyOf(keyOf(this.#idOf(name)), nowMs - growthSpanMs);
+    return findGrowth([...samples, { atMs: nowMs, depth }], nowMs);
   }
 
   /** The queues of a virtual host that is added again have new histories. No name contains a line feed. */

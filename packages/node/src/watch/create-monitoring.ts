@@ -74,7 +74,11 @@ export function createMonitoring(parts: NodeParts, linking: NodeLinking, explain
   return { alarms, events, history, overview, nodeDetails };
 }
 
-function createAlarms(parts: NodeParts, { links, backlogs }: NodeLinking, explainer: Explainer): AlarmService {
+function createAlarms(
+  parts: NodeParts,
+  { links, backlogs, nodeLinks }: NodeLinking,
+  explainer: Explainer,
+): AlarmService {
   const { options, log, broker, requests, runner, clientLimits, status } = parts;
   const { node, clock, limits, access, cluster } = options;
   const isMaster = (): boolean => broker.isMaster;
@@ -122,7 +126,7 @@ function createAlarms(parts: NodeParts, { links, backlogs }: NodeLinking, explai
       () => oversizeAlarms(backlogs.oversized),
       () => refusalAlarms(links.refusals),
       () => obstacleAlarms(links.obstacles),
-      ...createStallChecks(parts, explainer),
+      ...createStallChecks(parts, nodeLinks, explainer),
       () => clocks.check(),
       () => users?.check() ?? [],
       () => clockDifferenceAlarms(broker.time.aheadMs),
@@ -153,7 +157,11 @@ function createSpaceCheck({ options, log, broker }: NodeParts): AlarmCheck {
 }
 
 /** The checks that ask `explain` why messages do not move. */
-function createStallChecks({ options, log, broker }: NodeParts, explainer: Explainer): readonly AlarmCheck[] {
+function createStallChecks(
+  { options, log, broker }: NodeParts,
+  links: NodeLinking['nodeLinks'],
+  explainer: Explainer,
+): readonly AlarmCheck[] {
   const { node, clock } = options;
   const policies: AlarmPolicies = {
     alarmAfterMs: (destination) => broker.edge.policyOf(destination).alarmAfterMs,
@@ -168,6 +176,7 @@ function createStallChecks({ options, log, broker }: NodeParts, explainer: Expla
     ...common,
     isMaster: () => broker.isMaster,
     followQueues: () => broker.status.followQueues(),
+    hasRemoteDemand: (queue) => links.remoteDemand(queue).length > 0,
     oldestOf: (queue) => broker.status.oldestOf(queue),
     isForDeadLetters: (queue) =>
       isDefaultDeadLetterQueue(queue) || options.destinations?.isForDeadLetters(queue) === true,

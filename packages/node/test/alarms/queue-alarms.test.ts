@@ -12,6 +12,7 @@ t.test('new dead letters raise an alarm, but those from before this mastership d
   const depths = new Map([['/queue/DLQ.old', 7]]);
   let isMaster = true;
   const alarms = new QueueAlarms({
+    hasRemoteDemand: () => false,
     clock: world.host('a').start().clock,
     isMaster: () => isMaster,
     followQueues: () =>

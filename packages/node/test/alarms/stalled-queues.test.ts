@@ -28,7 +28,7 @@ class Bench {
         viewClients: async () => [],
       },
       oldestOf: () => ({ position: 1, ageMs: 600_000 }),
-      alarmAfterMs: () => 60_000,
+      alarmAfterMs: (name) => (name.startsWith('/forward/') ? Infinity : 60_000),
       adviseAlarmAfter: () => null,
       isForDeadLetters: () => false,
     });
@@ -112,4 +112,17 @@ t.test('deep queues whose consumers make progress do not hide a consumer that ha
   for (let i = 0; i < 30; i++) bench.add(`/queue/slow.${i}`, 100, 1);
   bench.add('/queue/stuck', 1, 1);
   t.same(bench.check(4), ['consumer-stuck /queue/stuck']);
+});
+
+t.test('topic messages for another broker raise an alarm only while their backlog grows', async (t) => {
+  const bound = [{ link: 'far', broker: 'far', messages: 1 }] as unknown as Details['bound'];
+  let depth = 5000;
+  const bench = new Bench((name) => ({
+    ...queue(++depth, { ready: depth }),
+    bound,
+    ...(name === '/forward/slow' && { growth: { messages: 1000, spanMs: 120_000 } }),
+  }));
+  bench.add('/forward/slow', depth, 0);
+  bench.add('/forward/away', depth, 0);
+  t.same(bench.check(4), ['link-stuck /forward/slow']);
 });

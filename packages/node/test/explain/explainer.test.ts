@@ -30,6 +30,7 @@ async function start(more: Partial<ExplainerPorts> = {}): Promise<Set> {
     node: a,
     clock,
     broker: bench.broker,
+    growthOf: () => null,
     requests: network.join(a, () => [
       member(a),
       member(b),

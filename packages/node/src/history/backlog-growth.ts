@@ -1,0 +1,66 @@
+/** The messages that waited at one time. Samples are about ten seconds apart. */
+export interface DepthSample {
+  readonly atMs: number;
+  readonly depth: number;
+}
+
+/** A backlog has grown by `messages` within `spanMs`. */
+export interface BacklogGrowth {
+  readonly messages: number;
+  readonly spanMs: number;
+}
+
+const minuteMs = 60_000;
+/** With it, each period has the last sample before a batch, also if one of them is late. */
+const marginMs = 15_000;
+/** A short period finds fast growth soon. A long one finds slow growth, and that from rare batches. */
+const periodsMs = [1, 2, 5, 15].map((minutes) => minutes * minuteMs + marginMs);
+/** `findGrowth` needs no older samples. */
+export const growthSpanMs: number = 3 * periodsMs.at(-1)!;
+/** The next batch may be late by this factor. */
+const lateness = 1.5;
+
+/**
+ * Returns the trend of a backlog; null: it does not grow. `samples`: the oldest first.
+ *
+ * Between two batches every backlog shrinks, so this compares its lowest levels in three successive periods. With 1,000
+ * messages each minute and a worker that takes 600, they are 400, 800 and 1,200. After a single batch they are 0, 400 and 0.
+ */
+export function findGrowth(samples: readonly DepthSample[], nowMs: number): BacklogGrowth | null {
+  for (const periodMs of periodsMs) {
+    const recent = samples.filter(({ atMs }) => nowMs - atMs < 3 * periodMs);
+    const [first, second, third] = [2, 1, 0].map((periodsAgo) =>
+      findLowest(recent.filter(({ atMs }) => Math.floor(Math.max(0, nowMs - atMs) / periodMs) === periodsAgo)),
+    );
+    if (first === undefined || second === undefined || third === undefined) continue;
+    const rise = Math.min(second.depth - first.depth, third.depth - second.depth);
+    // A sample can miss the lowest level by as much as leaves between two samples.
+    if (rise > findLargestFall(recent) && reachesNewPeaks(recent, nowMs))
+      return { messages: third.depth - first.depth, spanMs: third.atMs - first.atMs };
+  }
+  return null;
+}
+
+/** Of equal ones, the latest. */
+function findLowest(samples: readonly DepthSample[]): DepthSample | undefined {
+  const lowest = Math.min(...samples.map(({ depth }) => depth));
+  return samples.findLast(({ depth }) => depth === lowest);
+}
+
+function findLargestFall(samples: readonly DepthSample[]): number {
+  return Math.max(0, ...samples.slice(1).map(({ depth }, i) => samples[i]!.depth - depth));
+}
+
+/** False when the next peak is overdue: the senders have stopped, or more consumers have come. */
+function reachesNewPeaks(samples: readonly DepthSample[], nowMs: number): boolean {
+  let peak = samples[0]!.depth;
+  let peakAtMs: number | null = null;
+  let longestGapMs = minuteMs;
+  for (const { atMs, depth } of samples) {
+    if (depth <= peak) continue;
+    longestGapMs = Math.max(longestGapMs, atMs - (peakAtMs ?? atMs));
+    peak = depth;
+    peakAtMs = atMs;
+  }
+  return peakAtMs !== null && nowMs - peakAtMs <= lateness * longestGapMs;
+}
