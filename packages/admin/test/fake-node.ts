@@ -238,6 +238,7 @@ export class FakeNode implements RunningNode {
 
   readonly hostRemovals = {} as OperatorServices['hostRemovals'];
   readonly effects: OperatorServices['effects'] = {
+    ownerOf: () => null,
     find: () => Promise.reject(new Error('a node without a broker has no settings')),
   };
 

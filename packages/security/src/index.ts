@@ -14,7 +14,7 @@ export type { LoginTrace } from './login-step.ts';
 export { NodeSecurity } from './node-security.ts';
 export type { NodeProgress, RefusedLogin } from './node-security.ts';
 export { ARTEMIS_HASH_PREFIX, isArtemisHash, isRabbitMqHash, parsePasswordHash } from './password-hash.ts';
-export { PermissionRules } from './permission-rules.ts';
+export { EVERY_GROUP, PermissionRules } from './permission-rules.ts';
 export type { PermissionRule, UserView } from './permission-rules.ts';
 export type { MonitorView } from './recent-access.ts';
 export { findWithOtherRules } from './rule-changes.ts';

@@ -9,6 +9,7 @@ import { ConfigError } from '../config-error.ts';
 import { checkDocument } from '../load-config.ts';
 import type { NodeSettings } from '../load-config.ts';
 import type { SettingsDocument } from '../settings-document.ts';
+import { findAccessWarnings } from './access-warnings.ts';
 import { findDifferences, summarizeDifferences } from './differences.ts';
 import type { ChangeResult, Difference, FileOverride } from './answers.ts';
 import { editEntry, SettingsRefusal } from './edit-document.ts';
@@ -140,7 +141,7 @@ async function planChange(
     ...(await checkHostChanges(node.services.hostRemovals, hosts, request.force === true || request.dryRun)),
   );
   const { effect, missing, flows } = await findEffect(node, ports.clock, text, [before, after]);
-  warnings.push(...flows);
+  warnings.push(...findAccessWarnings(before.security, after.security), ...flows);
   for (const id of differences.length === 0 ? [] : missing.filter((one) => !review.missing.includes(one)))
     warnings.push(`the effect lacks the clients of node ${id}, which is too old or too busy to describe them`);
   return {

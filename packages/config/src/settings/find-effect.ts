@@ -8,6 +8,7 @@ import type { RunningNode } from '@lockstep/node';
 import { findWithOtherRules, HostPermissions } from '@lockstep/security';
 
 import type { NodeSettings } from '../load-config.ts';
+import { findStrandedSubscriptions } from './access-warnings.ts';
 import type { AccessChange, SettingsEffect } from './answers.ts';
 import { examinedAccess, formatAccessChange, formatLoss, summarizeEffect } from './effect-text.ts';
 import { PolicyChanges } from './policy-changes.ts';
@@ -46,7 +47,9 @@ export async function findEffect(
 }> {
   const isPolicyChange = !isDeepStrictEqual(before.destinations, after.destinations);
   const isPermissionChange = !isDeepStrictEqual(before.security.permissions, after.security.permissions);
-  const all = isPolicyChange || isPermissionChange ? await listQueues(node) : [];
+  const isAccessChange = !isDeepStrictEqual(before.security, after.security);
+  const mayRestrict = isAccessChange && after.security.restricted !== undefined;
+  const all = isPolicyChange || isPermissionChange || mayRestrict ? await listQueues(node) : [];
   const names = all.map(({ name }) => name);
   const changes = new PolicyChanges(before.destinations, after.destinations);
   const policies = isPolicyChange ? await runInTurns(clock, changes.find(all)) : [];
@@ -75,10 +78,14 @@ export async function findEffect(
     policies: { items: policies.slice(0, listedPoliciesMax), count: policies.length },
     losses: { items: losses.map((loss) => ({ ...loss, text: formatLoss(loss) })), count },
     text: summarizeEffect(queues, clients, found.losses),
-    ...(!isDeepStrictEqual(before.security, after.security) && { examined: examinedAccess }),
+    ...(isAccessChange && { examined: examinedAccess }),
   };
   const flows = isPermissionChange ? await runInTurns(clock, findChangedFlows(all, before, after)) : [];
-  return { effect, missing, flows };
+  const ownerOf = (queue: string): string | null => node.services.effects.ownerOf(queue);
+  const stranded = mayRestrict
+    ? await runInTurns(clock, findStrandedSubscriptions(names, ownerOf, [before.security, after.security]))
+    : [];
+  return { effect, missing, flows: [...flows, ...stranded] };
 }
 
 /** Two routes are open only while the permissions show that they give nobody more than the entries do. */

@@ -84,6 +84,11 @@ export class EffectService {
     };
   }
 
+  /** See `DestinationDirectory.ownerOf`. */
+  ownerOf(queue: string): string | null {
+    return this.#parts.broker.replica.durableOwnerOf(queue);
+  }
+
   /** If the master does not answer this either, this node estimates the losses without knowing consumers. */
   async #askForLosses(change: RulesChange): Promise<LossForecast> {
     const { reply } = await this.#parts.requests.forecastLosses.ask(change);

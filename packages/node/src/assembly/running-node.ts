@@ -99,7 +99,7 @@ export interface OperatorServices {
   /** The settings of the broker. */
   readonly settings: Pick<SettingsService, 'read' | 'history' | 'readForChange' | 'check' | 'checkWitnesses' | 'add'>;
   /** What a change of the settings would do. */
-  readonly effects: Pick<EffectService, 'find'>;
+  readonly effects: Pick<EffectService, 'find' | 'ownerOf'>;
   /** Deletes the contents of removed virtual hosts. */
   readonly hostRemovals: Omit<HostRemovals, 'close' | 'continue'>;
   /** Sends messages. */
