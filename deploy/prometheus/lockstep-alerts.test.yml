@@ -200,6 +200,11 @@ tests:
           series: 'lockstep_queue_left_total{job="p",instance="a",queue="/retained/t",reason="displaced"}',
           values: '_x15 5x20',
         }
+      - {
+          series: 'lockstep_queue_left_total{job="p",instance="a",queue="/queue/states",reason="displaced"}',
+          values: '_x15 5x20',
+        }
+      - { series: 'lockstep_queue_stream{job="p",instance="a",queue="/queue/states"}', values: '1x35' }
       - { series: 'lockstep_messages_missed_total{job="p",instance="a",reason="dropped"}', values: '0x14 3x20' }
     alert_rule_test:
       - { eval_time: 2m, alertname: LockstepMessagesDestroyed }

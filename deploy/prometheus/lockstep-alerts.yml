@@ -99,7 +99,7 @@ groups:
           summary: '{{ $labels.job }} refuses messages: {{ $labels.reason }}'
           description: '`lockstep explain QUEUE` names the reason.'
       # All nodes report the same counts. A series begins with the first such message, so a missing one counts as 0.
-      # Leave out the queues that are meant to lose messages, as the retained messages of topics are.
+      # Leave out the queues that are meant to lose messages, as streams and the retained messages of topics are.
       - alert: LockstepMessagesDestroyed
         expr: >-
           (
@@ -109,6 +109,8 @@ groups:
           )
           and on (namespace, job, reason)
           max by (namespace, job, reason) (lockstep_messages_left_total) > max by (namespace, job, reason) (lockstep_messages_left_total offset 10m)
+          unless on (namespace, job, host, queue, reason)
+          (lockstep_queue_left_total{reason=~"expired|displaced"} and on (namespace, job, host, queue) last_over_time(lockstep_queue_stream[10m]))
         labels: { severity: warning }
         annotations:
           summary: '{{ $labels.queue }} of {{ $labels.job }} has destroyed {{ $value }} messages: {{ $labels.reason }}'

@@ -190,6 +190,7 @@ export function adminServer(options: AdminOptions): TypedServer {
     addRabbitMqRoutes(nodeServer, () => gate?.security.hosts ?? null, options);
     addMetricsRoute(nodeServer, {
       failedLogins: () => gate?.security.failedLogins ?? 0,
+      permissions: () => gate?.security.permissions ?? [],
       refused: refused ?? (() => ({ openFiles: 0, admin: 0 })),
       times: times ?? null,
     });

@@ -1,7 +1,15 @@
-import { hasHostMark, hasPrefix, hostOf, plainName, withoutTemporarySecrets } from '@lockstep/kernel';
+import {
+  appliesToHost,
+  hasHostMark,
+  hasPrefix,
+  hostOf,
+  isTemporary,
+  plainName,
+  withoutTemporarySecrets,
+} from '@lockstep/kernel';
 import { Counter, Gauge, Registry } from 'prom-client';
 import { z } from 'zod';
-import { leaveReasons } from '@lockstep/core';
+import { DestinationPattern, leaveReasons } from '@lockstep/core';
 import type { QueueAccount, QueueStatus } from '@lockstep/core';
 import type { LinkDetails } from '@lockstep/federation';
 import type {
@@ -9,7 +17,7 @@ import type {
   ConnectionView,
   DurationCounts,
   HostView,
-  ListQuery,
+  LocalListQuery,
   NodeStatus,
   Page,
   RunningNode,
@@ -17,16 +25,22 @@ import type {
   TrafficCounts,
   TrafficTimes,
 } from '@lockstep/node';
+import { USER_PLACEHOLDER, withUserLevel } from '@lockstep/security';
+import type { PermissionRule } from '@lockstep/security';
 
 import { createProcessRegistry } from './process-metrics.ts';
 import type { DelayHistogram } from './process-metrics.ts';
 import type { AdminNode, TypedServer } from './typed-server.ts';
+
+type NameTest = (canonical: string) => boolean;
 
 export interface MeasuredProcess {
   /** Total since the process started. */
   readonly failedLogins: () => number;
   /** Refused connections: for lack of file descriptors, and at a full admin port. */
   readonly refused: () => { readonly openFiles: number; readonly admin: number };
+  /** The entries in force. Absent: there are none. */
+  readonly permissions?: () => readonly PermissionRule[];
   /** Null if the process does not measure times. */
   readonly times: ProcessTimes | null;
 }
@@ -36,12 +50,13 @@ export interface MeasuredProcess {
  * million queues.
  */
 const seriesMax = 1000;
-const largestFirst = (sort: string): ListQuery => ({
+const largestFirst = (sort: string, isOfOneClient: NameTest): LocalListQuery => ({
   limit: seriesMax,
   after: null,
   search: '',
   sort,
   descending: true,
+  omits: (name, messages) => messages === 0 && isOfOneClient(name),
 });
 const roles = ['master', 'slave', 'candidate', 'learner', 'witness', 'standby', 'replaced'] as const;
 
@@ -54,6 +69,19 @@ const schema = {
 function labelsOf(label: string, canonical: string): Record<string, string> {
   const name = withoutTemporarySecrets(canonical);
   return hasHostMark(name) ? { [label]: plainName(name), host: hostOf(name) } : { [label]: name };
+}
+
+/**
+ * Finds a user's own topics, and temporary ones. Like temporary queues, they come and go with the visitors of a web page,
+ * so they have series only while messages wait in them.
+ */
+function createOwnTopicTest(permissions: readonly PermissionRule[]): NameTest {
+  const entries = permissions
+    .filter(({ match }) => match.includes(USER_PLACEHOLDER))
+    .map((rule) => ({ rule, pattern: DestinationPattern.parse(withUserLevel(rule.match, '*')) }));
+  return (name) =>
+    isTemporary(name) ||
+    entries.some(({ rule, pattern }) => appliesToHost(rule, hostOf(name)) && pattern?.covers(plainName(name)));
 }
 
 /** The metrics of one request. Their names get the prefix `lockstep_`. */
@@ -93,18 +121,20 @@ export function addMetricsRoute(server: TypedServer, measured: MeasuredProcess):
   const processRegistry = createProcessRegistry(measured.times?.eventLoop.recent ?? null);
   server.get('/metrics', { schema }, async ({ node, hostScope }, reply) => {
     const metrics = new Metrics();
+    const topicQuery = largestFirst('waitingMessages', createOwnTopicTest(measured.permissions?.() ?? []));
     if (hostScope !== null) {
-      await addMetricsOfHosts(metrics, node);
+      await addMetricsOfHosts(metrics, node, topicQuery);
       return reply.type(metrics.registry.contentType).send(await metrics.registry.metrics());
     }
     const hosts = node.services.hosts.list();
     if (hosts.length > 1) addHosts(metrics, hosts);
     addStatus(metrics, node.status());
     // A new node does not know yet who may see the queues that it has received.
-    const queues = await node.services.queueAdmin.listLocal(largestFirst('depth'));
+    const queues = await node.services.queueAdmin.listLocal(largestFirst('depth', isTemporary));
     addQueues(metrics, node.appliedSettings.isKnown ? queues : { ...queues, items: [] });
     // While a node replays its log, its counts are lower than before the restart, and would seem to be reset.
-    if (node.appliedSettings.isCaughtUp) addAccounts(metrics, await node.services.queueAdmin.localAccounts(seriesMax));
+    if (node.appliedSettings.isCaughtUp)
+      addAccounts(metrics, await node.services.queueAdmin.localAccounts(seriesMax, undefined, isTemporary));
     const { counts, times, amounts, stateBytes, duplicateWindowMs, expired, refused } = node.measurements();
     metrics.gauge('messages', 'Messages in all queues and durable subscriptions.').set(amounts.messages);
     metrics.gauge('message_bytes', 'Size of the headers and bodies of these messages.').set(amounts.bytes);
@@ -112,7 +142,7 @@ export function addMetricsRoute(server: TypedServer, measured: MeasuredProcess):
     const windowHelp =
       'How far back a repeated duplicate-id is detected, in the virtual host with the shortest window.';
     metrics.gauge('duplicate_window_seconds', windowHelp).set(duplicateWindowMs / 1000);
-    const { connections, topics } = await node.services.clients.local(largestFirst('waitingMessages'));
+    const { connections, topics } = await node.services.clients.local(topicQuery);
     addClients(metrics, connections);
     addTopics(metrics, topics);
     addTopicDrops(metrics, node.services.topicDrops.local);
@@ -136,12 +166,18 @@ export function addMetricsRoute(server: TypedServer, measured: MeasuredProcess):
 }
 
 /** Only the series that belong to the virtual hosts of the request. Totals would include other hosts. */
-async function addMetricsOfHosts(metrics: Metrics, { services, appliedSettings }: AdminNode): Promise<void> {
+async function addMetricsOfHosts(
+  metrics: Metrics,
+  { services, appliedSettings }: AdminNode,
+  topicQuery: LocalListQuery,
+): Promise<void> {
   addHosts(metrics, services.hosts.list());
-  addQueues(metrics, await services.queueAdmin.listLocal(largestFirst('depth')));
-  const accounts = appliedSettings.isCaughtUp ? await services.queueAdmin.localAccounts(seriesMax) : null;
+  addQueues(metrics, await services.queueAdmin.listLocal(largestFirst('depth', isTemporary)));
+  const accounts = appliedSettings.isCaughtUp
+    ? await services.queueAdmin.localAccounts(seriesMax, undefined, isTemporary)
+    : null;
   if (accounts !== null) addQueueAccounts(metrics, accounts.queues);
-  addTopics(metrics, (await services.clients.local(largestFirst('waitingMessages'))).topics);
+  addTopics(metrics, (await services.clients.local(topicQuery)).topics);
   addDestinationAlarms(metrics, services.alarms.local);
 }
 
@@ -299,7 +335,10 @@ function addAccounts(
   addQueueAccounts(metrics, queues);
 }
 
-function addQueueAccounts(metrics: Metrics, queues: readonly (QueueAccount & { readonly name: string })[]): void {
+function addQueueAccounts(
+  metrics: Metrics,
+  queues: readonly (QueueAccount & { readonly name: string; readonly isStream?: boolean })[],
+): void {
   const same = 'the same on all nodes';
   const help = `Messages that entered the queue; ${same}, for the ${seriesMax} queues that destroyed or received the most.`;
   const enteredQueue = metrics.counter('queue_entered', help, 'queue', 'host');
@@ -310,6 +349,8 @@ function addQueueAccounts(metrics: Metrics, queues: readonly (QueueAccount & { r
     'host',
     'reason',
   );
+  const add = metrics.gaugesOf('queue', queues, (queue) => queue.name);
+  add('stream', '1 for each of these queues that is a stream; others are omitted.', (queue) => queue.isStream || null);
   for (const { name: queue, entered, left: counts } of queues) {
     enteredQueue.inc(labelsOf('queue', queue), entered);
     for (const reason of leaveReasons)

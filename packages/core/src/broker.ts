@@ -241,6 +241,8 @@ export class Broker {
   #watchAccounts(): void {
     const { state } = this.#replica;
     state.onFirstDestroyed = (queue, reason) => {
+      const isRetention = (reason === 'expired' || reason === 'displaced') && this.#replica.isStream(queue);
+      if (isRetention) return;
       if (state.messages.directory.trafficTime.isCounting) this.#options.onFirstDestroyed(queue, reason);
     };
   }

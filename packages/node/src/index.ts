@@ -6,7 +6,7 @@ export { queuePages } from './admin/queue-pages.ts';
 export type { JobView } from './admin/job-service.ts';
 export { PageMaker, readCursor } from './admin/paging.ts';
 export { sortQueueBy } from './admin/queue-service.ts';
-export type { ListQuery, Page, RowDescription } from './admin/paging.ts';
+export type { ListQuery, LocalListQuery, Page, RowDescription } from './admin/paging.ts';
 export type {
   ClockOutcome,
   ClockView,

@@ -147,3 +147,24 @@ for (const hasHosts of [true, false]) {
     },
   );
 }
+
+t.test('the metrics tell the retention of a stream from a loss, and the log reports only the loss', async (t) => {
+  const destinations = [
+    { match: '/queue/states', stream: true, retainFor: '1s' },
+    { match: '/remote-temp-queue/>', maxMessages: 2, whenFull: 'drop-oldest' },
+  ];
+  const [site] = await SimulatedSite.start({ name: 'retention', nodes: 1, settings: () => ({ destinations }) });
+  const client = await connectTo(site, 0);
+  await complete(site, client, subscribeFrame('/temp-queue/r', oneAtATime));
+  await complete(site, client, sendFrames('/queue/states', 3) + sendFrames('/temp-queue/r', 5));
+  await site.pass(15_000);
+  const metrics = String(await site.ask(0, 'GET /metrics'));
+  t.match(metrics, 'lockstep_queue_left_total{queue="/queue/states",reason="expired"} 3');
+  t.same(metrics.match(/^lockstep_queue_stream.*/gm), ['lockstep_queue_stream{queue="/queue/states"} 1']);
+  t.match(metrics, /^lockstep_queue_messages\{queue="\/remote-temp-queue/m);
+  t.match(metrics, /^lockstep_queue_left_total\{queue="\/remote-temp-queue.*displaced/m);
+  t.match(
+    site.warnings.filter((text) => text.includes('was destroyed')),
+    { length: 1, 0: /remote-temp-queue/ },
+  );
+});

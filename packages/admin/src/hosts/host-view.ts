@@ -89,8 +89,8 @@ function listsOfHosts(services: OperatorServices, scope: HostScope): ServicesVie
           ...(hosts[0] !== defaultHost || hosts.length > 1 ? { prefixes: [''] } : {}),
         }),
       listLocal: (query) => queueAdmin.listLocal({ ...query, hosts }),
-      async localAccounts(limit) {
-        const accounts = await queueAdmin.localAccounts(limit, hosts);
+      async localAccounts(limit, _hosts, isMinor) {
+        const accounts = await queueAdmin.localAccounts(limit, hosts, isMinor);
         return accounts && { total: emptyAccount(), queues: accounts.queues };
       },
     },

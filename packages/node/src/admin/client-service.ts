@@ -6,7 +6,7 @@ import type { AskingNode, ClientListRequest } from '../requests/node-requests.ts
 import type { NodeAnswers } from '../requests/request-router.ts';
 import type { TopicRates } from '../watch/traffic.ts';
 import { PageMaker, withCost } from './paging.ts';
-import type { ListQuery, Page, Pager, RowDescription, RowSource } from './paging.ts';
+import type { ListQuery, LocalListQuery, Page, Pager, RowDescription, RowSource } from './paging.ts';
 import { withRates } from './topic-rates.ts';
 import type { CloseRequest, ConnectionActivity, ConnectionView, SubscriptionView, TopicView } from './types.ts';
 
@@ -169,7 +169,7 @@ export class ClientService {
   }
 
   /** Connections and the requested page of topics of this node only. */
-  async local(topics: ListQuery): Promise<LocalClients> {
+  async local(topics: LocalListQuery): Promise<LocalClients> {
     const { items } = await this.#page(this.#lists.connections, { ...allRows, limit: Infinity });
     return { connections: items, topics: await this.#page(this.#lists.topics, topics) };
   }

@@ -19,6 +19,12 @@ export interface ListQuery {
   readonly prefixes?: readonly string[];
 }
 
+/** A query that goes to no other node. */
+export interface LocalListQuery extends ListQuery {
+  /** Rows that count as matched, but are on no page. `value`: the one that they are sorted by. */
+  readonly omits?: (key: string, value: string | number) => boolean;
+}
+
 export interface Page<Row> {
   readonly items: readonly Row[];
   /** Number of rows on all pages that match the search. */
@@ -50,7 +56,7 @@ type SortPosition = Pick<SortedRow<unknown>, 'value' | 'key'>;
  * values are sorted by key. No cursor and no search reveals the secret in the name of a temporary destination.
  */
 export class PageMaker<Row extends object> {
-  readonly #query: ListQuery;
+  readonly #query: LocalListQuery;
   readonly #kind: RowDescription<Row>;
   readonly #words: readonly string[];
   readonly #after: SortPosition | null;
@@ -61,7 +67,7 @@ export class PageMaker<Row extends object> {
   #lastRow: SortedRow<Row> | null = null;
   #matched = 0;
 
-  constructor(query: ListQuery, kind: RowDescription<Row>) {
+  constructor(query: LocalListQuery, kind: RowDescription<Row>) {
     this.#query = query;
     this.#kind = kind;
     this.#hosts = query.hosts === undefined ? null : new Set(query.hosts);
@@ -83,6 +89,7 @@ export class PageMaker<Row extends object> {
     const { sort } = this.#query;
     const field = (row as Readonly<Record<string, string | number | null>>)[sort];
     const value = this.#kind.sortedBy?.(row, sort) ?? field ?? '';
+    if (this.#query.omits?.(keyOf(row), value) === true) return;
     const shown = typeof value === 'string' ? withoutTemporarySecrets(value) : value;
     const sortedRow = { row, value: shown, key: withoutTemporarySecrets(keyOf(row)) };
     if (this.#after !== null && this.#compare(sortedRow, this.#after) <= 0) return;

@@ -18,7 +18,7 @@ import type { NodeRequests } from '../requests/node-requests.ts';
 import { declined } from '../requests/request-router.ts';
 import type { Declined } from '../requests/request-router.ts';
 import { withCost } from './paging.ts';
-import type { ListQuery, Page, Pager, RowSource } from './paging.ts';
+import type { ListQuery, LocalListQuery, Page, Pager, RowSource } from './paging.ts';
 import type { QueueWork } from './queue-work.ts';
 import type { QueueWorkPorts } from './queue-work.ts';
 import { StreamReadings } from './stream-readings.ts';
@@ -69,6 +69,7 @@ const statusCost = 5;
 
 export interface NamedAccount extends QueueAccount {
   readonly name: string;
+  readonly isStream?: boolean;
 }
 
 type QueueRow = Pick<QueueStatus, 'name'> & Partial<QueueStatus>;
@@ -222,7 +223,7 @@ export class QueueService {
   }
 
   /** Returns the queues as this node sees them, without asking others. */
-  async listLocal(query: ListQuery): Promise<Page<QueueStatus>> {
+  async listLocal(query: LocalListQuery): Promise<Page<QueueStatus>> {
     const page = await this.#listHere(query);
     return { ...page, items: await this.#readings.addTo(page.items, 'node') };
   }
@@ -240,18 +241,21 @@ export class QueueService {
 
   /**
    * Returns this node's account of all queues together, and up to `limit` of single ones, empty queues included: first
-   * those that have destroyed the most messages, then the busiest. Null below feature level 5.
+   * those that have destroyed the most messages, then the busiest. Null below feature level 5. A queue that
+   * `isMinor` is listed only if it has destroyed messages.
    */
   async localAccounts(
     limit: number,
     hosts?: readonly string[],
+    isMinor: (queue: string) => boolean = () => false,
   ): Promise<{ readonly total: QueueAccount; readonly queues: readonly NamedAccount[] } | null> {
     const { broker, pager } = this.#ports;
     const query = { limit, after: null, search: '', sort: '', descending: true, ...(hosts && { hosts }) };
     const kind = { keyOf: ({ name }: NamedAccount) => name, textsOf: () => [], sortedBy: rankAccount };
-    const { items } = await pager.page<NamedAccount>(query, kind, accountsOf(broker.status));
+    const { items } = await pager.page<NamedAccount>(query, kind, accountsOf(broker.status, isMinor));
     const total = broker.status.totalAccount;
-    return total === null ? null : { total, queues: items };
+    const queues = items.map((account) => ({ ...account, isStream: broker.replica.isStream(account.name) }));
+    return total === null ? null : { total, queues };
   }
 
   #view(queue: string, confirmed: boolean): QueueAdminView | null {
@@ -296,11 +300,14 @@ function rankAccount(account: QueueAccount): number {
   return destroyed > 0 ? destroyed : -1 / (account.entered + 1);
 }
 
-function* accountsOf(status: Pick<StatusReader, 'accountNames' | 'accountOf'>): RowSource<NamedAccount> {
+function* accountsOf(
+  status: Pick<StatusReader, 'accountNames' | 'accountOf'>,
+  isMinor: (queue: string) => boolean,
+): RowSource<NamedAccount> {
   // A copy, because the accounts can change their order between turns.
   for (const name of Array.from(status.accountNames())) {
     const account = status.accountOf(name);
-    if (account !== null) yield { name, ...account };
+    if (account !== null && (!isMinor(name) || countLeft(account, destroyingReasons) > 0)) yield { name, ...account };
     yield statusCost;
   }
 }
