@@ -1,5 +1,6 @@
 /** Follows docs/operate/browsers.md with the packed package, real tokens and a real browser. */
 import { spawn } from 'node:child_process';
+import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
@@ -9,6 +10,8 @@ import { join } from 'node:path';
 import t from 'tap';
 
 import { connect } from '@lockstep/client';
+import type { QueueStatus } from '@lockstep/core';
+import type { ConnectionView } from '@lockstep/node';
 
 import { Guide } from '../harness/guide.ts';
 import { ProcessCluster } from '../harness/process-cluster.ts';
@@ -67,24 +70,48 @@ const applied = await lockstep(
 if (applied.code !== 0 || applied.stderr !== '')
   throw new Error(`the settings must apply without a warning: ${applied.stderr}`);
 
-const [orders] = ['orders', 'notifier'].map((service) => {
+for (const service of ['orders', 'notifier'])
   writeFileSync(join(folder, `${service}.mjs`), guide.next(`login: '${service}'`));
+
+function startService(service: string): ChildProcess {
   const env = { ...freshEnvironment(), BROKER: tcpUri, PASSCODE: 'secret' };
   const args = ['-u', 'NODE_OPTIONS', 'node', `${service}.mjs`];
   const child = spawn('env', args, { cwd: folder, env, stdio: ['ignore', 'ignore', 'inherit'] });
   t.teardown(() => void child.kill('SIGKILL'));
   return child;
-});
+}
+
+let orders = startService('orders');
+startService('notifier');
+
+async function stopOrders(): Promise<void> {
+  orders.kill('SIGKILL');
+  await once(orders, 'exit');
+}
+
+const askAsOperator = (path: string, method = 'GET'): Promise<Response> =>
+  fetch(`http://127.0.0.1:${slave.adminPort}${path}`, {
+    method,
+    headers: { authorization: `Basic ${btoa('ann:secret')}` },
+  });
+const readQueue = async (name: string): Promise<Partial<QueueStatus>> =>
+  (await (await askAsOperator(`/api/v1/queues/${name}`)).json()) as Partial<QueueStatus>;
+const untilDepth = (name: string, depth: number): Promise<unknown> =>
+  until(`${depth} messages in ${name}`, async () => ((await readQueue(name)).depth ?? 0) === depth);
 
 const user = 'user_2abc';
+let groupsOfPage = ['customers'];
+/** The number of requests for a token that fail next. */
+let tokenFailures = 0;
 const script = guide.next("from '/client.js'");
 const files: Readonly<Record<string, () => string | Promise<string>>> = {
   '/': () => `<!doctype html><button></button><script type="module">${script}</script>`,
   '/client.js': () => readFileSync(join(installed, 'build/browser/client.js'), 'utf8'),
   '/session': () => JSON.stringify({ user, broker: uriOf(({ wsPort }) => `ws://127.0.0.1:${wsPort}`) }),
-  '/token': () => tokenOf(user),
+  '/token': () => tokenOf(user, groupsOfPage),
 };
 const server = createServer(({ url = '' }, response) => {
+  if (url === '/token' && tokenFailures-- > 0) return void response.writeHead(502).end('Bad Gateway');
   const type = url.endsWith('.js') ? 'text/javascript' : 'text/html';
   void Promise.resolve(files[url]?.()).then((text) => response.writeHead(200, { 'content-type': type }).end(text));
 });
@@ -110,6 +137,75 @@ t.test('a page orders and is notified, and the operator and Prometheus watch', a
   t.equal((await metrics(`Bearer ${await tokenOf(user)}`)).status, 403);
   const tried = await lockstep('users', 'test', '--password', await tokenOf(user), '--admin', adminAs('ann'));
   t.match(tried.stdout, /^restricted +ok[^]*\/topic\/user\.user_5f2abc\.> +read/m);
+});
+
+async function disconnectPage(): Promise<void> {
+  const connections = (await (await askAsOperator('/api/v1/connections')).json()) as readonly ConnectionView[];
+  const { id } = connections.find((one) => one.user === user)!;
+  await askAsOperator(`/api/v1/connections/${encodeURIComponent(id)}`, 'DELETE');
+}
+
+t.test('one click is one order, although the service and the source of tokens are away', async (t) => {
+  await untilDepth('commands', 0);
+  await stopOrders();
+  const before = (await readQueue('notifications')).account!.entered;
+  await page.evaluate("document.body.replaceChildren(document.querySelector('button'))");
+  await page.evaluate("document.querySelector('button').click()");
+  await untilDepth('commands', 1);
+  tokenFailures = 12;
+  // The user comes back as one who is not restricted.
+  groupsOfPage = ['customers', 'ops'];
+  await disconnectPage();
+  await untilDepth('commands', 2);
+  groupsOfPage = ['customers'];
+  await using operator = await connect(tcpUri, { login: 'ann', passcode: 'secret' });
+  const marks: boolean[] = [];
+  for await (const command of await operator.subscribe('/queue/commands', {
+    ack: 'auto',
+    headers: { browser: 'true' },
+  }))
+    if (marks.push(command.redelivered) === 2) break;
+  t.same(marks, [false, true]);
+  orders = startService('orders');
+  await shows("['Ordered tea.', 'tea is on its way.'].every((text) => document.body.textContent.includes(text))");
+  await untilDepth('commands', 0);
+  t.equal((await readQueue('notifications')).account!.entered, before + 1);
+
+  await using nameless = await connect(tcpUri, { passcode: await tokenOf('staff', ['customers', 'ops']) });
+  await t.rejects(nameless.request('/queue/commands', { item: 'tea' }), /has no user-id/);
+  await disconnectPage();
+});
+
+t.test('the commands of a customer never become dead letters beside those of the services', async (t) => {
+  await using eve = await connect(tcpUri, { passcode: await tokenOf('eve') });
+  await eve.send('/queue/commands', {}, { headers: { expires: 1 } });
+  await eve.send('/queue/commands', 'no JSON');
+  await untilDepth('commands', 0);
+  t.equal((await readQueue('DLQ.commands')).depth, 1);
+  t.notOk((await readQueue('ActiveMQ.DLQ')).depth);
+});
+
+t.test('a customer can be a worker, and adds no series to the metrics', async (t) => {
+  await using kim = await connect(cluster.uriOf(slave), { passcode: await tokenOf('kim') });
+  const news: string[] = [];
+  await kim.work('/topic/user.kim.>', (job) => void news.push(job.text()));
+  await kim.request('/queue/commands', { item: 'rice' });
+  await until('the notification', () => news.includes('rice is on its way'));
+  const metrics = await until('metrics without the destinations of pages', async () => {
+    const text = await (await askAsOperator('/metrics')).text();
+    return !/remote-temp|\/topic\/user\./.test(text) && text;
+  });
+  t.match(metrics, /^lockstep_topics [1-9]/m);
+});
+
+t.test('the operator learns that a further service is restricted', async (t) => {
+  const add = (name: string, group: string) =>
+    lockstep('users', 'add', name, '--group', group, '--password', 'secret', '--admin', adminAs('ann'));
+  t.equal((await add('shipping', 'services')).stderr, '');
+  t.match((await add('billing', 'billing')).stderr, /`restricted` applies to billing.*`restricted.except`/);
+  await using billing = await connect(cluster.uriOf(slave), { login: 'billing', passcode: 'secret' });
+  await t.rejects(billing.send('/queue/invoices', 'x'.repeat(1_500_000)), /no write permission/);
+  await t.resolves(cluster.logged(slave, /"user":"billing".*a restricted user is slowed/));
 });
 
 t.test('a stranger gets nothing else, and holds up no service', async (t) => {
@@ -149,8 +245,7 @@ t.test('the page goes on after its node is killed', async (t) => {
 });
 
 t.test('a page gets many replies at once, and one of the largest size, also if they must wait', async (t) => {
-  orders!.kill('SIGKILL');
-  await once(orders!, 'exit');
+  await stopOrders();
   await using service = await connect(tcpUri, { login: 'orders', passcode: 'secret' });
   await service.respond('/queue/commands', (command) => 'x'.repeat(Number(command.text())));
   const sizes = [...Array<number>(30).fill(100_000), ...Array<number>(150).fill(10), 16 * 1024 * 1024];

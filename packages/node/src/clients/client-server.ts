@@ -91,7 +91,7 @@ export class ClientServer {
     this.budget = new InputBudget(limits.halfSentBytes);
     this.producers = new BlockedProducers(clock, log);
     this.#heartBeatTimers = new GroupedTimers(clock);
-    this.#restrictedUsers = new RestrictedUsers(clock);
+    this.#restrictedUsers = new RestrictedUsers(clock, log);
     this.#secrets = options.random.fork('temporary destinations');
     this.#listeners = new ClientListeners({
       network,

@@ -43,7 +43,7 @@ const openHeaders: Readonly<Record<keyof typeof headerMatrices, readonly string[
   SUBSCRIBE: [
     ...['ack', 'prefetch-count', 'consumer-window-size', 'selector', 'browser', 'transformation'],
     ...['activemq.noLocal', 'activemq.retroactive', 'activemq.maximumPendingMessageLimit'],
-    ...['ack-timeout', 'max-deliveries', 'redelivery-delay', 'redelivery-backoff'],
+    ...['ack-timeout', 'max-deliveries', 'redelivery-delay', 'redelivery-backoff', 'lockstep-worker'],
     ...['x-stream-offset', 'x-stream-origin', 'x-stream-filter', 'x-stream-match-unfiltered'],
   ],
   UNSUBSCRIBE: ['drain'],

@@ -1,4 +1,4 @@
-import type { Clock, Timer } from '@lockstep/kernel';
+import type { Clock, Logger, Timer } from '@lockstep/kernel';
 
 import type { Access, RestrictedLimits } from '../access.ts';
 import type { Frame } from '../codec/index.ts';
@@ -10,6 +10,8 @@ import { refuseClosedHeaders } from './open-features.ts';
 const burstMs = 1000;
 /** The part of a frame that an ACK counts as. Its number depends on what others send. */
 const ackShare = 0.1;
+const slowedWarning =
+  'a restricted user is slowed to restricted.maxFramesPerSecond or maxBytesPerSecond: if it is a service, add its group to restricted.except';
 
 /** The parts of `SessionContext` that count for the limits. */
 interface CountedSession {
@@ -30,12 +32,14 @@ interface Usage {
 /** Counts what each restricted user takes of this node, over all its connections and virtual hosts. */
 export class RestrictedUsers {
   readonly #clock: Clock;
+  readonly #log: Logger;
   /** An entry outlasts its connections until it is paid, so that a new connection brings no new burst. */
   readonly #usage = new Map<string, Usage>();
   #sweepSize = 0;
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, log: Logger) {
     this.#clock = clock;
+    this.#log = log;
   }
 
   /** Admits a session whose access has these limits. Clients without a login count by their address. */
@@ -47,7 +51,8 @@ export class RestrictedUsers {
     if (usage.sessions.size >= limits.maxConnections)
       return exceeded('CONNECT', context.access, limits, 'maxConnections', 'connections');
     this.#usage.set(key, usage);
-    return new RestrictedSession(context, limits, usage, this.#clock);
+    const onSlowed = (): void => this.#log.warn(slowedWarning, { user, client: address });
+    return new RestrictedSession(context, limits, usage, this.#clock, onSlowed);
   }
 
   #sweep(): void {
@@ -64,13 +69,15 @@ export class RestrictedSession {
   readonly #firstLimits: RestrictedLimits;
   readonly #usage: Usage;
   readonly #clock: Clock;
+  readonly #onSlowed: () => void;
   #timer: Timer | null = null;
 
-  constructor(context: CountedSession, limits: RestrictedLimits, usage: Usage, clock: Clock) {
+  constructor(context: CountedSession, limits: RestrictedLimits, usage: Usage, clock: Clock, onSlowed: () => void) {
     this.#context = context;
     this.#firstLimits = limits;
     this.#usage = usage;
     this.#clock = clock;
+    this.#onSlowed = onSlowed;
     usage.sessions.add(context);
     this.#waitForRate();
   }
@@ -127,6 +134,7 @@ export class RestrictedSession {
   #waitForRate(): void {
     const waitMs = this.#usage.paidUntilMs - this.#clock.monotonicMs() - burstMs;
     if (waitMs <= 0 || this.#timer !== null) return;
+    this.#onSlowed();
     this.#timer = this.#clock.setTimer(waitMs, () => {
       this.#timer = null;
       this.#context.events.onWaitEnded?.();

@@ -207,7 +207,7 @@ export class ConnectionBench {
     const { clock, network, random } = this.#server;
     const ids = new SessionIds('a' as NodeId, random);
     const turns = new InputScheduler(clock);
-    const restrictedUsers = new RestrictedUsers(clock);
+    const restrictedUsers = new RestrictedUsers(clock, this.#settings.log ?? silentLogger);
     const listener = await StompListener.open({
       network,
       clock,
