@@ -1,4 +1,4 @@
-import { duplexPair } from 'node:stream';
+import { Duplex } from 'node:stream';
 import { connect, createServer } from 'node:tls';
 
 import type { CertificateFile } from './certificate-alarms.ts';
@@ -17,7 +17,8 @@ export async function tryPeerHandshake(files: readonly CertificateFile[]): Promi
     ca: Buffer.from(authorities.pem),
     minVersion: 'TLSv1.3',
   } as const;
-  const [clientSide, serverSide] = duplexPair();
+  const clientSide: Duplex = createPipeEnd(() => serverSide);
+  const serverSide: Duplex = createPipeEnd(() => clientSide);
   const objection = await new Promise<string | null>((resolve) => {
     const fail = (error: Error): void => resolve(error.message);
     const server = createServer({ ...options, requestCert: true, rejectUnauthorized: false }, (socket) => {
@@ -30,4 +31,17 @@ export async function tryPeerHandshake(files: readonly CertificateFile[]): Promi
   clientSide.destroy();
   serverSide.destroy();
   return objection;
+}
+
+/** Node.js 22 has `duplexPair` only from 22.6 on. */
+function createPipeEnd(otherEnd: () => Duplex): Duplex {
+  return new Duplex({
+    read() {},
+    write(chunk: Buffer, _encoding, done) {
+      queueMicrotask(() => {
+        otherEnd().push(chunk);
+        done();
+      });
+    },
+  });
 }
