@@ -234,8 +234,8 @@ function findVoidings(found: readonly FoundDamage[], table: RecordTable): Readon
 
 /** Determines which entries the damaged bytes held from the intact ones around them. */
 function addEntryRange({ damage, row, single }: FoundDamage, table: RecordTable, log: LogRows): Damage {
-  if (row === null || damage.kind !== 'record' || row === 0) return damage;
-  const from = table.index(row - 1) + 1;
+  if (row === null || damage.kind !== 'record' || table.count === 0) return damage;
+  const from = row === 0 ? log.firstIndex : table.index(row - 1) + 1;
   if (row === table.count) return single ? { ...damage, entries: { from, to: from } } : damage;
   const to = table.index(row) - 1;
   if (from <= to) return { ...damage, entries: { from, to } };

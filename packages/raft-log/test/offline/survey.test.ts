@@ -65,6 +65,16 @@ t.test('a survey of intact data finds the same content as the storage', async (t
   t.same(await logOf(disk, found), await contents(await open(disk.crashClone(0), small), 23));
 });
 
+t.test('damage to the first record of the journal names its entry', async (t) => {
+  const disk = newDisk();
+  const storage = await open(disk, small);
+  for (let i = 1; i <= 3; i++) await written(storage, { hardState: vote, entries: entries(i, i, 1) });
+  await storage.writeIdentity(someIdentity);
+  const { paths, records } = await survey(disk);
+  disk.device.rot(paths[0]!, records.offset(0) + records.length(0) - 1, 1);
+  t.match((await survey(disk)).damages, [{ kind: 'record', entries: { from: 1, to: 1 } }]);
+});
+
 t.test('without an intact snapshot, the surveyed log begins at its first segment', async (t) => {
   const disk = await someData();
   const [snapshot] = await disk.list('snapshot');
