@@ -40,6 +40,7 @@ const fullSuites = [
 const nodeVersions = ['20', '22', '24', '26'];
 const propertySeeds = 10;
 const conversions = { seeds: 80, batch: 20 };
+const meetings = { seeds: 1000, batch: 250 };
 const fuzzing = { seeds: 10_000, batch: 2000 };
 /** A process needs some hundred thousand events until its code is optimised, so a batch lasts minutes. */
 const simulations = [
@@ -123,6 +124,9 @@ export function planPieces({ root, firstSeed, mutants, fuzzTargets }: PlanInput)
         batchesOf(firstSeed, kind).map((from) =>
           simulationPiece(...kind.flags, '--from', from, '--seeds', kind.batch, '--jobs', 1),
         ),
+      ),
+      batchesOf(firstSeed, meetings).map((from) =>
+        testPiece(single('searches', 'meetings/seeds'), { MEETING_SEEDS: `${from}-${from + meetings.batch - 1}` }),
       ),
       propertyPieces,
     ]),

@@ -75,8 +75,8 @@ t.test('without the data of a majority no master is elected, until a node with t
   rmSync(third.data, { recursive: true });
   for (const node of cluster.nodes) cluster.revive(node);
   for (const node of [second, third]) {
-    await waitForLog(node, /joins cluster \w+ with an empty disk: it has no vote until it has caught up/);
-    await waitUntilUnready(node, /its disk was empty: start the members that still have their data/);
+    await waitForLog(node, /has an empty disk and serves no clients.*start the members that still have their data/);
+    await waitUntilUnready(node, /its disk is empty, and node \w has the data of the broker/);
   }
   const first = cluster.nodes.find((node) => node !== second && node !== third)!;
   await waitUntilUnready(first, /a majority of the members, with their data, is needed to elect one/);
@@ -90,6 +90,7 @@ t.test('without the data of a majority no master is elected, until a node with t
     const member = (await cluster.status(master))?.members.find(({ id }) => id === third.id);
     return member?.role === 'slave' && member.lagEntries === 0 ? master : null;
   });
+  await waitForLog(third, /joins cluster \w+ with an empty disk: it has no vote until it has caught up/);
   t.not(master.id, third.id);
   const { stdout } = await lockstep('receive', cluster.failoverUri, '/queue/q', '--count', '2');
   t.equal(stdout, 'one\ntwo\n');

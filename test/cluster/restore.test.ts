@@ -211,6 +211,12 @@ t.test('the last node of three becomes the broker, and a disk that turns up adds
   t.match(await start.ended, { code: 1, stderr: /repeat "lockstep restore"/ });
   t.match(await lockstep('restore', survivor.data, '--data', empty, '--yes'), { code: 0, stdout: /kept: 1 message/ });
 
+  for (const option of ['--broker', '--node'])
+    t.match(await lockstep('restore', survivor.data, option, 'x', '--yes'), {
+      code: 2,
+      stderr: /keeps that id.*`--data`/,
+    });
+  t.match(await lockstep('restore', survivor.data, '--broker', 'test', '--node', survivor.id), { code: 0 });
   t.match(await lockstep('restore', survivor.data), { code: 0, stdout: /add `--yes`\n$/ });
   t.match(await lockstep('restore', survivor.data, '--yes'), { code: 0, stdout: /is restored/ });
   for (const node of cluster.nodes) cluster.revive(node);

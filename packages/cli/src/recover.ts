@@ -147,7 +147,7 @@ function describeEffects(
   }
   if (identity.abandoned !== undefined) {
     lines.push(
-      `  warning: this node has not finished a takeover, because ${identity.abandoned}: stop all former members, which this broker may replace when they meet it`,
+      `  warning: this node has not finished a takeover, because ${identity.abandoned}: stop all former members, which would serve as a second broker`,
     );
   }
   const site = at === null ? [] : siteOf(at.configuration, identity.node);

@@ -27,7 +27,7 @@ export { reserveFileName } from './driver/disk-limits/reserved-disk.ts';
 export { LogDamageError } from './driver/loop/peer-reads.ts';
 export { DivergenceError } from './node/index.ts';
 export type { PayloadRead } from './driver/records/payload-reader.ts';
-export { certifies } from './driver/peers/validate-hello.ts';
+export { certifies } from './driver/peers/authenticate.ts';
 export { FrameReader } from './driver/peers/frames.ts';
 export type { ChannelKind } from './driver/peers/peer-hello.ts';
 export { ChannelRefusedError } from './driver/peers/dial-channel.ts';

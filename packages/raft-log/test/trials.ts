@@ -16,6 +16,7 @@ export type { PeerMessage } from '../src/driver/peers/messages.ts';
 export type { LocalIdentity } from '../src/driver/peers/peer-hello.ts';
 export { PeerTransport } from '../src/driver/peers/peer-transport.ts';
 export { parseRecordsOrNull } from '../src/driver/storage/index.ts';
+export { meetWithoutLog } from './driver/meetings/own-side.ts';
 export type { World as NodeWorld } from './node/world.ts';
 
 const steps = 4000;

@@ -1,7 +1,7 @@
 import { NetworkError, silentLogger } from '@lockstep/kernel';
 import type { Connection, Network, NodeId } from '@lockstep/kernel';
 import { entryPayload } from '@lockstep/raft-log/offline';
-import { parseRecordsOrNull, PeerTransport } from '@lockstep/raft-log/trials';
+import { meetWithoutLog, parseRecordsOrNull, PeerTransport } from '@lockstep/raft-log/trials';
 import type { PeerMessage } from '@lockstep/raft-log/trials';
 import { SimRandom } from '@lockstep/testkit';
 import { FuzzClock } from '../fuzz-clock.ts';
@@ -56,10 +56,9 @@ class PeerNode {
       {
         reachable() {},
         connectionRefused() {},
-        removed() {},
         duplicate() {},
         hasLeft: () => false,
-        history: () => [],
+        meet: (meeting) => meetWithoutLog(identityOf('a'), meeting),
         message: (message) => void this.messages.push(message),
         authenticated: () => void this.authenticated++,
         identified: () => void this.authenticated++,

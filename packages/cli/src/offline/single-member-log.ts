@@ -104,6 +104,7 @@ export class SingleMemberLog {
       log: silentLogger,
       machine: singleLog.#createStateMachine(),
       isRepairing,
+      isOffline: true,
       program: programVersion(),
       settings: { payloadBytesMax: entryBytesMax },
     });

@@ -114,7 +114,10 @@ export async function restoreIntoNode(
       throw new CommandError(exitCodes.usage, 'name the directory of the restored node with `--data`');
     const present = own.find(({ path }) => path === resolve(directory));
     const isInPlace = present !== undefined && !existsSync(join(directory, restorePath));
-    if (isInPlace) requireLatest(present, states);
+    if (isInPlace) {
+      requireSameOwner(present, flags);
+      requireLatest(present, states);
+    }
     const plan = isInPlace
       ? await planRecovery(directory, flags)
       : await planInstall(ordered, { ...target, directory });
@@ -134,6 +137,18 @@ async function requireCommonHistory(states: readonly Source[]): Promise<void> {
       throw refusal(
         `${states[0]!.path} and ${head.path} have no history in common: name only one; if a node was started with an empty directory, move that away, and add its messages afterwards with \`lockstep export\` and \`lockstep import\``,
       );
+  }
+}
+
+/** Only a restore into an empty directory renames, and leaves out the links of a copy. @throws CommandError */
+function requireSameOwner(own: Source, flags: NodeRestoreFlags): void {
+  for (const option of ['broker', 'node'] as const) {
+    const wanted = flags[option];
+    if (wanted === undefined || wanted === own[option]) continue;
+    throw new CommandError(
+      exitCodes.usage,
+      `--${option}: ${own.path} belongs to the ${option} ${own[option]}, and keeps that id when it is restored in place: to restore it as ${wanted}, name an empty directory with \`--data\``,
+    );
   }
 }
 
@@ -166,6 +181,9 @@ async function follow(
   }
   print(
     `${directory} is restored: restore no other node; start this one, and the others of its \`cluster.members\` with empty directories: they join by themselves, as voters; add further nodes and standby members with \`lockstep members add\``,
+  );
+  print(
+    'never start a former node with its data, or it may serve as a second broker: run `lockstep restore DATA --admin URL --yes` with its directory, move that away, and start the node with an empty one',
   );
   if (isIncomplete)
     print(

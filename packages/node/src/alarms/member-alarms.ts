@@ -49,7 +49,7 @@ export function memberAlarms(input: MemberAlarmInput): readonly AlarmCondition[]
 function notJoined(id: NodeId, { node, members }: MemberAlarmInput): AlarmCondition {
   const isAlone = members.length === 1;
   const reason = `node ${id} has not joined the restored node ${node}${isAlone ? ', which has the only copy of new messages' : ''}`;
-  const remedy = `start ${id} with an empty data directory, or take it out of \`cluster.members\` and restart ${node}; if it was restored too, it is a second broker: keep one, stop the other, move its data away, and run \`lockstep restore DATA --admin URL\` with that`;
+  const remedy = `start ${id} with an empty data directory, or take it out of \`cluster.members\` and restart ${node}; if it has data, never start it with that: stop it, move its data away, and run \`lockstep restore DATA --admin URL\` with that directory`;
   return {
     code: 'member-down',
     severity: isAlone ? 'critical' : 'warning',
@@ -125,11 +125,16 @@ function removal(node: NodeId, entries: RemovedEntries): AlarmCondition {
 function notMember(node: NodeId, holder: NodeId | undefined, isWitness: boolean): AlarmCondition {
   if (holder !== undefined) {
     const reason = `node ${node} has an empty disk and serves no clients, but node ${holder} has the data of this broker`;
-    const remedy = `if the voters have lost their disks, run \`lockstep takeover\` at ${holder} if it is a standby member, or stop it and run \`lockstep restore DATA\` there; if the broker serves, list ${holder} in \`cluster.members\` here`;
+    const remedy = [
+      `if the broker serves, list ${holder} in \`cluster.members\` here`,
+      'otherwise start the members that still have their data',
+      `if too few are left, run \`lockstep takeover\` at ${holder} if it is a standby member, or stop the empty nodes, then ${holder}, and run \`lockstep restore DATA\` there`,
+      `to found a new broker without that data, stop ${holder}, start it with an empty directory or take it out of \`cluster.members\`, and restart the nodes that keep this alarm`,
+    ].join('; ');
     return { code: 'no-majority', severity: 'critical', about: null, reason, remedy };
   }
   const reason = `node ${node} is not a member of the broker yet, and serves no clients`;
-  const remedy = `if the broker exists, add the node with \`lockstep members add ${node}=HOST:PORT${isWitness ? ' --witness' : ''}\`; to found a new one, start all of its members`;
+  const remedy = `if the broker exists, add the node with \`lockstep members add ${node}=HOST:PORT${isWitness ? ' --witness' : ''}\`; to found a new one, start all of its members with empty directories, or take the missing ones out of \`cluster.members\``;
   return { code: 'no-majority', severity: 'critical', about: null, reason, remedy };
 }
 
@@ -148,6 +153,6 @@ function noMajority(
   const remedy =
     reached.length >= needed
       ? 'enough members can be reached for an election: if it does not succeed, check their logs; members that have lost their data have no vote, and if too few others are left, stop one of those and run `lockstep restore DATA` there'
-      : `start ${formatList(missing)}: ${needed} members are needed, and ${reached.length} can be reached; if the others are lost for good, stop this node and run \`lockstep restore DATA\``;
+      : `start ${formatList(missing)}: ${needed} members are needed, and ${reached.length} can be reached; check whether the broker runs elsewhere and has removed this node; if the others are lost for good, stop this node and run \`lockstep restore DATA\``;
   return { code: 'no-majority', severity: 'critical', about: null, reason, remedy };
 }

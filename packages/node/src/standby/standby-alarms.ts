@@ -9,8 +9,9 @@ const downMs = 5000;
 /** All members have usually heard of a takeover after this time. */
 const takeoverMs = 10_000;
 
-const chooseOne =
-  'keep the broker that the clients use; stop the nodes of the other, and bring their messages over with `lockstep restore DATA... --admin URL`; keep their data';
+/** Former nodes that are started with their data can elect a master before they are told to give way. */
+const returnEmpty =
+  'bring their messages over with `lockstep restore DATA... --admin URL`, move their data directories away, and start them with empty ones; use `lockstep members add` for those that do not join by themselves';
 
 /** The master reports standby members that are down or behind. Each node reports what it knows of its own site. */
 export function standbyAlarms(
@@ -57,9 +58,20 @@ function secondBroker({ by, cause }: NonNullable<SiteStatus['rival']>, isStandby
   const remedy =
     cause === 'founded' && isStandby
       ? 'if the first site has lost its disks, stop its nodes, run `lockstep takeover` here, and bring their new messages over with `lockstep restore DATA... --admin URL`; if it was restored, stop this node and run that command with its data'
-      : `${chooseOne}: a node that is added with \`lockstep members add\` sets the data of a replaced broker aside itself`;
+      : `if one is a rehearsal, stop it; otherwise keep the broker that the clients use, stop all nodes of the other, ${returnEmpty}`;
   const afterMs = cause === 'unreplaced' ? takeoverMs : 0;
   return { code: 'two-takeovers', severity: 'critical', about: null, reason, remedy, afterMs };
+}
+
+/** The alarm of a restored node that does not serve. Those about members would advise another restore. */
+export function gateAlarms(
+  node: NodeId,
+  { closedBy }: NonNullable<ReplicatedLogStatus['gate']>,
+): readonly AlarmCondition[] {
+  if (closedBy === null) return [];
+  const reason = `node ${node} was restored, but node ${closedBy} belongs to another restore of this broker: ${node} serves no clients`;
+  const remedy = `keep the broker that serves, stop the nodes with this alarm, ${returnEmpty}; to keep ${node} instead, stop all nodes, and run \`lockstep restore DATA\` here again`;
+  return [{ code: 'two-takeovers', severity: 'critical', about: null, reason, remedy }];
 }
 
 function setAside(node: NodeId, folders: readonly string[]): AlarmCondition {

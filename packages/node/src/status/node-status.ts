@@ -172,6 +172,12 @@ export function readiness(
   };
   const siteReason = whySiteWaits(log);
   if (siteReason !== null) return no(siteReason);
+  if (log.gate !== undefined) return no(whyGated(log.gate.closedBy));
+  if (log.holder !== undefined) {
+    return no(
+      `this node is not a member of a cluster yet: its disk is empty, and node ${log.holder} has the data of the broker; see the alarm \`no-majority\``,
+    );
+  }
   if (log.raft === null) {
     const missing = log.waitingFor.length === 0 ? '' : `; no contact yet with ${log.waitingFor.join(', ')}`;
     return no(`this node is not a member of a cluster yet${missing}`);
@@ -197,6 +203,12 @@ export function readiness(
   }
   if (waiting === null) return knowsSettings ? { ready: true, reason: `slave of ${leader}` } : no(unknownSettings);
   return no(`clients wait: this node is not attached to the new master, ${leader}, yet`);
+}
+
+function whyGated(closedBy: NodeId | null): string {
+  if (closedBy === null)
+    return 'this node was restored, and asks the configured members whether they were restored too';
+  return `node ${closedBy} belongs to another restore, so this node serves no clients: see its alarm \`two-takeovers\``;
 }
 
 function whySiteWaits({ site, raft }: ReplicatedLogStatus): string | null {

@@ -19,7 +19,7 @@ import type { Explainer } from '../explain/explainer.ts';
 import { BrokerHistory } from '../history/broker-history.ts';
 import type { NodeLinking } from '../links/links-of.ts';
 import type { NodeParts } from '../assembly/node-parts.ts';
-import { lostEndAlarms, standbyAlarms } from '../standby/standby-alarms.ts';
+import { gateAlarms, lostEndAlarms, standbyAlarms } from '../standby/standby-alarms.ts';
 import { EventFeed } from './event-feed.ts';
 import { BrokerOverview } from './broker-overview.ts';
 import { figuresEvent, nodesEvent } from './events.ts';
@@ -98,7 +98,8 @@ function createAlarms(
     }),
     finders: [
       () => {
-        const { members, raft, holder, awaited, site } = log.status;
+        const { members, raft, holder, awaited, site, gate } = log.status;
+        if (gate !== undefined) return gateAlarms(node, gate);
         return memberAlarms({
           node,
           isMaster: broker.isMaster,

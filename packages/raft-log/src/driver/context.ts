@@ -42,8 +42,10 @@ export class DriverContext {
   live: LiveSet;
   /** The state machine has been told that this member leads (`RaftLoop`). */
   isLeadershipReported = false;
-  /** This node may not serve: a takeover has replaced its cluster, or it still asks whether one has (`SiteWatch`). */
-  isFenced = false;
+  /** A takeover has replaced this node's cluster, or it still asks whether one has (`SiteWatch`). */
+  isSiteFenced = false;
+  /** This node is restored, and waits or is closed (`RestoreGate`). */
+  isGated = false;
   /** The log has failed or is closing, and nothing may be changed any more. */
   isStopped = false;
   readonly #onFailure: (error: unknown) => void;
@@ -95,6 +97,11 @@ export class DriverContext {
     this.#runTurn = runTurn;
     this.#tickedAtMs = this.#readToMs = this.clock.monotonicMs();
     this.requestTurn();
+  }
+
+  /** This node may not serve. */
+  get isFenced(): boolean {
+    return this.isSiteFenced || this.isGated;
   }
 
   /** See `ReplicatedLog.leading`. */

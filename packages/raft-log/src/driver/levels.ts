@@ -4,7 +4,8 @@
  *
  * Level 1: the first version. Level 2: the configuration is in the log (members can be added and removed; learners and
  * witnesses), and live records are transferred separately from snapshots. Levels 3 to 8 belong to the state machine,
- * except `removalHistoryLevel` and `standbyLevel`. The configuration entry holds the level in use; without such an entry it is 1.
+ * except `removalHistoryLevel`, `standbyLevel` and `conditionLevel`. The configuration entry holds the level in use;
+ * without such an entry it is 1.
  */
 export interface FeatureLevelRange {
   readonly min: number;
@@ -22,6 +23,9 @@ export const removalHistoryLevel = 5;
 
 /** From this level on, a configuration can have standby members. */
 export const standbyLevel = 5;
+
+/** A program that supports this level sends a `NodeCondition`, whichever level is in use. */
+export const conditionLevel = 8;
 
 /** The levels that this program supports. */
 export const supportedLevels: FeatureLevelRange = { min: 1, max: 8 };

@@ -43,6 +43,8 @@ export interface ReplicatedLogOptions {
   readonly formerClusters?: () => readonly string[];
   /** The caller carries out an offline repair. All others are refused while a repair is unfinished. */
   readonly isRepairing?: boolean;
+  /** The caller is a command that serves no clients. A restored node stays as it is: waiting, or closed. */
+  readonly isOffline?: boolean;
   readonly settings?: Partial<ReplicatedLogSettings>;
   /**
    * The program's version, stored in the data directory so that an older program can name it. Left out: no version is
@@ -76,7 +78,7 @@ export interface ReplicatedLogSettings {
   readonly refusedMeansDead: boolean;
   /**
    * A node with a peer listener waits this long before it founds a cluster. A site that has taken over from it may greet
-   * it meanwhile (`LeftBehind`).
+   * it meanwhile (`Greeter`).
    */
   readonly foundingWaitMs: number;
   readonly segmentBytes: number;
@@ -161,6 +163,8 @@ export interface ReplicatedLogStatus {
   readonly holder?: NodeId;
   /** The nodes in the configuration of a restored node that have not joined it yet. */
   readonly awaited?: readonly NodeId[];
+  /** This restored node serves nobody. `closedBy`: another restored node; null: it still asks whether there is one. */
+  readonly gate?: { readonly closedBy: NodeId | null };
   /** Null until `state` is `founded`. */
   readonly raft: RaftStatus | null;
   readonly leading: boolean;
@@ -168,7 +172,7 @@ export interface ReplicatedLogStatus {
   /** The feature level in use; see `levels.ts`. */
   readonly level: number;
   /**
-   * This node has been removed from the cluster: either the change is committed, or other members report it and no
+   * This node has been removed from the cluster: either the change is committed, or another member proves it and no
    * leader contacts this node.
    */
   readonly removed: boolean;

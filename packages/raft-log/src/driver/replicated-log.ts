@@ -196,6 +196,7 @@ export class ReplicatedLog {
     const site = this.#cluster.site.status(raft);
     const { holder } = this.#cluster.bootstrap;
     const { awaited } = this.#cluster.restoredMembers;
+    const { closedBy = null } = this.#context.storage.identity ?? {};
     return {
       node: this.#context.options.node,
       clusterId: this.#cluster.bootstrap.clusterId,
@@ -203,6 +204,7 @@ export class ReplicatedLog {
       waitingFor: this.#loop === null ? this.#cluster.bootstrap.missingMembers : [],
       ...(holder === null || raft !== null ? {} : { holder }),
       ...(awaited.length === 0 ? {} : { awaited }),
+      ...(this.#context.isGated ? { gate: { closedBy } } : {}),
       raft,
       leading: this.leading,
       appliedIndex: this.#context.appliedIndex,

@@ -1,6 +1,7 @@
 import type { Clock, Disk, Logger, NodeId } from '@lockstep/kernel';
 import type { ConfigurationAt, Entry } from '../node/index.ts';
 import type { LivePositions } from './live-set.ts';
+import type { RestorePhase } from './peers/peer-hello.ts';
 import type { TakeoverIdentity } from './standby/takeover-notice.ts';
 import type { MachineFormats } from './types.ts';
 
@@ -31,6 +32,9 @@ export interface Identity extends TakeoverIdentity {
   readonly lostEnd?: string;
   /** After a restore, until the configured nodes have joined: those that have been members since. */
   readonly admitted?: readonly NodeId[];
+  readonly restore?: Exclude<RestorePhase, 'none'>;
+  /** The other restored node because of which this one is closed. */
+  readonly closedBy?: NodeId;
 }
 
 export interface StorageOptions {

@@ -50,7 +50,9 @@ export async function installState(
   await takeOver(ports, machine);
 }
 
-/** Lets the only member add the nodes of its configuration when they connect: see `RestoredMembers`. */
+/** Lets the only member add the nodes of its configuration when they connect: see `RestoreGate` and `RestoredMembers`. */
 export function admitConfiguredNodes(ports: ClosedLogPorts): Promise<void> {
-  return withStorage(ports, (storage) => storage.changeIdentity((identity) => ({ ...identity, admitted: [] })));
+  return withStorage(ports, (storage) =>
+    storage.changeIdentity((identity) => ({ ...identity, admitted: [], restore: 'waiting' })),
+  );
 }

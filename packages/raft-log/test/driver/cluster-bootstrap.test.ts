@@ -38,9 +38,9 @@ t.test('a cluster can be founded despite the loss of any one disk at any moment'
     cluster.world.host(victim).replaceDisk();
     cluster.start(victim);
     await cluster.untilLed(60_000);
-    if (cluster.member(victim).lines.some((line) => line.includes('no vote'))) abstained += 1;
     t.type(await cluster.commit('first'), 'number', `seed ${seed}`);
     t.ok(await allAgree(cluster), `seed ${seed}`);
+    if (cluster.member(victim).lines.some((line) => line.includes('no vote'))) abstained += 1;
   }
   t.ok(
     abstained > 5 / stride && abstained < 55 / stride,

@@ -8,6 +8,7 @@ import type { PeerHello, LocalIdentity, MemberState } from '../../src/driver/pee
 import type { PeerMessage } from '../../src/driver/peers/messages.ts';
 import { PeerTransport } from '../../src/driver/peers/peer-transport.ts';
 import type { Entry } from '../../src/node/types.ts';
+import { meetWithoutLog } from './meetings/own-side.ts';
 
 const port = 7000;
 
@@ -78,8 +79,10 @@ class TestPeer {
         identified: () => {},
         duplicate: () => {},
         hasLeft: () => false,
-        removed: (by) => this.removedBy.push(by),
-        history: () => [],
+        meet: (meeting) => {
+          if (meeting.type === 'refusal') this.removedBy.push(meeting.hello.node);
+          return meetWithoutLog(this.identity, meeting);
+        },
         acceptsChannels: () => this.leading,
         channel: (connection, from) => this.channels.push({ connection, from }),
       },

@@ -49,7 +49,9 @@ export class EmbeddedNode implements EmbeddedBroker {
       const { ready, reason } = this.#node.readiness();
       if (ready) return;
       if (this.#closed !== null) throw new BrokerError('the broker is closed');
-      if (signal?.aborted === true || this.#node.logStatus().site?.isReplaced === true)
+      const { site, gate } = this.#node.logStatus();
+      const willNeverServe = site?.isReplaced === true || (gate !== undefined && gate.closedBy !== null);
+      if (signal?.aborted === true || willNeverServe)
         throw new BrokerError(`the broker is not ready: ${reason}`, { cause: signal?.reason });
       await new Promise((resolve) => void setTimeout(resolve, readyCheckMs));
     }

@@ -19,15 +19,19 @@ interface PeerView {
   /** The feature level in use, and the highest one that the peer supports. */
   readonly level: number;
   readonly levelMax: number;
+  /** Its cluster stems from a restore. */
+  readonly isRestored: boolean;
 }
 
 const repeatMs = 500;
+/** A refused node dials again within 2 s, so it has stopped when it has been silent for this long. */
+const holdMs = 10_000;
 const logAgainMs = 30_000;
 
 /**
  * Makes a node with an empty disk a member of a cluster. An empty journal gives no vote, because the node may have
  * acknowledged entries before it lost its disk. A cluster is therefore founded only when all members have reported that
- * they are empty and have stored `founding`; an empty node that finds a member of a founded cluster joins it as
+ * they are empty and have stored `founding`; an empty node that hears the leader of a cluster joins it as
  * `abstaining`. A node that is still `founding` when another is `founded` has kept its disk since, and has never voted
  * or acknowledged entries: it becomes a voter.
  *
@@ -55,8 +59,8 @@ export class ClusterBootstrap {
   #isDone = false;
   /** This node belonged to a site that was replaced: it founds no cluster, and does not return to the old one. */
   rejoin: RejoinFile | null = null;
-  /** See `ReplicatedLogStatus.holder`. */
-  holder: NodeId | null = null;
+  /** The nodes with data that count this one as a member, and until when each holds up a founding. */
+  readonly #heldUntilMs: Map<NodeId, number> = new Map();
 
   /**
    * `onFounded` is called once, when this node is a member of a founded cluster: with its initial standing, or with null
@@ -85,25 +89,34 @@ export class ClusterBootstrap {
     return (this.state === 'founded' ? this.#context.storage.identity : this.#identity)?.clusterId ?? null;
   }
 
-  /** Founding members that have not connected yet. */
+  /** Founding members that have not connected yet, or had data and are gone. */
   get missingMembers(): readonly NodeId[] {
-    return this.#others.filter((id) => !this.#views.has(id));
+    return this.#others.filter((id) => {
+      const view = this.#views.get(id);
+      return view === undefined || (view.state === 'founded' && !this.#context.isReachable(id));
+    });
   }
 
-  /**
-   * See `PeerEvents.greeted`. A cluster that stems from a takeover and contacts this node, which does not know it, has
-   * replaced this node's site. The node then waits to be added, as after `members rejoin`.
-   */
-  greeted({ node, kind, state, clusterId, takeover }: PeerHello): void {
-    const { members, options, clock, isStopped } = this.#context;
-    if (isStopped || this.state === 'founded' || this.rejoin !== null) return;
-    if (kind === 'raft' && members.peers.has(node)) return;
-    if (kind === 'raft' && state === 'founded') this.holder = node;
-    if (takeover?.clusterId !== clusterId) return;
-    const { leader, formers } = takeover;
-    const addresses = leader === undefined ? {} : { [leader.id]: leader.address };
-    const rejoin = (this.rejoin = { formerClusterId: formers.at(-1)!.clusterId, addresses });
-    this.holder = null;
+  /** See `ReplicatedLogStatus.holder`. */
+  get holder(): NodeId | null {
+    const [first = null] = this.#heldUntilMs.keys();
+    return this.rejoin === null ? first : null;
+  }
+
+  /** This node founds no cluster because of that one. */
+  hold(node: NodeId, endsWithSilence: boolean): void {
+    this.#heldUntilMs.set(node, endsWithSilence ? this.#context.clock.monotonicMs() + holdMs : Infinity);
+  }
+
+  release(node: NodeId): void {
+    this.#heldUntilMs.delete(node);
+  }
+
+  /** A takeover has replaced this node's site. It waits to be added, as after `members rejoin`. */
+  awaitAddition(rejoin: RejoinFile): void {
+    const { members, options, clock } = this.#context;
+    if (this.rejoin !== null) return;
+    this.rejoin = rejoin;
     this.#loggedAtMs = Number.NEGATIVE_INFINITY;
     // Not within the handshake.
     clock.atTurnEnd(() => void (this.state === 'founded' || members.rejoin(rejoin)));
@@ -111,12 +124,30 @@ export class ClusterBootstrap {
   }
 
   /** Called with the hello of each peer that connects. */
-  handleHello({ node, state, clusterId, incarnation, witness, level, levels }: PeerHello): void {
+  handleHello({ node, state, clusterId, incarnation, witness, level, levels, condition }: PeerHello): void {
     const before = this.#views.get(node);
     // The member has returned with an empty disk, so its preparation is lost.
     if (before !== undefined && before.incarnation !== incarnation) this.#prepared.delete(node);
-    this.#views.set(node, { state, clusterId, incarnation, witness, level, levelMax: levels.max });
+    const isRestored = condition?.restore === 'open';
+    this.#views.set(node, { state, clusterId, incarnation, witness, level, levelMax: levels.max, isRestored });
     this.takeNextStep();
+  }
+
+  /**
+   * Called when a leader treats this node as a member. Without a leader, the node could neither catch up nor vote, and the
+   * id of a lost cluster would only keep it from founding or joining another one.
+   */
+  followLeader(leader: NodeId): void {
+    const view = this.#views.get(leader);
+    if (this.#isWriting || this.#isDone || this.state === 'founded' || view?.state !== 'founded') return;
+    if (view.clusterId === null || view.clusterId === this.rejoin?.formerClusterId) return;
+    void this.#joinCluster(view.clusterId, view.level);
+  }
+
+  /** Called with the feature level of each announced configuration. The peer's hello may be from before it had one. */
+  noteLevel(peer: NodeId, level: number): void {
+    const view = this.#views.get(peer);
+    if (view !== undefined) this.#views.set(peer, { ...view, level });
   }
 
   /**
@@ -149,6 +180,7 @@ export class ClusterBootstrap {
     const now = this.#context.clock.monotonicMs();
     if (now - this.#repeatedAtMs < repeatMs) return;
     this.#repeatedAtMs = now;
+    this.#releaseSilentHolders(now);
     this.announce();
     this.takeNextStep();
     this.#logMissingMembers();
@@ -162,7 +194,7 @@ export class ClusterBootstrap {
       return;
     }
     const founded = [...this.#views.values()].find(
-      ({ state, clusterId }) => state === 'founded' && clusterId !== this.rejoin?.formerClusterId,
+      ({ state, clusterId }) => state === 'founded' && clusterId === this.clusterId,
     );
     if (founded !== undefined && founded.clusterId !== null) {
       void this.#joinCluster(founded.clusterId, founded.level);
@@ -177,7 +209,25 @@ export class ClusterBootstrap {
   }
 
   get #mayFound(): boolean {
-    return this.rejoin === null && this.holder === null;
+    const isAnyFounded = this.#others.some((id) => this.#views.get(id)?.state === 'founded');
+    return this.rejoin === null && this.holder === null && !isAnyFounded;
+  }
+
+  #releaseSilentHolders(nowMs: number): void {
+    for (const [node, untilMs] of this.#heldUntilMs) {
+      const isConnected = this.#context.transport!.silenceOf(node) !== null;
+      if (isConnected) this.#heldUntilMs.set(node, Math.max(untilMs, nowMs + holdMs));
+      else if (nowMs >= untilMs) this.release(node);
+    }
+  }
+
+  /** An empty node accepts the members of any cluster. As a member, it must meet them again. */
+  #disconnectOtherClusters(): void {
+    for (const [node, { state, clusterId }] of this.#views) {
+      if (state !== 'founded' || clusterId === this.clusterId) continue;
+      this.#divergent.forget(node);
+      this.#context.transport!.disconnect(node);
+    }
   }
 
   #handleAnnouncement(peer: NodeId, state: MemberState, clusterId: string | null): void {
@@ -222,7 +272,8 @@ export class ClusterBootstrap {
   }
 
   #findClusterIdOfPeers(): string | null {
-    const ids = [...this.#views.values()].map((view) => view.clusterId).filter((id) => id !== null);
+    const founding = [...this.#views.values()].filter(({ state }) => state === 'founding');
+    const ids = founding.map((view) => view.clusterId).filter((id) => id !== null);
     return ids.sort()[0] ?? null;
   }
 
@@ -261,7 +312,16 @@ export class ClusterBootstrap {
       options: { node, broker },
     } = this.#context;
     const { incarnation } = this;
-    const base = { broker, node, clusterId, incarnation, members, state };
+    const isRestored = [...this.#views.values()].some((view) => view.clusterId === clusterId && view.isRestored);
+    const base = {
+      broker,
+      node,
+      clusterId,
+      incarnation,
+      members,
+      state,
+      ...(isRestored && { restore: 'open' as const }),
+    };
     const hasFirstFormat = members.length > 0 && witnesses.length === 0;
     const identity: Identity = hasFirstFormat
       ? { formatVersion: 1, ...base }
@@ -294,6 +354,7 @@ export class ClusterBootstrap {
     else if (standing !== null)
       log.info(`${node} joins ${cluster} with an empty disk: it has no vote until it has caught up`);
     else log.info(`${node} is a member of ${cluster}; its journal ends at entry ${storage.recovered.lastIndex}`);
+    this.#disconnectOtherClusters();
     this.#onFounded(standing);
   }
 

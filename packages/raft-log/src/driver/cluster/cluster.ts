@@ -2,18 +2,20 @@ import type { Connection, NodeId } from '@lockstep/kernel';
 import { entryKind } from '../../node/index.ts';
 import type { Configuration, Entry, RaftMessage, RaftStatus, Standing } from '../../node/index.ts';
 import type { DriverContext } from '../context.ts';
-import { decodeHistory, encodeHistory, findDivergence } from '../history.ts';
+import { decodeHistory } from '../history.ts';
+import { Greeter } from '../meetings/greeter.ts';
+import { Meetings } from '../meetings/meetings.ts';
+import { RestoreGate } from '../meetings/restore-gate.ts';
 import { decodeConfiguration } from '../membership/configuration-codec.ts';
 import { recoveredConfiguration } from '../membership/founding-configuration.ts';
 import { MembershipDriver } from '../membership/membership-driver.ts';
 import { OperatorRequests } from '../membership/operator-requests.ts';
 import { RestoredMembers } from '../membership/restored-members.ts';
-import { isMemberMessage, isRequestMessage } from '../peers/messages.ts';
-import type { MeaningfulMessage, RecordsMessage, SnapshotMessage } from '../peers/messages.ts';
-import type { ChannelKind, LocalIdentity } from '../peers/peer-hello.ts';
+import { isFromLeader, isMemberMessage, isRequestMessage } from '../peers/messages.ts';
+import type { Announce, MeaningfulMessage, RecordsMessage, SnapshotMessage } from '../peers/messages.ts';
+import type { ChannelKind, LocalIdentity, NodeCondition } from '../peers/peer-hello.ts';
 import { PeerTransport } from '../peers/peer-transport.ts';
 import type { PeerEvents } from '../peers/peer-transport.ts';
-import { LeftBehind } from '../standby/left-behind.ts';
 import { SiteWatch } from '../standby/site-watch.ts';
 import { readStandbyFile } from '../standby/standby-files.ts';
 import { StandbyLag } from '../standby/standby-lag.ts';
@@ -52,6 +54,7 @@ export class Cluster {
   readonly requests: OperatorRequests;
   readonly reads: PendingReads;
   readonly site: SiteWatch;
+  readonly gate: RestoreGate;
   readonly takeovers: Takeovers;
   readonly leaders: LeaderHistory;
   readonly electionLogger: ElectionLogger;
@@ -66,7 +69,8 @@ export class Cluster {
   readonly #context: DriverContext;
   readonly #divergent: DivergentPeers;
   readonly #standbyLag: StandbyLag;
-  readonly #leftBehind: LeftBehind;
+  readonly #greeter: Greeter;
+  readonly #meetings: Meetings;
   readonly restoredMembers: RestoredMembers;
   readonly #transferWait: LeadershipTransferWait;
   #loop: Loop | null = null;
@@ -99,12 +103,14 @@ export class Cluster {
     const lag = new StandbyLag(context, (to, mark) => void ask(to, { mark }));
     this.#standbyLag = lag;
     this.site = new SiteWatch(context, lag, async (to) => (await ask(to, { serves: true })) === true);
-    this.#leftBehind = new LeftBehind(context, () => this.site.isReplaced);
     this.membership = new MembershipDriver(context, (member) => lag.of(member));
     this.requests = new OperatorRequests(context, this.membership, this.reads, (to) => this.transferLeadership(to));
     this.restoredMembers = new RestoredMembers(context, this.requests);
     const { requests, membership, site: watch } = this;
     this.takeovers = new Takeovers(context, { ...reopening, requests, membership, watch, lag });
+    this.gate = new RestoreGate(context);
+    this.#greeter = new Greeter(context, this);
+    this.#meetings = new Meetings(context, this);
   }
 
   /** Resolves when the listener is open and dialling has begun. Rejects with NetworkError. */
@@ -115,6 +121,7 @@ export class Cluster {
     if (identity !== null) members.use(recoveredConfiguration(recovered, identity, options.members));
     await this.#readStandbyFiles();
     await this.site.begin();
+    await this.gate.begin();
     this.#context.transport = await PeerTransport.open(
       {
         listen,
@@ -124,7 +131,7 @@ export class Cluster {
         random,
         network,
         log,
-        local: () => this.#localIdentity(),
+        local: () => this.localIdentity,
         peers: members.peers,
         parseRecords: recordParser(machine.formats),
         frameBytesMax: settings.payloadBytesMax + settings.appendBytesMax + envelopeBytesMax,
@@ -133,7 +140,8 @@ export class Cluster {
       this.#peerEvents(),
     );
     if (members.configuration !== null && this.restoredMembers.awaited.length === 0) members.tellDifferences();
-    this.#leftBehind.start();
+    this.gate.start();
+    this.#greeter.start();
   }
 
   /** See `ReplicatedLog.transferLeadership`. */
@@ -177,7 +185,8 @@ export class Cluster {
   /** Ends all requests, and closes the listener and all connections. */
   async close(isReopening = false): Promise<void> {
     this.reads.stop();
-    this.#leftBehind.stop();
+    this.gate.stop();
+    this.#greeter.stop();
     this.#transferWait.abort();
     this.requests.stop(isReopening);
     await this.#context.transport?.close();
@@ -201,7 +210,8 @@ export class Cluster {
     for (const peer of this.dead) context.input({ type: 'peerDown', peer });
   }
 
-  #localIdentity(): LocalIdentity {
+  /** For this node's hellos. */
+  get localIdentity(): LocalIdentity {
     const { options, levels, members } = this.#context;
     const { broker, node, about, witness = false } = options;
     const { clusterId, state, incarnation } = this.bootstrap;
@@ -217,8 +227,15 @@ export class Cluster {
       levels,
       level: members.level,
       run: this.run,
+      condition: { role: this.#role, restore: this.gate.phase, isStandby: members.isStandby(true) },
     };
     return notice === undefined ? local : { ...local, takeover: notice };
+  }
+
+  get #role(): NodeCondition['role'] {
+    const { leading, raft, isFenced } = this.#context;
+    if (leading) return 'leader';
+    return !isFenced && raft?.role === 'follower' && raft.leader !== null ? 'follower' : 'leaderless';
   }
 
   #peerEvents(): PeerEvents {
@@ -243,18 +260,9 @@ export class Cluster {
         bootstrap.handleHello(hello);
       },
       identified: (hello) => membership.identified(hello),
-      isAwaited: (hello) => this.restoredMembers.isAwaited(hello),
-      greeted: (hello) => {
-        if (hello.state === 'founded' && hello.clusterId === context.storage.identity?.clusterId)
-          context.members.beginTrial(hello.node);
-        bootstrap.greeted(hello);
-        this.site.greeted(hello);
-        this.restoredMembers.greeted(hello);
-      },
+      meet: (meeting) => this.#meetings.meet(meeting.hello.node, meeting).refusal,
       rejected: (peer, refusal) => this.takeovers.rejected(peer, refusal),
       duplicate: (node, text) => membership.handleDuplicate(node, text),
-      removed: (by, history) => membership.handleRemovalNotice(by, history === null ? null : decodeHistory(history)),
-      history: () => encodeHistory(context.history),
       misfit: (hello) => membership.misfit(hello),
       hasLeft: (node) => context.members.hasLeft(node),
       acceptsChannels: () => context.leading && this.onChannel !== null,
@@ -264,31 +272,32 @@ export class Cluster {
 
   #receive(message: MeaningfulMessage, from: NodeId): void {
     if (this.site.isReplaced) return;
-    if (this.#context.members.isOnTrial(from) && !this.#passesTrial(message, from)) return;
-    if (this.dead.size > 0) this.#markAlive(from);
     // Each connection begins with an announcement.
-    if (message.type === 'announce') this.#divergent.receive(from, message.history);
+    if (message.type === 'announce') return this.#receiveAnnouncement(message, from);
+    if (this.#context.members.isOnTrial(from)) return;
+    if (this.dead.size > 0) this.#markAlive(from);
     if (this.#divergent.has(from)) return;
-    if (isMemberMessage(message)) {
-      const encoded = message.type === 'announce' ? message.configuration : null;
-      const configuration = encoded === null ? null : decodeConfiguration(encoded);
-      if (configuration !== null) {
-        this.#context.members.hint(configuration, from);
-        this.site.report(this.#context.raft?.status ?? null);
-      }
-      this.bootstrap.receive(message, from);
-    } else if (isRequestMessage(message)) this.requests.receive(message, from);
-    else this.#loop?.receive(message, from);
+    if (isMemberMessage(message)) this.bootstrap.receive(message, from);
+    else if (isRequestMessage(message)) this.requests.receive(message, from);
+    else if (this.#loop !== null) this.#loop.receive(message, from);
+    else if (isFromLeader(message)) this.bootstrap.followLeader(from);
   }
 
-  /** A member that was removed has not committed the entry of its removal, or is not in its own configuration. */
-  #passesTrial(message: MeaningfulMessage, from: NodeId): boolean {
-    if (message.type !== 'announce') return false;
-    const { history, members, raft } = this.#context;
-    const other = decodeHistory(message.history.slice(1));
-    const isAhead =
-      findDivergence(history, other) === null && other.last.index >= (raft?.status.configuration.index ?? Infinity);
-    return members.endTrial(from, isAhead && message.configuration ? decodeConfiguration(message.configuration) : null);
+  #receiveAnnouncement(message: Announce, from: NodeId): void {
+    const { members, raft } = this.#context;
+    const configuration = message.configuration === null ? null : decodeConfiguration(message.configuration);
+    const history = decodeHistory(message.history.slice(1));
+    if (members.isOnTrial(from)) this.#meetings.meet(from, { type: 'trial', configuration, history });
+    if (!members.peers.has(from)) return;
+    if (this.dead.size > 0) this.#markAlive(from);
+    this.#divergent.receive(from, message.history);
+    if (this.#divergent.has(from)) return;
+    if (configuration !== null) {
+      members.hint(configuration, from, message.history.length === 0 ? undefined : history.last.index);
+      this.bootstrap.noteLevel(from, configuration.level);
+      this.site.report(raft?.status ?? null);
+    }
+    this.bootstrap.receive(message, from);
   }
 
   #markAlive(peer: NodeId): void {

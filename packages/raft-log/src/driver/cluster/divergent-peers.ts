@@ -37,6 +37,12 @@ export class DivergentPeers {
     this.#stopIfExcluded(isServing === 1 && this.has(peer));
   }
 
+  /** For a node of another cluster, whose history says nothing about this one. */
+  forget(peer: NodeId): void {
+    this.#announced.delete(peer);
+    this.#divergent.delete(peer);
+  }
+
   /** Call it when a term begins in this member's history. */
   compareAll(): void {
     for (const peer of this.#announced.keys()) this.#compare(peer);

@@ -49,6 +49,12 @@ interface KnownMembers {
   readonly peers: ReadonlyMap<NodeId, Address>;
 }
 
+interface Hint {
+  readonly address: Address;
+  /** The last entry that a node had committed when it announced this member. */
+  readonly committedIndex: number;
+}
+
 /** How long connections to a removed member stay open, so that it learns of its removal. */
 const partingMs = 5000;
 
@@ -68,7 +74,7 @@ export class MemberDirectory {
   /**
    * Addresses announced by other members: of a cluster to join, or of members that were added while this node was down.
    */
-  readonly #hinted: Map<NodeId, Address> = new Map();
+  readonly #hinted: Map<NodeId, Hint> = new Map();
   #configuration: Configuration | null = null;
   readonly #parting: Map<NodeId, { readonly address: Address; readonly sinceMs: number }> = new Map();
   /** Members that did not accept connections at their logged address, so that the operator's address is being tried. */
@@ -130,7 +136,7 @@ export class MemberDirectory {
   /** For a node that has set its data aside, and has no configuration yet. */
   rejoin({ addresses, mayVote = false }: RejoinFile): void {
     this.#isAnnouncedStandby = !mayVote;
-    this.#addHints(addresses);
+    this.#addHints(addresses, 0);
   }
 
   /** The other members that store live records, except standby members. */
@@ -158,7 +164,10 @@ export class MemberDirectory {
     if (configured !== undefined && this.#asConfigured.has(id)) return configured;
     const said = this.#configuration?.addresses[id];
     return (
-      (said === undefined ? null : parsePeerAddress(said)) ?? this.#configured.get(id) ?? this.#hinted.get(id) ?? null
+      (said === undefined ? null : parsePeerAddress(said)) ??
+      this.#configured.get(id) ??
+      this.#hinted.get(id)?.address ??
+      null
     );
   }
 
@@ -209,13 +218,15 @@ export class MemberDirectory {
    * Handles a configuration announced by another member. The leader may have joined while this node was down, and this
    * node must accept its entries although its own configuration lacks the leader (thesis §4.2.2). Once this node has a
    * configuration, it ignores those that do not contain this node, and those from a removed member.
+   * `committedIndex`: the sender's; left out: unknown.
    */
-  hint(configuration: Configuration, from: NodeId): void {
+  hint(configuration: Configuration, from: NodeId, committedIndex: number = Infinity): void {
     if (this.#parting.has(from) && !this.#hinted.has(from)) return;
     if (this.#configuration !== null && !membersOf(configuration).includes(this.#options.node)) return;
     if (membersOf(configuration).includes(this.#options.node))
       this.#isAnnouncedStandby = standbyOf(configuration).includes(this.#options.node);
-    this.#addHints(configuration.addresses);
+    // An empty node also hears clusters that it will not join.
+    this.#addHints(configuration.addresses, this.#configuration === null ? 0 : committedIndex);
   }
 
   /**
@@ -234,18 +245,18 @@ export class MemberDirectory {
     return this.#trials.get(id) === true;
   }
 
-  /** `later`: the node's configuration, if it has committed this node's. Returns whether it stays a peer. */
-  endTrial(id: NodeId, later: Configuration | null): boolean {
+  /** `later`: the node's configuration, if it has committed this node's. It stays a peer if it is a member there. */
+  endTrial(id: NodeId, later: Configuration | null): void {
     this.#trials.set(id, false);
-    if (later !== null && membersOf(later).includes(id)) this.hint(later, id);
+    if (later !== null && membersOf(later).includes(id)) this.hint(later, id, 0);
     this.#update();
-    return this.#known.peers.has(id);
   }
 
-  #addHints(addresses: Readonly<Record<string, string>>): void {
+  #addHints(addresses: Readonly<Record<string, string>>, announcedIndex: number): void {
     for (const [id, text] of Object.entries(addresses)) {
       const address = parsePeerAddress(text);
-      if (address !== null) this.#hinted.set(id as NodeId, address);
+      const committedIndex = Math.max(announcedIndex, this.#hinted.get(id as NodeId)?.committedIndex ?? 0);
+      if (address !== null) this.#hinted.set(id as NodeId, { address, committedIndex });
     }
     this.#update();
   }
@@ -260,7 +271,19 @@ export class MemberDirectory {
     if (raft.leader !== null) this.#endTrials();
     else this.#leaderlessSinceMs = Math.min(this.#leaderlessSinceMs, this.#ports.clock.monotonicMs());
     this.#isCommitted = raft.configurationCommitted;
+    this.#dropOutdatedHints(raft);
     this.#judgeRemoval(raft);
+  }
+
+  /** A member that was down announces nodes that have been removed since. Without a leader, any hint may be needed. */
+  #dropOutdatedHints({ leader, configuration, configurationCommitted }: RaftStatus): void {
+    if (leader === null || !configurationCommitted) return;
+    for (const [id, { committedIndex }] of this.#hinted) {
+      if (committedIndex >= configuration.index || id === leader) continue;
+      if (this.members.some((member) => member.id === id)) continue;
+      this.#hinted.delete(id);
+      this.#update();
+    }
   }
 
   #endTrials(): void {
@@ -305,7 +328,7 @@ export class MemberDirectory {
     const peers = new Map<NodeId, Address>();
     if (this.#removed) return peers;
     for (const [id, address] of this.#configured) if (this.isOnTrial(id)) peers.set(id, address);
-    for (const [id, address] of this.#hinted) peers.set(id, address);
+    for (const [id, { address }] of this.#hinted) peers.set(id, address);
     for (const [id, { address }] of this.#parting) peers.set(id, address);
     for (const { id, address } of members) if (address !== null) peers.set(id, address);
     peers.delete(this.#options.node);

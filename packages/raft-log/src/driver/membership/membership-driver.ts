@@ -24,6 +24,11 @@ function isNewWitness({ witness, state }: PeerHello): boolean {
   return witness && state === 'blank';
 }
 
+interface RemovalRefusal {
+  readonly isBelieved: boolean;
+  readonly history: History | null;
+}
+
 /** Tracks the state of the members, notices the removal of this node, and raises the feature level. */
 export class MembershipDriver {
   readonly #context: DriverContext;
@@ -32,8 +37,8 @@ export class MembershipDriver {
   readonly #recentLevels: PeerLevels;
   /** Texts that members announce about themselves. */
   readonly #about = new Map<NodeId, string>();
-  /** Members that have reported the removal of this node, with their histories if they have sent them. */
-  readonly #removalReportedBy = new Map<NodeId, History | null>();
+  /** The nodes that have refused this one as removed since it last had a leader. */
+  readonly #refusals = new Map<NodeId, RemovalRefusal>();
   /** Members that run as two processes. */
   readonly #duplicates = new Map<NodeId, { readonly text: string; readonly seenAtMs: number }>();
   readonly #removalListeners: ((removed: boolean) => void)[] = [];
@@ -86,11 +91,20 @@ export class MembershipDriver {
   }
 
   /**
-   * Whether this node was removed: the removal is committed, or other members report it and this node has no leader.
+   * Whether this node was removed: the removal is committed, or another member proves it and this node has no leader.
    */
   get removed(): boolean {
     const { raft, members } = this.#context;
-    return members.removed || (this.#removalReportedBy.size > 0 && raft?.leader === null);
+    return members.removed || (raft?.leader === null && this.#believedRefusals.length > 0);
+  }
+
+  /** See `OwnSide.refusers`. */
+  get refusers(): readonly NodeId[] {
+    return [...this.#refusals.keys()];
+  }
+
+  get #believedRefusals(): readonly RemovalRefusal[] {
+    return [...this.#refusals.values()].filter(({ isBelieved }) => isBelieved);
   }
 
   /** Whether the remaining members have this node's committed entries; null: it was not removed. */
@@ -99,7 +113,7 @@ export class MembershipDriver {
     const { history, members, options } = this.#context;
     // A node that has its committed removal has the same log as the others. A witness has no state to save.
     if (members.removed || options.witness === true) return { kind: 'replicated' };
-    const others = [...this.#removalReportedBy.values()].filter((other) => other !== null);
+    const others = this.#believedRefusals.flatMap((refusal) => refusal.history ?? []);
     return findRemovedEntries(history, others);
   }
 
@@ -123,7 +137,7 @@ export class MembershipDriver {
   }
 
   reachable(peer: NodeId): void {
-    this.#removalReportedBy.delete(peer);
+    this.#refusals.delete(peer);
   }
 
   /** See `PeerEvents.duplicate`. */
@@ -131,8 +145,9 @@ export class MembershipDriver {
     this.#duplicates.set(node, { text, seenAtMs: this.#context.clock.monotonicMs() });
   }
 
-  handleRemovalNotice(by: NodeId, history: History | null): void {
-    this.#removalReportedBy.set(by, history);
+  noteRefusal(by: NodeId, refusal: RemovalRefusal): void {
+    // A leader's proof stays valid when it has ceased to lead.
+    if (refusal.isBelieved || !this.#refusals.has(by)) this.#refusals.set(by, refusal);
     const context = this.#context;
     if (this.removedEntries?.kind === 'missing' && context.storage.identity?.aside === undefined && !context.isStopped)
       orderSetAside(context).catch(context.fail);
@@ -143,6 +158,7 @@ export class MembershipDriver {
     for (const [id, { seenAtMs }] of this.#duplicates)
       if (clock.monotonicMs() - seenAtMs > duplicateMs) this.#duplicates.delete(id);
     members.tick(status);
+    if (status !== null && status.leader !== null && this.#refusals.size > 0) this.#refusals.clear();
     if (status?.configurationCommitted === true && status.configuration.index > this.#committedAt) {
       this.#committedAt = status.configuration.index;
       // The members are then known even if log and snapshot become unreadable. The storage reports failures itself.

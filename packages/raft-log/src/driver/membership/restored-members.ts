@@ -2,7 +2,6 @@ import { formatAddress } from '@lockstep/kernel';
 import type { NodeId } from '@lockstep/kernel';
 
 import type { DriverContext } from '../context.ts';
-import type { PeerHello } from '../peers/peer-hello.ts';
 import type { OperatorRequests } from './operator-requests.ts';
 
 /**
@@ -29,20 +28,11 @@ export class RestoredMembers {
     return options.members.map(({ id }) => id).filter((id) => !known.includes(id));
   }
 
-  isAwaited({ node: id, state, clusterId }: PeerHello): boolean {
-    // An empty node takes the id of the cluster from any member that does not know the others yet.
-    return (
-      this.awaited.includes(id) && (state !== 'founded' || clusterId === this.#context.storage.identity?.clusterId)
-    );
-  }
-
-  /** Call it for each node that has proved who it is. */
-  greeted(hello: PeerHello): void {
+  /** Adds an awaited node, unless that is not possible at the moment. */
+  add(id: NodeId, witness: boolean): void {
     const { options, members, log } = this.#context;
     // The new member must learn where this one is.
-    if (!this.isAwaited(hello) || this.#isAdding || members.configuration?.addresses[options.node] === undefined)
-      return;
-    const { node: id, witness } = hello;
+    if (this.#isAdding || members.configuration?.addresses[options.node] === undefined) return;
     const configured = options.members.find((one) => one.id === id)!;
     this.#isAdding = true;
     const added = { id, role: 'voter', witness, address: formatAddress(configured.address) } as const;
@@ -55,6 +45,8 @@ export class RestoredMembers {
   /** Notes the members, so that a node that an operator removes stays away. */
   tick(isCommitted: boolean): void {
     const { storage, options, members, fail } = this.#context;
+    // An offline command does not know the configured nodes.
+    if (options.isOffline === true) return;
     const before = storage.identity?.admitted;
     if (before === undefined || !isCommitted || this.#isWriting) return;
     const admitted = [...new Set([...before, ...members.members.map(({ id }) => id)])];

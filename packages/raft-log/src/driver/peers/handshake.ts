@@ -90,6 +90,11 @@ export class DialHandshake implements Handshake {
     this.#validate = validate;
   }
 
+  /** The other side's hello, once it is proved and accepted. Anybody can send a refusal before that. */
+  get answer(): PeerHello | null {
+    return this.#answer;
+  }
+
   step(frame: Uint8Array): HandshakeStep {
     const parsed = parseHandshakeFrame(frame, this.#version);
     if (parsed === null) return endHandshake(malformed, false);
@@ -103,10 +108,10 @@ export class DialHandshake implements Handshake {
     const expected = makeProof(this.#secret, 'acceptor', this.#hello, parsed.signed);
     if (!proofMatches(expected, parsed.proof)) return endHandshake(secretMismatch, false);
     const refusal = this.#validate(parsed.hello);
-    if (refusal !== null) return endHandshake(refusal, false);
+    const proof = encodePeerFrame(encodeProof(makeProof(this.#secret, 'dialler', this.#hello, parsed.signed)));
+    if (refusal !== null) return { ...endHandshake(refusal, false), send: refusal.sendsProof === true ? [proof] : [] };
     this.#answer = parsed.hello;
-    const proof = makeProof(this.#secret, 'dialler', this.#hello, parsed.signed);
-    return { send: [encodePeerFrame(encodeProof(proof))], outcome: null };
+    return { send: [proof], outcome: null };
   }
 }
 

@@ -2,7 +2,7 @@ import type { Connection, ConnectionHandlers, NodeId } from '@lockstep/kernel';
 import { FrameReader } from './frames.ts';
 import type { PeerHello, MemberState } from './peer-hello.ts';
 import { decodeMessage, isRecordsMessage } from './message-codec.ts';
-import { isMemberMessage } from './messages.ts';
+import { isFromLeader, isMemberMessage } from './messages.ts';
 import type { PeerMessage } from './messages.ts';
 import type { PeerPorts } from './handshake-run.ts';
 import { UnknownFormatError } from '../storage/newer-format-error.ts';
@@ -111,6 +111,8 @@ export class IncomingPeerConnection implements ConnectionHandlers {
     }
     if (!this.#isSameCluster) {
       const local = this.#ports.local();
+      // An empty node has no Raft node yet, and joins on this message.
+      if (local.state !== 'founded' && isFromLeader(message)) return this.#events.message(message);
       const areMembers = local.state === 'founded' && this.#state === 'founded';
       this.#isSameCluster = areMembers && local.clusterId === this.#clusterId;
       if (message.type === 'announce' && areMembers && !this.#isSameCluster) {

@@ -144,3 +144,8 @@ const levelTwoTypes: ReadonlySet<PeerMessage['type']> = new Set([
 export function levelOfMessage({ type }: PeerMessage): number {
   return levelTwoTypes.has(type) ? 2 : 1;
 }
+
+/** Whether a leader sends this message regularly to each of its members. */
+export function isFromLeader({ type }: PeerMessage): boolean {
+  return type === 'heartbeat' || type === 'append';
+}

@@ -11,7 +11,8 @@ export interface OutgoingPeerEvents {
   connected(hello: PeerHello): void;
   /** The address refuses connections: the machine runs, the process does not. Called at every attempt. */
   connectionRefused(): void;
-  rejected(refusal: HelloRefusal, byPeer: boolean): void;
+  /** `answer`: see `DialHandshake.answer`. */
+  rejected(refusal: HelloRefusal, byPeer: boolean, answer: PeerHello | null): void;
   /** TLS failed, or the peer repeatedly closed TLS connections before it identified itself. Called at every attempt. */
   untrusted(text: string): void;
   /** All buffered bytes have been sent. */
@@ -163,15 +164,15 @@ export class OutgoingPeerConnection {
     const handshake = new DialHandshake(local(), 'raft', secret, random.bytes(nonceBytes), validateHello, version);
     this.#handshake = new HandshakeRun(connection, handshake, clock, (result) => {
       this.#handshake = null;
-      this.#handshakeEnded(connection, result);
+      this.#handshakeEnded(connection, result, handshake.answer);
     });
   }
 
-  #handshakeEnded(connection: Connection, result: HandshakeResult): void {
+  #handshakeEnded(connection: Connection, result: HandshakeResult, answer: PeerHello | null): void {
     if (result.type === 'refused') {
       if (this.#fallBackToFirstHello(result.refusal, result.byPeer)) return;
       this.#retryAfter(rejectedMs);
-      this.#events.rejected(result.refusal, result.byPeer);
+      this.#events.rejected(result.refusal, result.byPeer, answer);
       return;
     }
     if (result.type === 'lost') {
@@ -264,6 +265,7 @@ export class OutgoingPeerConnection {
   }
 }
 
-function isRefused(error: unknown): boolean {
+/** Whether no process listens at the address. */
+export function isRefused(error: unknown): boolean {
   return error instanceof NetworkError && error.code === 'refused';
 }

@@ -1,5 +1,6 @@
 import { decodeText, decodeTextStrictly, encodeText } from '@lockstep/kernel';
 import type { NodeId } from '@lockstep/kernel';
+import { conditionLevel } from '../levels.ts';
 import type { FeatureLevelRange } from '../levels.ts';
 import type { TakeoverNotice } from '../standby/takeover-notice.ts';
 
@@ -34,6 +35,20 @@ export type ChannelKind = 'sessions' | 'link' | 'host-link';
 /** `raft`: messages between members. For the other kinds, the caller owns the bytes after the handshake. */
 export type PeerConnectionKind = 'raft' | ChannelKind;
 
+/**
+ * `none`: the node's cluster stems from no restore. `waiting`: the node still asks whether it may serve (`RestoreGate`).
+ * `closed`: it may not. `open`: it may, or it has joined such a node.
+ */
+export type RestorePhase = 'none' | 'waiting' | 'closed' | 'open';
+
+/** What `judgeMeeting` needs to know of a node, besides its identity. */
+export interface NodeCondition {
+  /** `leader`: it serves as one. `follower`: it knows another one. */
+  readonly role: 'leaderless' | 'follower' | 'leader';
+  readonly restore: RestorePhase;
+  readonly isStandby: boolean;
+}
+
 /** A node's description of itself. */
 export interface LocalIdentity {
   readonly broker: string;
@@ -52,6 +67,8 @@ export interface LocalIdentity {
   readonly witness: boolean;
   /** Changes whenever the process starts; empty in layout 1, which lacks it. */
   readonly run: string;
+  /** Versions before 0.7 leave it out. */
+  readonly condition?: NodeCondition;
   /** The takeover that has made or replaced the node's cluster; left out: none. */
   readonly takeover?: TakeoverNotice;
   /**
@@ -84,6 +101,8 @@ export interface HelloRefusal {
   readonly text: string;
   /** Only with `removed`: the sender's history (`encodeHistory`). See `removalHistoryLevel`. */
   readonly history?: readonly number[];
+  /** A dialler sends its proof before it closes the connection, so that the other side judges the meeting too. */
+  readonly sendsProof?: boolean;
 }
 
 /**
@@ -229,28 +248,56 @@ function writeHello(type: number, hello: PeerHello, version: HelloVersion): Uint
 
 const takeoverTag = 1;
 const replacesTag = 2;
+const noNoticeTag = 3;
 
-/** Programs below feature level 5 ignore these bytes, and this one ignores all that follow the notice. */
-function writeExtension({ takeover, replaces }: PeerHello): Uint8Array {
+/** A condition is one byte: the role in bits 0 and 1, the phase in bits 2 and 3, and `standbyBit`. */
+const roles: readonly NodeCondition['role'][] = ['leaderless', 'follower', 'leader'];
+const phases: readonly RestorePhase[] = ['none', 'waiting', 'closed', 'open'];
+const standbyBit = 16;
+
+/**
+ * A notice, and then the condition. Programs below feature level 5 ignore these bytes, those below `conditionLevel` all
+ * that follow the notice, and this one all that follow the condition.
+ */
+function writeExtension(hello: PeerHello): Uint8Array {
+  const notice = writeNotice(hello);
+  if (hello.condition === undefined || hello.levels.max < conditionLevel) return notice ?? new Uint8Array(0);
+  const { role, restore, isStandby } = hello.condition;
+  const condition = roles.indexOf(role) | (phases.indexOf(restore) << 2) | (isStandby ? standbyBit : 0);
+  return Uint8Array.of(...(notice ?? [noNoticeTag]), condition);
+}
+
+function writeNotice({ takeover, replaces }: PeerHello): Uint8Array | null {
   if (replaces !== undefined) return new Writer().byte(replacesTag).short(boundedText(replaces.clusterId)).done();
-  if (takeover === undefined) return new Uint8Array(0);
+  if (takeover === undefined) return null;
   const { number, clusterId, formers } = takeover;
   const writer = new Writer().byte(takeoverTag).count(number).short(boundedText(clusterId)).byte(formers.length);
   for (const former of formers) writer.short(boundedText(former.clusterId)).count(former.position);
   return writer.done();
 }
 
-function readExtension(bytes: Uint8Array, leaderText: string): Pick<PeerHello, 'takeover' | 'replaces'> {
+function readExtension(bytes: Uint8Array, leaderText: string): Pick<PeerHello, 'takeover' | 'replaces' | 'condition'> {
   const reader = new Reader(bytes);
+  const notice = readNotice(reader, leaderText);
+  if (notice === null) return {};
+  const byte = reader.byte();
+  const role = roles[byte & 3];
+  if (!reader.ok || role === undefined) return notice;
+  return { ...notice, condition: { role, restore: phases[(byte >> 2) & 3]!, isStandby: (byte & standbyBit) !== 0 } };
+}
+
+/** Null: its layout is unknown or invalid. */
+function readNotice(reader: Reader, leaderText: string): Pick<PeerHello, 'takeover' | 'replaces'> | null {
   const kind = reader.byte();
   const [, id, address = ''] = /^([^=]+)=(.*)$/.exec(leaderText) ?? [];
+  if (kind === noNoticeTag) return {};
   if (kind === replacesTag) return { replaces: { clusterId: reader.text(), address } };
-  if (kind !== takeoverTag) return {};
+  if (kind !== takeoverTag) return null;
   const number = reader.count();
   const clusterId = reader.text();
   const formers = Array.from({ length: reader.byte() }, () => ({ clusterId: reader.text(), position: reader.count() }));
   const leader = id === undefined ? {} : { leader: { id: id as NodeId, address } };
-  return reader.ok && formers.length > 0 ? { takeover: { number, clusterId, formers, ...leader } } : {};
+  return reader.ok && formers.length > 0 ? { takeover: { number, clusterId, formers, ...leader } } : null;
 }
 
 /** Texts are cut at 255 bytes. */

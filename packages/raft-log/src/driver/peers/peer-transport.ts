@@ -1,16 +1,17 @@
 import { formatAddress, ResumedConnection } from '@lockstep/kernel';
 import type { Address, Connection, Listener, Logger, NodeId } from '@lockstep/kernel';
-import { removalHistoryLevel } from '../levels.ts';
+import { decodeHistory } from '../history.ts';
+import type { HelloMeeting, RefusalMeeting } from '../meetings/types.ts';
 import { AcceptHandshake } from './handshake.ts';
 import { nonceBytes } from './peer-hello.ts';
 import type { ChannelKind, PeerHello, HelloRefusal } from './peer-hello.ts';
 import { IncomingPeerConnection } from './incoming-peer-connection.ts';
-import { validateHello } from './validate-hello.ts';
+import { authenticate } from './authenticate.ts';
 import { RecurringProblemLogger } from './recurring-problem-logger.ts';
 import { encodeMessage } from './message-codec.ts';
 import { levelOfMessage } from './messages.ts';
 import type { MeaningfulMessage, PeerMessage } from './messages.ts';
-import { OutgoingPeerConnection } from './outgoing-peer-connection.ts';
+import { isRefused, OutgoingPeerConnection } from './outgoing-peer-connection.ts';
 import { discardConnection, HandshakeRun } from './handshake-run.ts';
 import type { HandshakeResult, PeerPorts } from './handshake-run.ts';
 import { dialChannel } from './dial-channel.ts';
@@ -39,16 +40,10 @@ export interface PeerEvents {
   authenticated(hello: PeerHello): void;
   /** A node has identified itself, whether it was accepted or refused. */
   identified(hello: PeerHello): void;
-  /** A node of this broker has proved who it is, whatever its cluster, before it is accepted or refused. */
-  greeted?(hello: PeerHello): void;
-  /** Whether a node that is no member will be added without an operator. */
-  isAwaited?(hello: PeerHello): boolean;
+  /** Judges a meeting with a node of this broker, whatever its cluster. Null: this node accepts it. */
+  meet(meeting: HelloMeeting | RefusalMeeting): HelloRefusal | null;
   /** A process at the peer's address and this node do not accept each other. Called at every attempt. */
   rejected?(peer: NodeId, refusal: HelloRefusal): void;
-  /** A member reports that this node is no longer a member, with its history if it sends one. Called at every attempt. */
-  removed(by: NodeId, history: readonly number[] | null): void;
-  /** Returns this node's history (`encodeHistory`), for the refusal of a removed member. */
-  history(): readonly number[];
   /** Two processes run as `node`, and one is refused, perhaps this one. `text` says which. Called at every attempt. */
   duplicate(node: NodeId, text: string): void;
   /** Whether this peer has been removed, so that it may keep its connections but not open new ones. */
@@ -151,6 +146,16 @@ export class PeerTransport {
     }
   }
 
+  /** Ends the connections with a peer, so that the two meet again. */
+  disconnect(id: NodeId): void {
+    const peer = this.#peers.get(id);
+    if (peer === undefined) return;
+    const { incoming } = peer;
+    peer.incoming = null;
+    incoming?.drop();
+    peer.outgoing.reconnect();
+  }
+
   /** Milliseconds since the last byte from that peer; null: it has no connection to this node. */
   silenceOf(peer: NodeId): number | null {
     return this.#peers.get(peer)?.incoming?.silentMs ?? null;
@@ -194,10 +199,7 @@ export class PeerTransport {
       const incoming = peer.incoming;
       if (incoming === null) continue;
       incoming.silentMs += ms;
-      if (incoming.silentMs < silentMs) continue;
-      peer.incoming = null;
-      incoming.drop();
-      peer.outgoing.reconnect();
+      if (incoming.silentMs >= silentMs) this.disconnect(peer.id);
     }
   }
 
@@ -224,6 +226,26 @@ export class PeerTransport {
       discardConnection,
       () => {},
     );
+  }
+
+  /**
+   * Reads the hello of a node that is no peer. That node learns nothing, unless the verdict has `sendsProof`, and never of
+   * a takeover: this node may be a rehearsal. `absent`: no process listens there. Never rejects.
+   */
+  async inquire(address: Address): Promise<'answered' | 'absent' | 'silent'> {
+    const local = { ...this.#options.local() };
+    delete local.takeover;
+    let hasAnswered = false;
+    const validate = (hello: PeerHello, connection: Connection): HelloRefusal => {
+      hasAnswered = true;
+      const meeting = { type: 'inquiry', hello, expected: null, isPeer: false } as const;
+      // A node that is no peer is always refused.
+      return this.#authenticate(hello, connection) ?? this.#events.meet(meeting)!;
+    };
+    const dialling = dialChannel({ ...this.#options, local: () => local }, address, 'sessions', validate);
+    const isAbsent = await dialling.then(() => false, isRefused);
+    if (isAbsent) return 'absent';
+    return hasAnswered ? 'answered' : 'silent';
   }
 
   /** The listener closes first, so that peers that reconnect learn immediately that this process has ended. */
@@ -268,7 +290,13 @@ export class PeerTransport {
         this.#events.reachable(id);
       },
       connectionRefused: () => this.#events.connectionRefused(id),
-      rejected: (refusal, byPeer) => this.#handleRejection(id, address, refusal, byPeer),
+      rejected: (refusal, byPeer, answer) => {
+        if (refusal.code === 'removed' && answer !== null) {
+          const history = refusal.history === undefined ? null : decodeHistory(refusal.history);
+          this.#events.meet({ type: 'refusal', hello: answer, history });
+        }
+        this.#handleRejection(id, address, refusal, byPeer);
+      },
       untrusted: (text) => this.#handleRejection(id, address, { code: 'certificate', text }, false),
       drained: () => {
         const peer = this.#peers.get(id);
@@ -281,7 +309,6 @@ export class PeerTransport {
 
   #handleRejection(id: NodeId, address: Address, refusal: HelloRefusal, byPeer: boolean): void {
     this.#events.rejected?.(id, refusal);
-    if (byPeer && refusal.code === 'removed') this.#events.removed(id, refusal.history ?? null);
     if (byPeer && refusal.text.startsWith(duplicateRefusal)) {
       this.#events.duplicate(this.#options.local().node, 'this is the second one, and the other members refuse it');
     }
@@ -308,23 +335,19 @@ export class PeerTransport {
     this.#unauthenticated.set(connection, run);
   }
 
+  #authenticate(hello: PeerHello, connection: Connection): HelloRefusal | null {
+    const names = this.#options.tls === null ? null : (connection.certifiedNames ?? []);
+    return authenticate(hello, names, this.#options.local());
+  }
+
   /** `expected`: the node that this node dialled; null for incoming connections. */
   #validate(hello: PeerHello, connection: Connection, expected: NodeId | null): HelloRefusal | null {
-    const names = this.#options.tls === null ? null : (connection.certifiedNames ?? []);
+    const unproven = this.#authenticate(hello, connection);
+    if (unproven !== null) return unproven;
     const isPeer = this.#peers.has(hello.node) && !this.#events.hasLeft(hello.node);
-    const refusal = validateHello(hello, names, expected, this.#options.local(), isPeer);
-    if (refusal?.code !== 'broker' && refusal?.code !== 'certificate') this.#events.greeted?.(hello);
-    // These refusals mean that the certificate, if required, is valid.
-    const isKnown = refusal === null || refusal.code === 'version' || refusal.code === 'node';
-    if (isKnown && hello.kind === 'raft') this.#events.identified(hello);
-    if (
-      (refusal?.code === 'node' || refusal?.code === 'removed') &&
-      !isPeer &&
-      this.#events.isAwaited?.(hello) === true
-    )
-      return { code: 'node', text: `${hello.node} is not a member yet: the restored broker adds it by itself` };
-    if (refusal?.code === 'removed' && hello.levels.max >= removalHistoryLevel)
-      return { ...refusal, history: this.#events.history() };
+    const refusal = this.#events.meet({ type: expected === null ? 'call' : 'answer', hello, expected, isPeer });
+    const mayBeAdded = refusal === null || refusal.code === 'version' || refusal.code === 'node';
+    if (mayBeAdded && hello.kind === 'raft') this.#events.identified(hello);
     const misfit = refusal === null ? (this.#events.misfit?.(hello) ?? null) : null;
     if (misfit !== null) return { code: 'node', text: misfit };
     if (refusal !== null || expected !== null) return refusal;

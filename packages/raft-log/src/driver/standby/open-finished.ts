@@ -1,14 +1,17 @@
-import type { Address } from '@lockstep/kernel';
+import type { Address, Disk } from '@lockstep/kernel';
 
 import { openDataDirectory } from '../data-directory.ts';
 import type { DataDirectory } from '../data-directory.ts';
 import { supportedLevels } from '../levels.ts';
 import { parsePeerAddress } from '../membership/member-directory.ts';
+import { authenticate } from '../peers/authenticate.ts';
 import { dialChannel } from '../peers/dial-channel.ts';
 import type { LocalIdentity, PeerHello } from '../peers/peer-hello.ts';
 import type { ReplicatedLogOptions, ReplicatedLogSettings } from '../replicated-log-options.ts';
 import type { Identity } from '../storage-types.ts';
-import { readIdentity } from '../storage/identity-file.ts';
+import { HardStateFile } from '../storage/hard-state-file.ts';
+import { identityPath, readIdentity } from '../storage/identity-file.ts';
+import { recordsDirectory } from '../storage/records/open-records.ts';
 import { InterruptedRepairError, InterruptedRestoreError, repairPath, restorePath } from '../storage/repair-file.ts';
 import type { Storage } from '../storage/storage.ts';
 import { finishTakeover, skipLostEntries } from './take-over.ts';
@@ -54,6 +57,11 @@ export async function openFinishedDirectory(
   }
   const directory = await openDataDirectory(options, settings);
   const { storage } = directory;
+  if (await hasOnlyClusterId(storage, disk)) {
+    await close(directory);
+    await forgetCluster(disk);
+    return openDataDirectory(options, settings);
+  }
   if (storage.identity?.lostEnd !== undefined && recoveryMachine !== undefined) {
     await close(directory);
     await skipLostEntries(options, recoveryMachine());
@@ -73,6 +81,23 @@ export async function openFinishedDirectory(
 async function close({ history, storage }: DataDirectory): Promise<void> {
   await history.close();
   await storage.close();
+}
+
+/** Whether the node has begun to join a cluster, and has received nothing from it. */
+async function hasOnlyClusterId({ identity, recovered }: Storage, disk: Disk): Promise<boolean> {
+  if (identity?.members.length !== 0 || identity.takeover !== undefined) return false;
+  if (recovered.lastIndex > 0 || recovered.hardState.standing !== 'abstaining') return false;
+  const hasRecords =
+    (await disk.list('.')).includes(recordsDirectory) && (await disk.list(recordsDirectory)).length > 0;
+  return !hasRecords;
+}
+
+/** Makes the node empty. The term goes first, because no node starts with a term but no identity. */
+async function forgetCluster(disk: Disk): Promise<void> {
+  const hardState = await HardStateFile.create(disk, { term: 0, votedFor: null, standing: 'abstaining' });
+  await hardState.close();
+  await disk.remove(identityPath);
+  await disk.syncDirectory('.');
 }
 
 /** Whether the log ends with the snapshot of this node's takeover, so that nothing depends on that yet. */
@@ -100,9 +125,9 @@ async function findObjection(options: ReplicatedLogOptions, storage: Storage): P
   return null;
 }
 
-function objectionIn(hello: PeerHello, { broker, clusterId, takeover, leftBehind }: Identity): string | null {
+function objectionIn(hello: PeerHello, { clusterId, takeover, leftBehind }: Identity): string | null {
   const former = takeover!.formers.at(-1)!.clusterId;
-  if (hello.broker !== broker || hello.state !== 'founded' || hello.takeover?.clusterId === clusterId) return null;
+  if (hello.state !== 'founded' || hello.takeover?.clusterId === clusterId) return null;
   if (keptPosition(hello.takeover, former) !== null) return `node ${hello.node} reports another takeover`;
   const isOfFirstSite = hello.clusterId === former && hello.node in leftBehind!.addresses;
   return isOfFirstSite ? `node ${hello.node} of the former members runs again` : null;
@@ -116,9 +141,11 @@ async function readHello(
 ): Promise<PeerHello | null> {
   const unused = { about: '', levels: supportedLevels, level: 1, witness: false, run: '' };
   const local: LocalIdentity = { broker, node, clusterId, state, incarnation, ...unused };
+  const { tls = null } = options;
   let answer: PeerHello | null = null;
-  await dialChannel({ ...options, tls: options.tls ?? null, local: () => local }, address, 'sessions', (hello) => {
-    answer = hello;
+  await dialChannel({ ...options, tls, local: () => local }, address, 'sessions', (hello, connection) => {
+    const names = tls === null ? null : (connection.certifiedNames ?? []);
+    if (authenticate(hello, names, local) === null) answer = hello;
     return { code: 'not-ready', text: 'this node only asks' };
   }).catch(() => {});
   return answer;

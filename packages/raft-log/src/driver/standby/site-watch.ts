@@ -2,13 +2,12 @@ import type { NodeId } from '@lockstep/kernel';
 
 import type { RaftStatus } from '../../node/index.ts';
 import type { DriverContext } from '../context.ts';
-import type { PeerHello } from '../peers/peer-hello.ts';
 import type { Rival, SiteStatus } from '../replicated-log-options.ts';
 import type { Identity } from '../storage-types.ts';
 import { findUnsaved, orderSetAside, OutdatedDataError } from './set-aside.ts';
 import type { StandbyLag } from './standby-lag.ts';
-import { keptPosition, sharedPosition } from './takeover-notice.ts';
-import type { TakeoverNotice } from './takeover-notice.ts';
+import { keptPosition } from './takeover-notice.ts';
+import type { AsideOrder, TakeoverNotice } from './takeover-notice.ts';
 
 const askMs = 5000;
 /** A rival that has not been heard for this long has been stopped. */
@@ -22,8 +21,8 @@ const tellMs = 1000;
 const findUnsavedMs = 5000;
 
 /**
- * Learns of takeovers from the hellos of other nodes. A member of the replaced cluster joins the new one if it has
- * agreed to that, and otherwise never serves again.
+ * Holds what this node has learned of other clusters (`judgeMeeting`). A member of a replaced cluster joins the new one
+ * if it has agreed to that, and otherwise never serves again.
  */
 export class SiteWatch {
   /** Called when `status` has changed in more than a lag. */
@@ -103,29 +102,18 @@ export class SiteWatch {
     };
   }
 
-  /** See `PeerEvents.greeted`. */
-  greeted(hello: PeerHello): void {
-    const { node, takeover, clusterId } = hello;
-    const { storage, isStopped } = this.#context;
-    const { identity } = storage;
-    if (isStopped || this.#isJoining) return;
-    if (hello.replaces !== undefined) return void this.#giveWay(hello);
-    if (this.isReplaced) return;
-    if (takeover?.clusterId === clusterId) this.#heard = takeover;
-    if (identity?.state !== 'founded') return;
-    const kept = keptPosition(takeover, identity.clusterId);
-    if (kept !== null && !this.#isFromRemovedMember(hello, kept)) {
-      const { joins } = identity;
-      // Entries that have arrived since may be the only copies, and `members rejoin` saves them.
-      const mayJoin = joins?.clusterId === takeover!.clusterId && storage.lastIndex <= Math.max(kept, joins.position);
-      return void (mayJoin ? this.#join(takeover!) : this.#beReplaced(takeover!, node, kept));
-    }
-    const isMember = this.#context.members.members.some(({ id }) => id === node);
-    if (isMember && this.#isOfFormerCluster(hello, identity)) return this.#tellToGiveWay(hello);
-    this.#noteRival(
-      node,
-      kept === null ? findRival(hello, identity, isMember) : { by: node, cause: 'removed', position: kept },
-    );
+  /** Whether this node is storing the id of the cluster that a takeover has made. */
+  get isJoining(): boolean {
+    return this.#isJoining;
+  }
+
+  /** Another node's cluster stems from this takeover. This node stores it if that cluster is or becomes its own. */
+  noteTakeover(takeover: TakeoverNotice): void {
+    this.#heard = takeover;
+  }
+
+  /** That node has not replaced this node's cluster. */
+  noteNoTakeover(node: NodeId): void {
     if (this.#asking.includes(node)) this.#stopAsking(this.#asking.filter((id) => id !== node));
   }
 
@@ -185,48 +173,27 @@ export class SiteWatch {
     void this.#store(({ joins: _void, ...identity }) => identity);
   }
 
-  /** This cluster has gone on after the takeover's position, and has removed the member that has taken over. */
-  #isFromRemovedMember({ node, kind, takeover }: PeerHello, kept: number): boolean {
-    const { raft, members, storage } = this.#context;
-    // If the notice does not name that member: it alone greets nodes that are not its peers.
-    const leader = takeover!.leader?.id ?? (kind === 'raft' ? null : node);
-    if (leader === null || takeover!.formers.at(-1)!.clusterId !== storage.identity!.clusterId) return false;
-    const { index = 0 } = raft?.status.configuration ?? storage.recovered.configurations.at(-1) ?? {};
-    return index > kept && !members.members.some(({ id }) => id === leader);
-  }
-
-  /** Also true for a site that was founded anew before this node took over from it. */
-  #isOfFormerCluster({ node, state, clusterId, takeover }: PeerHello, own: Identity): boolean {
-    if (state !== 'founded' || clusterId === own.clusterId) return false;
-    if (keptPosition(own.takeover, clusterId) !== null) return true;
-    if (takeover === undefined && own.leftBehind !== undefined && node in own.leftBehind.addresses) return true;
-    return this.#context.options.formerClusters?.().includes(clusterId!) === true;
-  }
-
   /** Only a leader is sure that the node has been added, and is no member of an outdated configuration. */
-  #tellToGiveWay({ node, clusterId }: PeerHello): void {
+  tellToGiveWay(node: NodeId, clusterId: string): void {
     const { clock, members, options, transport, leading } = this.#context;
     const address = members.addressOf(node);
     if (!leading || address === null || clock.monotonicMs() - (this.#toldAtMs.get(node) ?? -Infinity) < tellMs) return;
     this.#toldAtMs.set(node, clock.monotonicMs());
     void transport!.greet(address, {
-      clusterId: clusterId!,
+      clusterId,
       address: members.configuration?.addresses[options.node] ?? '',
     });
   }
 
   /** The node's state belongs to its data, so it takes a new process to begin without them. */
-  async #giveWay({ node, replaces, clusterId: successorId }: PeerHello): Promise<void> {
+  async giveWay(node: NodeId, order: Partial<AsideOrder>): Promise<void> {
     const context = this.#context;
-    const { clusterId, joins } = context.storage.identity ?? {};
-    // A member that has agreed to a takeover learns from the notice whether it can keep its data.
-    if (replaces!.clusterId !== clusterId || (joins !== undefined && !this.isReplaced)) return;
-    const order = { formerClusterId: clusterId, addresses: { [node]: replaces!.address }, successorId: successorId! };
     await orderSetAside(context, order).catch(context.fail);
     context.fail(new OutdatedDataError(node));
   }
 
-  #noteRival(node: NodeId, rival: Rival | null): void {
+  /** Null: that node is no rival. */
+  noteRival(node: NodeId, rival: Rival | null): void {
     if (rival === null && this.#rival?.by !== node) return;
     this.#rival = rival;
     this.#rivalUntilMs = this.#context.clock.monotonicMs() + (rival?.cause === 'unreplaced' ? unreplacedMs : rivalMs);
@@ -254,11 +221,11 @@ export class SiteWatch {
   }
 
   #fence(): void {
-    this.#context.isFenced = this.isReplaced || this.#asking.length > 0;
+    this.#context.isSiteFenced = this.isReplaced || this.#asking.length > 0;
     if (this.#context.raft !== null) this.#context.requestTurn();
   }
 
-  async #beReplaced(takeover: TakeoverNotice, by: NodeId, position: number): Promise<void> {
+  async beReplaced(takeover: TakeoverNotice, by: NodeId, position: number): Promise<void> {
     const { log, clock, raft } = this.#context;
     log.error(
       `node ${by} reports that the standby site has taken over with the entries up to ${position}: this node no longer serves`,
@@ -271,7 +238,7 @@ export class SiteWatch {
     if (!this.#context.isStopped) this.report(raft?.status ?? null);
   }
 
-  async #join(takeover: TakeoverNotice): Promise<void> {
+  async join(takeover: TakeoverNotice): Promise<void> {
     const { clusterId } = takeover;
     this.#isJoining = true;
     await this.#store(({ joins: _joined, ...identity }) => ({ ...identity, clusterId, takeover }));
@@ -292,20 +259,4 @@ export class SiteWatch {
     transport?.setPeers(new Map());
     transport?.setPeers(members.peers);
   }
-}
-
-/** For a hello whose notice, if any, has not replaced this node's cluster. */
-function findRival(
-  { node: by, kind, state, clusterId, takeover }: PeerHello,
-  own: Identity,
-  isMember: boolean,
-): Rival | null {
-  const shared = takeover && own.takeover ? sharedPosition(takeover, own.takeover) : null;
-  if (shared !== null) return { by, cause: 'takeover', position: shared };
-  if (state !== 'founded' || clusterId === own.clusterId || keptPosition(takeover, clusterId) !== null) return null;
-  const isLeftBehind = own.leftBehind !== undefined && by in own.leftBehind.addresses;
-  const kept = keptPosition(own.takeover, clusterId);
-  if (kept !== null) return isLeftBehind ? { by, cause: 'unreplaced', position: kept } : null;
-  const isGreeting = kind !== 'raft' && takeover?.clusterId === clusterId;
-  return isMember || isLeftBehind || isGreeting ? { by, cause: 'founded', position: 0 } : null;
 }

@@ -65,6 +65,7 @@ export async function takeOver(
     await storage.writeIdentity({
       ...nextIdentity(storage, plan, makeClusterId(ports.random)),
       ...(order === undefined ? keepNotice(identity, plan) : describeTakeover(storage, order, ports.clock.wallMs())),
+      ...(order === undefined && { restore: 'waiting' }),
     });
     return plan.clusterId;
   });
@@ -148,7 +149,12 @@ function nextIdentity(storage: Storage, order: TakeoverOrder, incarnation: strin
 }
 
 /** A recovered node replaces no cluster, except those that its own has replaced. */
-function keepNotice({ clusterId: formerId, takeover }: Identity, { clusterId }: TakeoverOrder): TakeoverIdentity {
+function keepNotice(
+  { clusterId: formerId, takeover, abandoned }: Identity,
+  { clusterId }: TakeoverOrder,
+): TakeoverIdentity {
+  // The notice of an abandoned takeover names a cluster that has gone on.
+  if (abandoned !== undefined) return {};
   // A node that was replaced itself holds the notice of the other side.
   return takeover?.clusterId === formerId ? { takeover: { ...takeover, clusterId } } : {};
 }

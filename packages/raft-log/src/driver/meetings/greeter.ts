@@ -1,0 +1,54 @@
+import type { Address, NodeId, Timer } from '@lockstep/kernel';
+
+import type { DriverContext } from '../context.ts';
+import { parsePeerAddress } from '../membership/member-directory.ts';
+
+/** A node that has lost its disk founds a cluster unless it is greeted within `foundingWaitMs`. */
+const leftBehindEveryMs = 400;
+const awaitedEveryMs = 2000;
+
+interface GreeterParts {
+  readonly site: { readonly isReplaced: boolean };
+  readonly restoredMembers: { readonly awaited: readonly NodeId[] };
+}
+
+/**
+ * Dials nodes that are no peers: those that this node's takeover has left behind, or those that have not joined it since
+ * its restore. A firewall may let only one side connect, and a rival does not dial this node.
+ */
+export class Greeter {
+  readonly #context: DriverContext;
+  readonly #parts: GreeterParts;
+  #timer: Timer | null = null;
+
+  constructor(context: DriverContext, parts: GreeterParts) {
+    this.#context = context;
+    this.#parts = parts;
+  }
+
+  /** Call it when the transport is open. */
+  start(): void {
+    const { storage, clock, transport, options, isGated } = this.#context;
+    if (this.#parts.site.isReplaced) return;
+    const { leftBehind } = storage.identity ?? {};
+    const { awaited } = this.#parts.restoredMembers;
+    if (leftBehind !== undefined && clock.wallMs() <= leftBehind.untilMs) {
+      for (const address of this.#withoutMembers(leftBehind.addresses)) void transport!.greet(address);
+      this.#timer = clock.setTimer(leftBehindEveryMs, () => this.start());
+    } else if (awaited.length > 0) {
+      const asked = isGated ? [] : options.members.filter(({ id }) => awaited.includes(id));
+      for (const { address } of asked) void transport!.inquire(address);
+      this.#timer = clock.setTimer(awaitedEveryMs, () => this.start());
+    }
+  }
+
+  stop(): void {
+    this.#timer?.cancel();
+  }
+
+  #withoutMembers(addresses: Readonly<Record<string, string>>): readonly Address[] {
+    const { members } = this.#context.members;
+    const others = Object.entries(addresses).filter(([id]) => !members.some((member) => member.id === id));
+    return others.flatMap(([, text]) => parsePeerAddress(text) ?? []);
+  }
+}

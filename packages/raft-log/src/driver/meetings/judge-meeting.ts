@@ -1,0 +1,224 @@
+import { Majorities } from '../../node/index.ts';
+import { encodeHistory, findDivergence } from '../history.ts';
+import type { History } from '../history.ts';
+import { explainLevelRefusal, removalHistoryLevel } from '../levels.ts';
+import type { HelloRefusal, LocalIdentity, PeerHello } from '../peers/peer-hello.ts';
+import type { Rival } from '../replicated-log-options.ts';
+import { keptPosition, sharedPosition } from '../standby/takeover-notice.ts';
+import type { TakeoverNotice } from '../standby/takeover-notice.ts';
+import type { HelloMeeting, Meeting, MeetingEffect, OwnSide, RefusalMeeting, Verdict } from './types.ts';
+
+/** Decides what a meeting of two nodes means, and changes nothing. ADR 0056 has the table of all meetings. */
+export function judgeMeeting(own: OwnSide, meeting: Meeting): Verdict {
+  if (meeting.type === 'trial') {
+    const later = hasCommittedOwnConfiguration(meeting.history, own) ? meeting.configuration : null;
+    return { refusal: null, effects: [{ type: 'endTrial', later }] };
+  }
+  if (meeting.type === 'refusal') {
+    const isBelieved = provesRemoval(own, meeting);
+    return { refusal: null, effects: [{ type: 'noteRefusal', isBelieved, history: meeting.history }] };
+  }
+  const effects = meeting.type === 'inquiry' ? judgeInquiry(own, meeting.hello) : judgeHello(own, meeting);
+  const refusal = findRefusal(own, meeting);
+  const hasRival = effects.some((effect) => effect.type === 'noteRival' && effect.rival !== null);
+  // The rival may never dial this node, and must raise the alarm too.
+  const sendsProof = hasRival && serves(own.local) && serves(meeting.hello);
+  return { refusal: refusal !== null && sendsProof ? { ...refusal, sendsProof } : refusal, effects };
+}
+
+function areOfOneCluster(one: LocalIdentity, other: LocalIdentity): boolean {
+  return one.state === 'founded' && other.state === 'founded' && one.clusterId === other.clusterId;
+}
+
+function areOfTwoClusters(one: LocalIdentity, other: LocalIdentity): boolean {
+  return one.state === 'founded' && other.state === 'founded' && one.clusterId !== other.clusterId;
+}
+
+/** Whether the node's cluster is known to have a leader. */
+function serves({ condition }: LocalIdentity): boolean {
+  return condition !== undefined && condition.role !== 'leaderless';
+}
+
+/** Whether the node is restored, and has never served since. */
+function isGated({ condition }: LocalIdentity): boolean {
+  return condition?.restore === 'waiting' || condition?.restore === 'closed';
+}
+
+/** An empty node of version 0.6 or earlier takes the id of the cluster from any member that accepts it. */
+function isAwaited({ awaited, local }: OwnSide, hello: PeerHello): boolean {
+  return awaited.includes(hello.node) && !areOfTwoClusters(local, hello);
+}
+
+function findRefusal(own: OwnSide, { hello, expected, isPeer }: HelloMeeting): HelloRefusal | null {
+  const { local } = own;
+  // A replaced node has no peers, whichever of the two sides knows of the takeover.
+  const notices = [hello.takeover, local.takeover];
+  const replaced = [hello, local].find(({ clusterId }) => notices.some((one) => keptPosition(one, clusterId) !== null));
+  if (replaced !== undefined)
+    return { code: 'cluster', text: `node ${replaced.node} belongs to a cluster that a takeover has replaced` };
+  if (expected !== null && hello.node !== expected)
+    return { code: 'node', text: `it is node ${hello.node}, but node ${expected} is expected at this address` };
+  if (areOfTwoClusters(local, hello)) {
+    const text = `it belongs to the cluster ${hello.clusterId!}, this node to ${local.clusterId!}: keep the data of both, and see \`lockstep alarms\`; \`lockstep restore\` brings back what only one of them has`;
+    return { code: 'cluster', text };
+  }
+  if (!isPeer) return refuseNonPeer(own, hello);
+  const levels = explainLevelRefusal(hello.levels, local.levels, local.level);
+  return levels === null ? null : { code: 'version', text: levels };
+}
+
+function refuseNonPeer(own: OwnSide, hello: PeerHello): HelloRefusal {
+  const { local, members, history } = own;
+  const { node } = hello;
+  const refuse = (text: string): HelloRefusal => ({ code: 'node', text });
+  if (node === local.node)
+    return refuse(`it has this node's id, ${node}: two processes run as the same node, and one must be stopped`);
+  if (local.state !== 'founded') return refuse(`${node} is not a member of the cluster`);
+  if (isGated(local)) return refuse(`node ${local.node} was restored, and does not serve`);
+  if (isAwaited(own, hello)) return refuse(`${node} is not a member yet: the restored broker adds it by itself`);
+  if (!members.includes(local.node)) return refuse(`node ${local.node} is not a member of the cluster itself`);
+  if (hello.state !== 'founded')
+    return refuse(`${node} is not a member of the cluster: add it with \`lockstep members add ${node}=HOST:PORT\``);
+  const isCommitted = own.hasCaughtUp && history.last.index >= own.configurationIndex;
+  if (!isCommitted || members.includes(node)) return refuse(`node ${local.node} does not know node ${node}`);
+  const refusal = { code: 'removed', text: `node ${node} is no longer a member of the cluster` } as const;
+  return hello.levels.max >= removalHistoryLevel ? { ...refusal, history: encodeHistory(history) } : refusal;
+}
+
+/**
+ * The refusal says that the configuration at the end of the sender's history lacks this node. That is a removal only if
+ * it is later than this node's own: a member that has been down since entry 10 also refuses a node added at entry 30.
+ */
+function provesRemoval(own: OwnSide, { hello, history }: RefusalMeeting): boolean {
+  if (!areOfOneCluster(own.local, hello)) return false;
+  if (hello.condition === undefined || history === null) {
+    // A removed node of version 0.6 or earlier refuses everybody in this way.
+    const refusers = [...own.refusers, hello.node];
+    return own.configuration !== null && !new Majorities(own.configuration).agree((id) => !refusers.includes(id));
+  }
+  if (own.hasCaughtUp && hasCommittedOwnConfiguration(history, own)) return true;
+  if (hello.condition.role !== 'leader') return false;
+  // A leader has all additions up to its term. Terms of contradicting histories can't be compared (ADR 0025).
+  return history.last.term >= own.term || findDivergence(own.history, history) !== null;
+}
+
+function hasCommittedOwnConfiguration(other: History, own: OwnSide): boolean {
+  return other.last.index >= own.configurationIndex && findDivergence(own.history, other) === null;
+}
+
+function judgeHello(own: OwnSide, meeting: HelloMeeting): readonly MeetingEffect[] {
+  const { hello } = meeting;
+  const { local } = own;
+  if (hello.replaces !== undefined) return judgeOrder(own, hello);
+  if (isReplaced(local)) return [];
+  const effects: MeetingEffect[] = [];
+  if (hello.takeover?.clusterId === hello.clusterId) effects.push({ type: 'noteTakeover', takeover: hello.takeover });
+  if (local.state !== 'founded') return [...effects, ...judgeAsEmptyNode(meeting)];
+  if (isGated(local)) return effects;
+  if (areOfOneCluster(local, hello)) effects.push({ type: 'beginTrial' });
+  // A node that only answers may be waiting for the broker of which this one is a rehearsal.
+  if (meeting.type === 'call' && isAwaited(own, hello)) effects.push({ type: 'add', witness: hello.witness });
+  return [...effects, ...judgeClusters(own, meeting)];
+}
+
+function isReplaced({ takeover, clusterId }: LocalIdentity): boolean {
+  return keptPosition(takeover, clusterId) !== null;
+}
+
+/** A leader has this node as a member, and tells it to give way. */
+function judgeOrder({ local, identity }: OwnSide, { node, replaces, clusterId }: PeerHello): readonly MeetingEffect[] {
+  const { clusterId: formerClusterId, address } = replaces!;
+  if (formerClusterId !== local.clusterId) return [];
+  // A member that has agreed to a takeover learns from the notice whether it can keep its data.
+  if (identity.joins !== undefined && !isReplaced(local)) return [];
+  return [{ type: 'giveWay', order: { formerClusterId, addresses: { [node]: address }, successorId: clusterId! } }];
+}
+
+function judgeAsEmptyNode({ type, hello, isPeer }: HelloMeeting): readonly MeetingEffect[] {
+  const { kind, state, clusterId, takeover, condition } = hello;
+  if (state !== 'founded') return [{ type: 'releaseFounding' }];
+  // A cluster that stems from a takeover and contacts this node, which does not know it, has replaced this node's site.
+  if (takeover?.clusterId === clusterId && !(isPeer && kind === 'raft')) {
+    const { leader, formers } = takeover;
+    const addresses = leader === undefined ? {} : { [leader.id]: leader.address };
+    return [{ type: 'awaitAddition', rejoin: { formerClusterId: formers.at(-1)!.clusterId, addresses } }];
+  }
+  if (kind !== 'raft' || (type === 'answer' && isPeer)) return [];
+  // A broker that serves may only be cut off, and a standby member is silent while it takes over.
+  return [{ type: 'holdFounding', endsWithSilence: condition?.role === 'leaderless' && !condition.isStandby }];
+}
+
+/** Decides whether one of the two clusters gives way. The other node may also be empty, or of this cluster. */
+function judgeClusters(own: OwnSide, { type, hello }: HelloMeeting): readonly MeetingEffect[] {
+  const kept = keptPosition(hello.takeover, own.local.clusterId);
+  if (kept !== null && !isFromRemovedMember(own, hello, kept)) return [judgeTakeover(own, hello.takeover!, kept)];
+  if (type === 'answer' && mustGiveWay(own, hello)) return [{ type: 'tellToGiveWay', clusterId: hello.clusterId! }];
+  const rival: Rival | null =
+    kept === null ? findRival(own, hello) : { by: hello.node, cause: 'removed', position: kept };
+  // A caller of another cluster may be a rehearsal with the id of a standby member.
+  if (type === 'call' && areOfTwoClusters(own.local, hello)) return [{ type: 'noteRival', rival }];
+  return [{ type: 'noteRival', rival }, { type: 'noteNoTakeover' }];
+}
+
+function judgeTakeover(
+  { identity: { joins }, lastIndex }: OwnSide,
+  takeover: TakeoverNotice,
+  kept: number,
+): MeetingEffect {
+  // Entries that have arrived since the agreement may be the only copies, and `members rejoin` saves them.
+  const mayFollow = joins?.clusterId === takeover.clusterId && lastIndex <= Math.max(kept, joins.position);
+  return mayFollow ? { type: 'followTakeover', takeover } : { type: 'beReplaced', takeover, position: kept };
+}
+
+/** This cluster has gone on after the takeover's position, and has removed the member that has taken over. */
+function isFromRemovedMember(own: OwnSide, { node, kind, takeover }: PeerHello, kept: number): boolean {
+  // If the notice does not name that member: it alone greets nodes that are not its peers.
+  const leader = takeover!.leader?.id ?? (kind === 'raft' ? null : node);
+  if (leader === null || takeover!.formers.at(-1)!.clusterId !== own.local.clusterId) return false;
+  return own.configurationIndex > kept && !own.members.includes(leader);
+}
+
+/** Whether the node is a member here, with the data of a cluster that this one has replaced. */
+function mustGiveWay(own: OwnSide, hello: PeerHello): boolean {
+  const { local, identity } = own;
+  if (!own.members.includes(hello.node) || !areOfTwoClusters(local, hello)) return false;
+  if (hello.condition?.restore === 'closed') return local.condition?.restore === 'open';
+  if (keptPosition(identity.takeover, hello.clusterId) !== null) return true;
+  // The site was founded anew before this node took over from it.
+  if (hello.takeover === undefined && isLeftBehind(own, hello)) return true;
+  return own.formerClusters.includes(hello.clusterId!);
+}
+
+function isLeftBehind({ identity: { leftBehind } }: OwnSide, { node }: PeerHello): boolean {
+  return leftBehind !== undefined && node in leftBehind.addresses;
+}
+
+/** For a hello whose notice, if any, has not replaced this node's cluster. */
+function findRival(own: OwnSide, hello: PeerHello): Rival | null {
+  const { node: by, kind, clusterId, takeover } = hello;
+  const ownTakeover = own.identity.takeover;
+  if (isGated(hello)) return null;
+  const shared = takeover && ownTakeover ? sharedPosition(takeover, ownTakeover) : null;
+  if (shared !== null) return { by, cause: 'takeover', position: shared };
+  if (!areOfTwoClusters(own.local, hello) || isReplaced(hello)) return null;
+  const kept = keptPosition(ownTakeover, clusterId);
+  if (kept !== null) return isLeftBehind(own, hello) ? { by, cause: 'unreplaced', position: kept } : null;
+  const isGreeting = kind !== 'raft' && takeover?.clusterId === clusterId;
+  const isRival = serves(hello) || own.members.includes(by) || isLeftBehind(own, hello) || isGreeting;
+  return isRival ? { by, cause: 'founded', position: 0 } : null;
+}
+
+/** This node is restored, and the other one is at the address of a configured member. */
+function judgeInquiry({ local, formerClusters }: OwnSide, hello: PeerHello): readonly MeetingEffect[] {
+  if (!areOfTwoClusters(local, hello) || isReplaced(hello)) return [];
+  if (!isGated(local)) {
+    const mayServe = hello.condition === undefined || serves(hello);
+    return mayServe ? [{ type: 'noteRival', rival: { by: hello.node, cause: 'founded', position: 0 } }] : [];
+  }
+  const restore = hello.condition?.restore;
+  // The node with the higher id may have found this node's port shut a moment ago, and be about to serve.
+  if (restore === 'waiting') return [{ type: hello.node > local.node ? 'askAgain' : 'stayClosed' }];
+  // The lost cluster may stem from an earlier restore. Any other one without a leader may just be electing one.
+  const isLost = formerClusters.includes(hello.clusterId!) && !serves(hello);
+  return restore === 'open' && !isLost ? [{ type: 'stayClosed' }] : [];
+}
