@@ -183,6 +183,7 @@ export const suites: readonly [Suite, ...Suite[]] = [
       'cluster',
       'alarms',
       'bad-input',
+      'belonging',
       'member-alarms',
       'members',
       'restore',
@@ -223,7 +224,11 @@ export const suites: readonly [Suite, ...Suite[]] = [
     // ActiveMQ runs too briefly to gain from Java's optimising compiler.
     env: { JDK_JAVA_OPTIONS: '-XX:TieredStopAtLevel=1 -XX:+UseSerialGC' },
   }),
-  processSuite('upgrade', ['test/build/upgrade'], { needs: ['releases'], slowest: ['test/build/upgrade'] }),
+  processSuite('upgrade', ['test/build/upgrade'], {
+    needs: ['releases'],
+    slowest: ['test/build/upgrade'],
+    nightly: named('upgrade', 'belonging'),
+  }),
   // On two cores, `clientThreads: auto` is 0, so most suites do not run what servers run. Chaos has threads on one node.
   processSuite('threads', ['test/build/clients'], {
     without: named('clients', 'clock-jump', 'incidents', 'prometheus', 'quickstart'),
