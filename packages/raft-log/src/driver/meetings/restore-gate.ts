@@ -5,8 +5,8 @@ import type { RestorePhase } from '../peers/peer-hello.ts';
 import type { MemberAddress } from '../replicated-log-options.ts';
 
 const askAgainMs = 200;
-/** A member is silent after this many inquiries without an answer. A busy machine can miss one. */
-const silentRoundsMax = 3;
+/** A member is silent after this many inquiries without an answer. A busy machine can miss several. */
+const silentRoundsMax = 5;
 
 /**
  * Keeps a restored node from serving until it has asked its configured members whether they were restored too. Each node

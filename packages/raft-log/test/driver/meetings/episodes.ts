@@ -25,7 +25,7 @@ export async function runEpisodes(seed: number): Promise<ReadonlySet<string>> {
   const fleet = new Fleet(seed);
   for (const name of fleet.members) fleet.start(name);
   await fleet.requireOneBroker();
-  for (let count = 0; count < 3; count++) {
+  for (let count = 0; count < 2; count++) {
     const episode = fleet.random.pick([changeMembers, changeMembers, restoreSome, restoreSome, rehearse, foundAnew]);
     fleet.note(episode.name);
     await episode(fleet);
@@ -79,7 +79,8 @@ async function changeMembers(fleet: Fleet): Promise<void> {
     return fleet.leaders.some(isGone);
   });
   await fleet.pass(random.below(8000));
-  if (random.chance(0.5)) for (const name of fleet.leaders) fleet.stop(name);
+  // The newest member may be the only one that the stale one finds.
+  for (const name of random.pick([[], fleet.leaders, fleet.members.slice(0, -1)])) fleet.stop(name);
   for (const name of fleet.shuffle([stale, removed])) {
     fleet.start(name, machines);
     await fleet.pause();
@@ -87,6 +88,9 @@ async function changeMembers(fleet: Fleet): Promise<void> {
   await shake(fleet, [...fleet.members, removed]);
   fleet.start(removed, machines);
   await fleet.until(`${removed} knows of its removal`, () => fleet.status(removed)?.removed === true);
+  const isCutOff = (): boolean =>
+    fleet.status(removed)!.members.every(({ id, reachable }) => !reachable || !fleet.members.includes(id));
+  await fleet.until(`no member keeps ${removed} as a peer`, isCutOff);
   reach(fleet, missesRemoval ? 'a node learns of its removal later' : 'a stale member meets a removed node');
   if (random.chance(0.3)) fleet.stop(removed);
   await shake(fleet, fleet.members);

@@ -3,10 +3,10 @@ import t from 'tap';
 
 import { rareStates, runEpisodes } from './episodes.ts';
 
-const range = process.env['MEETING_SEEDS'] ?? (isShortRun ? '1-8' : '1-100');
+const range = process.env['MEETING_SEEDS'] ?? (isShortRun ? '1-8' : '1-200');
 const [first, last = first] = range.split('-').map(Number) as [number, number?];
 /** So many seeds reach each rare state several times. */
-const manySeeds = 100;
+const manySeeds = 200;
 
 t.test('removed, stale, empty and restored nodes keep running and return', async (t) => {
   const reached: string[] = [];
