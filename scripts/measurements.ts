@@ -12,6 +12,7 @@ export const measurements = {
   'compaction-cost': 'effect of compaction on the time until a receipt',
   compatibility: 'behaviour of Lockstep, ActiveMQ and RabbitMQ, for docs/reference/compatibility.md',
   'deep-queue': 'memory and speed with millions of messages in one queue',
+  keys: 'the memory of a million messages with keys, through a fail-over and a restore',
   endurance: 'growth of memory, disk use, file descriptors and latencies during hours of mixed load',
   'failover-times': 'time that clients wait when one of three nodes fails or transfers mastership',
   growth: 'memory and CPU time for each thing that clients or settings can create',

@@ -78,6 +78,12 @@ const messages = {
         'lockstep-time-zone:Asia/Tokyo',
       ),
   },
+  key: {
+    usual: 5000,
+    lasts: 'stored',
+    frames: (i) =>
+      send('/queue/keyed', `lockstep-key:order-${i}`, `lockstep-key-alias:job-${i}`, 'lockstep-key-action:replace'),
+  },
   'duplicate-id': {
     usual: 3000,
     lasts: 'stored',

@@ -36,7 +36,9 @@ export function accountOf(entered: number, acknowledged: number): QueueAccount {
 /** Returns the account of the queue of `useCountedQueue`, as the master has it. */
 export async function askAccount(cluster: ProcessCluster): Promise<QueueAccount | null> {
   const answer = await cluster.ask(cluster.nodes[0]!, '/api/v1/queues/counted');
-  return ((await answer.json()) as { readonly account?: QueueAccount | null }).account ?? null;
+  const { account = null } = (await answer.json()) as { readonly account?: QueueAccount | null };
+  // A master up to version 0.6.0 does not know this reason.
+  return account && { ...account, left: { ...account.left, outdated: account.left.outdated ?? 0 } };
 }
 
 /** Checks the account of that queue on every node. */

@@ -184,8 +184,8 @@ export class Broker {
 
   readonly #listener: SequenceListener = {
     opened: (node, run, epoch) => this.edge.handleSequenceOpened(node, run, epoch, this.#effects),
-    completed: (epoch, number, accepted, parts) =>
-      this.edge.completeNumber(epoch, number, accepted, parts, this.#effects),
+    completed: (epoch, number, accepted, parts, key) =>
+      this.edge.completeNumber(epoch, number, accepted, parts, this.#effects, key),
     refused: (epoch, _number, through, refusal) => this.edge.refuseNumbers(epoch, through, refusal, this.#effects),
     marked: (epoch, queues) => this.#master?.handleMarked(epoch, queues),
     leaseExpired: (epoch) => this.#master?.handleLeaseExpiry(epoch),

@@ -21,6 +21,7 @@ export {
   withDuplicateId,
   withTimestamp,
 } from './model/attributes.ts';
+export type { KeyResult, MessageKey } from './model/message-key.ts';
 export { noConsumerAttributes } from './model/consumer-attributes.ts';
 export type { ConsumerAttributes } from './model/consumer-attributes.ts';
 export type {

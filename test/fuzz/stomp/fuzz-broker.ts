@@ -233,8 +233,9 @@ export class FuzzBroker implements BrokerPort {
         for (const settlement of request.settlements) this.#settle(client, settlement);
         for (const { destination, message } of request.sends) this.#keep(destination, message);
         return;
+      case 'askKey':
       case 'cancelDelayed':
-        // This broker delays no messages.
+        // This broker has no keys, and delays no messages.
         return;
     }
   }

@@ -122,13 +122,14 @@ export const subscriptionForms: Forms<SubscriptionKind> = {
   },
 };
 
-/** A name belongs to one destination. */
+/** A name or a key belongs to one destination. */
 const scheduleNames = ['lockstep-schedule', 'lockstep-time-zone', 'lockstep-unschedule'];
+const keyNames = ['lockstep-key', 'lockstep-key-action', 'lockstep-key-alias'];
 
 export const sendForms: Forms<SendKind> = {
   queue: {
     'a queue': { headers: at('/queue/N') },
-    'a list': { headers: at('/queue/N,/queue/N-2'), other: at('/queue/N'), not: scheduleNames },
+    'a list': { headers: at('/queue/N,/queue/N-2'), other: at('/queue/N'), not: [...scheduleNames, ...keyNames] },
     'a qualified name': { headers: at('A::N'), not: routing },
   },
   temporaryQueue: { 'a temporary queue': { headers: at('/temp-queue/N') } },

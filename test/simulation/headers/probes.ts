@@ -371,6 +371,13 @@ const naming: Story = async (trial) => {
   return new Set(inbox.labels).size;
 };
 
+/** Whether a message keeps out one whose key is its alias. */
+const aliasing: Story = async (trial) => {
+  await send(trial, 'a');
+  await send(trial, 'b', { ...trial.form.headers, 'lockstep-key': 'a' });
+  return (await trial.subscribe(trial.other)).labels;
+};
+
 /** Whether a run comes within a minute. The minutes of the zone differ from those of UTC. */
 const zoning: Story = async (trial) => {
   const inbox = await trial.subscribe(trial.other);
@@ -396,6 +403,9 @@ export const sendProbes: Probes = {
   scheduledJobId: story(jobRemoval, { isGlobal: true }),
   'lockstep-schedule': story(naming),
   'lockstep-unschedule': story(naming),
+  'lockstep-key': story(delivery),
+  'lockstep-key-action': story(delivery),
+  'lockstep-key-alias': story(aliasing),
   'lockstep-time-zone': story(zoning),
   ...argumentProbes(overflow, rejectedSend, browsing, storage),
 };

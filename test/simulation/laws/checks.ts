@@ -11,6 +11,7 @@ import { checkDisclosures } from './rights/disclosures.ts';
 import { checkFlows } from './rights/flows.ts';
 import { checkHosts } from './rights/hosts.ts';
 import { checkLeftovers } from './rights/leftovers.ts';
+import { checkRemovals } from './rights/removals.ts';
 import { checkRestricted } from './rights/restricted.ts';
 import { checkTopicLimits } from './rights/topic-limits.ts';
 import type { Run } from './run.ts';
@@ -21,6 +22,7 @@ const lawChecks: readonly ((scene: Scene, stage: Backstage) => LawCheck)[] = [
   checkBounds,
   checkFlows,
   checkDeclarations,
+  checkRemovals,
   checkTopicLimits,
   checkDisclosures,
   checkLeftovers,

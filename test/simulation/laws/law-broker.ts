@@ -70,7 +70,7 @@ function readQueues({ broker: { replica, status } }: BrokerNode): Queues {
   }
   const empty = [...replica.state.queues.values()].map(({ name }) => name).filter(isNamedQueue);
   const names = new Set([...status.queueNames(), ...status.accountNames(), ...declared.keys(), ...empty]);
-  const stateOf = ({ name, topic, depth, bytes, stream, consumers, paused }: QueueStatus): QueueState => ({
+  const stateOf = ({ name, topic, depth, bytes, stream, consumers, paused, account }: QueueStatus): QueueState => ({
     host: hostOf(name),
     name: plainName(name),
     declared: declared.get(name) ?? {},
@@ -80,6 +80,7 @@ function readQueues({ broker: { replica, status } }: BrokerNode): Queues {
     limits: stream ? { retain: stream.retain, retainForMs: stream.retainForMs, retainBytes: stream.retainBytes } : null,
     consumers,
     paused,
+    outdated: (account?.left.outdated ?? 0) + (replica.state.queues.get(name)?.keys?.outdated.size ?? 0),
   });
   return new Map(status.queueStatuses([...names]).map((queue) => [queue.name, stateOf(queue)]));
 }

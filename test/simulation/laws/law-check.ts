@@ -50,6 +50,8 @@ export interface QueueState {
   readonly limits: Pick<StreamStatus, 'retain' | 'retainForMs' | 'retainBytes'> | null;
   readonly consumers: number;
   readonly paused: boolean;
+  /** The messages that clients have replaced or removed by their keys, also those that have left. */
+  readonly outdated: number;
 }
 
 /** By canonical name. */

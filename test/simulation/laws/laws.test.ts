@@ -62,6 +62,19 @@ function frame(client: string, command: FrameStep['command'], destination: strin
   return { kind: 'frame', client, command, headers: { destination, ...headers } };
 }
 
+t.test('a user who may only write replaces and removes no message', async (t) => {
+  const permissions = [{ host: '/', match: '>', read: [groupOf('ann')], write: ['*'] }];
+  const key = { 'lockstep-key': 'k' };
+  for (const action of ['replace', 'remove']) {
+    const steps = [
+      frame('ann', 'SEND', '/queue/orders', key),
+      frame('bob', 'SEND', '/queue/orders', { ...key, 'lockstep-key-action': action }),
+      frame('ann', 'SEND', '/queue/orders', { ...key, 'lockstep-key-action': action }),
+    ];
+    t.same((await judge({ ...plainRun, settings: { paris: { users, permissions } }, steps })).findings, [], action);
+  }
+});
+
 t.test('no node moves unreadable messages to an empty queue that the user may read, but not create', async (t) => {
   const permissions = [
     { match: '/queue/secret', admin: ['*'] },

@@ -30,6 +30,7 @@ import { localAttachment } from './queues/local-copy-subscription.ts';
 import { MasterAttachment } from './nodes/master-attachment.ts';
 import type { SubscribedSource } from './sessions/edge-session.ts';
 import { sendStatusOf } from './limits/queue-capacity.ts';
+import type { KeyResult } from '../model/message-key.ts';
 
 /**
  * The edge of the broker, on every node: its sessions' requests, its proposal sequence, and its consumers with their
@@ -331,10 +332,11 @@ export class Edge {
     accepted: boolean,
     parts: readonly TransactionPart[],
     effects: BrokerEffect[],
+    key?: KeyResult,
   ): void {
     const { sequence, cancellations } = this.#parts;
     if (epoch !== sequence.epoch) return;
-    this.#sessions.completeNumbers(number, accepted ? null : notUnacknowledged(), parts, effects);
+    this.#sessions.completeNumbers(number, accepted ? null : notUnacknowledged(), parts, effects, key);
     if (cancellations.hasWork) cancellations.handleCompleted(number);
   }
 

@@ -26,6 +26,7 @@ import { Timekeeping } from './time/timekeeping.ts';
 import type { ProposalAcceptance } from './nodes/sequence-proposals.ts';
 import { AliasForwarder } from './queues/alias-forwarder.ts';
 import { AccountStart } from './queues/account-start.ts';
+import { OutdatedMessages } from './queues/outdated-messages.ts';
 
 /** What a mastership gets from its broker. */
 export interface MastershipOptions extends Pick<MasterContext, 'state' | 'options' | 'names' | 'timers' | 'expired'> {
@@ -54,6 +55,7 @@ export class Mastership {
   readonly #queueAdmin: QueueAdmin;
   readonly #copier: RecordCopier;
   readonly #overflow: QueueOverflow;
+  readonly #outdated: OutdatedMessages;
   readonly #trimmer: StreamTrimmer;
   readonly #aliases: AliasForwarder;
   readonly #handler: NodeMessageHandler;
@@ -97,6 +99,7 @@ export class Mastership {
     );
     this.#copier = context.copier;
     this.#overflow = new QueueOverflow(context);
+    this.#outdated = new OutdatedMessages(context);
     this.#trimmer = new StreamTrimmer(context);
     this.#checkedPosition = state.applied;
     const { receiver, declared, consumers, clientIds } = this.#handler;
@@ -112,7 +115,7 @@ export class Mastership {
       [
         [new AccountStart(context), leaseExpiry, attachments, this.#copier, this.#waitingNodes],
         [collectors, context.streams, receiver, this.#trimmer, changes, declared, consumers],
-        [idle.passes, this.idleQueues.passes, clientIds, marks],
+        [idle.passes, this.idleQueues.passes, clientIds, marks, this.#outdated],
         [timekeeping, timekeeping.expiry.passes, timekeeping.schedules, this.#aliases],
       ].flat(),
     );
@@ -127,6 +130,7 @@ export class Mastership {
     this.#links?.close();
     this.#context.dispatcher.close();
     this.#overflow.close();
+    this.#outdated.close();
     this.#trimmer.close();
     this.#context.collectors.close();
     this.#aliases.close();

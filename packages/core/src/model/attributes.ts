@@ -1,3 +1,5 @@
+import type { MessageKey } from './message-key.ts';
+
 /** When and how often a message is put into its queue. */
 export interface MessageSchedule {
   /** Delay in milliseconds after the message was sent, or after the time given by `cron`. */
@@ -52,6 +54,8 @@ export interface MessageAttributes {
   /** Whether the sender has asked for persistence. */
   readonly persistence: 'yes' | 'no' | 'unsaid';
   readonly schedule: MessageSchedule | null;
+  /** It needs the feature `keys`. */
+  readonly key?: MessageKey;
 }
 
 export const priorityMax = 9;
@@ -78,7 +82,7 @@ export const persistentAttributes: MessageAttributes = { ...noAttributes, persis
 /** The sender has declined persistence and asked for nothing else. Readers return this object, which saves parsing. */
 export const nonPersistentAttributes: MessageAttributes = { ...noAttributes, persistence: 'no' };
 
-/** Returns the attributes with that id. The fields are listed, because spreading them takes several times as long. */
+/** Returns the attributes with that id, and without a key. The fields are listed, because spreading them takes several times as long. */
 export function withDuplicateId(attributes: MessageAttributes | null, duplicateId: string): MessageAttributes {
   const { priority, expiresAtMs, ttlMs, group, groupSequence, persistence, schedule } = attributes ?? noAttributes;
   return { priority, expiresAtMs, ttlMs, group, groupSequence, duplicateId, persistence, schedule };

@@ -2,6 +2,7 @@ import type { LogPosition, SessionId } from '@lockstep/kernel';
 import type { MessageAttributes } from './attributes.ts';
 import type { DestinationPolicy } from './destination-policy.ts';
 import type { Refusal } from './requests.ts';
+import type { KeyResult, StoredKey } from './message-key.ts';
 
 /** The reason why a message is a dead letter, and the queue from which it came. */
 export interface DeadLetter {
@@ -43,6 +44,8 @@ export interface MessageReference {
   /** The queue that contains it. */
   readonly destination: string;
   readonly deadLetter: DeadLetter | null;
+  /** Absent: the message has no key in this queue, whatever its record says. */
+  readonly key?: StoredKey | undefined;
 }
 
 /**
@@ -57,6 +60,8 @@ export type Effect =
       readonly refusal: Refusal | null;
       /** For a reader of a stream: its first offset, whether messages from there on were removed, and `StreamOffsets.origin`. */
       readonly start?: { readonly offset: number; readonly isGap: boolean; readonly origin: string };
+      /** For a request with a key. */
+      readonly key?: KeyResult;
     }
   | {
       readonly type: 'deliver';

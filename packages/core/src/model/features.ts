@@ -108,6 +108,10 @@ export const featureLevels = {
   foundings: 8,
   /** The preview of a change warns of the losses that a link's filter causes at other brokers. */
   filterPreviews: 8,
+  /** A message of a queue can have a key. */
+  keys: 8,
+  /** A message can return with a delay, and without a counted delivery. */
+  postponements: 8,
 } as const;
 
 export type Feature = keyof typeof featureLevels;

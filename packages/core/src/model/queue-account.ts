@@ -12,6 +12,7 @@
  * - `displaced`: a newer message took its place under a limit, and it did not become a dead letter.
  * - `dropped`: a consumer has discarded it, or it was delivered too often and could not become a dead letter.
  * - `lost`: its record was damaged, and `repair` has removed it.
+ * - `outdated`: a client has replaced or removed it by its key.
  */
 export const leaveReasons = [
   'acknowledged',
@@ -25,11 +26,12 @@ export const leaveReasons = [
   'displaced',
   'dropped',
   'lost',
+  'outdated',
 ] as const;
 
 export type LeaveReason = (typeof leaveReasons)[number];
 
-/** The reasons that destroy a message: no consumer has received it for good, and no other queue or broker has it. */
+/** The reasons that destroy a message: no consumer has received it for good, and no other queue or broker has it. An outdated one is no loss. */
 export const destroyingReasons: readonly LeaveReason[] = [
   'purged',
   'deleted',
@@ -56,6 +58,7 @@ export interface Imbalance {
 /** Returns the number of messages that have left, for all reasons or for the given ones. */
 export function countLeft({ left }: QueueAccount, reasons: readonly LeaveReason[] = leaveReasons): number {
   let messages = 0;
-  for (const reason of reasons) messages += left[reason];
+  // An account from an older node lacks the newer reasons.
+  for (const reason of reasons) messages += left[reason] ?? 0;
   return messages;
 }

@@ -2,6 +2,7 @@ import {
   assert,
   decodeText,
   isForwardQueue,
+  isJobQueue,
   isNamedQueue,
   isNamedTopic,
   isTopicBacklog,
@@ -20,6 +21,7 @@ import type { DeadLetter, Effect, Message, MessageReference, StoredDelivery } fr
 import type { LogPosition } from '@lockstep/kernel';
 import { withoutBroker } from './destinations/remote-queue.ts';
 import { readNotedTopic, readRouteTopic, withoutRoute } from './destinations/topic-route.ts';
+import type { StoredKey } from './message-key.ts';
 
 const input = new ByteReader();
 const noHeaders = new Uint8Array(0);
@@ -46,7 +48,7 @@ class StoredMessage implements Message {
   #headerBlock: Uint8Array | null = null;
   #body: Uint8Array | null = null;
 
-  constructor({ position, destination, deadLetter }: MessageReference, record: Uint8Array) {
+  constructor({ position, destination, deadLetter, key }: MessageReference, record: Uint8Array) {
     this.position = position;
     this.queue = destination;
     this.#record = record;
@@ -58,7 +60,10 @@ class StoredMessage implements Message {
     if (!isMessage) assert(false, `the record at ${position} holds no message`);
     this.envelope = input.byte();
     this.timestampMs = input.number();
-    this.attributes = readAttributes(input);
+    const attributes = readAttributes(input);
+    // A job keeps the key for its runs.
+    const isAsSent = attributes?.key === undefined || isJobQueue(destination);
+    this.attributes = isAsSent ? attributes : withStoredKey(attributes, key);
     const routeLength = input.number();
     const routeFrom = input.skip(routeLength);
     this.#routeFrom = routeFrom;
@@ -115,6 +120,13 @@ class StoredMessage implements Message {
     input.number();
     return readReceivedMessageHead(input);
   }
+}
+
+/** The record has the key with which the message was sent. Only the state knows what has become of it. */
+function withStoredKey(attributes: MessageAttributes, stored: StoredKey | undefined): MessageAttributes {
+  if (stored?.isOutdated === false) return attributes;
+  const { key, ...others } = attributes;
+  return stored === undefined ? others : { ...others, key: { ...key!, action: 'outdated' } };
 }
 
 /** The route on which a message has reached this broker. */

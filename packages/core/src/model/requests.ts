@@ -73,9 +73,9 @@ export interface Settlement {
   /** The session's number of the subscription. */
   readonly subscription: number;
   /** `ack`, the same for a subscription with `ack:auto`, or the action requested by NACK. */
-  /** `return`: like `requeue`, but the delivery is not counted, and no delay applies. */
+  /** `return`: like `requeue`, but the delivery is not counted, and only `delayMs` delays it. */
   readonly outcome: 'ack' | 'auto-ack' | 'return' | NackAction;
-  /** Delay in milliseconds, for `delay` only. */
+  /** Delay in milliseconds, for `delay`, and with the feature `postponements` for `return`. */
   readonly delayMs?: number;
   /** Why the consumer has failed, for messages that become dead letters. It needs the feature `deadLetterErrors`. */
   readonly error?: string;
@@ -225,6 +225,14 @@ export type Request =
       readonly session: SessionId;
       readonly token: number;
       readonly mayWrite: (queue: string) => boolean;
+    }
+  /** Asks whether a queue has the key. The reply includes all that any client has had a receipt for. */
+  | {
+      readonly type: 'askKey';
+      readonly session: SessionId;
+      readonly token: number;
+      readonly destination: string;
+      readonly key: string;
     }
   /** The client now waits for the results of the session's earlier requests, also of those with `canWait`. */
   | { readonly type: 'expedite'; readonly session: SessionId }

@@ -34,6 +34,7 @@ export interface CapturedState {
   readonly streamStore: Iterable<StreamItem>;
   readonly hostRemovals: readonly (readonly [host: string, position: number])[];
   readonly scheduleNames: readonly NamedJob[];
+  readonly doubtfulKeysBelow: number;
   readonly parts: readonly TransactionPart[];
   /** In no particular order. */
   readonly sequences: readonly ProposalSequenceView[];
@@ -68,6 +69,7 @@ export function captureState(state: ReplicatedState): CapturedState {
     streamStore: captureStreams(state.messages.streams),
     hostRemovals: [...state.hostRemovals],
     scheduleNames: [...state.messages.scheduleNames.all()],
+    doubtfulKeysBelow: state.messages.keys.doubtfulBelow,
     parts: parts.slice(),
     sequences,
     queues: new QueueCapture(state.messages),

@@ -43,6 +43,10 @@ export const sectionType = {
   recoveriesEnd: 101,
   /** See `ScheduleNames`. From feature level 7. */
   scheduleNames: 110,
+  /** The keys of the messages before it. From feature level 8. */
+  keys: 120,
+  /** See `MessageKeys.doubtfulBelow`; absent if it is 0. From feature level 8. */
+  doubtfulKeys: 121,
 } as const;
 
 /** The lowest bits of a number that also contains the counted deliveries, `nonPersistentFlag` and the lost connections, times `countScale`. */

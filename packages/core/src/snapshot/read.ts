@@ -20,6 +20,7 @@ import { LinkItemReader, readPlace } from './links.ts';
 import { readAccount } from './accounts.ts';
 import { recordStream } from '../state/streams/stream-changes.ts';
 import { readStreamItem } from './stream-store.ts';
+import { readKeys } from './keys.ts';
 
 const { settingsPiece, settingsEnd, recoveriesPiece, recoveriesEnd } = sectionType;
 const pieceTypes: ReadonlySet<number> = new Set([settingsPiece, settingsEnd, recoveriesPiece, recoveriesEnd]);
@@ -143,6 +144,17 @@ export class StateSnapshotReader {
         break;
       case sectionType.scheduleNames:
         return this.#scheduleNames(input);
+      case sectionType.doubtfulKeys:
+        this.#state.messages.keys.doubtfulBelow = input.number();
+        break;
+      default:
+        this.#queueSection(input, type);
+    }
+  }
+
+  /** Reads a section of the queues, or the end that follows them. */
+  #queueSection(input: ByteReader, type: number): void {
+    switch (type) {
       case sectionType.queue:
         this.#beginQueue(this.#names.read(input), input.number(), input.byte() === 1);
         break;
@@ -153,6 +165,8 @@ export class StateSnapshotReader {
       case sectionType.messages:
         this.#messages(input);
         break;
+      case sectionType.keys:
+        return readKeys(input, this.#state.messages.keys, this.#queue);
       case sectionType.end:
         assert(input.number() === this.#messageCount, 'the snapshot lacks messages');
         this.#hasEnded = true;

@@ -23,6 +23,7 @@ import { countScale, messageFlag, sectionType, stateSnapshotVersion } from './fo
 import { writeForward, writeLinkItem, writePlace } from './links.ts';
 import { writeAccount } from './accounts.ts';
 import { writeStreamItem } from './stream-store.ts';
+import { listKeys, writeKey } from './keys.ts';
 
 /** A section exceeds this size by at most one message. */
 const sectionBytes = 8 * 1024;
@@ -92,6 +93,9 @@ export class StateSnapshot implements Iterable<Uint8Array> {
       for (const text of [job.key, job.digest]) this.#section.text(text);
       for (const number of [job.position, job.sinceMs, job.ranMs]) this.#section.number(number);
     });
+    const { doubtfulKeysBelow } = this.#capture;
+    if (doubtfulKeysBelow > 0)
+      yield* this.#runs(sectionType.doubtfulKeys, [doubtfulKeysBelow], (position) => this.#section.number(position));
     for (const queue of this.#capture.queues.sorted())
       if (this.#capture.hasForwardQueues || !isForwardQueue(queue.name)) yield* this.#queue(queue);
     this.#beginSection(sectionType.end);
@@ -236,6 +240,8 @@ export class StateSnapshot implements Iterable<Uint8Array> {
     }
     if (this.#section.length > 1) this.#endSection();
     if (this.#isFull()) yield this.#takeChunk();
+    if (chunks.some(({ keys }) => keys !== null))
+      yield* this.#runs(sectionType.keys, listKeys(chunks), (key) => writeKey(this.#section, key));
   }
 
   /** Writes messages from `slot` on until the section is full or the chunk ends. Returns the next slot. */

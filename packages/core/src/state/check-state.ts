@@ -1,7 +1,7 @@
 import { assert, hostOf } from '@lockstep/kernel';
 import { deadLetterBytesOf } from '../model/dead-letter-reason.ts';
 import { CostAccount } from './limits/cost-account.ts';
-import { recordOverheadBytes, scheduleNameBytesOf } from './limits/costs.ts';
+import { keyBytesOf, keyIndexBytes, recordOverheadBytes, scheduleNameBytesOf } from './limits/costs.ts';
 import { removedSlot, sharedFlag } from './messages/message-chunk.ts';
 import type { MessageChunk } from './messages/message-chunk.ts';
 import type { TransactionPart } from './nodes/proposal-sequence-state.ts';
@@ -172,6 +172,7 @@ function checkCosts(state: ReplicatedState, recount: Recount, parts: readonly Tr
     for (const cost of [expected.all, expected.ofHost(hostOf(key))]) cost.heapBytes += scheduleNameBytesOf(key);
   }
   recountForwards(state, expected);
+  for (const queue of state.queues.values()) recountKeys(state, queue, expected);
   for (const size of recount.sizes.values()) expected.all.bytes += size;
   for (const { size } of parts) expected.all.addMessages(1, size, recordOverheadBytes, 0);
   for (const { destination, size } of state.copies.all()) expected.addUnqueued(destination, 1, size);
@@ -185,6 +186,27 @@ function checkCosts(state: ReplicatedState, recount: Recount, parts: readonly Tr
     assert(costs.ofHost(host).equals(expected.ofHost(host)), 'the cost of a host is wrong');
     assert(costs.forwardsOf(host).equals(expected.forwardsOf(host)), "the cost of a host's forward queues is wrong");
   }
+}
+
+function recountKeys({ messages }: ReplicatedState, queue: Queue, expected: CostAccount): void {
+  const { list, keys } = queue;
+  let keyed = 0;
+  let outdated = 0;
+  let heapBytes = keys === null ? 0 : keyIndexBytes;
+  for (let from = 0; list.findFrom(from); from = list.position + 1) {
+    const { key, position } = list.found;
+    if (key === undefined) continue;
+    keyed++;
+    outdated += Number(key.isOutdated);
+    heapBytes += keyBytesOf(key);
+    for (const name of [key.name, key.alias || key.name]) {
+      const isIndexed = key.isOutdated ? keys?.hasOutdated(name) : keys?.positionOf(name) === position;
+      assert(isIndexed === true, 'the key of a message is not in the index');
+    }
+  }
+  assert(keyed === (keys?.messages ?? 0) && outdated === (keys?.outdated.size ?? 0), 'a key has outlived its message');
+  assert(messages.keys.outdatedQueues.has(queue) === outdated > 0, 'the queues with outdated messages are wrong');
+  for (const cost of [expected.all, expected.ofHost(hostOf(queue.name))]) cost.heapBytes += heapBytes;
 }
 
 function recountForwards({ queues }: ReplicatedState, expected: CostAccount): void {

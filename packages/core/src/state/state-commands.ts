@@ -18,6 +18,7 @@ import { applyBind, applyStreamChange, applyUnbind } from './declarations/declar
 import { applyRecordChange } from './streams/stream-record-commands.ts';
 import { anyStream } from './streams/stream-records.ts';
 import type { TransactionPart } from './nodes/proposal-sequence-state.ts';
+import type { KeyResult } from '../model/message-key.ts';
 
 const noParts: readonly TransactionPart[] = [];
 
@@ -119,6 +120,7 @@ export class StateCommands {
     this.lostEntries.add(lost);
     this.linkRecovery.lose(lost);
     this.#state.messages.streams.lose(lost);
+    this.#state.messages.keys.noteLostEntry(lost);
     this.#sequences.acceptGaps();
     const { transactions, proposalSequences } = this.#state;
     const positions: LogPosition[] = [];
@@ -154,10 +156,11 @@ export class StateCommands {
     if (sequence === null) return;
     let accepted = true;
     let parts = noParts;
+    let key: KeyResult | undefined;
     const inner = input.byte();
     switch (inner) {
       case commandType.enqueue:
-        this.#messages.enqueue(position, input);
+        key = this.#messages.enqueue(position, input);
         break;
       case commandType.settle:
         this.#messages.settle(input);
@@ -177,7 +180,7 @@ export class StateCommands {
       default:
         assert(false, `the command at ${position} holds the unknown type ${inner}`);
     }
-    listener?.completed(epoch, number, accepted, parts);
+    listener?.completed(epoch, number, accepted, parts, key);
   }
 
   #applyOther(type: number, position: LogPosition, input: ByteReader, listener: SequenceListener | null): void {

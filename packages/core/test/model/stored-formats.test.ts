@@ -9,10 +9,10 @@ t.test('unknownInCommand names the unknown part of a newer version’s command',
   t.equal(unknownIn(2, 77), 'a command of the unknown type 77');
   t.equal(unknownIn(2, 8, 1, 1, 77), 'a command of the unknown type 77 in a sequence');
   t.equal(unknownIn(2, 30, 77), 'a command about links of the unknown kind 77');
-  t.equal(unknownIn(2, 3, 1, 65, 9, 1, 2, 0), 'a settlement with the unknown outcome 9');
+  t.equal(unknownIn(2, 3, 1, 65, 10, 1, 2, 0), 'a settlement with the unknown outcome 10');
   // An acknowledgement of one message, followed by a second group.
-  t.equal(unknownIn(2, 3, 1, 65, 0, 1, 2, 0, 1, 66, 9), 'a settlement with the unknown outcome 9');
-  t.equal(unknownIn(2, 8, 1, 1, 5, 0, 1, 65, 9), 'a settlement with the unknown outcome 9');
+  t.equal(unknownIn(2, 3, 1, 65, 0, 1, 2, 0, 1, 66, 10), 'a settlement with the unknown outcome 10');
+  t.equal(unknownIn(2, 8, 1, 1, 5, 0, 1, 65, 10), 'a settlement with the unknown outcome 10');
   t.equal(unknownIn(2), 'a command of an unknown layout');
   t.equal(unknownIn(2, 3, 1, 65, 0, 1, 2, 0), null);
 });

@@ -31,11 +31,11 @@ t.test('rates are averages of the last five seconds', async (t) => {
   t.same(traffic.rates, ratesOf(0, 0), 'earlier traffic does not count');
 });
 
-t.test('destroyed and moved messages leave the queue, but are not consumed', async (t) => {
+t.test('destroyed, moved and outdated messages leave the queue, but are not consumed', async (t) => {
   const time = new TrafficTime();
   time.isCounting = true;
   const traffic = new QueueTraffic(time);
   for (const reason of [...leaveReasons, null]) for (let i = 0; i < 5; i++) traffic.countRemoved(reason);
-  t.same(traffic.rates, { inPerSecond: 0, outPerSecond: 12, consumedPerSecond: 4, destroyedPerSecond: 6 });
-  t.same(traffic.totals, { added: 0, removed: 60, moved: 10, destroyed: 30 });
+  t.same(traffic.rates, { inPerSecond: 0, outPerSecond: 13, consumedPerSecond: 4, destroyedPerSecond: 6 });
+  t.same(traffic.totals, { added: 0, removed: 65, moved: 15, destroyed: 30 });
 });

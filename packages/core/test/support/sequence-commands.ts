@@ -80,7 +80,7 @@ export function settled(
   epoch: number,
   number: number,
   queue: string,
-  outcome: Exclude<SettlementOutcome, 'remove'>,
+  outcome: Exclude<SettlementOutcome, 'remove' | 'postpone'>,
   positions: readonly number[],
   parts: number | null = null,
 ): Uint8Array {

@@ -66,14 +66,20 @@ const outcomes: readonly SettlementGroup['outcome'][] = [
   'cancel',
 ];
 const outcome = oneOf(outcomes);
-/** From feature level 6 on, `error` and a text can precede the outcome of a group. */
-const outcomeOrError = oneOf([...outcomes, 'error'] as const);
+/** From feature level 6 on, `error` and a text can precede the outcome of a group. From level 8 on, `postpone` stands for `return` with a delay. */
+const outcomeOrError = oneOf([...outcomes, 'error', 'postpone'] as const);
 
-/** Only a group with the outcome `delay` has a delay. */
+/** Only a group with the outcome `delay` or `postpone` has a delay. */
 const groups = list<SettlementGroup>({
   write(out, group) {
     out.number(group.consumer);
     out.text(group.destination);
+    if (group.outcome === 'return' && group.delayMs !== undefined) {
+      outcomeOrError.write(out, 'postpone');
+      out.number(group.delayMs);
+      out.numbers(group.positions);
+      return;
+    }
     if (group.error !== undefined) {
       outcomeOrError.write(out, 'error');
       out.text(group.error);
@@ -84,6 +90,8 @@ const groups = list<SettlementGroup>({
   },
   read(frame) {
     const [consumer, destination, first] = [frame.number(), frame.text(), outcomeOrError.read(frame)];
+    if (first === 'postpone')
+      return { consumer, destination, outcome: 'return', delayMs: frame.number(), positions: frame.numbers() };
     const error = first === 'error' ? { error: frame.text() } : null;
     const result = first === 'error' ? outcome.read(frame) : first;
     if (result !== 'delay') return { consumer, destination, outcome: result, positions: frame.numbers(), ...error };

@@ -18,6 +18,7 @@ export const leaveTexts: Readonly<Record<LeaveReason, string>> = {
   displaced: 'displaced',
   dropped: 'dropped',
   lost: 'lost',
+  outdated: 'outdated',
 };
 
 const destructionCauses: Readonly<Partial<Record<LeaveReason, string>>> = {

@@ -406,7 +406,7 @@ export class ExportFileReader {
 
 /** Returns the attributes that differ from the defaults, in the form of an export. */
 function exportAttributes(attributes: MessageAttributes): Partial<MessageAttributes> {
-  const names = Object.keys(noAttributes) as (keyof MessageAttributes)[];
+  const names = Object.keys(validators) as (keyof MessageAttributes)[];
   const changedNames = names.filter((name) => attributes[name] !== noAttributes[name]);
   return Object.fromEntries(changedNames.map((name) => [name, attributes[name]]));
 }
@@ -420,7 +420,19 @@ const validators: Readonly<Record<keyof MessageAttributes, (value: unknown) => b
   duplicateId: isText,
   persistence: (value) => value === 'yes' || value === 'no',
   schedule: isSchedule,
+  key: isKey,
 };
+
+function isKey(value: unknown): boolean {
+  const { name, alias, action, ...others } = (value ?? {}) as Fields;
+  const areNames = isShort(name) && isShort(alias) && name !== '' && name !== alias;
+  const isStored = action === 'keep' || action === 'replace' || action === 'outdated';
+  return areNames && isStored && Object.keys(others).length === 0;
+}
+
+function isShort(text: unknown): boolean {
+  return typeof text === 'string' && text.length < 256;
+}
 
 function isSchedule(value: unknown): value is MessageSchedule {
   if (typeof value !== 'object' || value === null) return false;
@@ -435,7 +447,6 @@ function isSchedule(value: unknown): value is MessageSchedule {
 
 function isScheduleName(value: unknown): boolean {
   const { name, zone, digest, ...others } = (value ?? {}) as Fields;
-  const isShort = (text: unknown): boolean => typeof text === 'string' && text.length < 256;
   return [name, zone, digest].every(isShort) && Object.keys(others).length === 0;
 }
 

@@ -18,7 +18,8 @@ export class HeaderNameSet {
   /** Whether the name in `[start, end)` is in the set. */
   hasBytes(bytes: Uint8Array, start: number, end: number): boolean {
     const candidates = this.#byLength[end - start];
-    if (candidates !== undefined) for (const name of candidates) if (matchesBytes(bytes, start, name)) return true;
+    if (candidates !== undefined)
+      for (const name of candidates) if (name[0] === bytes[start] && matchesBytes(bytes, start, name)) return true;
     for (const prefix of this.#prefixes) {
       if (end - start >= prefix.length && matchesBytes(bytes, start, prefix)) return true;
     }

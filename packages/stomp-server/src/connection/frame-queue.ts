@@ -1,6 +1,7 @@
 import { StompError } from '../codec/index.ts';
 import { FrameError, blockedTooLong } from '../session/frame-error.ts';
 import { namesSchedule } from '../session/jobs/named-schedule.ts';
+import { asksOrRemoves } from '../session/keys/send-key.ts';
 import { BlockedTimer } from './blocked-timer.ts';
 import { BufferedFrames } from './buffered-frames.ts';
 import { DeferredSends } from './deferred-sends.ts';
@@ -261,7 +262,8 @@ export class FrameQueue {
     if (earlier !== null || !port.hasQueueLimits) return earlier;
     for (const destination of session.destinationsOf(frame)) {
       const status = port.sendStatusOf(destination);
-      if (status?.isFull === true && !namesSchedule(frame)) return { destination, reason: status.reason };
+      if (status?.isFull === true && !namesSchedule(frame) && !asksOrRemoves(frame))
+        return { destination, reason: status.reason };
     }
     return null;
   }

@@ -4,7 +4,7 @@ import type { DestinationPolicy } from '@lockstep/core';
 import type { FrameError } from '../session/frame-error.ts';
 import { kindsAsStream, sendTargets, subscriptionTargets } from './destination-kinds.ts';
 import type { StreamDirectory, SubscriptionShape } from './destination-kinds.ts';
-import { headerMatrices } from './header-matrix.ts';
+import { headerMatrices, keylessSendMatrix } from './header-matrix.ts';
 import type { HeaderSource } from './header-rule.ts';
 import { refuseBadExpiry, refuseQueueArguments } from './queue-arguments.ts';
 
@@ -18,9 +18,16 @@ export function refuseSendHeaders(
   destination: string,
   declaresStream: boolean,
   broker: Destinations,
+  mayHaveKey: boolean,
 ): FrameError | null {
   const targets = sendTargets(destination, declaresStream, broker);
-  return headerMatrices.SEND.findRefusal(frame, targets) ?? refuseQueueArguments(frame, targets, broker);
+  const matrix = mayHaveKey ? headerMatrices.SEND : keylessSendMatrix;
+  return matrix.findRefusal(frame, targets) ?? refuseQueueArguments(frame, targets, broker);
+}
+
+/** Like `refuseSendHeaders`, for a frame that may have a key and has no queue arguments. */
+export function refuseKeyHeaders(frame: HeaderSource, destination: string, broker: Destinations): FrameError | null {
+  return headerMatrices.SEND.findRefusal(frame, sendTargets(destination, false, broker));
 }
 
 /** For a SEND that the broker carries out itself. */

@@ -149,6 +149,10 @@ export const brokerFrames: readonly (readonly [frame: string, headers: readonly 
         'lockstep-copy-of',
         'Messages with a `duplicate-id` only: lets a client send the message again with the same headers.',
       ],
+      [
+        'lockstep-message-key',
+        'The [key](../clients/queues.md#keys) that the message has in this queue. SEND ignores it.',
+      ],
       ['x-stream-offset', 'For the reader of a [stream](../clients/streams.md): the same as `message-id`.'],
       ['gap', '`true` if this reader may have missed messages before this one.'],
       ['browser', '`end`: there are no more messages to browse.'],
@@ -166,6 +170,7 @@ export const brokerFrames: readonly (readonly [frame: string, headers: readonly 
       ['max-body-bytes', 'With `on-refusal`: `limits.bodyBytes`. A larger frame closes the connection.'],
       ['max-header-bytes', 'The same for `limits.headerBytes`.'],
       ['max-headers', 'The same for `limits.headers`.'],
+      ['lockstep-keys', 'With `on-refusal`: `true` if all members support keys, and the user is not restricted.'],
       ['failover', 'A URI with all nodes, for clients that support fail-over.'],
     ],
   ],
@@ -173,6 +178,11 @@ export const brokerFrames: readonly (readonly [frame: string, headers: readonly 
     'RECEIPT',
     [
       ['receipt-id', '`receipt` of the frame.'],
+      [
+        'lockstep-key-result',
+        'For a SEND with a [key](../clients/queues.md#keys): `stored`, `kept`, `removed`, `present`, `outdated` or `absent`.',
+      ],
+      ['lockstep-key-alias', 'With `kept`: the alias of the message that has the key, if it has one.'],
       ['x-stream-offset', 'For a SUBSCRIBE to a stream: the offset at which the reader starts.'],
       [
         'x-stream-origin',

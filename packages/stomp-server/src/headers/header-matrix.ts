@@ -4,7 +4,7 @@ import { sendKinds, subscriptionKinds } from './destination-kinds.ts';
 import type { KindDescription, SendKind, SubscriptionKind, Target } from './destination-kinds.ts';
 import type { HeaderSource } from './header-rule.ts';
 import type { HeaderRow } from './header-use.ts';
-import { sendRows } from './send-uses.ts';
+import { keyRows, sendRows } from './send-uses.ts';
 import { ackRows, nackRows, unsubscribeRows } from './settle-uses.ts';
 import { subscribeRows } from './subscribe-uses.ts';
 
@@ -68,9 +68,15 @@ export const headerMatrices: {
   readonly ACK: HeaderMatrix<SubscriptionKind>;
   readonly NACK: HeaderMatrix<SubscriptionKind>;
 } = {
-  SEND: new HeaderMatrix(sendKinds, [...sendRows, ...sendArgumentRows]),
+  SEND: new HeaderMatrix(sendKinds, [...sendRows, ...keyRows, ...sendArgumentRows]),
   SUBSCRIBE: new HeaderMatrix(subscriptionKinds, [...subscribeRows, ...subscribeArgumentRows]),
   UNSUBSCRIBE: new HeaderMatrix(subscriptionKinds, unsubscribeRows),
   ACK: new HeaderMatrix(subscriptionKinds, ackRows),
   NACK: new HeaderMatrix(subscriptionKinds, nackRows),
 };
+
+/** For the many SENDs that need not be searched for the headers of keys. */
+export const keylessSendMatrix: HeaderMatrix<SendKind> = new HeaderMatrix(sendKinds, [
+  ...sendRows,
+  ...sendArgumentRows,
+]);

@@ -9,6 +9,7 @@ import { jobHeaders } from './job-headers.ts';
 import { groupHeaders, routingHeaders, sendHeaders } from './send-headers.ts';
 import { streamLimitHeaders } from './stream-headers.ts';
 import { subscribeHeaders } from './subscribe-headers.ts';
+import { keyHeaders } from './key-headers.ts';
 
 type Treatments = Readonly<Record<SendKind, Treatment>>;
 
@@ -82,6 +83,21 @@ const jobCommand: Treatments = {
   jobCommand: obeyed,
   request: notStored,
 };
+
+const onlyQueues = refusedWith('Only the messages of queues have keys.');
+const keyed: Treatments = {
+  ...forMessages(onlyQueues),
+  queue: obeyed,
+  temporaryQueue: obeyed,
+  request: onlyQueues,
+  jobCommand: onlyQueues,
+};
+
+export const keyRows: readonly HeaderRow<SendKind>[] = rowsOf<typeof keyHeaders, SendKind>(keyHeaders, {
+  name: { example: 'k', treatments: keyed },
+  action: { example: 'replace', others: { 'lockstep-key': 'k' }, treatments: keyed },
+  alias: { example: 'a', others: { 'lockstep-key': 'k' }, treatments: keyed },
+});
 
 const { queueType } = subscribeHeaders;
 

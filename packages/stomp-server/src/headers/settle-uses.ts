@@ -25,6 +25,7 @@ const nackUses: Uses<typeof nackHeaders> = {
     { example: 'discard', treatments: removal },
     { example: 'dead-letter', treatments: removal },
     { example: 'release', treatments: removal },
+    { example: 'postpone', others: { delay: '100' }, treatments: removal },
   ],
   delayMs: { example: '1000', treatments: delay },
   isRequeued: { example: 'false', treatments: removal },

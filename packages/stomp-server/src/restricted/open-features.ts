@@ -62,7 +62,9 @@ const closedRows: ReadonlyMap<string, readonly HeaderRow<never>[]> = new Map(
 const trustedHeaders: readonly string[] = [
   ...brokerFrames
     .flatMap(([frame, headers]) => (frame === 'MESSAGE' ? headers.map(([name]) => name) : []))
-    .filter((name) => !NOT_STORED_NAMES.includes(name) && !openHeaders.SEND.includes(name)),
+    .filter((name) => !NOT_STORED_NAMES.includes(name) && !openHeaders.SEND.includes(name))
+    // It is never stored, and a consumer may send it on.
+    .filter((name) => name !== 'lockstep-message-key'),
   ...['JMSXUserID', '_AMQ_VALIDATED_USER', 'JMSReplyTo', 'original-user-id'],
 ];
 

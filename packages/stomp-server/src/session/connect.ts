@@ -126,7 +126,7 @@ const FAILOVER_BYTES_MAX = 1000;
 /**
  * Switches the writer to the negotiated version, and writes CONNECTED. It has `heart-beat` in every version, including
  * 1.0: `0,0` states explicitly that there is none. `limits`: given to a client that continues after refusals, because
- * a larger frame would end its connection.
+ * a larger frame would end its connection. Such a client also learns `mayUseKeys`.
  */
 export function writeConnected(
   writer: FrameWriter,
@@ -134,6 +134,7 @@ export function writeConnected(
   session: string,
   self: BrokerIdentity,
   limits: StompLimits | null = null,
+  mayUseKeys: boolean = false,
 ): void {
   const { version, heartBeat } = request;
   writer.version = version;
@@ -148,6 +149,7 @@ export function writeConnected(
     writer.number('max-body-bytes', limits.bodyBytes);
     writer.number('max-header-bytes', limits.headerBytes);
     writer.number('max-headers', limits.headers);
+    if (mayUseKeys) writer.header('lockstep-keys', 'true');
   }
   const failover = self.failover();
   if (Buffer.byteLength(failover) <= FAILOVER_BYTES_MAX) writer.header('failover', failover);

@@ -16,7 +16,7 @@ import { SubscribeHandler } from './subscribe/subscribe-handler.ts';
 import { findSessionObjection } from './subscribe/subscribe-plan.ts';
 import { TransactionHandler } from './transactions/transaction-handler.ts';
 
-import type { Effect, Refusal } from '@lockstep/core';
+import type { Effect, KeyResult, Refusal } from '@lockstep/core';
 
 import type { Access, Admission } from '../access.ts';
 import type { Frame, FrameWriter, StompError } from '../codec/index.ts';
@@ -26,6 +26,7 @@ import type { PendingBrokerRequest } from './pending-broker-request.ts';
 import type { SessionEvents, SessionOptions } from './session-context.ts';
 import type { WrittenMessages } from './subscribe/subscription.ts';
 import type { SessionBroker } from './names/host-broker.ts';
+import { writeKeyReceipt } from './keys/send-key.ts';
 
 /*
  * The life of a session:
@@ -438,7 +439,7 @@ export class Session {
     if (completions !== null && completions.size > 0) this.#runCompletion(reply.token, true);
     if (reply.start !== undefined && request.receipts !== null)
       writeStartReceipt(this.context.writer, request.receipts.shift()!, reply.start);
-    if (request.receipts !== null) this.#writeReceipts(request, request.receipts);
+    if (request.receipts !== null) this.#writeReceipts(request, request.receipts, reply.key);
     if (this.#phase === FINISHING && this.context.unanswered.count === 0) this.#finishWhenDone();
   }
 
@@ -481,11 +482,17 @@ export class Session {
   }
 
   /** The RECEIPT of a request that sends messages says why its sender was or is blocked. */
-  #writeReceipts({ command, destination, waitReason }: PendingBrokerRequest, receipts: readonly string[]): void {
+  #writeReceipts(
+    { command, destination, waitReason, hasReceipt }: PendingBrokerRequest,
+    receipts: string[],
+    key?: KeyResult,
+  ): void {
     const { broker, temporary, writer } = this.context;
     const sends = command === 'SEND' || command === 'COMMIT';
     const reason = sends ? (waitReason ?? broker.sendStatusOf(destination)?.reason) : undefined;
     const throttled = reason === undefined ? null : `${temporary.toClientName(destination)} ${reason}`;
+    if (key !== undefined && hasReceipt && command === 'SEND')
+      writeKeyReceipt(writer, receipts.shift()!, key, throttled);
     for (const receipt of receipts) writer.receipt(receipt, throttled);
   }
 
@@ -516,7 +523,8 @@ export class Session {
     this.#connecting = null;
     context.clientId = request.clientId;
     const limits = context.continuesAfterRefusals ? context.limits : null;
-    writeConnected(context.writer, request, context.id, this.#options.self, limits);
+    const mayUseKeys = context.restricted === null && context.broker.hasFeature('keys');
+    writeConnected(context.writer, request, context.id, this.#options.self, limits, mayUseKeys);
     context.events.onConnected?.(request.heartBeat);
   }
 

@@ -223,6 +223,8 @@ export function summary(request: Request): string {
     }
     case 'declareStream':
       return `declareStream ${request.destination}`;
+    case 'askKey':
+      return `askKey ${request.destination} ${request.key}`;
     case 'claim':
       return `claim ${request.clientId}`;
     case 'expireQueue':

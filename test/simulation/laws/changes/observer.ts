@@ -74,6 +74,7 @@ export class Observer {
       positions.set(destination, (positions.get(destination) ?? new Set<number>()).add(position));
     const queues = status.queueStatuses([...positions.keys()]).map(({ name, account, consumers, topic }) => {
       const { acknowledged = 0, autoAcknowledged = 0, forwarded = 0, moved = 0, purged = 0 } = account?.left ?? {};
+      const outdated = account?.left.outdated ?? 0;
       const kind = replica.state.declarations.get(name)?.kind ?? '';
       const endsWithClient = isTemporary(name) || /exclusive|auto-delete/.test(kind);
       const contents = {
@@ -81,7 +82,7 @@ export class Observer {
         positions: positions.get(name)!,
         entered: account?.entered ?? 0,
         // The broker moves the messages of `A::A` to `A` for the readers of a stream.
-        taken: acknowledged + autoAcknowledged + forwarded + (aliasTargetOf(name) === null ? 0 : moved),
+        taken: acknowledged + autoAcknowledged + forwarded + outdated + (aliasTargetOf(name) === null ? 0 : moved),
         purged,
         consumers,
         followsClients: endsWithClient || isJobQueue(name) || (topic ?? '').includes('ActiveMQ.'),

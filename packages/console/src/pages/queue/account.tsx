@@ -27,6 +27,7 @@ const reasons: Readonly<Record<LeaveReason, Omit<Row, 'messages'>>> = {
   displaced: { title: 'Displaced', meaning: 'destroyed to meet a limit', isDestroyed: true },
   dropped: { title: 'Dropped', meaning: 'destroyed after a NACK', isDestroyed: true },
   lost: { title: 'Lost', meaning: 'destroyed by a repair, because they were damaged', isDestroyed: true },
+  outdated: { title: 'Outdated', meaning: 'replaced or removed by their keys' },
 };
 
 const columns: readonly Column<Row>[] = [

@@ -52,8 +52,9 @@ export class BrowsedQueues implements CopySource {
       const { position, size, count, deadLetter, expiresAtMs, notBeforeMs } = queue.list;
       from = position + 1;
       const now = this.#context.options.wallMs();
-      const isLeftOut = notBeforeMs > now || (expiresAtMs !== 0 && expiresAtMs <= now);
-      const delivery = { position, destination, deadLetter, size, priority, expiresAtMs };
+      const { key } = queue.list.found;
+      const isLeftOut = key?.isOutdated === true || notBeforeMs > now || (expiresAtMs !== 0 && expiresAtMs <= now);
+      const delivery = { position, destination, deadLetter, key, size, priority, expiresAtMs };
       yield isLeftOut ? 2 : { ...delivery, redelivered: queue.foundWasDelivered, deliveryCount: count + 1 };
     }
   }

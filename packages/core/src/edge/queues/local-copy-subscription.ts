@@ -129,6 +129,7 @@ export class LocalCopySubscription {
       size,
       priority,
       deadLetter,
+      key: message.key,
       expiresAtMs,
       redelivered,
       deliveryCount,

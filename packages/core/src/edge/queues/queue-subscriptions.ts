@@ -2,7 +2,7 @@ import { isClientDestination } from '../../model/destinations/client-id.ts';
 import { isAuxiliaryKey } from '../../model/declaration-encoding.ts';
 import type { BrokerEffect, StoredDelivery } from '../../model/effects.ts';
 import { unpackDelivery } from '../../model/packed-delivery.ts';
-import type { QueueMessages } from '../../state/queues/queue-messages.ts';
+import type { Queue } from '../../state/queues/queue.ts';
 import type { SubscriptionDetails } from '../../model/status.ts';
 import { isInMemory } from '../../protocol/messages.ts';
 import type { AttachedConsumer, ConsumerKey, ConsumerRequest, MasterMessage } from '../../protocol/messages.ts';
@@ -241,21 +241,22 @@ export class QueueSubscriptions {
     effects: BrokerEffect[],
   ): void {
     let consumer: QueueSubscription | undefined;
-    let list: QueueMessages | undefined;
+    let queue: Queue | undefined;
     for (let i = 0; i < consumers.length; i++) {
       const key = consumers[i]!;
       if (consumer?.key !== key) {
         consumer = this.#byKey.get(key);
-        list = consumer === undefined ? undefined : this.#context.state.queues.get(consumer.destination)?.list;
+        queue = consumer === undefined ? undefined : this.#context.state.queues.get(consumer.destination);
       }
       if (consumer === undefined || !consumer.isReceiving) continue;
       const position = positions[i]! as StoredDelivery['position'];
       const size = sizes[i]!;
       const { deliveryCount, redelivered } = unpackDelivery(counts[i]!);
-      if (list === undefined || !list.find(position)) {
+      if (queue === undefined || !queue.list.find(position)) {
         this.#context.outbox.send({ type: 'undeliverable', consumer: key, position, size });
         continue;
       }
+      const { list } = queue;
       // Messages with a group or a delivery time usually arrive behind later ones.
       const isInTurn = list.group === 0 && list.notBeforeMs === 0;
       const comesLate = isInTurn && consumer.isOutOfOrder(list.priority, position);
@@ -272,6 +273,7 @@ export class QueueSubscriptions {
         size,
         priority: list.priority,
         deadLetter: list.deadLetter,
+        key: queue.keys === null ? undefined : list.found.key,
         expiresAtMs: list.expiresAtMs,
         redelivered: comesLate || redelivered,
         deliveryCount,

@@ -38,7 +38,7 @@ export type UnloggedStep =
   | { readonly type: 'reply'; readonly token: number; readonly refusal: Refusal | null }
   /** Answered once the master has published the messages. */
   | { readonly type: 'publish'; readonly token: number; readonly sends: readonly PendingTopicSend[] }
-  | Extract<Request, { type: 'subscribe' | 'unsubscribe' | 'endDurable' }>;
+  | Extract<Request, { type: 'subscribe' | 'unsubscribe' | 'endDurable' | 'askKey' }>;
 
 /**
  * A non-persistent SEND to a queue. It is answered once the master has accepted it for its log, so that its producer
@@ -222,12 +222,17 @@ export class EdgeSession {
   }
 
   /** Sends nothing for the token null, or after the end of the session. */
-  reply(token: number | null, refusal: Refusal | null, effects: BrokerEffect[], start?: Reply['start']): void {
+  reply(
+    token: number | null,
+    refusal: Refusal | null,
+    effects: BrokerEffect[],
+    details?: Pick<Reply, 'start' | 'key'>,
+  ): void {
     const explained = refusal === null ? null : this.#explain(refusal);
     if (token === this.lastSubscribe) this.lastSubscribe = refusal === null ? 'accepted' : 'refused';
     if (token === null || this.onReply?.(token, refusal) === false || this.hasEnded) return;
     const reply: Reply = { type: 'reply', session: this.id, token, refusal: explained };
-    effects.push(start === undefined ? reply : { ...reply, start });
+    effects.push(details === undefined ? reply : { ...reply, ...details });
   }
 
   /** The first refused message may have no reply of its own, so the refusals of later ones name its cause. */

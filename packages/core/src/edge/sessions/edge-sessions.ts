@@ -22,6 +22,8 @@ import { SessionSubscriptions } from './session-subscriptions.ts';
 import type { SessionSubscription } from './session-subscriptions.ts';
 import type { TopicSubscription } from '../topics/topic-subscription.ts';
 import { hasFeature } from '../../model/features.ts';
+import type { KeyResult } from '../../model/message-key.ts';
+import { askKey } from '../../state/keys/key-rules.ts';
 
 type SendRequest = Extract<Request, { type: 'send' }>;
 type SettleRequest = Extract<Request, { type: 'settle' }>;
@@ -166,6 +168,7 @@ export class EdgeSessions {
         return;
       case 'subscribe':
       case 'unsubscribe':
+      case 'askKey':
       case 'endDurable':
         this.#runInTurn(session, request, effects);
     }
@@ -182,12 +185,13 @@ export class EdgeSessions {
     if (session !== undefined) this.#subscriptions.recheckAccess(session);
   }
 
-  /** Completes all numbers up to `through`. `refusal` null: they took effect. `parts` belong to a transaction. */
+  /** Completes all numbers up to `through`. `refusal` null: they took effect. `parts` belong to a transaction, and `key` to a SEND. */
   completeNumbers(
     through: number,
     refusal: Refusal | null,
     parts: readonly TransactionPart[],
     effects: BrokerEffect[],
+    key?: KeyResult,
   ): void {
     for (let proposal = this.#sequence.take(through); proposal !== null; proposal = this.#sequence.take(through)) {
       if (proposal.type !== 'command') this.#completeSettlements(proposal, refusal === null, effects);
@@ -198,7 +202,7 @@ export class EdgeSessions {
           proposal.type === 'commit' && refusal === null
             ? withPositions(proposal.topicSends, parts, this.#parts.options)
             : null;
-        this.#completeRequest(proposal.session, refusal, sends, effects);
+        this.#completeRequest(proposal.session, refusal, sends, effects, key);
       }
     }
   }
@@ -456,11 +460,20 @@ export class EdgeSessions {
           if (refusal !== null) session.reply(token, refusal, effects);
         }
         return;
+      case 'askKey':
+        return this.#answerKey(session, step);
       case 'endDurable':
         return this.#subscriptions.endDurable(session, step);
       case 'unsubscribe':
         session.reply(this.#subscriptions.unsubscribe(session, step.subscription, token), null, effects);
     }
+  }
+
+  #answerKey(session: EdgeSession, { token, destination, key }: Extract<Request, { type: 'askKey' }>): void {
+    this.#parts.localCopies.whenSynced((effects) => {
+      const queue = this.#parts.state.queues.get(destination);
+      session.reply(token, null, effects, { key: askKey(queue, key) });
+    });
   }
 
   /** Publishes the messages; the last one answers the request. */
@@ -496,13 +509,14 @@ export class EdgeSessions {
     refusal: Refusal | null,
     topicSends: readonly PendingTopicSend[] | null,
     effects: BrokerEffect[],
+    key?: KeyResult,
   ): void {
     const token = session.takeLogged();
     if (refusal !== null) session.isRefused = !session.isIndependent;
     // The RECEIPT of a transaction also covers its topic messages.
     if (topicSends !== null && topicSends.length > 0 && !(session.hasGap && session.hasEnded))
       this.#publish(topicSends, session, token, true);
-    else session.reply(token, refusal, effects);
+    else session.reply(token, refusal, effects, key && { key });
     if (this.#sequence.accepted !== 0) session.answerAccepted(this.#sequence.accepted, effects);
     for (let step = session.takeDueStep(); step !== null; step = session.takeDueStep())
       this.#runStep(session, step, effects);

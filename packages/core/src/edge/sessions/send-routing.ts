@@ -79,7 +79,12 @@ export function splitSends(
   return { toLog, toTopics };
 }
 
-/** A duplicate id and a schedule promise something beyond the message, which the disks must keep. */
+/** A duplicate id, a schedule and a key promise something beyond the message, which the disks must keep. */
 export function needsNoDisk({ attributes }: NewMessage): boolean {
-  return attributes?.persistence === 'no' && attributes.duplicateId === '' && attributes.schedule === null;
+  return (
+    attributes?.persistence === 'no' &&
+    attributes.duplicateId === '' &&
+    attributes.schedule === null &&
+    attributes.key === undefined
+  );
 }

@@ -292,7 +292,9 @@ export class StreamReaders implements StreamWatcher {
     else yield* cursor.seek({ offset: point.position }, !point.isCertain);
     reader.isStarted = true;
     const origin = ports.state.messages.streams.offsets.currentOrigin;
-    session.reply(request.token, null, this.#effects, { offset: cursor.offset, isGap: cursor.isGap, origin });
+    session.reply(request.token, null, this.#effects, {
+      start: { offset: cursor.offset, isGap: cursor.isGap, origin },
+    });
   }
 
   #refusalOf(

@@ -380,8 +380,9 @@ export class QueueDispatch implements QueueListener {
     (this.#examinedLater ??= this.#createDelayed(null)).add(position, timeMs);
   }
 
-  /** False: the message has expired, and `Expiry` removes it; or it is delayed, and is examined again when due. */
+  /** False: the message is outdated or has expired, and will be removed; or it is delayed, and is examined again when due. */
   #isDeliverable({ position, notBeforeMs, expiresAtMs }: MessageListView): boolean {
+    if (this.queue.keys?.outdated.has(position) === true) return false;
     if (notBeforeMs === 0 && expiresAtMs === 0) return true;
     const nowMs = this.#context.now();
     if (expiresAtMs !== 0 && expiresAtMs <= nowMs) return false;

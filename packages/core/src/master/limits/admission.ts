@@ -420,5 +420,6 @@ export class CostAdmission {
 }
 
 function isAlike(one: SequencedMessage, other: SequencedMessage): boolean {
+  if (one.attributes?.key !== undefined || other.attributes?.key !== undefined) return false;
   return one.destination === other.destination && !one.attributes?.schedule && !other.attributes?.schedule;
 }

@@ -22,6 +22,8 @@ import { findNamesake, isJob, isScheduleRemoval } from '../../schedule/job.ts';
 import { Cost } from '../../state/limits/cost-account.ts';
 import {
   declarationBytesOf,
+  keyBytesOf,
+  keyIndexBytes,
   overheadBytesOf,
   recordOverheadBytes,
   scheduleNameBytesOf,
@@ -32,6 +34,7 @@ import { fullGrowth, growthOf, receiversOf, streamGrowthOf } from '../../state/s
 import { retainShare, streamShare } from './bounds.ts';
 import { keepsOut, removesOldest } from './queue-limits.ts';
 import { routedBrokers } from '../../state/messages/enqueue-message.ts';
+import type { MessageKey } from '../../model/message-key.ts';
 
 const noNames: readonly string[] = [];
 
@@ -114,6 +117,11 @@ export class NetCost {
     let recordBytes = 0;
     this.destination ||= destination;
     this.writtenBytes += size + count * recordOverheadBytes;
+    if (attributes?.key?.action === 'remove') {
+      this.isExchange ||= known?.keys?.positionOf(attributes.key.name) !== undefined;
+      return this;
+    }
+    if (attributes?.key !== undefined && !waits) this.#addKey(destination, attributes.key, host);
     if (attributes?.schedule?.named !== undefined) {
       const old = findNamesake(state.messages, destination, attributes);
       const isRemoval = isScheduleRemoval(attributes.schedule);
@@ -150,17 +158,20 @@ export class NetCost {
     const queue = state.queues.get(name);
     if (queue === undefined) return this;
     let [messages, bytes, recordBytes] = [0, 0, 0];
+    let keyBytes = 0;
     for (const position of positions) {
       if (!queue.list.find(position)) continue;
       const { size, isShared } = queue.list.found;
       messages++;
       bytes += size;
+      if (queue.keys !== null) keyBytes += keyBytesOf(queue.list.found.key);
       // Otherwise the workers of two subscriptions would each wait for the other to free the record.
       recordBytes += isShared ? Math.floor(size / state.messages.countHolders(position)) : size;
     }
     this.isExchange ||= messages > 0;
     this.all.addMessages(-messages, -recordBytes, queue.overheadBytes, 0);
     this.#hostOf(name)?.addMessages(-messages, -bytes, queue.overheadBytes, 0);
+    if (keyBytes > 0) for (const cost of [this.all, this.#hostOf(name)]) if (cost !== null) cost.heapBytes -= keyBytes;
     if (queue.isOfJobs) for (const cost of [this.all, this.#hostOf(name)]) cost?.addJobs(-messages);
     if (this.queues?.has(name) === true && options.policyOf(name).countsUnacknowledged)
       addAmount(this.queues, name, -messages, -bytes);
@@ -190,6 +201,15 @@ export class NetCost {
   waiveOpening(queue: string, bytes: number): void {
     this.all.addMessages(-1, 0, overheadBytesOf(queue), -1, queue);
     this.#hostOf(queue)?.addMessages(-1, -bytes, overheadBytesOf(queue), -1, queue);
+  }
+
+  #addKey(queue: string, key: MessageKey, host: Cost | null): void {
+    const { state, opening } = this.#ports;
+    const isOpening = opening.has(queue) || this.opened?.has(queue) === true;
+    const needsIndex = !state.queues.get(queue)?.keys && !isOpening;
+    const bytes = keyBytesOf(key) + (needsIndex ? keyIndexBytes : 0);
+    this.all.heapBytes += bytes;
+    if (host !== null) host.heapBytes += bytes;
   }
 
   #brokersFor({ destination, addressees }: PricedMessage): readonly string[] {

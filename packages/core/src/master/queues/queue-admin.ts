@@ -104,7 +104,8 @@ export class QueueAdmin {
       const deadLetter = stored && { ...stored, originalDestination: withoutBroker(stored.originalDestination) };
       const redelivered = found.foundWasDelivered;
       const { state } = this.#context.dispatcher.findHolder(found.list);
-      messages.push({ position, destination: queue, deadLetter, size, count, redelivered, state });
+      const { key } = found.list.found;
+      messages.push({ position, destination: queue, deadLetter, size, count, redelivered, state, ...(key && { key }) });
       next = position + 1;
     }
     return messages;

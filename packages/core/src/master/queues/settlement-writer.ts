@@ -51,6 +51,8 @@ export class SettlementWriter {
     consumer: DispatchConsumer | null,
   ): void {
     const queue = this.#ports.names.bytesOf(destination);
+    if (outcome === 'return' && delayMs !== undefined)
+      return writeDelays(out, queue, this.#ports.now() + delayMs, positions, 'postpone');
     if (outcome === 'ack' || outcome === 'discard' || outcome === 'return') {
       writeSettlementGroup(out, queue, outcomeCode[outcome], positions, 0, positions.length);
       return;

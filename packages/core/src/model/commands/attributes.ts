@@ -9,8 +9,10 @@ import {
 import type { MessageAttributes, MessageSchedule } from '../attributes.ts';
 import { ByteReader } from './byte-reader.ts';
 import { ByteWriter } from './byte-writer.ts';
+import { keyActions } from '../message-key.ts';
+import type { MessageKey } from '../message-key.ts';
 
-/** The first byte contains the flags of the fields that follow, in this order. */
+/** The first byte contains the flags of the fields that follow, in this order, except that the key comes first. */
 const field = {
   priority: 1,
   expires: 2,
@@ -19,8 +21,8 @@ const field = {
   persistence: 16,
   schedule: 32,
   scheduleName: 64,
+  key: 128,
 } as const;
-const allFields = 127;
 /** Maximum size of all fields without their texts. */
 const fieldBytesMax = 80;
 /** Reused by `encodeAttributes`, because a new writer allocates far more than attributes need. */
@@ -29,8 +31,9 @@ const encoded = new ByteWriter(4096);
 /** Returns the maximum size of `writeAttributes`. `ttlMs` must be 0. */
 export function attributesBytesMax(attributes: MessageAttributes | null): number {
   if (attributes === null) return 1;
-  const { group, duplicateId, schedule } = attributes;
-  const bytes = fieldBytesMax + 3 * (group.length + duplicateId.length + (schedule?.cron.length ?? 0));
+  const { group, duplicateId, schedule, key } = attributes;
+  const keyBytes = key === undefined ? 0 : fieldBytesMax + 3 * (key.name.length + key.alias.length);
+  const bytes = fieldBytesMax + keyBytes + 3 * (group.length + duplicateId.length + (schedule?.cron.length ?? 0));
   if (schedule?.named === undefined) return bytes;
   const { name, zone, digest } = schedule.named;
   return bytes + fieldBytesMax + 3 * (name.length + zone.length + digest.length);
@@ -43,17 +46,19 @@ export function writeAttributes(out: ByteWriter, attributes: MessageAttributes |
 }
 
 function writeFields(out: ByteWriter, attributes: MessageAttributes): void {
-  const { priority, expiresAtMs, ttlMs, group, groupSequence, duplicateId, persistence, schedule } = attributes;
+  const { priority, expiresAtMs, ttlMs, group, groupSequence, duplicateId, persistence, schedule, key } = attributes;
   assert(ttlMs === 0, 'a stored message must have an expiry time instead of a time to live');
   const hasGroup = group !== '' || groupSequence !== 0;
   out.byte(
     (priority === null ? 0 : field.priority) |
       (expiresAtMs === 0 ? 0 : field.expires) |
       (hasGroup ? field.group : 0) |
+      (key === undefined ? 0 : field.key) |
       (duplicateId === '' ? 0 : field.duplicateId) |
       (persistence === 'unsaid' ? 0 : field.persistence) |
       (schedule === null ? 0 : field.schedule | (schedule.named === undefined ? 0 : field.scheduleName)),
   );
+  if (key !== undefined) writeKey(out, key);
   if (priority !== null) out.byte(priority);
   if (expiresAtMs !== 0) out.number(expiresAtMs);
   if (hasGroup) {
@@ -71,6 +76,18 @@ function writeFields(out: ByteWriter, attributes: MessageAttributes): void {
   out.text(schedule.named.name);
   out.text(schedule.named.zone);
   out.text(schedule.named.digest);
+}
+
+function writeKey(out: ByteWriter, { action, name, alias }: MessageKey): void {
+  out.byte(keyActions.indexOf(action));
+  out.text(name);
+  out.text(alias);
+}
+
+function readKey(input: ByteReader): MessageKey {
+  const action = keyActions[input.byte()];
+  assert(action !== undefined, 'the key of a message has an unknown action');
+  return { action, name: input.text(), alias: input.text() };
 }
 
 /** A part of the bytes that are being read. */
@@ -101,7 +118,10 @@ function readDuplicateId(input: ByteReader, id: ByteRange | null): string {
 }
 
 function readFields(input: ByteReader, flags: number, id: ByteRange | null): MessageAttributes {
-  assert(flags <= allFields, `a message has the unknown attributes ${flags}`);
+  if (flags >= field.key) {
+    const key = readKey(input);
+    return Object.assign(readFields(input, flags - field.key, id), { key });
+  }
   const has = (one: number): boolean => (flags & one) !== 0;
   assert(has(field.schedule) || !has(field.scheduleName), 'only a schedule has a name');
   const priority = has(field.priority) ? input.byte() : null;
@@ -138,7 +158,8 @@ export function decodeAttributes(bytes: Uint8Array): MessageAttributes | null | 
   input.start(bytes);
   try {
     const attributes = readAttributes(input) ?? noAttributes;
-    return input.at === input.end ? attributes : undefined;
+    // A key does not leave its broker.
+    return input.at === input.end && attributes.key === undefined ? attributes : undefined;
   } catch (error) {
     if (error instanceof AssertionError) return undefined;
     throw error;

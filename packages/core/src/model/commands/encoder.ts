@@ -120,10 +120,11 @@ export function writeDelays(
   queue: Uint8Array,
   notBeforeMs: number,
   positions: readonly number[],
+  outcome: 'delay' | 'postpone' = 'delay',
 ): void {
   if (positions.length === 0) return;
   out.prefixed(queue);
-  out.byte(outcomeCode.delay);
+  out.byte(outcomeCode[outcome]);
   out.number(notBeforeMs);
   writeRuns(out, positions, 0, positions.length);
 }

@@ -79,6 +79,8 @@ export type SequencedType = (typeof commandType)[
  *
  * From feature level 5 on: `remove`: like `discard`, with the index of a `LeaveReason`. `lose`: the delivery that the
  * next group counts has ended with a lost connection.
+ *
+ * From feature level 8 on: `postpone`: like `return`, and the next delivery waits for the time in the command.
  */
 export const outcomeCode = {
   ack: 0,
@@ -90,9 +92,10 @@ export const outcomeCode = {
   expire: 6,
   remove: 7,
   lose: 8,
+  postpone: 9,
 } as const;
 export type SettlementOutcome = keyof typeof outcomeCode;
 export type OutcomeCode = (typeof outcomeCode)[SettlementOutcome];
 
 /** Number of outcomes. Their codes are 0 to `outcomeCount` − 1. */
-export const outcomeCount = 9;
+export const outcomeCount = 10;

@@ -36,7 +36,7 @@ export function readSettlements(input: ByteReader, names: DestinationNames, sink
     assert(outcome < outcomeCount, `a settle command holds the unknown outcome ${outcome}`);
     const isDead = outcome === outcomeCode['dead-letter'] || outcome === outcomeCode.expire;
     const dead = isDead ? { to: names.read(input), reason: names.read(input) } : null;
-    const notBeforeMs = outcome === outcomeCode.delay ? input.number() : 0;
+    const notBeforeMs = outcome === outcomeCode.delay || outcome === outcomeCode.postpone ? input.number() : 0;
     sink.group(queue, outcome as OutcomeCode, dead, notBeforeMs, readRemoval(input, outcome));
     readRuns(input, sink);
   }
@@ -61,7 +61,7 @@ export function findUnknownOutcome(input: ByteReader): number | null {
       input.skip(input.number());
       input.skip(input.number());
     }
-    if (outcome === outcomeCode.delay) input.number();
+    if (outcome === outcomeCode.delay || outcome === outcomeCode.postpone) input.number();
     if (outcome === outcomeCode.remove && input.byte() >= leaveReasons.length) return outcome;
     for (let numbers = 2 * input.number(); numbers > 0; numbers--) input.number();
   }

@@ -5,6 +5,7 @@ import { isTopicSource } from '../../model/declarations.ts';
 import type { Declaration } from '../../model/declarations.ts';
 import { splitComposite } from '../../model/destinations/composite.ts';
 import { hasWildcard } from '../../model/destinations/destination-pattern.ts';
+import type { KeyNames } from '../../model/message-key.ts';
 
 /**
  * Approximate size of a message in the log besides its header block and body. Counting it limits empty messages too.
@@ -65,9 +66,24 @@ export function scheduleNameBytesOf(key: string): number {
   return 320 + 2 * key.length;
 }
 
+/** The `KeyIndex` of a queue, without its entries. */
+export const keyIndexBytes = 1024;
+
+/** Approximate memory in bytes for the key of a message, with its entries in the `KeyIndex`. */
+export function keyBytesOf(key: KeyNames | undefined): number {
+  return key === undefined ? 0 : 56 + keyNameBytesOf(key.name) + keyNameBytesOf(key.alias);
+}
+
+function keyNameBytesOf(name: string): number {
+  if (name === '') return 0;
+  return 80 + (/^[ -~]*$/.test(name) ? name.length : 2 * name.length);
+}
+
 /** Approximate memory in bytes for a message of an import, which is a `TransactionPart` until the import ends. */
 export function importedHeapBytesOf(attributes: MessageAttributes | null | undefined): number {
-  return 96 + (attributes ? 104 + attributes.group.length + attributes.duplicateId.length : 0);
+  return (
+    96 + (attributes ? 104 + attributes.group.length + attributes.duplicateId.length + keyBytesOf(attributes.key) : 0)
+  );
 }
 
 /** Approximate memory in bytes for the state of that many messages and queues. */

@@ -60,8 +60,9 @@ function* streamMessages({ queues, links, copies, messages: { streams } }: Repli
 }
 
 function describeFound({ name: destination, list }: Queue): LiveMessage {
-  const { position, size, count, deadLetter, notBeforeMs } = list;
-  return { position, destination, size, count, deadLetter, notBeforeMs };
+  const { position, size, count, deadLetter, notBeforeMs, key } = list.found;
+  const message = { position, destination, size, count, deadLetter, notBeforeMs };
+  return key === undefined ? message : { ...message, key };
 }
 
 /** Describes a queue message that is bound to a link. */

@@ -3,6 +3,7 @@ import type { MessageAttributes } from '../../model/attributes.ts';
 import type { DeadLetter } from '../../model/effects.ts';
 import type { MessageTraits } from './message-traits.ts';
 import { TraitColumns } from './trait-columns.ts';
+import type { StoredKey } from '../../model/message-key.ts';
 
 /** Size of an empty slot, whose message was removed. */
 export const removedSlot = 0xffff_ffff;
@@ -110,6 +111,16 @@ export class MessageChunk {
     return this.#traits?.group(slot) ?? 0;
   }
 
+  /** By slot; null: no message has one. A key is no trait, because it does not follow its message out of the queue. */
+  get keys(): readonly (StoredKey | undefined)[] | null {
+    return this.#traits?.keys ?? null;
+  }
+
+  setKey(slot: number, key: StoredKey | undefined): void {
+    this.#traits ??= new TraitColumns(this.capacity);
+    this.#traits.setKey(slot, key);
+  }
+
   /** Returns all traits of the message; null: it has none. */
   traits(slot: number): MessageTraits | null {
     const traits = this.#traits;
@@ -211,12 +222,14 @@ export class MessageChunk {
   /** Appends the live messages of another chunk from `slot` on, with their notes. The other chunk is not changed. */
   appendLive(from: MessageChunk, slot: number): void {
     const notes = from.#notes;
+    const { keys } = from;
     // Notes of an earlier mastership would delete those of the present one.
     const hasNotes = notes !== null && (this.#notes === null || this.#notes.mastership <= notes.mastership);
     for (let i = slot; i < from.used; i++) {
       const size = from.sizes[i]!;
       if (size === removedSlot) continue;
       this.append(from.positions[i]!, size, from.counts[i]!, from.traits(i));
+      if (keys?.[i] !== undefined) this.setKey(this.used - 1, keys[i]);
       // A message that was never delivered has a holder too while an operator's command or its expiry is in flight.
       if (hasNotes && (notes.holders[i] !== 0 || notes.deliveryNumbers[i] !== 0)) {
         this.noteDelivery(this.used - 1, notes.mastership, notes.holders[i]!, notes.deliveryNumbers[i]!);

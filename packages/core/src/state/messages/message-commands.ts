@@ -24,6 +24,8 @@ import { ReconciliationEnd } from '../recovery/recovery-history.ts';
 import type { ReplicatedState } from '../replicated-state.ts';
 import type { LostEntries } from '../recovery/lost-entries.ts';
 import { MissingCounter, Settler } from '../queues/settler.ts';
+import type { KeyResult, MessageKey } from '../../model/message-key.ts';
+import { findUnchanged, freeKey, giveKey } from '../keys/key-rules.ts';
 
 /**
  * Applies the commands that add and settle messages, one by one, in transactions or as an import. `sequence` is that of a
@@ -46,14 +48,20 @@ export class MessageCommands {
     this.#missingCounter = new MissingCounter(state.messages, lost);
   }
 
-  enqueue(position: LogPosition, input: ByteReader): void {
+  /** Returns a result if the message has a key. */
+  enqueue(position: LogPosition, input: ByteReader): KeyResult | undefined {
     const state = this.#state;
     input.byte();
     const timestampMs = (state.loggedMs = input.number());
     state.messages.streams.noteMessageTime(position, timestampMs);
     const attributes = readAttributes(input, this.#id);
     const destination = this.#names.read(input);
-    if (this.#id.length > 0 && !this.#isFirst(destination, timestampMs, input.bytes, this.#id)) return;
+    if (attributes?.key !== undefined && !this.#isJob(destination, attributes)) {
+      const part = { position, destination, size: readContentSize(input), timestampMs, attributes };
+      state.messages.retain(position);
+      return this.#applyKeyed(part, attributes.key, input.bytes, this.#id);
+    }
+    if (this.#id.length > 0 && !this.#isFirst(destination, timestampMs, input.bytes, this.#id)) return undefined;
     const priority = attributes?.priority ?? defaultPriority;
     const size = readContentSize(input);
     const traits = traitsOf(attributes, timestampMs);
@@ -63,6 +71,30 @@ export class MessageCommands {
         : enqueueMessage(state, destination, priority, position, size, flagsOf(attributes), traits, timestampMs);
     if (isKept) state.messages.retain(position);
     else this.#lost.addUnkept(position);
+    return undefined;
+  }
+
+  /**
+   * Applies a SEND with a key, whose record is retained. `id`: the place of its duplicate id in `bytes`. Only a SEND that
+   * changes the queue leaves its id, so a duplicate knows the result of its original.
+   */
+  #applyKeyed(part: TransactionPart, key: MessageKey, bytes: Uint8Array, id: ByteRange): KeyResult {
+    const { messages, duplicateIds } = this.#state;
+    const { destination, position, timestampMs } = part;
+    const queue = messages.queues.get(destination);
+    const changed: KeyResult = { outcome: key.action === 'remove' ? 'removed' : 'stored' };
+    const unchanged = findUnchanged(messages.keys, queue, key);
+    if (unchanged !== null) {
+      messages.release(position);
+      this.#lost.addUnkept(position);
+      const text = decodeText(bytes.subarray(id.from, id.from + id.length));
+      return duplicateIds.isDuplicate({ destination, id: text, timestampMs }) ? changed : unchanged;
+    }
+    const isFirst = id.length === 0 || this.#isFirst(destination, timestampMs, bytes, id);
+    if (isFirst) freeKey(messages.keys, queue, key);
+    if (isFirst && key.action !== 'remove') this.#enqueuePart(part, 0, partTraits(part));
+    else messages.release(position);
+    return changed;
   }
 
   settle(input: ByteReader): void {
@@ -108,6 +140,11 @@ export class MessageCommands {
     readSettlements(input, this.#names, this.#settler);
     return parts.map((part) => {
       const { destination, timestampMs, attributes } = part;
+      if (attributes?.key !== undefined && !this.#isJob(destination, attributes)) {
+        const bytes = encodeText(attributes.duplicateId);
+        this.#applyKeyed(part, attributes.key, bytes, { from: 0, length: bytes.length });
+        return part;
+      }
       const id = attributes?.duplicateId ? encodeText(attributes.duplicateId) : null;
       if (id === null || this.#isFirst(destination, timestampMs, id, { from: 0, length: id.length })) {
         this.#enqueuePart(part, 0, traitsOf(attributes, timestampMs));
@@ -199,6 +236,8 @@ export class MessageCommands {
       attributes !== null && this.#isJob(destination, attributes)
         ? addJob(messages, destination, position, size, timestampMs, attributes)
         : enqueueMessage(this.#state, destination, priority, position, size, counts, traits, timestampMs, brokers);
+    if (attributes?.key !== undefined)
+      giveKey(messages.keys, messages.queues.get(destination), position, attributes.key);
     if (isKept) return true;
     messages.release(position);
     this.#lost.addUnkept(position);

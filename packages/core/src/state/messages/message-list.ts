@@ -14,6 +14,7 @@ import {
   lostConnectionUnit,
 } from './message-chunk.ts';
 import type { MessageTraits } from './message-traits.ts';
+import type { StoredKey } from '../../model/message-key.ts';
 
 /**
  * Epochs with which all lists of a state compare their chunks. So the start of a snapshot or a mastership needs no pass
@@ -31,7 +32,7 @@ export interface Epochs {
 /** A list for those who change no replicated part of it. */
 export type MessageListView = Omit<
   MessageList,
-  'insert' | 'removeFound' | 'setCount' | 'setNotBefore' | 'setReturned' | 'countLostConnection'
+  'insert' | 'removeFound' | 'setCount' | 'setKey' | 'setNotBefore' | 'setReturned' | 'countLostConnection'
 >;
 
 const firstCapacity = 8;
@@ -201,7 +202,7 @@ export class MessageList {
     return this.#chunk.notBeforeMs(this.#slot);
   }
 
-  /** True if the message, or one in the same chunk, may have an expiry or delivery time. */
+  /** True if the message, or one in the same chunk, may have an expiry or delivery time, or be outdated. */
   get mayHaveTimes(): boolean {
     return this.#chunk.hasTimes;
   }
@@ -235,6 +236,10 @@ export class MessageList {
     return this.#chunk.group(this.#slot);
   }
 
+  get key(): StoredKey | undefined {
+    return this.#chunk.keys?.[this.#slot];
+  }
+
   get deadLetter(): DeadLetter | null {
     return this.#chunk.deadLetter(this.#slot);
   }
@@ -263,6 +268,10 @@ export class MessageList {
   /** Notes that the delivery which is counted next has ended with a lost connection. */
   countLostConnection(): void {
     if (this.count < deliveriesMax) this.#writableFound().counts[this.#slot]! += lostConnectionUnit;
+  }
+
+  setKey(key: StoredKey | undefined): void {
+    this.#writableFound().setKey(this.#slot, key);
   }
 
   /** Sets the earliest delivery time; 0: no restriction. */

@@ -17,6 +17,7 @@ import { CostAccount } from '../limits/cost-account.ts';
 import type { LeaveReason } from '../../model/queue-account.ts';
 import type { QueueAccounts } from '../queues/queue-accounts.ts';
 import { StreamStore } from '../streams/stream-store.ts';
+import { MessageKeys } from '../keys/message-keys.ts';
 
 /** Totals of a state, updated with each change. */
 class LiveCounts {
@@ -102,6 +103,7 @@ export class MessageStore {
   readonly accounts: QueueAccounts;
   readonly costs: CostAccount = new CostAccount();
   readonly scheduleNames: ScheduleNames = new ScheduleNames(this.costs);
+  readonly keys: MessageKeys = new MessageKeys(this.costs);
   readonly forwardWays: ForwardWays = new ForwardWays(this.costs);
   readonly lateArrivals: LateArrivals;
   readonly #onRareChange: () => void;
@@ -201,6 +203,7 @@ export class MessageStore {
     this.#counts.change(-1);
     if (!found.isShared) this.costs.all.bytes -= found.size;
     if (found.expiresAtMs !== 0) this.#countExpiring(queue, -1);
+    if (queue.keys !== null) this.keys.setFound(queue, undefined);
     if (queue.isOfJobs) this.scheduleNames.deleteAt(found.position);
     if (queue.isForward) this.#countForward(found.position, found.size, found.traits!.forward!, -1);
     this.changes.note(queue);

@@ -2,9 +2,10 @@ import type { DeadLetter } from '../../model/effects.ts';
 import { noTraits } from './message-traits.ts';
 import type { MessageTraits } from './message-traits.ts';
 import type { Forward, ForwardWay } from '../../links/forwarded-message.ts';
+import type { StoredKey } from '../../model/message-key.ts';
 
 /**
- * The traits of a chunk's messages, with one array per kind. An array is allocated with the first message that needs
+ * The traits and keys of a chunk's messages, with one array per kind. An array is allocated with the first message that needs
  * it.
  */
 export class TraitColumns {
@@ -13,6 +14,9 @@ export class TraitColumns {
   #expires: Float64Array | null = null;
   #notBefore: Float64Array | null = null;
   #groups: Uint32Array | null = null;
+  #keys: (StoredKey | undefined)[] | null = null;
+  /** Some message is, or was, outdated. */
+  #hasOutdated = false;
   /** These three hold the fields of `Forward`. */
   #ways: (ForwardWay | undefined)[] | null = null;
   #numbers: Float64Array | null = null;
@@ -30,6 +34,8 @@ export class TraitColumns {
     copy.#expires = this.#expires?.slice() ?? null;
     copy.#notBefore = this.#notBefore?.slice() ?? null;
     copy.#groups = this.#groups?.slice() ?? null;
+    copy.#keys = this.#keys?.slice() ?? null;
+    copy.#hasOutdated = this.#hasOutdated;
     copy.#ways = this.#ways?.slice() ?? null;
     copy.#numbers = this.#numbers?.slice() ?? null;
     copy.#arrivals = this.#arrivals?.slice() ?? null;
@@ -46,9 +52,21 @@ export class TraitColumns {
     this.#earliestExpiryMs = timeMs;
   }
 
-  /** True if some message has, or had, an expiry or delivery time. */
+  /** True if some message has, or had, an expiry or delivery time. That of an outdated message is over. */
   get hasTimes(): boolean {
-    return this.#expires !== null || this.#notBefore !== null;
+    return this.#expires !== null || this.#notBefore !== null || this.#hasOutdated;
+  }
+
+  /** By slot; null: no message has one. */
+  get keys(): readonly (StoredKey | undefined)[] | null {
+    return this.#keys;
+  }
+
+  setKey(slot: number, key: StoredKey | undefined): void {
+    // oxlint-disable-next-line unicorn/no-new-array -- a queue that runs empty needs one for each message, and `Array.from` is slow
+    this.#keys ??= new Array<StoredKey | undefined>(this.#capacity);
+    this.#keys[slot] = key;
+    this.#hasOutdated ||= key?.isOutdated === true;
   }
 
   deadLetter(slot: number): DeadLetter | null {
@@ -77,7 +95,7 @@ export class TraitColumns {
     if (this.#notBefore !== null) this.#notBefore[slot] = timeMs;
   }
 
-  /** Sets all traits of a slot; null: it has none. */
+  /** Sets all traits of a slot; null: it has none. It has no key afterwards. */
   put(slot: number, traits: MessageTraits | null): void {
     const { deadLetter, expiresAtMs, notBeforeMs, group, forward } = traits ?? noTraits;
     if (deadLetter !== null) this.#deadLetters ??= Array.from({ length: this.#capacity }, () => null);
@@ -89,6 +107,7 @@ export class TraitColumns {
     if (this.#deadLetters !== null) this.#deadLetters[slot] = deadLetter;
     if (this.#expires !== null) this.#expires[slot] = expiresAtMs;
     if (this.#groups !== null) this.#groups[slot] = group;
+    if (this.#keys !== null) this.#keys[slot] = undefined;
     if (forward !== undefined) this.#putForward(slot, forward);
     else if (this.#ways !== null) this.#ways[slot] = undefined;
     this.setNotBefore(slot, notBeforeMs);
@@ -105,6 +124,7 @@ export class TraitColumns {
 
   /** Moves the slots from `slot` to `used` up by one. */
   shift(slot: number, used: number): void {
+    this.#keys?.copyWithin(slot + 1, slot, used);
     this.#ways?.copyWithin(slot + 1, slot, used);
     this.#numbers?.copyWithin(slot + 1, slot, used);
     this.#arrivals?.copyWithin(slot + 1, slot, used);

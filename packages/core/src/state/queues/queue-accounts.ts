@@ -141,6 +141,7 @@ export function emptyAccount(epoch: number = 0): OpenAccount {
     displaced: 0,
     dropped: 0,
     lost: 0,
+    outdated: 0,
   };
   return { entered: 0, left, isUsed: false, epoch };
 }

@@ -4,6 +4,7 @@ import type { DeadLetter } from '../../model/effects.ts';
 import { MessageList } from '../messages/message-list.ts';
 import type { Epochs, MessageListView } from '../messages/message-list.ts';
 import type { MessageTraits } from '../messages/message-traits.ts';
+import type { StoredKey } from '../../model/message-key.ts';
 
 export interface QueueEpochs extends Epochs {
   /** The snapshot that has yet to capture some queues; null: there is none. */
@@ -188,6 +189,12 @@ export class QueueMessages {
   countLostConnection(): void {
     this.#beforeChange();
     this.#found.countLostConnection();
+  }
+
+  /** Only for `MessageKeys`, which keeps the index and the costs right. */
+  setKey(key: StoredKey | undefined): void {
+    this.#beforeChange();
+    this.#found.setKey(key);
   }
 
   /** Sets the earliest delivery time; 0: no restriction. */

@@ -91,7 +91,7 @@ export class QueueTraffic {
     if (this.#time.isCounting) this.#meterOf(reason).count(this.#time);
   }
 
-  /** Counts since this object exists. `removed` includes `moved`, which are in another queue now, and `destroyed`. */
+  /** Counts since this object exists. `removed` includes `moved`, which are in another queue now or outdated, and `destroyed`. */
   get totals(): Readonly<Record<'added' | 'removed' | 'moved' | 'destroyed', number>> {
     const [moved, destroyed] = [this.#moved?.total ?? 0, this.#destroyed?.total ?? 0];
     const removed = (this.#consumed?.total ?? 0) + moved + destroyed;
@@ -110,7 +110,7 @@ export class QueueTraffic {
   }
 
   #meterOf(reason: LeaveReason | null): Meter {
-    if (reason === 'deadLettered' || reason === 'moved') return (this.#moved ??= new Meter());
+    if (reason === 'deadLettered' || reason === 'moved' || reason === 'outdated') return (this.#moved ??= new Meter());
     const isDestroyed = reason !== 'acknowledged' && reason !== null && destroyingReasons.includes(reason);
     return isDestroyed ? (this.#destroyed ??= new Meter()) : (this.#consumed ??= new Meter());
   }

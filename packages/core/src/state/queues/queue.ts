@@ -20,6 +20,7 @@ import { QueueTraffic } from './queue-traffic.ts';
 import type { TrafficTime } from './queue-traffic.ts';
 import type { Cost, CostAccount } from '../limits/cost-account.ts';
 import { overheadBytesOf } from '../limits/costs.ts';
+import type { KeyIndex } from '../keys/key-index.ts';
 
 /**
  * Notifies the dispatcher of a queue's changes, on the master alone. Each call except `onAdded` and
@@ -66,6 +67,8 @@ export class Queue {
   paused = false;
   /** The number of its messages with an expiry time. */
   expiring = 0;
+  /** Null: none of its messages has a key. */
+  keys: KeyIndex | null = null;
   /** See `QueueChanges`. */
   changedInRound = 0;
   /** What each of its messages needs in the log besides its size. */

@@ -67,8 +67,12 @@ export class Settler implements SettlementSink {
       // The client that held it may be gone, and no other trace of the delivery exists.
       if (this.#refusing === 'sequenced') queue.list.setReturned();
       queue.listener?.onUnchanged();
-    } else if (this.#outcome === outcomeCode.return) {
+    } else if (this.#removal === null && queue.keys?.outdated.has(position) === true) {
+      // Its holder has given it up. As a dead letter, it could be retried after its successor.
+      this.#messages.dropFound(queue, 'outdated');
+    } else if (this.#outcome === outcomeCode.return || this.#outcome === outcomeCode.postpone) {
       this.#messages.counts.change(0);
+      if (this.#outcome === outcomeCode.postpone) queue.list.setNotBefore(this.#notBeforeMs);
       queue.list.setReturned();
       queue.listener?.onRequeued();
     } else if (this.#removal !== null) this.#messages.dropFound(queue, isJobQueue(queue.name) ? null : this.#removal);

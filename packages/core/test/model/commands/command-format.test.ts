@@ -81,7 +81,7 @@ t.test('a truncated or unknown command stops the replica with an error', async (
   t.throws(() => apply(2, 77), { name: 'AssertionError', message: 'the command at 9 has the unknown type 77' });
   t.throws(() => apply(2), { name: 'AssertionError' });
   t.throws(() => apply(2, 2, 0, 5, 200), { name: 'AssertionError' });
-  t.throws(() => apply(2, 3, 1, 65, 9, 1, 2, 0), { name: 'AssertionError', message: /unknown outcome 9/ });
+  t.throws(() => apply(2, 3, 1, 65, 10, 1, 2, 0), { name: 'AssertionError', message: /unknown outcome 10/ });
   t.throws(() => apply(2, 5, 1), { name: 'AssertionError', message: /1 parts, but 0 arrived/ });
 });
 

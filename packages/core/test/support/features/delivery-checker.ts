@@ -55,6 +55,7 @@ export class DeliveryChecker {
       const isMarked = copy.had || (copy.isDead && delivery.redelivered);
       require(delivery.redelivered === isMarked, `${what}: the redelivered mark is wrong`);
       require((delivery.message.deadLetter !== null) === copy.isDead, `${what}: the dead letter properties are wrong`);
+      require(delivery.message.attributes?.key?.name === copy.keys[0], `${what}: the key is wrong`);
       this.#checkGroup(one, copy, what);
       copy.holder = one;
       one.held.push({ tag: delivery.tag, position: delivery.message.position, body, copy, waited: null });

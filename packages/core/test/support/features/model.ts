@@ -1,4 +1,5 @@
 import { dead, isTopic, isMatch, policyOf, selects } from './rules.ts';
+import type { KeyResult, MessageKey } from '../../../src/index.ts';
 
 /** A message in one queue. */
 export interface Copy {
@@ -24,6 +25,9 @@ export interface Copy {
   /** It has been delivered. */
   had: boolean;
   isDead: boolean;
+  /** Its key and its alias, while it is current. */
+  keys: readonly string[];
+  isOutdated: boolean;
   holder: Subscription | null;
   /** The ownership of its group when it was delivered. */
   ownership: GroupOwnership | null;
@@ -126,6 +130,7 @@ export interface Sent {
   readonly ttlMs: number;
   readonly delayMs: number;
   readonly persistence: 'yes' | 'no' | 'unsaid';
+  readonly key: MessageKey | undefined;
 }
 
 export type Outcome = 'ack' | 'discard' | 'requeue' | 'delay' | 'dead-letter' | 'return';
@@ -147,6 +152,9 @@ export class Model {
   readonly owners: Set<string> = new Set();
   /** By queue and name of the group. */
   readonly ownerships: Map<string, GroupOwnership> = new Map();
+  /** The bodies of the outdated messages that the master has had to remove. */
+  readonly #outdated = new Set<string>();
+  #masterSince = -Infinity;
   #jobs: Job[] = [];
   #order = 0;
 
@@ -155,8 +163,37 @@ export class Model {
     return copies.sort((a, b) => b.priority - a.priority || a.order - b.order);
   }
 
+  #withKey(queue: string, { name, alias }: MessageKey): Copy[] {
+    return this.in(queue).filter(({ keys }) => keys.includes(name) || keys.includes(alias));
+  }
+
+  /** The answer that a SEND with the key would get now. */
+  outcomeOf(queue: string, key: MessageKey): KeyResult['outcome'] {
+    const exists = this.#withKey(queue, key).length > 0;
+    if (key.action === 'remove') return exists ? 'removed' : 'absent';
+    return exists && key.action === 'keep' ? 'kept' : 'stored';
+  }
+
+  /** A new master removes an outdated message at its next attempt, if a node may have held it at the first. */
+  mayLinger(body: string): boolean {
+    return this.#outdated.has(body) && this.now < this.#masterSince + 250;
+  }
+
+  /** True: the new message is stored. */
+  #applyKey(queue: string, key: MessageKey): boolean {
+    const outcome = this.outcomeOf(queue, key);
+    for (const copy of outcome === 'kept' ? [] : this.#withKey(queue, key)) {
+      Object.assign(copy, { keys: [], isOutdated: true });
+      if (copy.holder !== null) continue;
+      this.#outdated.add(copy.body);
+      this.#remove(copy);
+    }
+    return outcome === 'stored';
+  }
+
   /** Sends to each part of a composite destination. Queues share one message, and each topic gets its own. */
   send(destination: string, body: string, sent: Sent, from: Sender): void {
+    if (sent.key !== undefined && !this.#applyKey(destination, sent.key)) return;
     const order = ++this.#order;
     const shared = { ...sent, isShared: destination.includes(',') };
     const expiresAt = sent.ttlMs === 0 ? Infinity : this.now + sent.ttlMs;
@@ -213,6 +250,8 @@ export class Model {
       lost: 0,
       had: false,
       isDead: false,
+      keys: sent.key === undefined ? [] : [sent.key.name, sent.key.alias || sent.key.name],
+      isOutdated: false,
       holder: null,
       ownership: null,
     };
@@ -247,7 +286,7 @@ export class Model {
     if (copy === null || !this.copies.includes(copy) || copy.holder === null) return;
     copy.holder = null;
     copy.had = true;
-    if (outcome === 'ack' || outcome === 'discard') return this.#remove(copy);
+    if (outcome === 'ack' || outcome === 'discard' || copy.isOutdated) return this.#remove(copy);
     if (outcome === 'return') return;
     copy.count++;
     if (outcome === 'lost') copy.lost++;
@@ -270,7 +309,7 @@ export class Model {
 
   #moveToDeadLetters(copy: Copy): void {
     if (hasNoDeadLetter(copy)) return this.#remove(copy);
-    Object.assign(copy, { queue: dead, isDead: true, expiresAt: Infinity, notBefore: 0 });
+    Object.assign(copy, { queue: dead, isDead: true, keys: [], expiresAt: Infinity, notBefore: 0 });
   }
 
   isExpired(copy: Copy): boolean {
@@ -362,6 +401,7 @@ export class Model {
 
   /** Groups keep their owners only while these have messages of them. */
   masterChanged(): void {
+    this.#masterSince = this.now;
     for (const one of this.subscriptions) {
       delete one.timeout;
       for (const held of one.held) Object.assign(held, { isReported: true, isKept: false });

@@ -35,6 +35,8 @@ export class Scenario {
   readonly #begun = new Set<string>();
   /** The expected refusal, or null, of each request without a reply, by token. */
   readonly #asked = new Map<number, string | null>();
+  /** The expected outcomes of the SENDs with keys, by token. */
+  readonly #keyOutcomes = new Map<number, string>();
   #token = 0;
   #subscription = 0;
   #bodies = 0;
@@ -140,8 +142,17 @@ export class Scenario {
     const body = `${++this.#bodies}${kind}`;
     const schedule = delayMs === 0 ? null : { delayMs, periodMs: 0, repeat: 0, cron: '' };
     const groupSequence = closes ? -1 : 0;
-    const message = newMessage(body, { priority, group, groupSequence, ttlMs, schedule, persistence });
-    const model = { priority, group, closes, ttlMs, delayMs: schedule?.delayMs ?? 0, persistence };
+    const key = !isLimited && /^\/queue\/\w+$/.test(destination) ? sent.key : undefined;
+    const message = newMessage(body, {
+      priority,
+      group,
+      groupSequence,
+      ttlMs,
+      schedule,
+      persistence,
+      ...(key && { key }),
+    });
+    const model = { priority, group, closes, ttlMs, delayMs: schedule?.delayMs ?? 0, persistence, key };
     return { body, destination, message, model, by };
   }
 
@@ -151,6 +162,7 @@ export class Scenario {
     const isFull = destination === '/queue/short' && this.#model.in(destination).length >= 3;
     this.#ask(by, { type: 'send', session: sessionId(session), destination, message }, isFull ? 'queue-full' : null);
     if (isFull) return this.#end(by, 'clean');
+    if (model.key !== undefined) this.#keyOutcomes.set(this.#token, this.#model.outcomeOf(destination, model.key));
     this.#model.send(destination, body, model, { session, client: `client${by}` });
     for (const copy of this.#model.copies) if (copy.body === body) this.#deliveryChecker.moved.add(copy);
   }
@@ -322,7 +334,7 @@ export class Scenario {
     this.#ask(by, { type: 'subscribe', session, subscription, destination: queue, ...windows, options: browser });
     this.#cluster.rest();
     const { now } = this.#model;
-    const there = this.#model.in(queue).filter((copy) => !this.#model.isExpired(copy));
+    const there = this.#model.in(queue).filter((copy) => !this.#model.isExpired(copy) && !copy.isOutdated);
     const expected = there.filter(({ notBefore, expiresAt }) => notBefore <= now && expiresAt > now);
     const seen = this.#browsed;
     this.#browsed = null;
@@ -422,6 +434,8 @@ export class Scenario {
         require(expected !== undefined, `${effect.token} is answered twice`);
         const code = effect.refusal?.code ?? null;
         require(code === expected, `${effect.token} is answered with ${code}, not ${expected}`);
+        const outcome = this.#keyOutcomes.get(effect.token);
+        require(outcome === undefined || effect.key?.outcome === outcome, `${effect.token} is not ${outcome}`);
         this.#asked.delete(effect.token);
       }
       if (effect.type === 'browsed') this.#browsed!.push('end');
@@ -436,7 +450,7 @@ export class Scenario {
   /** Compares the queues with those of the model. */
   #compare(): void {
     this.#deliveryChecker.checkChoices();
-    const stored = this.#cluster.stored;
+    const stored = this.#cluster.stored.filter(({ body }) => !this.#model.mayLinger(body));
     const isThere = (copy: Copy): boolean =>
       stored.some(({ queue, body }) => queue === copy.queue && body === copy.body);
     const { copies } = this.#model;

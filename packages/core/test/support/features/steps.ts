@@ -1,4 +1,5 @@
 import { fc } from '@lockstep/testkit';
+import type { MessageKey } from '../../../src/index.ts';
 
 /** A change of master while a request is in flight, after `applied` entries. The next `kept` entries are still committed. */
 export interface Disturbance {
@@ -20,6 +21,8 @@ export interface SendStep {
   readonly ttlMs: number;
   readonly delayMs: number;
   readonly persistence: 'yes' | 'no' | 'unsaid';
+  /** It applies only to a single queue without a limit. */
+  readonly key?: MessageKey | undefined;
 }
 
 export interface SubscribeStep {
@@ -78,6 +81,12 @@ const target = fc.oneof(
   { weight: 1, arbitrary: fc.constantFrom('temporary 0', 'temporary 1') },
 );
 
+const key: fc.Arbitrary<MessageKey> = fc.record({
+  action: fc.constantFrom('keep', 'replace', 'replace', 'remove'),
+  name: mostly('k', 'l'),
+  alias: mostly('', 'm'),
+});
+
 const send: fc.Arbitrary<SendStep> = fc.record({
   do: fc.constant('send' as const),
   by,
@@ -89,6 +98,7 @@ const send: fc.Arbitrary<SendStep> = fc.record({
   ttlMs: mostly(0, 150, 2000),
   delayMs: mostly(0, 100, 1000),
   persistence: mostly('unsaid' as const, 'no' as const, 'yes' as const),
+  key: fc.option(key, { freq: 2, nil: undefined }),
 });
 
 /** `durable N TOPIC`, `own`: the client's temporary queue. */

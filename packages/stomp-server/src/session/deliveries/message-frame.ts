@@ -124,6 +124,7 @@ export function writeMessageFrame(
   // A dead letter no longer expires.
   const expiresAtMs = message.deadLetter === null ? (message.attributes?.expiresAtMs ?? 0) : 0;
   if (expiresAtMs !== 0) writer.number('expires', expiresAtMs);
+  if (message.attributes?.key !== undefined) writer.header('lockstep-message-key', message.attributes.key.name);
   const { job = 0 } = message;
   if (job !== 0) writer.number('scheduledJobId', job);
   if (message.deadLetter !== null) {

@@ -1,3 +1,5 @@
+import { featureLevels } from '@lockstep/core';
+
 import { readHeaders } from '../../headers/header-rule.ts';
 import { nackHeaders } from '../../headers/settle-headers.ts';
 import { toSettlementError } from './failed-delivery.ts';
@@ -34,7 +36,7 @@ export class SettleHandler {
   }
 
   nack(frame: Frame): FrameError | null {
-    const action = readNackAction(frame);
+    const action = readNackAction(frame, this.#context);
     if (action instanceof FrameError) return action;
     const text = frame.header('error');
     return this.#settle(frame, text === undefined ? action : { ...action, ...toSettlementError(this.#context, text) });
@@ -167,15 +169,19 @@ export class SettleHandler {
 }
 
 /** The action that a NACK requests: `action`, otherwise RabbitMQ's `requeue:false`, otherwise a return to the queue. */
-function readNackAction(frame: Frame): SettlementAction | FrameError {
+function readNackAction(frame: Frame, { broker }: SessionContext): SettlementAction | FrameError {
   const asked = readHeaders(frame, nackHeaders);
   if (asked instanceof FrameError) return asked;
   const { action, delayMs, isRequeued } = asked;
   const outcome = action ?? (isRequeued ? 'requeue' : 'dead-letter');
   if (outcome === 'release') return { outcome: 'return' };
   if (outcome === 'dead-letter' || outcome === 'discard') return { outcome };
-  if (delayMs !== null) return { outcome: 'delay', delayMs };
+  if (outcome === 'postpone' && !broker.hasFeature('postponements')) {
+    const message = `NACK: action postpone needs feature level ${featureLevels.postponements}`;
+    return new FrameError({ message, hint: 'Upgrade and start all members first.' });
+  }
+  if (delayMs !== null) return { outcome: outcome === 'postpone' ? 'return' : 'delay', delayMs };
   if (outcome === 'requeue') return { outcome };
   const hint = 'delay is the time in milliseconds before the message can be delivered again.';
-  return new FrameError({ message: 'NACK: action delay without a header delay', hint });
+  return new FrameError({ message: `NACK: action ${outcome} without a header delay`, hint });
 }

@@ -91,6 +91,7 @@ export class HostBroker implements SessionBroker {
       case 'send':
       case 'subscribe':
       case 'declareStream':
+      case 'askKey':
         return { ...request, destination: this.toCanonical(request.destination) };
       case 'commit':
         return {

@@ -19,6 +19,7 @@ import type { MessageAttributes, MessageSchedule } from '@lockstep/core';
 import type { Frame } from '../../codec/index.ts';
 import type { HeaderSource } from '../../headers/header-rule.ts';
 import type { SendHeaders } from '../../headers/send-headers.ts';
+import { jobQueueHeader, keyHeaders } from '../../headers/key-headers.ts';
 
 /**
  * Headers of a SEND that concern only the frame, or that the broker sets in MESSAGE. They are not stored with the
@@ -64,8 +65,12 @@ const DUPLICATE_ID = Buffer.from('duplicate-id:');
 const STREAM_TYPE = Buffer.from('x-queue-type:stream');
 const ORDINARY_TYPES = ['classic', 'quorum'].map((type) => Buffer.from(`x-queue-type:${type}`));
 
+const KEY_NAMES = [...Object.values(keyHeaders).flatMap(({ names }) => names), jobQueueHeader];
+const keyNames = new HeaderNameSet(KEY_NAMES);
+
 const requestingNames = new HeaderNameSet([
   ...Object.values(sendHeaders).flatMap(({ names }) => names),
+  ...KEY_NAMES,
   ...Object.keys(effectiveArguments),
   'x-queue-type',
 ]);
@@ -73,15 +78,18 @@ const requestingNames = new HeaderNameSet([
 /**
  * The attributes that a SEND requests, or the reason to refuse it. Needs only one pass over the bytes if it asks
  * for no more than persistence and a duplicate id. `declare` is called if the frame may declare a stream or have queue arguments.
+ * Otherwise `noteKey` is called if it has a key or a handle, which the result leaves out.
  */
 export function readSendHeaders(
   frame: Frame,
   declare: (frame: Frame, hasArguments: boolean) => FrameError | null,
+  noteKey: (frame: Frame) => FrameError | null,
 ): MessageAttributes | null | FrameError {
   const { bytes, base, lines, hasBackslash, isAscii } = frame.head;
   let hasRequests = hasBackslash;
   let declares = false;
   let hasId = false;
+  let hasKey = false;
   let attributes: MessageAttributes | null = null;
   for (let i = 0; i < lines.length && !hasRequests; i += 3) {
     const start = base + lines[i]!;
@@ -91,10 +99,14 @@ export function readSendHeaders(
       attributes ??= nonPersistentAttributes;
     else if (length === STREAM_TYPE.length && matchesBytes(bytes, start, STREAM_TYPE)) declares = true;
     else if (isAscii && length <= duplicateIdBytesMax && matchesBytes(bytes, start, DUPLICATE_ID)) hasId = true;
-    else if (requestingNames.hasBytes(bytes, start, base + lines[i + 1]!))
-      hasRequests = !isOrdinaryType(bytes, start, length);
+    else if (requestingNames.hasBytes(bytes, start, base + lines[i + 1]!)) {
+      if (keyNames.hasBytes(bytes, start, base + lines[i + 1]!)) hasKey = true;
+      else hasRequests = !isOrdinaryType(bytes, start, length);
+    }
   }
-  if (hasRequests) return declare(frame, true) ?? readSendAttributes(frame);
+  if (hasRequests || (hasKey && declares)) return declare(frame, true) ?? readSendAttributes(frame);
+  const keyFault = hasKey ? noteKey(frame) : null;
+  if (keyFault !== null) return keyFault;
   const id = hasId ? frame.header('duplicate-id') : undefined;
   return (declares ? declare(frame, false) : null) ?? (id ? withDuplicateId(attributes, id) : attributes);
 }

@@ -2,12 +2,13 @@ import { splitComposite } from '@lockstep/core';
 import { isNamedQueue, isOwnTemporary, jobCommandTopic } from '@lockstep/kernel';
 
 import { stripHeaders, HeaderSearch, markWithheld } from '../../codec/index.ts';
-import { refuseSendHeaders } from '../../headers/check-headers.ts';
+import { refuseKeyHeaders, refuseSendHeaders } from '../../headers/check-headers.ts';
 import { readStreamDeclaration } from '../../headers/stream-headers.ts';
 import { envelopeOfSend } from '../deliveries/message-frame.ts';
 import { FrameError, missingHeader } from '../frame-error.ts';
 import { jobsDeletedBy, refuseJobCommand } from '../jobs/job-command.ts';
 import { completeNamedSchedule } from '../jobs/named-schedule.ts';
+import { mayHaveKey, planKey, planKeyRequest, readKey, withKey } from '../keys/send-key.ts';
 import { toSendDestination } from '../names/destination.ts';
 import { unresolvedTemporaryNames } from '../names/temporary-destinations.ts';
 import { NOT_STORED, NOT_STORED_WITH_ATTRIBUTES, readSendHeaders } from './attributes.ts';
@@ -57,6 +58,8 @@ export class SendHandler {
    * an ordinary SEND allocates no pair.
    */
   #declared: DeclarationPlan | null = null;
+  /** Its third result: the current frame may have a key or a handle. */
+  #mayHaveKey = false;
 
   constructor(context: SessionContext, subscribing: SubscribeHandler, statistics: StatisticsHandler | null) {
     this.#context = context;
@@ -88,13 +91,53 @@ export class SendHandler {
     }
 
     // 2. Check.
+    this.#mayHaveKey = false;
     const message = this.#readMessage(frame, target);
     const declared = this.#declared;
     this.#declared = null;
     if (message instanceof FrameError) return message;
 
     // 3. Submit.
+    if (this.#mayHaveKey) return this.#submitWithKey(frame, target, message, declared);
     return this.#submit(frame, target, message, declared);
+  }
+
+  /** Completes step 2 for the headers of keys, handles and named schedules. Their permissions differ from frame to frame. */
+  #submitWithKey(
+    frame: Frame,
+    target: SendTarget,
+    read: NewMessage,
+    declared: DeclarationPlan | null,
+  ): FrameError | null {
+    const context = this.#context;
+    const { destination } = target.plan;
+    const key = readKey(frame, destination, context);
+    if (key instanceof FrameError) return key;
+    const action = key?.action ?? 'keep';
+    if (action === 'ask') return this.#ask(frame, destination, key!.name);
+    const lines = planKey(frame, destination, key, context);
+    const fault = context.check('SEND', lines);
+    if (fault !== null) return fault;
+
+    let message = key === null ? read : withKey(read, { action, name: key.name, alias: key.alias });
+    if (!(message instanceof FrameError) && message.attributes?.schedule?.named !== undefined)
+      message = completeNamedSchedule(message, destination, context.broker);
+    if (message instanceof FrameError) return message;
+    // A COMMIT checks the plans of its SENDs again.
+    const plan = lines.length === 0 ? target.plan : { ...target.plan, lines: [...target.plan.lines, ...lines] };
+    return this.#submit(
+      frame,
+      { plan, isJobCommand: target.isJobCommand },
+      message,
+      action === 'remove' ? null : declared,
+    );
+  }
+
+  #ask(frame: Frame, destination: string, key: string): null {
+    const { id: session, broker, unanswered } = this.#context;
+    const token = unanswered.add('SEND', destination, frame.header('receipt'), key.length);
+    broker.submit({ type: 'askKey', session, token, destination, key });
+    return null;
   }
 
   /** Finds what the frame addresses. For a message, it also checks that the user may write there. */
@@ -111,7 +154,10 @@ export class SendHandler {
 
     const plan = planSend(destination, context);
     const fault = context.check('SEND', plan.lines);
-    if (fault !== null) return fault;
+    if (fault !== null) {
+      const lesser = planKeyRequest(frame, plan, context);
+      return lesser === null ? fault : new SendTarget(frame, written, destinations, lesser, true, context);
+    }
     context.temporary.markUsed(destination);
     const takesRequests = asWritten !== null || asCanonical !== null;
     return new SendTarget(frame, written, destinations, plan, takesRequests, context);
@@ -122,7 +168,7 @@ export class SendHandler {
     const { plan } = target;
     const refused = target.isJobCommand ? refuseJobCommand(frame, plan.destination) : null;
     if (refused !== null) return refused;
-    const attributes = readSendHeaders(frame, this.#declareQueue);
+    const attributes = readSendHeaders(frame, this.#declareQueue, this.#noteKey);
     if (attributes !== null && attributes instanceof FrameError) return attributes;
     let headerBlock = stripHeaders(frame, attributes === null ? NOT_STORED : NOT_STORED_WITH_ATTRIBUTES);
     const { access } = this.#context;
@@ -149,10 +195,16 @@ export class SendHandler {
       body: frame.body,
       attributes,
     };
-    if (attributes?.schedule?.named !== undefined)
-      return completeNamedSchedule(message, plan.destination, this.#context.broker);
+    // Its digest includes the key.
+    if (attributes?.schedule?.named !== undefined) this.#mayHaveKey = true;
     return this.#context.restricted === null ? message : withSender(message, frame, access.user);
   }
+
+  /** `readSendHeaders` calls this for a frame with a key or a handle that declares nothing. */
+  readonly #noteKey = (frame: Frame): FrameError | null => {
+    this.#mayHaveKey = true;
+    return refuseKeyHeaders(frame, this.#target!.plan.destination, this.#context.broker);
+  };
 
   /** RabbitMQ's clients can declare a queue with each SEND. `readSendHeaders` calls this for such a frame. */
   readonly #declareQueue = (frame: Frame, hasArguments: boolean): FrameError | null => {
@@ -163,10 +215,16 @@ export class SendHandler {
     this.#declared = planDeclarations(frame, destination, stream, context);
     const fault = context.check('SEND', this.#declared.lines);
     if (fault !== null || !hasArguments) return fault;
-    return refuseSendHeaders(frame, destination, stream !== null, context.broker);
+    this.#mayHaveKey = mayHaveKey(frame);
+    return refuseSendHeaders(frame, destination, stream !== null, context.broker, this.#mayHaveKey);
   };
 
-  #submit(frame: Frame, target: SendTarget, message: NewMessage, declared: DeclarationPlan | null): FrameError | null {
+  #submit(
+    frame: Frame,
+    target: Pick<SendTarget, 'plan' | 'isJobCommand'>,
+    message: NewMessage,
+    declared: DeclarationPlan | null,
+  ): FrameError | null {
     const bytes = message.headerBlock.length + message.body.length;
     const transactionId = frame.header('transaction');
     if (transactionId !== undefined) {

@@ -41,7 +41,7 @@ export class SendTarget {
   /** The exchanges with which the destination was resolved; null: it does not depend on them. */
   readonly #usedExchanges: ExchangeNames | null;
 
-  /** `takesRequests`: with another header, the next frame for this destination would be a request to the broker. */
+  /** `takesRequests`: with another header, the next frame for this destination would be a request to the broker, or no longer be one. */
   constructor(
     frame: Frame,
     written: string,

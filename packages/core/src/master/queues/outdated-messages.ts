@@ -1,0 +1,73 @@
+import { Fifo } from '../../model/fifo.ts';
+import type { Queue } from '../../state/queues/queue.ts';
+import type { MasterContext } from '../master-context.ts';
+
+const messagesPerTurn = 2500;
+/** Messages that were held are examined again after this time. No consumer gets them meanwhile. */
+const retryMs = 250;
+
+/** Removes the messages that clients have replaced or removed by their keys, whenever nobody holds them (ADR 0057). */
+export class OutdatedMessages {
+  readonly #context: MasterContext;
+  /** Those that have not been examined yet. */
+  readonly #fresh = new Fifo<readonly [Queue, number]>();
+  /** The rest of a pass over all of them; null: none is under way. */
+  #pass: Iterator<readonly [Queue, number], undefined> | null;
+  #isRetrySet = false;
+
+  constructor(context: MasterContext) {
+    this.#context = context;
+    this.#pass = this.#listAll();
+    context.state.messages.keys.onOutdated = (queue, position) => {
+      this.#fresh.push([queue, position]);
+      context.turns.add(this);
+    };
+  }
+
+  get hasWork(): boolean {
+    return this.#fresh.size > 0 || this.#pass !== null;
+  }
+
+  flush(): void {
+    if (!this.hasWork) return;
+    const { settlements, timers, state } = this.#context;
+    for (const [{ name }, positions] of this.#takeBatch()) settlements.propose(name, positions, 'outdated');
+    if (this.hasWork) timers.after(1, () => {});
+    else if (state.messages.keys.outdatedQueues.size > 0) this.#retryLater();
+  }
+
+  close(): void {
+    this.#context.state.messages.keys.onOutdated = null;
+  }
+
+  #takeBatch(): ReadonlyMap<Queue, readonly number[]> {
+    const batch = new Map<Queue, number[]>();
+    for (let count = 0; count < messagesPerTurn; count++) {
+      const next = this.#fresh.shift() ?? this.#pass?.next().value;
+      if (next === undefined) {
+        this.#pass = null;
+        break;
+      }
+      const [queue, position] = next;
+      if (queue.keys?.outdated.has(position) !== true) continue;
+      if (!batch.has(queue)) batch.set(queue, []);
+      batch.get(queue)!.push(position);
+    }
+    return batch;
+  }
+
+  *#listAll(): Generator<readonly [Queue, number], undefined> {
+    for (const queue of this.#context.state.messages.keys.outdatedQueues)
+      for (const position of queue.keys!.outdated) yield [queue, position];
+  }
+
+  #retryLater(): void {
+    if (this.#isRetrySet) return;
+    this.#isRetrySet = true;
+    this.#context.timers.after(retryMs, () => {
+      this.#isRetrySet = false;
+      this.#pass ??= this.#listAll();
+      this.#context.turns.add(this);
+    });
+  }
+}

@@ -1,0 +1,42 @@
+import { headerRule, optionalHeader } from './header-rule.ts';
+import type { HeaderTable } from './header-rule.ts';
+import { choiceType, textType } from './header-type.ts';
+import type { HeaderType } from './header-type.ts';
+
+const shortText = textType(255);
+
+/** Decoding replaces all bytes that are not UTF-8 by one character, which would make different keys the same. */
+const keyType: HeaderType<string> = {
+  allowed: `${shortText.allowed} in UTF-8`,
+  parse: (value) => (value.includes('\ufffd') ? undefined : shortText.parse(value)),
+};
+
+export interface KeyHeaders {
+  readonly name: string;
+  readonly action: 'keep' | 'replace' | 'remove' | 'ask' | null;
+  readonly alias: string;
+}
+
+/** Headers of a SEND with a key. */
+export const keyHeaders: HeaderTable<KeyHeaders> = {
+  name: headerRule(
+    'lockstep-key',
+    keyType,
+    '',
+    'The [key](../clients/queues.md#keys) by which one queue knows the message, as long as it is there.',
+  ),
+  action: optionalHeader(
+    'lockstep-key-action',
+    choiceType(['keep', 'replace', 'remove', 'ask']),
+    'With `lockstep-key`: keep (the default) or replace the message that has the key. `remove` and `ask` send no message.',
+  ),
+  alias: headerRule(
+    'lockstep-key-alias',
+    keyType,
+    '',
+    'With `lockstep-key`: a second key of the message. A later SEND that keeps the message gets it in its RECEIPT.',
+  ),
+};
+
+/** A worker of Lockstep's client records the states of a job for the queue in this header. */
+export const jobQueueHeader = 'job-handle-queue';

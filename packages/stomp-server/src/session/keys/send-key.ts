@@ -1,0 +1,112 @@
+// The key of a SEND, and the permissions for keys and handles (ADR 0057).
+import { featureLevels, isComposite, noAttributes } from '@lockstep/core';
+import type { KeyResult, MessageKey, NewMessage } from '@lockstep/core';
+import { isNamedQueue } from '@lockstep/kernel';
+
+import type { Frame, FrameWriter } from '../../codec/index.ts';
+import { readHeaders } from '../../headers/header-rule.ts';
+import { jobQueueHeader, keyHeaders } from '../../headers/key-headers.ts';
+import type { KeyHeaders } from '../../headers/key-headers.ts';
+import type { Plan, SendPlan } from '../../plan.ts';
+import { FrameError } from '../frame-error.ts';
+import { resolveDestinations } from '../names/destination.ts';
+import { unresolvedTemporaryNames } from '../names/temporary-destinations.ts';
+import type { SessionContext } from '../session-context.ts';
+
+const KEY = 'lockstep-key';
+const ACTION = 'lockstep-key-action';
+const KEY_INITIAL = KEY.charCodeAt(0);
+const HANDLE_INITIAL = jobQueueHeader.charCodeAt(0);
+const NO_BYTES = new Uint8Array(0);
+
+const refuse = (problem: string, hint: string): FrameError => new FrameError({ message: `SEND: ${problem}`, hint });
+
+/** False: the frame has no header of a key or a handle. It decodes nothing. */
+export function mayHaveKey({ head: { bytes, base, lines } }: Frame): boolean {
+  for (let i = 0; i < lines.length; i += 3) {
+    const initial = bytes[base + lines[i]!];
+    if (initial === KEY_INITIAL || initial === HANDLE_INITIAL) return true;
+  }
+  return false;
+}
+
+function actionOf(frame: Frame): KeyHeaders['action'] | undefined {
+  return keyHeaders.action.type.parse(frame.header(ACTION) ?? '');
+}
+
+/** Such a frame adds no message, so it does not wait for a full queue. */
+export function asksOrRemoves(frame: Frame): boolean {
+  return frame.command === 'SEND' && (actionOf(frame) === 'ask' || actionOf(frame) === 'remove');
+}
+
+/**
+ * For a user who may not send a message with that plan. A question or a removal creates no queue, and a reader may ask
+ * too. Returns a permitted plan for this frame alone; null: there is none.
+ */
+export function planKeyRequest(frame: Frame, plan: SendPlan, context: SessionContext): SendPlan | null {
+  if (!asksOrRemoves(frame)) return null;
+  const asWriter: Plan = plan.lines.map((line) => ({ ...line, createsNothing: true }));
+  const asReader: Plan = [{ action: 'read', destination: plan.destination, createsNothing: true }];
+  const choices = actionOf(frame) === 'ask' ? [asWriter, asReader] : [asWriter];
+  const lines = choices.find((one) => context.check('SEND', one) === null);
+  return lines === undefined ? null : { ...plan, lines };
+}
+
+/** Null: the frame has no key. `HeaderMatrix` checks the kind of the destination. */
+export function readKey(frame: Frame, destination: string, { broker }: SessionContext): KeyHeaders | FrameError | null {
+  const key = readHeaders(frame, keyHeaders);
+  if (key instanceof FrameError) return key;
+  if (key.name === '') {
+    const isMeant = key.action !== null || key.alias !== '' || frame.header(KEY) === '';
+    return isMeant ? refuse(`${KEY} is missing or empty`, 'Write the key of the message.') : null;
+  }
+  if (!broker.hasFeature('keys'))
+    return refuse(`keys need feature level ${featureLevels.keys}`, 'Upgrade and start all members first.');
+  if (isComposite(destination)) return refuse(`${KEY} for several destinations`, 'A key belongs to one queue.');
+  if (key.action === 'ask' && frame.header('transaction') !== undefined)
+    return refuse(`${ACTION}:ask in a transaction`, 'Ask outside the transaction.');
+  return key;
+}
+
+/** The lines that the frame needs besides those of its destination. */
+export function planKey(frame: Frame, destination: string, key: KeyHeaders | null, context: SessionContext): Plan {
+  const ofHandle = planHandle(frame, context);
+  if (key?.action !== 'replace' && key?.action !== 'remove') return ofHandle;
+  return [...ofHandle, { action: 'read', destination, createsNothing: true, role: `${ACTION}:${key.action}` }];
+}
+
+/** A worker records its result under the id that the sender names, so the sender must be allowed to do that itself. */
+function planHandle(frame: Frame, { exchanges }: SessionContext): Plan {
+  const queue = frame.header(jobQueueHeader);
+  if (queue === undefined || !isNamedQueue(queue)) return [];
+  const states = resolveDestinations('SEND', `${queue}.job-states`, { temporary: unresolvedTemporaryNames, exchanges });
+  // No worker can write there either.
+  if (states instanceof FrameError) return [];
+  return states.map((destination) => ({ action: 'write', destination, createsNothing: true, role: 'job-handle' }));
+}
+
+/** Returns the message with the key. Of a removal, only the duplicate id goes into the log. */
+export function withKey(message: NewMessage, { action, name, alias }: MessageKey): NewMessage | FrameError {
+  const attributes = message.attributes ?? noAttributes;
+  if (action !== 'remove')
+    return { ...message, attributes: { ...attributes, key: { action, name, alias: alias === name ? '' : alias } } };
+  if (attributes.schedule !== null)
+    return refuse(`${ACTION}:remove with a delay or a schedule`, 'Send the removal when it is due.');
+  const removal = { ...noAttributes, duplicateId: attributes.duplicateId, key: { action, name, alias: '' } };
+  return { envelope: message.envelope, headerBlock: NO_BYTES, body: NO_BYTES, attributes: removal };
+}
+
+/** `throttled`: see `FrameWriter.receipt`. */
+export function writeKeyReceipt(
+  writer: FrameWriter,
+  receipt: string,
+  result: KeyResult,
+  throttled: string | null,
+): void {
+  writer.begin('RECEIPT');
+  writer.header('receipt-id', receipt);
+  writer.header('lockstep-key-result', result.outcome);
+  if (result.alias) writer.header('lockstep-key-alias', result.alias);
+  if (throttled !== null) writer.header('throttled', throttled);
+  writer.end();
+}
