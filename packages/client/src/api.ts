@@ -56,7 +56,17 @@ export interface ConnectOptions {
   readonly onClosed?: (error: StompClientError | null) => void;
 }
 
-export interface SendOptions {
+export interface KeyOptions {
+  /** The queue knows the message by this text while it waits, is delayed or is with a consumer. Up to 255 bytes. */
+  readonly key?: string;
+  /**
+   * What happens to a message that has the key already. `keep` (default): it stays, and the new one is not stored.
+   * `replace`: the new one is stored, and the old one is not delivered any more.
+   */
+  readonly ifExists?: 'keep' | 'replace';
+}
+
+export interface SendOptions extends KeyOptions {
   readonly headers?: HeaderValues;
   /**
    * Lockstep stores only the first of several messages with the same id. Default: a new id for each call, which
@@ -68,6 +78,7 @@ export interface SendOptions {
   readonly signal?: AbortSignal;
   /**
    * `false`: resolve when the network has accepted the message. It may then be lost without an error. Default `true`.
+   * A message with a `key` always has a receipt.
    */
   readonly receipt?: boolean;
   /** Lockstep stores the message at once, and delivers it after this number of milliseconds. */
@@ -75,7 +86,7 @@ export interface SendOptions {
 }
 
 /** A message for `sendAll`. */
-export interface MessageToSend<Body = MessageContent> {
+export interface MessageToSend<Body = MessageContent> extends KeyOptions {
   readonly body: Body;
   readonly headers?: HeaderValues;
   /** See `SendOptions.duplicateId`. */
@@ -148,6 +159,11 @@ export interface Job<Data = unknown> extends ReceivedMessage<Data> {
   readonly signal: AbortSignal;
   /** Shows a value to the job's handles, as JSON. It may skip values, and has no effect for a job of `send`. */
   progress(value: unknown): void;
+  /**
+   * Returns the job to its queue for this number of milliseconds, without using an attempt. The handler should then
+   * return. Resolves like `ack`.
+   */
+  postpone(delayMs: number): Promise<boolean>;
 }
 
 export interface RespondOptions<Data = unknown> extends Pick<SubscribeOptions, 'headers'> {
@@ -229,6 +245,8 @@ export interface ReceivedMessage<Data = unknown> {
   readonly redelivered: boolean;
   /** 1, plus the number of failed deliveries that Lockstep has counted. */
   readonly attempt: number;
+  /** The key that the message has in its queue; null: it has none. */
+  readonly key: string | null;
   /** The place of the message in its stream; null if it is not from one. */
   readonly offset: number | null;
   /**
@@ -282,7 +300,7 @@ export interface ClientTransaction {
   send(
     destination: string,
     body: MessageContent | object,
-    options?: Pick<SendOptions, 'headers' | 'duplicateId' | 'delayMs'>,
+    options?: Pick<SendOptions, 'headers' | 'duplicateId' | 'delayMs' | keyof KeyOptions>,
   ): void;
   ack(message: ReceivedMessage): void;
   /** ActiveMQ refuses it in a transaction. */
@@ -296,11 +314,24 @@ export interface ClientTransaction {
   abort(): void;
 }
 
-export type SubmitOptions = Pick<SendOptions, 'headers' | 'delayMs' | 'signal'>;
+export type SubmitOptions = Pick<SendOptions, 'headers' | 'delayMs' | 'signal' | keyof KeyOptions>;
+
+export interface QueueCounts {
+  /** Messages that no consumer has, including delayed ones. */
+  readonly waiting: number;
+  /** Messages that consumers have and have not acknowledged, including those in their prefetch. */
+  readonly running: number;
+  readonly consumers: number;
+  /** All messages that have entered the queue, and those that have left it for any reason. */
+  readonly entered: number;
+  readonly left: number;
+  /** The part of `left` that consumers or linked brokers have taken. */
+  readonly done: number;
+}
 
 /** What was last recorded of a job. It is plain data, which a program can pass on as JSON. */
 export interface JobStatus<Result = unknown> {
-  /** `waiting` includes delays. `unknown`: the id is wrong, or the records of the job have been removed. */
+  /** `waiting` includes delays. `unknown`: the id is wrong, or the broker has removed the job or its records. */
   readonly state: 'waiting' | 'running' | 'done' | 'failed' | 'unknown';
   /** The number of the last attempt that has started; 0: none has. */
   readonly attempt: number;
@@ -325,17 +356,19 @@ export interface JobHandle<Result = unknown> {
   watch(options?: { readonly signal?: AbortSignal }): AsyncGenerator<JobStatus<Result>, void>;
   /**
    * Waits until the job is done. Rejects with a `HandlerError` if it has failed for good, or with one whose `code` is
-   * `unknown`. `signal` ends only the wait. Give one: a job that the broker removes, as at its expiry, records no end.
+   * `unknown` if the broker has removed it, as at its expiry. `signal` ends only the wait.
    */
   result(options?: { readonly signal?: AbortSignal }): Promise<Result>;
   /**
    * Makes the job fail with the code `cancelled`: no attempt starts afterwards, and the signal of a running one aborts.
+   * The job also leaves its queue, if the user may read and write that.
    * Resolves to false if the job has ended otherwise.
    */
   cancel(): Promise<boolean>;
 }
 
-export type ScheduleOptions = {
+/** With a `key`, each run has that key, so at most one of them waits. */
+export type ScheduleOptions = KeyOptions & {
   /** The queue or topic that gets a message at each run. */
   readonly destination: string;
   /** The body of these messages. Default: an empty one. */
@@ -344,24 +377,24 @@ export type ScheduleOptions = {
   /** Ends the wait. The schedule may still be stored. */
   readonly signal?: AbortSignal;
 } & (
-  | {
-      /** The five fields of a crontab, such as `0 9 * * mon-fri`. */
-      readonly cron: string;
-      /** Such as `Europe/Berlin`. Default: UTC. */
-      readonly timeZone?: string;
-      readonly periodMs?: never;
-    }
-  | {
-      /** Runs fall on the multiples of this number of milliseconds since 1970. */
-      readonly periodMs: number;
-      readonly cron?: never;
-      readonly timeZone?: never;
-    }
-);
+    | {
+        /** The five fields of a crontab, such as `0 9 * * mon-fri`. */
+        readonly cron: string;
+        /** Such as `Europe/Berlin`. Default: UTC. */
+        readonly timeZone?: string;
+        readonly periodMs?: never;
+      }
+    | {
+        /** Runs fall on the multiples of this number of milliseconds since 1970. */
+        readonly periodMs: number;
+        readonly cron?: never;
+        readonly timeZone?: never;
+      }
+  );
 
 /** The calls that need Lockstep. For these, a page imports `connect` from `lockstep/client/jobs`. */
 export interface JobCalls {
-  /** Adds a job to a queue, like `send`, and resolves to its handle. */
+  /** Adds a job to a queue, like `send`, and resolves to its handle. If the queue keeps a job with that `key`, to the handle of that one. */
   submit<Result = unknown>(
     queue: string,
     body: MessageContent | object,
@@ -385,6 +418,12 @@ export interface JobCalls {
 export interface StompClient extends JobCalls {
   /** Whether there is a connection at the moment. Requests wait for the next one. */
   readonly isConnected: boolean;
+  /** Sends a message with a key. `kept`: the queue has a message with that key, and has not stored this one. */
+  send<Body extends MessageContent | object = MessageContent | object>(
+    destination: string,
+    body: Body,
+    options: SendOptions & { readonly key: string },
+  ): Promise<'stored' | 'kept'>;
   /**
    * Sends a message, as persistent unless its headers say otherwise. Resolves when the broker has confirmed it. A plain
    * object or an array is sent as JSON.
@@ -441,6 +480,12 @@ export interface StompClient extends JobCalls {
     handler: MessageHandler<Data, Reply>,
     options?: RespondOptions<Data>,
   ): Promise<ClientWorker>;
+  /** Whether the queue has a message with that key which has not been replaced or removed. */
+  hasKey(queue: string, key: string, options?: Pick<SendOptions, 'signal'>): Promise<boolean>;
+  /** Removes the message with that key, and resolves to whether there was one. A consumer that has it can still finish it. */
+  removeKey(queue: string, key: string, options?: Pick<SendOptions, 'signal'>): Promise<boolean>;
+  /** Counts the messages and consumers of one queue. */
+  counts(queue: string, options?: Pick<RequestOptions, 'timeoutMs' | 'signal'>): Promise<QueueCounts>;
   /** Starts a transaction. */
   begin(): ClientTransaction;
   /**

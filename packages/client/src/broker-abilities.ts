@@ -14,6 +14,10 @@ export class BrokerAbilities {
   readonly hasStreams: boolean;
   /** It knows `drain` in UNSUBSCRIBE, `action:release` in NACK, and named schedules. */
   readonly knowsWorkers: boolean;
+  /** It obeys or refuses keys, and `action:postpone` in NACK. Other brokers would ignore them. */
+  readonly knowsKeys: boolean;
+  /** This connection may use keys: all members know them, and its user is not restricted. */
+  readonly permitsKeys: boolean;
   /** A refused frame leaves the connection open, and frames pass a SEND that waits for a full queue. */
   readonly continuesAfterRefusal: boolean;
   readonly #server: string;
@@ -29,6 +33,8 @@ export class BrokerAbilities {
     this.subscribesToReplies = this.isLockstep || server.startsWith('RabbitMQ/');
     this.hasStreams = this.subscribesToReplies && !/^lockstep\/0\.[0-3]\./.test(server);
     this.knowsWorkers = this.isLockstep && !/^lockstep\/0\.[0-5]\./.test(server);
+    this.knowsKeys = this.isLockstep && !/^lockstep\/0\.[0-6]\./.test(server);
+    this.permitsKeys = connection.connectedHeader('lockstep-keys') === 'true';
     this.continuesAfterRefusal = connection.connectedHeader('on-refusal') === 'continue';
     this.#bodyBytesMax = limit('max-body-bytes');
     this.#headerBytesMax = limit('max-header-bytes');

@@ -43,7 +43,7 @@ const OPTIONS: { readonly [Call in keyof OptionsOf]: Names<OptionsOf[Call]> } = 
     onClosed: true,
   },
   tls: { ca: true, cert: true, key: true },
-  send: { headers: true, duplicateId: true, signal: true, receipt: true, delayMs: true },
+  send: { headers: true, duplicateId: true, signal: true, receipt: true, delayMs: true, key: true, ifExists: true },
   sendAll: { window: true, signal: true },
   subscribe: { ack: true, prefetch: true, from: true, headers: true, signal: true },
   nack: { requeue: true, headers: true, delayMs: true, error: true },

@@ -2,7 +2,7 @@ import { AbandonedMessages } from './abandoned-messages.ts';
 import { abortable, checkNotAborted } from './abort.ts';
 import { BrokerAbilities } from './broker-abilities.ts';
 import { BrokerConnector } from './broker-connector.ts';
-import { checkOptions } from './check-arguments.ts';
+import { checkDestination, checkKnownOptions, checkOptions } from './check-arguments.ts';
 import { ClientSubscriptions } from './client-subscriptions.ts';
 import { ClientWorkers } from './client-workers.ts';
 import { parseBrokerUri } from './connection/broker-uri.ts';
@@ -11,7 +11,9 @@ import { IN_DOUBT, StompClientError } from './connection/client-error.ts';
 import { describeEndpoint } from './connection/streams.ts';
 import { CONNECT_TIMEOUT_MS, toConnectionOptions } from './connection-options.ts';
 import { IncomingMessage } from './incoming-message.ts';
+import { ALIAS_HEADER, keyHeaders } from './message-keys.ts';
 import { messageFrame } from './outgoing-message.ts';
+import { readCounts } from './queue-counts.ts';
 import { RequestQueue } from './request-queue.ts';
 import { REPLIES, OpenRequests } from './open-requests.ts';
 import { sendAll } from './send-all.ts';
@@ -23,6 +25,7 @@ import type { ReceivedFrame } from './connection/client-parser.ts';
 import type { ClientWorkersPorts, JobHandler } from './client-workers.ts';
 import type { ClientRuntime } from './connection-options.ts';
 import type { MessageSettler } from './incoming-message.ts';
+import type { KeyReceipt } from './message-keys.ts';
 import type { AcknowledgedBy, MessageStream } from './message-stream.ts';
 import type { ClientRequest } from './request-queue.ts';
 import type { TransactionStep } from './transaction.ts';
@@ -118,7 +121,17 @@ export abstract class FailoverClient implements Omit<api.StompClient, keyof api.
     return this.#connection !== null;
   }
 
-  send(destination: string, body: api.MessageContent | object, options: api.SendOptions = NO_OPTIONS): Promise<void> {
+  send(
+    destination: string,
+    body: api.MessageContent | object,
+    options: api.SendOptions & { readonly key: string },
+  ): Promise<'stored' | 'kept'>;
+  send(destination: string, body: api.MessageContent | object, options?: api.SendOptions): Promise<void>;
+  send(
+    destination: string,
+    body: api.MessageContent | object,
+    options: api.SendOptions = NO_OPTIONS,
+  ): Promise<unknown> {
     // Not `async`, which would cost each message two more promises.
     let frame: OutgoingFrame;
     try {
@@ -128,6 +141,7 @@ export abstract class FailoverClient implements Omit<api.StompClient, keyof api.
     } catch (error) {
       return Promise.reject(error as Error);
     }
+    if (options.key !== undefined) return this.enqueueKeyed(frame, options.signal).then(({ result }) => result);
     const connection = this.#connection;
     if (options.receipt !== false || connection === null || this.#requests.holdsBack(destination)) {
       return this.enqueue({ frames: [frame], isRepeatable: true }, options.signal);
@@ -190,6 +204,32 @@ export abstract class FailoverClient implements Omit<api.StompClient, keyof api.
   ): Promise<api.ReceivedMessage<Reply>> {
     const reply = this.#openRequests.request(this.#nextId(this.#id), destination, body, options, this.broker);
     return reply as Promise<api.ReceivedMessage<Reply>>;
+  }
+
+  async hasKey(queue: string, key: string, options: Pick<api.SendOptions, 'signal'> = {}): Promise<boolean> {
+    return (await this.requestKey('hasKey', queue, key, options)) === 'present';
+  }
+
+  async removeKey(queue: string, key: string, options: Pick<api.SendOptions, 'signal'> = {}): Promise<boolean> {
+    return (await this.requestKey('removeKey', queue, key, options)) === 'removed';
+  }
+
+  async requestKey(
+    call: 'hasKey' | 'removeKey',
+    queue: string,
+    key: string,
+    options: Pick<api.SendOptions, 'signal'>,
+  ): Promise<KeyReceipt['result']> {
+    checkDestination(call, queue);
+    checkKnownOptions(call, options, { signal: true });
+    checkNotAborted(options.signal);
+    const headers = keyHeaders(call, key, call === 'hasKey' ? 'ask' : 'remove', this.broker);
+    const { result } = await this.enqueueKeyed(this.#messageFrame(queue, '', { headers }), options.signal);
+    return result;
+  }
+
+  counts(queue: string, options: api.RequestOptions = {}): Promise<api.QueueCounts> {
+    return readCounts(this, queue, options);
   }
 
   begin(): api.ClientTransaction {
@@ -270,6 +310,15 @@ export abstract class FailoverClient implements Omit<api.StompClient, keyof api.
     const done = this.#requests.submit(request, signal);
     this.#controlFlow();
     return done;
+  }
+
+  /** Like `enqueue`, for a SEND with a key. */
+  protected async enqueueKeyed(frame: OutgoingFrame, signal?: AbortSignal): Promise<KeyReceipt> {
+    let receipt!: ReceivedFrame;
+    await this.enqueue({ frames: [frame], isRepeatable: true, onReceipt: (given) => (receipt = given) }, signal);
+    // That of a schedule has no result.
+    const result = (receipt.header('lockstep-key-result') ?? 'stored') as KeyReceipt['result'];
+    return { result, alias: receipt.header(ALIAS_HEADER) };
   }
 
   async #commit(steps: readonly TransactionStep[]): Promise<void> {

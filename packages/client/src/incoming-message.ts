@@ -1,4 +1,4 @@
-import { checkOptions } from './check-arguments.ts';
+import { checkMs, checkOptions } from './check-arguments.ts';
 import { StompClientError } from './connection/client-error.ts';
 import { errorHeader, formatDelay, NO_HEADERS, toHeaderList } from './outgoing-message.ts';
 import type { BrokerAbilities } from './broker-abilities.ts';
@@ -13,6 +13,12 @@ export interface MessageSettler {
   isCurrent(epoch: number): boolean;
   settle(message: IncomingMessage, command: 'ACK' | 'NACK', headers: HeaderList): Promise<boolean>;
   runOf(job: IncomingMessage): Pick<Job, 'signal' | 'progress'>;
+}
+
+/** An attempt at a job. One with a handle records what the handler does with the message. */
+interface JobRun extends Pick<Job, 'signal' | 'progress'> {
+  noteAcknowledged?(): void;
+  notePostponed?(): void;
 }
 
 /** The subscription that a message belongs to. */
@@ -56,7 +62,7 @@ export class IncomingMessage implements Job {
   jobIndex = 0;
   group: string | undefined = undefined;
   /** Null while a handler of `work` has it and has needed no run yet. */
-  jobRun: Pick<Job, 'signal' | 'progress'> | null | undefined;
+  jobRun: JobRun | null | undefined;
 
   constructor(frame: ReceivedFrame, source: SourceSubscription, epoch: number, settler: MessageSettler) {
     this.#frame = frame;
@@ -101,6 +107,10 @@ export class IncomingMessage implements Job {
   get attempt(): number {
     // At other brokers, the header is one that a sender has copied.
     return (this.#settler.broker.isLockstep && Number(this.#frame.header('delivery-count'))) || 1;
+  }
+
+  get key(): string | null {
+    return this.#frame.header('lockstep-message-key') ?? null;
   }
 
   /** Outside of a stream, this header and `gap` are those of a sender. */
@@ -149,6 +159,7 @@ export class IncomingMessage implements Job {
   }
 
   ack(): Promise<boolean> {
+    if (this.#settled === null) this.jobRun?.noteAcknowledged?.();
     this.#settled ??= this.#settler.settle(this, 'ACK', NO_HEADERS);
     return this.#settled;
   }
@@ -160,8 +171,17 @@ export class IncomingMessage implements Job {
     return this.#settled;
   }
 
+  async postpone(delayMs: number): Promise<boolean> {
+    checkMs('postpone', 'delayMs', delayMs, 0);
+    const { broker } = this.#settler;
+    if (!broker.knowsKeys) throw broker.lacks('postpone', 'postpone a job', 'Use Lockstep 0.7 or newer, or nack.');
+    if (this.#settled === null) this.jobRun?.notePostponed?.();
+    return this.nack({ delayMs, headers: { action: 'postpone' } });
+  }
+
   /** A transaction has acknowledged or rejected the message. */
   markCommitted(command: 'ACK' | 'NACK'): void {
+    if (command === 'ACK') this.jobRun?.noteAcknowledged?.();
     this.#settled ??= Promise.resolve(true);
     this.isRejected ||= command === 'NACK';
   }

@@ -2,6 +2,7 @@ import { encodeUtf8 } from '@lockstep/stomp-server/codec';
 
 import { checkDestination, checkHeader, checkMs, describeValue } from './check-arguments.ts';
 import { StompClientError } from './connection/client-error.ts';
+import { keyOptionHeaders } from './message-keys.ts';
 import type { HeaderValues, MessageContent, SendOptions } from './api.ts';
 import type { BrokerAbilities } from './broker-abilities.ts';
 import type { HeaderList, OutgoingFrame } from './connection/client-connection.ts';
@@ -31,6 +32,8 @@ export function messageFrame(
     const advice = 'Send without delayMs. ActiveMQ with schedulerSupport obeys the header AMQ_SCHEDULED_DELAY.';
     headers.push(['AMQ_SCHEDULED_DELAY', formatDelay('send', delayMs, broker, advice)]);
   }
+  if (options.key !== undefined || options.ifExists !== undefined)
+    headers.push(...keyOptionHeaders('send', options, broker));
   return frameWithBody(headers, body, given);
 }
 

@@ -1,5 +1,7 @@
 import { abortable } from './abort.ts';
 import { IN_DOUBT, NOT_SENT, StompClientError } from './connection/client-error.ts';
+import { KEY_HEADER, lacksKeys } from './message-keys.ts';
+import { hasHeader } from './outgoing-message.ts';
 import { SendWindows } from './send-windows.ts';
 import type { BrokerAbilities } from './broker-abilities.ts';
 import type { OutgoingFrame, ProgramConnection } from './connection/client-connection.ts';
@@ -110,7 +112,12 @@ export class RequestQueue {
     const earlier = this.#requests;
     this.#requests = new Map();
     renew((request, signal) => this.#untilAborted(this.#add(request), signal));
-    for (const [id, request] of earlier) this.#requests.set(id, request);
+    for (const [id, request] of earlier) {
+      // Such a broker would deliver even a removal or a question as a message.
+      const isMisread = !broker.knowsKeys && request.frames.some(({ headers }) => hasHeader(headers, KEY_HEADER));
+      if (isMisread) request.reject(failureOf(request, lacksKeys('send', broker)));
+      else this.#requests.set(id, request);
+    }
     this.#connection = connection;
     if (broker.continuesAfterRefusal)
       this.#windows = new SendWindows(this.#clock, (request) => write(connection, request));

@@ -2,7 +2,7 @@ import { encodeUtf8 } from '@lockstep/stomp-server/codec';
 
 import { isTemporaryError, StompClientError } from '../connection/client-error.ts';
 import { describeError, messageOfError, toHeaderList } from '../outgoing-message.ts';
-import { firstOffsetOf } from './job-records.ts';
+import { firstOffsetOf, isKeyedId } from './job-records.ts';
 import { BATCH_CHARACTERS_MAX } from './record-batches.ts';
 import type { NackOptions } from '../api.ts';
 import type { HandlerError } from '../connection/client-error.ts';
@@ -59,6 +59,9 @@ export class RecordedRun extends HandlerRun {
   #nextProgress: string | null = null;
   #isSendingProgress = false;
   #hasEnded = false;
+  #lastProgress: string | null = null;
+  /** Its return is recorded already. */
+  #isPostponed = false;
 
   constructor(job: IncomingMessage, id: string, ports: RecordedRunPorts) {
     super(job);
@@ -74,8 +77,10 @@ export class RecordedRun extends HandlerRun {
   /** Resolves to whether the handler may run. A full stream does not keep workers from draining their queue. */
   async start(): Promise<boolean> {
     const isWanted = (): boolean => this.reason === null && !this.isCancelled;
+    const hasLostKey = isKeyedId(this.id) && this.job.key === null;
+    const record = this.#record(hasLostKey ? { state: 'running', keyless: true } : { state: 'running' });
     try {
-      await this.states.start(this.#record({ state: 'running' }), firstOffsetOf(this.id)!, isWanted);
+      await this.states.start(record, firstOffsetOf(this.id)!, isWanted);
     } catch (error) {
       if (!isWanted()) return false;
       if (!isTemporaryError(error)) throw error;
@@ -85,14 +90,31 @@ export class RecordedRun extends HandlerRun {
   }
 
   override progress(value: unknown): void {
-    if (this.#hasEnded || this.reason !== null) return;
+    if (this.#hasEnded || this.#isPostponed || this.reason !== null) return;
     this.#nextProgress = this.#record({ state: 'running', progress: value ?? null });
+    this.#lastProgress = this.#nextProgress;
     if (!this.#isSendingProgress) this.#sendProgress();
   }
 
   /** The job returns to its queue, without a failed attempt. */
   noteReturned(): void {
     this.states.attempts.add(this.#record({ state: 'waiting' })).stored.catch(() => {});
+  }
+
+  /** The handler may go on for long after its message has left the queue. */
+  noteAcknowledged(): void {
+    if (this.#hasEnded || this.isCancelled || this.job.isStale || !isKeyedId(this.id)) return;
+    const last = JSON.parse(this.#lastProgress ?? this.#record({ state: 'running' })) as JobRecord;
+    this.states.attempts.add(JSON.stringify({ ...last, keyless: true })).stored.catch(() => {});
+  }
+
+  /** The record precedes the NACK, because the next run has the same number as this attempt. */
+  notePostponed(): void {
+    if (this.#hasEnded || this.job.isStale) return;
+    this.#isPostponed = true;
+    this.#sendProgress();
+    this.noteReturned();
+    this.states.attempts.flush();
   }
 
   /** Records what the handler has returned. */
@@ -116,11 +138,12 @@ export class RecordedRun extends HandlerRun {
   /** Records an error. `wanted` is the NACK, unless the handler has settled the job itself. */
   fail(error: unknown, wanted: NackOptions): Promise<'done' | NackOptions> {
     const { job } = this;
+    if (this.#isPostponed && job.isRejected) return Promise.resolve(wanted);
     const nack = job.isRejected ? job.rejection! : wanted;
     const action = toHeaderList(nack.headers).find(([name]) => name === 'action')?.[1];
     const isGivenUp = nack.requeue === false || action === 'discard' || action === 'dead-letter';
     const isAtLimit = job.header('lockstep-last-delivery') === 'true' || job.attempt >= this.#ports.attempts;
-    const isExhausted = action !== 'release' && isAtLimit;
+    const isExhausted = action !== 'release' && action !== 'postpone' && isAtLimit;
     const isLast = isGivenUp || isExhausted || (job.isSettled && !job.isRejected);
     const described = describeError(error);
     const shortened = { ...described, message: described.message.slice(0, ERROR_CHARACTERS_MAX) };

@@ -3,11 +3,13 @@ import { checkDestination, checkKnownOptions, checkMs, describeValue } from '../
 import { StompClientError } from '../connection/client-error.ts';
 import { toConnectionOptions } from '../connection-options.ts';
 import { FailoverClient } from '../failover-client.ts';
+import { ALIAS_HEADER, KEY_HEADER, keyOptionHeaders } from '../message-keys.ts';
 import { hasHeader, messageFrame, toHeaderList } from '../outgoing-message.ts';
-import { firstOffsetOf, JOB_ID_HEADER, JOB_QUEUE_HEADER } from './job-records.ts';
+import { firstOffsetOf, JOB_ID_HEADER, JOB_QUEUE_HEADER, KEYED_MARK } from './job-records.ts';
 import { HandlerRuns } from './handler-runs.ts';
+import { JobKeys } from './job-keys.ts';
 import { JobStates } from './job-states.ts';
-import { StateStream } from './state-stream.ts';
+import { isLastingRefusal, StateStream } from './state-stream.ts';
 import { SubmittedJob } from './submitted-job.ts';
 import { WakeCheck } from './wake-check.ts';
 import type * as api from '../api.ts';
@@ -18,7 +20,13 @@ import type { IncomingMessage } from '../incoming-message.ts';
 import type { JobRunner } from '../job-worker.ts';
 import type { HandlerRun } from './handler-run.ts';
 
-const SUBMIT_OPTIONS: Record<keyof api.SubmitOptions, true> = { headers: true, delayMs: true, signal: true };
+const SUBMIT_OPTIONS: Record<keyof api.SubmitOptions, true> = {
+  headers: true,
+  delayMs: true,
+  signal: true,
+  key: true,
+  ifExists: true,
+};
 const UNSCHEDULE_OPTIONS = { destination: true, signal: true } as const;
 const SCHEDULE_OPTIONS: Record<keyof api.ScheduleOptions, true> = {
   ...UNSCHEDULE_OPTIONS,
@@ -26,6 +34,8 @@ const SCHEDULE_OPTIONS: Record<keyof api.ScheduleOptions, true> = {
   cron: true,
   timeZone: true,
   periodMs: true,
+  key: true,
+  ifExists: true,
   headers: true,
 };
 /** One queue, by the name that its messages have. */
@@ -57,25 +67,52 @@ export class JobClient extends FailoverClient implements api.StompClient {
   ): Promise<api.JobHandle<Result>> {
     this.#checkQueue('submit', queue);
     checkKnownOptions('submit', options, SUBMIT_OPTIONS);
-    const { signal, delayMs } = options;
     const given = toHeaderList(options.headers);
     if (hasHeader(given, 'duplicate-id') || hasHeader(given, '_AMQ_DUPL_ID')) {
       const message = "submit: leave out the header 'duplicate-id', because a duplicate's handle would wait for ever";
-      throw new StompClientError('misuse', message, undefined, 'Use send, or keep the id of the first job.');
+      throw new StompClientError('misuse', message, undefined, 'Use the option key.');
     }
-    const key = this.#runtime.createId();
-    const frame = messageFrame(queue, body, { ...options, headers: given }, key, this.broker);
+    const hasOwnKey = options.key !== undefined || hasHeader(given, KEY_HEADER);
+    const add = async (idAs: string | null): Promise<api.JobHandle<Result>> => {
+      const id = await this.#addJob(queue, body, { ...options, headers: given }, idAs);
+      return new SubmittedJob(id, () => this.#holdStates(queue));
+    };
+    if (hasOwnKey) return add(ALIAS_HEADER);
+    if (!this.broker.permitsKeys) return add(null);
+    return add(KEY_HEADER).catch((error: Error) => {
+      // A stream takes the job only without a key.
+      if (isLastingRefusal(error) && error.message.includes(`SEND: ${KEY_HEADER}:`)) return add(null);
+      throw error;
+    });
+  }
+
+  /** Resolves to the id of the job that the queue has. `idAs`: the header that makes the id a key; null: it is none. */
+  async #addJob(queue: string, body: unknown, options: api.SubmitOptions, idAs: string | null): Promise<string> {
+    const { signal, delayMs } = options;
+    const random = (idAs === null ? '' : KEYED_MARK) + this.#runtime.createId();
+    const frame = messageFrame(queue, body, options, random, this.broker);
     checkNotAborted(signal);
     const id = await abortable(
-      this.#addRecord(queue, delayMs ? `${key}-${Math.ceil(this.#runtime.wallMs() + delayMs)}` : key),
+      this.#addRecord(queue, delayMs ? `${random}-${Math.ceil(this.#runtime.wallMs() + delayMs)}` : random),
       signal,
       (reason) => new StompClientError('aborted', 'the call was aborted', reason),
     );
     checkNotAborted(signal);
     const [destination, ...others] = frame.headers;
-    const headers: HeaderList = [destination!, [JOB_ID_HEADER, id], [JOB_QUEUE_HEADER, queue], ...others];
-    await this.enqueue({ frames: [{ ...frame, headers }], isRepeatable: true }, signal);
-    return new SubmittedJob(id, () => this.#holdStates(queue));
+    const idAsKey: HeaderList = idAs === null ? [] : [[idAs, id]];
+    const headers: HeaderList = [destination!, [JOB_ID_HEADER, id], [JOB_QUEUE_HEADER, queue], ...idAsKey, ...others];
+    const { result, alias = '' } = await this.enqueueKeyed({ ...frame, headers }, signal);
+    if (idAs !== ALIAS_HEADER || result !== 'kept') return id;
+    if (firstOffsetOf(alias) === null) {
+      const message = `submit: ${queue} keeps a message with that key, which has no handle`;
+      throw new StompClientError(
+        'refused',
+        message,
+        undefined,
+        'Use submit for all jobs with that key, or replace it.',
+      );
+    }
+    return alias;
   }
 
   job<Result>(queue: string, id: string): api.JobHandle<Result> {
@@ -94,6 +131,8 @@ export class JobClient extends FailoverClient implements api.StompClient {
     const times = periodMs === undefined ? { AMQ_SCHEDULED_CRON: cron } : { AMQ_SCHEDULED_PERIOD: Math.ceil(periodMs) };
     const zone = timeZone === undefined ? {} : { 'lockstep-time-zone': timeZone };
     const headers = [...toHeaderList({ ...times, ...zone } as api.HeaderValues), ...toHeaderList(options.headers)];
+    if (options.key !== undefined || options.ifExists !== undefined)
+      headers.unshift(...keyOptionHeaders('schedule', options, this.broker));
     await this.#changeSchedule('schedule', name, options, body, headers);
   }
 
@@ -132,10 +171,10 @@ export class JobClient extends FailoverClient implements api.StompClient {
   }
 
   /** The first record comes before the job, so that no job runs if its states are refused. Resolves to the id. */
-  async #addRecord(queue: string, key: string): Promise<string> {
+  async #addRecord(queue: string, rest: string): Promise<string> {
     const states = this.#holdStates(queue);
     try {
-      const id = `${await states.stream.findEnd()}-${key}`;
+      const id = `${await states.stream.findEnd()}-${rest}`;
       await states.additions.add(JSON.stringify({ id, attempt: 0, state: 'waiting' })).stored;
       return id;
     } finally {
@@ -146,7 +185,8 @@ export class JobClient extends FailoverClient implements api.StompClient {
   #holdStates(queue: string): JobStates {
     let states = this.#states.get(queue);
     if (states === undefined) {
-      states = new JobStates(new StateStream(queue, this, this.#runtime), {
+      const keys = new JobKeys(queue, this, this.#runtime.clock);
+      states = new JobStates(new StateStream(queue, this, this.#runtime), keys, {
         cancelled: () => this.#runs.handleCancellations(),
         closed: () => this.#states.delete(queue),
       });

@@ -5,6 +5,8 @@ export interface JobRecord extends Omit<JobStatus, 'state'> {
   readonly id: string;
   /** `waiting` in attempt 0 is the first record of a job, and `running` without `progress` that of an attempt. */
   readonly state: Exclude<JobStatus['state'], 'unknown'> | 'cancelled';
+  /** The job goes on without its key, so a missing key no longer means that the broker has removed it. */
+  readonly keyless?: true;
 }
 
 /** The headers of a job with a handle. In any other queue, such as that of dead letters, it is a plain job. */
@@ -17,8 +19,15 @@ export const CANCELLATION: NonNullable<JobStatus['error']> = Object.freeze({
   code: 'cancelled',
 });
 
-/** The id of a job: an offset, a random key and, if it has a delay, the time at which it is due. */
+/** The id of a job: an offset, a random part and, if it has a delay, the time at which it is due. */
 const JOB_ID = /^(\d{1,16})-\w{1,32}(?:-(\d{1,16}))?$/;
+
+/** Begins the random part of an id that is also a key of the job's message (ADR 0057). */
+export const KEYED_MARK = 'k';
+
+export function isKeyedId(id: string): boolean {
+  return id.includes(`-${KEYED_MARK}`);
+}
 
 /** No record of the job has a lower offset. Null: this is no id of a job. */
 export function firstOffsetOf(id: string): number | null {

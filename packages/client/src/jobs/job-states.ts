@@ -5,6 +5,7 @@ import { StatusView } from './status-view.ts';
 import { RecordBatches } from './record-batches.ts';
 import type { ReceivedMessage } from '../api.ts';
 import type { HeaderList } from '../connection/client-connection.ts';
+import type { JobKeys } from './job-keys.ts';
 import type { RecordBatch } from './record-batches.ts';
 import type { StateReader, StateStream } from './state-stream.ts';
 
@@ -30,6 +31,7 @@ const REMINDER_LEAD_MS = 60_000;
 /** What one client does with the state stream of one queue. */
 export class JobStates {
   readonly stream: StateStream;
+  readonly keys: JobKeys;
   /** First records and cancellations are repeated after a fail-over. */
   readonly additions: RecordBatches;
   readonly #cancellations: RecordBatches;
@@ -49,9 +51,10 @@ export class JobStates {
   #users = 0;
   #wasUsed = true;
 
-  constructor(stream: StateStream, events: JobStatesEvents) {
+  constructor(stream: StateStream, keys: JobKeys, events: JobStatesEvents) {
     const { clock } = stream.runtime;
     this.stream = stream;
+    this.keys = keys;
     this.#events = events;
     this.#token = stream.runtime.createId();
     this.additions = new RecordBatches(clock, (body) => this.#send(body));

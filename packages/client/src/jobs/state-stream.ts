@@ -109,7 +109,7 @@ export class StateStream {
   }
 }
 
-function isLastingRefusal(error: unknown): boolean {
+export function isLastingRefusal(error: unknown): boolean {
   return error instanceof StompClientError && error.code === 'refused' && !error.isTemporary;
 }
 

@@ -22,6 +22,8 @@ export interface KnownJob {
   /** An estimate of its memory. */
   bytes: number;
   isRecent: boolean;
+  /** See `JobRecord.keyless`. */
+  isKeyless: boolean;
   /** The calls that use it. Each is told of changes, and of the end of the view. */
   readonly holders: (() => void)[];
 }
@@ -128,9 +130,9 @@ export class StatusView {
       reader?.close();
       this.#meanwhile = null;
     }
-    for (const { id, status, position, bytes } of search.finish(meanwhile)) {
+    for (const { id, status, position, bytes, isKeyless } of search.finish(meanwhile)) {
       const job = this.#jobs.get(id) ?? newJob(id, null);
-      if (job.status === null) this.#remember(Object.assign(job, { status, position, bytes }));
+      if (job.status === null) this.#remember(Object.assign(job, { status, position, bytes, isKeyless }));
     }
     this.#forgetOldest();
   }
@@ -214,7 +216,7 @@ class JobSearch {
 }
 
 function newJob(id: string, status: JobStatus | null = UNKNOWN_JOB): KnownJob {
-  return { id, status, position: 0, bytes: JOB_BYTES, isRecent: false, holders: [] };
+  return { id, status, position: 0, bytes: JOB_BYTES, isRecent: false, isKeyless: false, holders: [] };
 }
 
 function parseMessage(message: ReceivedMessage, offset: number): StateMessage {
@@ -226,4 +228,5 @@ function apply(job: KnownJob, record: JobRecord, { bytesEach }: StateMessage): v
   const status = applyRecord(job.status!, record);
   if (status !== job.status) job.bytes = Math.max(job.bytes, JOB_BYTES + bytesEach);
   job.status = status;
+  job.isKeyless ||= record.keyless === true;
 }

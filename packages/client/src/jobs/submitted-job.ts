@@ -1,6 +1,7 @@
 import { abortable, checkNotAborted, onAbort } from '../abort.ts';
 import { checkKnownOptions } from '../check-arguments.ts';
 import { HandlerError, StompClientError } from '../connection/client-error.ts';
+import { JobDeparture } from './job-departure.ts';
 import { CANCELLATION, firstOffsetOf, UNKNOWN_JOB } from './job-records.ts';
 import type { JobHandle, JobStatus } from '../api.ts';
 import type { JobStates } from './job-states.ts';
@@ -8,6 +9,12 @@ import type { JobStates } from './job-states.ts';
 interface WaitOptions {
   readonly signal?: AbortSignal;
 }
+
+/**
+ * The statuses that a call wants. `end`: only the last one, so it can wait on one that is not the newest. `recorded`: also
+ * that of a job which has left its queue.
+ */
+type Wanted = 'all' | 'end' | 'recorded';
 
 /** The handle of a job. Between its calls, the client does not know it. */
 export class SubmittedJob<Result> implements JobHandle<Result> {
@@ -19,57 +26,70 @@ export class SubmittedJob<Result> implements JobHandle<Result> {
     this.#holdStates = holdStates;
   }
 
-  async status(): Promise<JobStatus<Result>> {
-    const statuses = this.watch();
-    const { value } = await statuses.next();
-    await statuses.return();
-    return value!;
+  status(): Promise<JobStatus<Result>> {
+    return firstOf(this.watch());
   }
 
   watch(options: WaitOptions = {}): AsyncGenerator<JobStatus<Result>, void> {
     checkKnownOptions('watch', options, { signal: true });
-    return this.#follow(options.signal, false) as AsyncGenerator<JobStatus<Result>, void>;
+    return this.#follow(options.signal, 'all') as AsyncGenerator<JobStatus<Result>, void>;
   }
 
   async result(options: WaitOptions = {}): Promise<Result> {
     checkKnownOptions('result', options, { signal: true });
     checkNotAborted(options.signal);
-    for await (const { state, result, error } of this.#follow(options.signal, true)) {
+    for await (const { state, result, error } of this.#follow(options.signal, 'end')) {
       if (state === 'done') return result as Result;
       if (state === 'failed') throw new HandlerError(error?.message ?? '', error?.code);
-      throw new HandlerError('the job is unknown: its id is wrong, or its records have been removed', 'unknown');
+      throw new HandlerError(
+        'the job is unknown: its id is wrong, or the broker has removed it or its records',
+        'unknown',
+      );
     }
     throw abortedWait(options.signal?.reason);
   }
 
   async cancel(): Promise<boolean> {
-    const { state, error } = await this.status();
+    const { state, error } = await firstOf(this.#follow(undefined, 'recorded'));
     if (state === 'done' || state === 'failed' || firstOffsetOf(this.id) === null) return error === CANCELLATION;
     const states = this.#holdStates();
-    await states.cancel(this.id).finally(() => states.release());
+    try {
+      await states.cancel(this.id);
+      await states.keys.remove(this.id);
+    } finally {
+      states.release();
+    }
     // The order in the stream decides between the result and the cancellation.
-    return (await this.status()).error === CANCELLATION;
+    return (await firstOf(this.#follow(undefined, 'recorded'))).error === CANCELLATION;
   }
 
-  /** `wantsEnd`: it gives only the last status, so it can wait on one that is not the newest. */
-  async *#follow(signal: AbortSignal | undefined, wantsEnd: boolean): AsyncGenerator<JobStatus, void> {
+  async *#follow(signal: AbortSignal | undefined, wanted: Wanted): AsyncGenerator<JobStatus, void> {
     if (firstOffsetOf(this.id) === null) return yield UNKNOWN_JOB;
     const states = this.#holdStates();
+    let seen: JobStatus | null = null;
     let wake = (): void => {};
     const onChange = (): void => wake();
     const stopListening = onAbort(signal, onChange);
     const isAborted = (): boolean => signal?.aborted === true;
+    const departure = new JobDeparture(this.id, states.keys, states.stream.runtime.clock, onChange);
     try {
       while (!isAborted()) {
         const { view } = states;
         const job = view.hold(this.id, onChange);
         try {
-          if (!wantsEnd || job.status === null || !isUnderWay(job.status))
+          // The update then includes all records from the time of grace.
+          const { isOverdue } = departure;
+          if (wanted !== 'end' || isOverdue || job.status === null || !isUnderWay(job.status))
             await abortable(view.update(job), signal, abortedWait);
-          for (let seen: JobStatus | null = null; !view.hasEnded && !isAborted();) {
+          const needsQuestion = wanted === 'all' && !departure.hasLeft && !view.hasEnded && isUnderWay(job.status!);
+          if (needsQuestion && (await states.keys.hasLeft(this.id))) departure.noteLeft();
+          while (!view.hasEnded && !isAborted() && isOverdue === departure.isOverdue) {
             const status = job.status!;
             if (!isUnderWay(status)) return yield status;
-            if (wantsEnd || status === seen) await new Promise<void>((resolve) => (wake = resolve));
+            const isMissing = departure.hasLeft && !job.isKeyless && wanted !== 'recorded';
+            if (isMissing && isOverdue) return yield { state: 'unknown', attempt: status.attempt };
+            if (wanted === 'end' || isMissing || status === seen)
+              await new Promise<void>((resolve) => (wake = resolve));
             else yield (seen = status);
           }
         } finally {
@@ -80,9 +100,16 @@ export class SubmittedJob<Result> implements JobHandle<Result> {
       if (!isAborted()) throw error;
     } finally {
       stopListening();
+      departure.stop();
       states.release();
     }
   }
+}
+
+async function firstOf<Status>(statuses: AsyncGenerator<Status, void>): Promise<Status> {
+  const { value } = await statuses.next();
+  await statuses.return();
+  return value!;
 }
 
 function isUnderWay({ state }: JobStatus): boolean {

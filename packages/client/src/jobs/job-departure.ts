@@ -1,0 +1,34 @@
+import type { ClientClock, ClientTimer } from '../connection/streams.ts';
+import type { JobKeys } from './job-keys.ts';
+
+/** A handler that settles its job itself records the end a little later. */
+const GRACE_MS = 2000;
+
+/** Tells one call of a handle that its job has left the queue, and when no final state is to be expected any more. */
+export class JobDeparture {
+  hasLeft = false;
+  isOverdue = false;
+  readonly #clock: ClientClock;
+  readonly #onOverdue: () => void;
+  readonly #stopWatching: () => void;
+  #timer: ClientTimer | null = null;
+
+  constructor(id: string, keys: JobKeys, clock: ClientClock, onOverdue: () => void) {
+    this.#clock = clock;
+    this.#onOverdue = onOverdue;
+    this.#stopWatching = keys.watch(id, () => this.noteLeft());
+  }
+
+  noteLeft(): void {
+    this.hasLeft = true;
+    this.#timer ??= this.#clock.setTimer(GRACE_MS, () => {
+      this.isOverdue = true;
+      this.#onOverdue();
+    });
+  }
+
+  stop(): void {
+    this.#stopWatching();
+    this.#timer?.cancel();
+  }
+}

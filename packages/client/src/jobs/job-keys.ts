@@ -1,0 +1,109 @@
+import { isKeyedId } from './job-records.ts';
+import { isLastingRefusal } from './state-stream.ts';
+import type { ClientClock } from '../connection/streams.ts';
+import type { FailoverClient } from '../failover-client.ts';
+
+const ROUND_MS = 1000;
+/** With more waiting handles, they take turns. */
+const QUESTIONS_PER_ROUND = 1000;
+/** A request for a key waits behind the client's own messages for a full queue. A handle does not wait with it. */
+const PATIENCE_MS = 2000;
+/** Refused questions would otherwise fill the broker's log. */
+const REFUSED_PAUSE_MS = 600_000;
+
+interface Watcher {
+  readonly id: string;
+  /** Most jobs end before their first question. */
+  readonly sinceMs: number;
+  readonly onLeft: () => void;
+}
+
+/** Asks for the messages of a queue's jobs, and removes them. The id of a job is a key of its message (ADR 0057). */
+export class JobKeys {
+  readonly #queue: string;
+  readonly #client: FailoverClient;
+  readonly #clock: ClientClock;
+  /** In the order of their next questions. */
+  readonly #watchers = new Set<Watcher>();
+  #isWatching = false;
+  /** When the user last lacked the permission to ask. */
+  #refusedAtMs = -Infinity;
+
+  constructor(queue: string, client: FailoverClient, clock: ClientClock) {
+    this.#queue = queue;
+    this.#client = client;
+    this.#clock = clock;
+  }
+
+  /** False: the job is in its queue, or that is not known. */
+  async hasLeft(id: string): Promise<boolean> {
+    const asking = new AbortController();
+    const timer = this.#clock.setTimer(PATIENCE_MS, () => asking.abort());
+    const result = await this.#request('hasKey', id, { signal: asking.signal });
+    timer.cancel();
+    return result === 'absent';
+  }
+
+  /** Removes the job's message if that is possible. */
+  remove(id: string): Promise<void> {
+    return new Promise((resolve) => {
+      const timer = this.#clock.setTimer(PATIENCE_MS, resolve);
+      void this.#request('removeKey', id).finally(() => {
+        timer.cancel();
+        resolve();
+      });
+    });
+  }
+
+  /** Calls back once if the job leaves its queue. The returned function ends the watch. */
+  watch(id: string, onLeft: () => void): () => void {
+    const watcher = { id, onLeft, sinceMs: this.#clock.monotonicMs() };
+    if (isKeyedId(id)) this.#watchers.add(watcher);
+    if (!this.#isWatching) this.#planRound(ROUND_MS);
+    return () => void this.#watchers.delete(watcher);
+  }
+
+  #planRound(delayMs: number): void {
+    this.#isWatching = this.#watchers.size > 0;
+    if (this.#isWatching) this.#clock.setTimer(delayMs, () => void this.#askRound());
+  }
+
+  async #askRound(): Promise<void> {
+    const questions: Promise<boolean>[] = [];
+    const latestMs = this.#clock.monotonicMs() - ROUND_MS / 2;
+    for (const watcher of this.#watchers) {
+      if (watcher.sinceMs <= latestMs) questions.push(this.#askFor(watcher));
+      if (questions.length === QUESTIONS_PER_ROUND) break;
+    }
+    const answers = await Promise.all(questions);
+    // After a purge, the other jobs have probably left as well.
+    const haveManyLeft = answers.filter(Boolean).length > QUESTIONS_PER_ROUND / 2;
+    this.#planRound(haveManyLeft ? 0 : ROUND_MS);
+  }
+
+  /** Resolves to whether the job has left while it was watched. */
+  async #askFor(watcher: Watcher): Promise<boolean> {
+    const hasLeft = (await this.#request('hasKey', watcher.id)) === 'absent';
+    if (!this.#watchers.delete(watcher)) return false;
+    if (hasLeft) watcher.onLeft();
+    else this.#watchers.add(watcher);
+    return hasLeft;
+  }
+
+  /** Null: there is no answer. */
+  async #request(
+    call: 'hasKey' | 'removeKey',
+    id: string,
+    options: { readonly signal?: AbortSignal } = {},
+  ): Promise<string | null> {
+    const { knowsKeys, continuesAfterRefusal } = this.#client.broker;
+    const isPaused = this.#clock.monotonicMs() < this.#refusedAtMs + REFUSED_PAUSE_MS;
+    if (!isKeyedId(id) || !knowsKeys || !continuesAfterRefusal || isPaused) return null;
+    try {
+      return await this.#client.requestKey(call, this.#queue, id, options);
+    } catch (error) {
+      if (call === 'hasKey' && isLastingRefusal(error)) this.#refusedAtMs = this.#clock.monotonicMs();
+      return null;
+    }
+  }
+}

@@ -1,0 +1,153 @@
+/** The client's keys, and what its handles learn from them, with a real broker. */
+import { EventEmitter, once } from 'node:events';
+
+import { connect } from '@lockstep/client';
+import type { Job, StompClient } from '@lockstep/client';
+import { hashPassword } from '@lockstep/security';
+import t from 'tap';
+import type { Test } from 'tap';
+
+import { createBroker } from '../../src/embedded/index.ts';
+
+const password = await hashPassword('secret');
+const app = ['app'];
+const broker = await createBroker({
+  admin: '127.0.0.1:0',
+  users: ['app', 'producer', 'viewer', 'web', 'cleaner'].map((name) => ({ name, password, groups: [name] })),
+  restricted: { groups: ['web'] },
+  permissions: [
+    { match: '/queue/guarded.job-states', read: ['*'], write: ['app', 'producer', 'web'] },
+    { match: '/queue/guarded', read: app, write: ['*'] },
+    { match: '/queue/shown.>', read: ['*'], write: ['app', 'cleaner'], create: app },
+    { match: '>', read: app, write: app, admin: app },
+  ],
+  destinations: [
+    { match: '/queue/last', maxMessages: 1, whenFull: 'drop-oldest' },
+    { match: '/queue/full', maxMessages: 1, whenFull: 'wait' },
+    { match: '/queue/log', stream: true },
+    { match: '/queue/>', deadLetter: 'individual' },
+  ],
+});
+t.teardown(() => broker.close());
+
+async function open(t: Test, login = 'app'): Promise<StompClient> {
+  const client = await connect(broker.url, { connectTimeoutMs: Infinity, login, passcode: 'secret' });
+  t.teardown(() => client.close({ timeoutMs: 0 }));
+  return client;
+}
+
+async function administer(method: string, path: string): Promise<void> {
+  const headers = { authorization: `Basic ${btoa('app:secret')}` };
+  const response = await fetch(`${broker.adminUrl}/api/v1/queues/${path}`, { method, headers });
+  if (!response.ok) throw new Error(await response.text());
+}
+
+t.test('a key gives the handle of the existing job, and is free when that has ended', async (t) => {
+  const client = await open(t);
+  const key = 'user:7 ü';
+  const first = await client.submit('/queue/sync', 'first', { key });
+  t.equal((await client.submit('/queue/sync', 'second', { key })).id, first.id);
+  t.equal(await client.send('/queue/sync', 'third', { key }), 'kept');
+  await client.work('/queue/sync', (job) => [job.text(), job.key]);
+  t.same(await first.result(), ['first', key]);
+  t.same(await (await client.submit('/queue/sync', 'fourth', { key })).result(), ['fourth', key]);
+  t.equal(await client.send('/queue/plain', '', { key }), 'stored');
+  await t.rejects(client.submit('/queue/plain', '', { key }), { code: 'refused', message: /has no handle/ });
+  await t.rejects(client.send('/queue/plain', '', { ifExists: 'replace' }), { code: 'misuse' });
+  await t.resolves(client.submit('/queue/log', ''), 'a stream takes a job without a key');
+});
+
+t.test('a cancellation removes its own submission, also from a full queue', async (t) => {
+  const client = await open(t);
+  const options = { key: 'k', ifExists: 'replace', delayMs: 3_600_000 } as const;
+  const replaced = await client.submit('/queue/debounced', '', options);
+  const current = await client.submit('/queue/debounced', '', options);
+  await replaced.cancel();
+  t.equal(await client.hasKey('/queue/debounced', 'k'), true);
+  await current.cancel();
+  t.equal(await client.hasKey('/queue/debounced', 'k'), false);
+  await t.rejects(current.result(), { code: 'cancelled' });
+  t.equal(await (await client.submit('/queue/full', '')).cancel(), true);
+  await t.resolves(client.send('/queue/full', 'has room'));
+});
+
+t.test('a job that the broker removes is unknown, but not one that runs without its key', async (t) => {
+  const client = await open(t);
+  const events = new EventEmitter();
+  const released = once(events, 'release');
+  const hold = async (): Promise<string> => {
+    events.emit('held');
+    await released;
+    return 'late';
+  };
+  await client.work('/queue/early', (job) => job.ack().then(hold));
+  const [, early] = await Promise.all([once(events, 'held'), client.submit('/queue/early', '')]);
+  const retry = (job: Job): Promise<string> => (job.key === null ? hold() : Promise.reject(new Error('first')));
+  await client.work('/queue/retried', retry, { attempts: 1 });
+  const retried = await client.submit('/queue/retried', '');
+  await t.rejects(retried.result(), { message: 'first' });
+  await Promise.all([once(events, 'held'), administer('POST', 'DLQ.retried/retry')]);
+  t.match([await early.status(), await retried.status()], [{ state: 'running' }, { state: 'running' }]);
+  const results = Promise.all([early.result(), retried.result()]);
+
+  const expired = await client.submit('/queue/shown.a', '', { headers: { ttl: 1 } });
+  const removed = [
+    (await open(t, 'viewer')).job('/queue/shown.a', expired.id),
+    await client.submit('/queue/purged', ''),
+    await client.submit('/queue/last', ''),
+    await client.submit('/queue/replaced', '', { key: 'k' }),
+  ];
+  await administer('DELETE', 'purged/messages');
+  await client.send('/queue/last', '');
+  await client.send('/queue/replaced', '', { key: 'k', ifExists: 'replace' });
+  const codes = removed.map((handle) => handle.result().catch(({ code }: { code: string }) => code));
+  t.same(await Promise.all(codes), ['unknown', 'unknown', 'unknown', 'unknown']);
+  t.equal((await broker.messages('/queue/purged.job-states')).length, 1, 'nothing is recorded');
+  events.emit('release');
+  t.same(await results, ['late', 'late']);
+});
+
+t.test('a postponed job uses no attempt', async (t) => {
+  const client = await open(t);
+  let runs = 0;
+  await client.work('/queue/busy', (job) => (++runs <= 10 ? job.postpone(1) : job.attempt), { attempts: 2 });
+  t.equal(await (await client.submit('/queue/busy', '')).result(), 1);
+  t.equal(runs, 11);
+});
+
+t.test('the client counts a queue, and gives the runs of a schedule a key', async (t) => {
+  const client = await open(t);
+  const destination = '/queue/counted';
+  await client.sendAll(destination, ['a', 'b', 'c', 'd']);
+  const messages = await client.subscribe(destination, { prefetch: 1 });
+  await (await messages.next()).value!.ack();
+  await messages.next();
+  t.same(await client.counts(destination), { waiting: 2, running: 1, consumers: 1, entered: 4, left: 1, done: 1 });
+  await client.schedule('tick', { destination: '/queue/ticks', periodMs: 50, key: 'tick' });
+  t.equal((await (await client.subscribe('/queue/ticks')).next()).value!.key, 'tick');
+  await client.unschedule('tick', { destination: '/queue/ticks' });
+});
+
+t.test('replacing and removing need `read`, and a handle needs `write` for the states', async (t) => {
+  const queue = '/queue/guarded';
+  const producer = await open(t, 'producer');
+  const handle = await producer.submit(queue, '', { key: 'k' });
+  await t.rejects(producer.removeKey(queue, 'k'), { message: /no read permission/ });
+  await t.rejects(producer.send(queue, '', { key: 'k', ifExists: 'replace' }), { message: /no read permission/ });
+
+  const viewer = await open(t, 'viewer');
+  const headers = { 'job-handle': handle.id, 'job-handle-queue': queue };
+  await t.rejects(viewer.send(queue, '', { headers }), { message: /job-handle .*job-states: .*no write permission/ });
+  await t.rejects(viewer.send('/queue/guarded', '', { headers, delayMs: 1 }), { message: /job-handle/ });
+  t.equal(await viewer.hasKey('/queue/shown.b', 'k'), false);
+  await t.rejects(viewer.send('/queue/shown.b', ''), { message: /no write permission/ }, 'a question grants nothing');
+  await t.rejects(viewer.removeKey('/queue/shown.b', 'k'), { message: /no write permission/ });
+  await t.rejects(viewer.hasKey('/queue/hidden', 'k'), { message: /no write permission/ });
+  t.equal(await (await open(t, 'cleaner')).removeKey('/queue/shown.b', 'k'), false, 'it needs no `create`');
+
+  const web = await open(t, 'web');
+  await t.rejects(web.send(queue, '', { key: 'k' }), { message: /closed to restricted users/ });
+  t.equal((await web.job(queue, handle.id).status()).state, 'waiting');
+  t.equal(await handle.cancel(), true);
+  t.equal(await producer.hasKey(queue, 'k'), true, 'the cancellation is only recorded');
+});
