@@ -21,13 +21,14 @@ export {
 } from './leaves.ts';
 export { link } from './link-schema.ts';
 export { checkDocument, loadConfig } from './load-config.ts';
-export type { ListenerSettings, LoginFile, NodeSettings } from './load-config.ts';
+export type { ListenerSettings, LoginFile, NodeIdentity, NodeSettings } from './load-config.ts';
 export { hostOfUrl } from './login-schema.ts';
 export { isTrustedUrl } from './oidc-schema.ts';
 export {
   brokerHasUsers,
   readConfig,
   readConfigOrExit,
+  readNodeIdentity,
   readSecret,
   readStoredDocument,
   readYamlFile,

@@ -15,12 +15,12 @@ import type { SecuritySettings } from '@lockstep/security';
 
 import { listenerKinds } from './access-schema.ts';
 import type { ConfiguredListenerKind, ListenerValues, TlsValues } from './access-schema.ts';
-import { ConfigError, formatProblem } from './config-error.ts';
+import { ConfigError, formatProblem, placeFindings } from './config-error.ts';
 import type { ConfigPath, ConfigProblem } from './config-error.ts';
 import { findWarnings } from './find-warnings.ts';
 import { linkSettings } from './link-schema.ts';
 import { loginSettings } from './login-schema.ts';
-import { checkRules, findUnprotected } from './rules.ts';
+import { checkMembership, checkRules, findUnprotected } from './rules.ts';
 import { configSchema, knownKeys } from './schema.ts';
 import type { ClusterTlsValues } from './cluster-schema.ts';
 import type { ConfigValues, LimitValues, LogLevel } from './schema.ts';
@@ -145,6 +145,33 @@ export function checkDocument(values: SettingsDocument, file?: YamlFile): readon
   return load({ file: { yaml, directory: '' }, ...anyMachine, ...paths }, null).settings.warnings;
 }
 
+/** The node that a configuration describes, and the place of its data. */
+export interface NodeIdentity {
+  readonly broker: string;
+  readonly node: string;
+  /** False: `node` is the default. */
+  readonly isNodeNamed: boolean;
+  readonly isWitness: boolean;
+  readonly members: Readonly<Record<string, Address>>;
+  readonly data: string;
+}
+
+/**
+ * For commands that open no ports. Their shell lacks the users and secrets that the service has in its variables, so
+ * the rules for a running node do not apply. @throws ConfigError
+ */
+export function loadNodeIdentity(sources: ConfigSources): NodeIdentity {
+  const { merged, values } = parse(sources, null);
+  const { broker, node, cluster } = values;
+  const isNodeNamed = getIn(merged.values, ['node']) !== undefined;
+  const paths = new PathReader(sources, merged);
+  const data = paths.read(['data'], values.data);
+  const findings = isNodeNamed && cluster.members !== undefined ? checkMembership(values) : [];
+  const problems = [...placeFindings(findings, (path) => merged.origin(path)), ...paths.problems];
+  if (problems.length > 0) throw new ConfigError(problems);
+  return { broker, node, isNodeNamed, isWitness: cluster.witness, members: cluster.members ?? {}, data };
+}
+
 interface Loaded {
   readonly settings: NodeSettings;
   readonly values: ConfigValues;
@@ -152,14 +179,19 @@ interface Loaded {
   readonly missingSecrets: readonly ConfigProblem[];
 }
 
-/** `document`: the settings of the broker; null: they are left out. @throws ConfigError */
-function load(sources: ConfigSources, document: SettingsDocument | null): Loaded {
+interface Parsed extends Pick<Loaded, 'values' | 'missingSecrets'> {
+  /** Without the settings of the broker. */
+  readonly local: MergedSources;
+  readonly merged: MergedSources;
+}
+
+/** Checks each value by itself. @throws ConfigError */
+function parse(sources: ConfigSources, document: SettingsDocument | null): Parsed {
   const yaml = sources.file?.yaml ?? null;
   const local = mergeSources(yaml, sources.environment, sources.flags);
   const named = document === null ? local : overlayDocument(local, document);
   const { values: resolved, missing: missingSecrets } = resolveSecrets(named, local.values, sources.environment);
   const merged = { ...named, values: resolved };
-  const origin = (path: ConfigPath): string => merged.origin(path);
   const parsed = configSchema.safeParse(merged.values);
   if (!parsed.success) {
     const problems = parsed.error.issues.flatMap((issue) => problemsOf(issue, merged, yaml));
@@ -169,6 +201,14 @@ function load(sources: ConfigSources, document: SettingsDocument | null): Loaded
   const misread = yaml === null || document !== null ? [] : misreadNumbers(yaml, merged, parsed.data);
   if (misread.length > 0) throw new ConfigError(misread);
   const values = sources.anonymous ? withAnonymousListeners(parsed.data) : parsed.data;
+  return { local, merged, values, missingSecrets };
+}
+
+/** `document`: the settings of the broker; null: they are left out. @throws ConfigError */
+function load(sources: ConfigSources, document: SettingsDocument | null): Loaded {
+  const yaml = sources.file?.yaml ?? null;
+  const { local, merged, values, missingSecrets } = parse(sources, document);
+  const origin = (path: ConfigPath): string => merged.origin(path);
   const unprotected = findUnprotected(values, origin);
   const broken = checkRules(values, origin, document !== null);
   if (broken.length > 0) throw new ConfigError([...unprotected, ...broken]);

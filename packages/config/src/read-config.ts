@@ -8,8 +8,8 @@ import { CommandError, exitCodes } from '@lockstep/platform/program';
 import { hashPassword } from '@lockstep/security';
 
 import { SECRET_BYTES_MIN } from './leaves.ts';
-import { loadConfig } from './load-config.ts';
-import type { NodeSettings } from './load-config.ts';
+import { loadConfig, loadNodeIdentity } from './load-config.ts';
+import type { NodeIdentity, NodeSettings } from './load-config.ts';
 import type { SettingsDocument } from './settings-document.ts';
 import type { ConfigSources } from './sources.ts';
 import type { Texts } from './sources.ts';
@@ -114,8 +114,26 @@ export async function readConfig(
   environment: Texts,
   anonymous: boolean,
 ): Promise<NodeSettings> {
+  return loadConfig(await readSources(file, flags, environment, anonymous));
+}
+
+/** Like `readConfig`, for a command that works on the data of a stopped node. @throws ConfigError, CommandError */
+export async function readNodeIdentity(
+  file: string | undefined,
+  flags: Texts,
+  environment: Texts,
+): Promise<NodeIdentity> {
+  return loadNodeIdentity(await readSources(file, flags, environment, false));
+}
+
+async function readSources(
+  file: string | undefined,
+  flags: Texts,
+  environment: Texts,
+  anonymous: boolean,
+): Promise<ConfigSources> {
   const users = await hashListedPasswords(environment['LOCKSTEP_USERS'], hashOnce);
-  return loadConfig({
+  return {
     file: file === undefined ? null : await readYamlFile(file, '--config'),
     environment: { ...environment, LOCKSTEP_USERS: users },
     flags,
@@ -126,7 +144,7 @@ export async function readConfig(
     exists: existsSync,
     brokerHasUsers,
     isHashedHere: (hash) => hashesMadeHere.has(hash),
-  });
+  };
 }
 
 /** Returns the secret shared by the cluster members, without surrounding white space. */

@@ -213,7 +213,7 @@ function links({ links: given }: ConfigValues): Finding[] {
   return findings;
 }
 
-function membership(values: ConfigValues): Finding[] {
+export function checkMembership(values: ConfigValues): Finding[] {
   const { node, cluster } = values;
   if (cluster.members === undefined) {
     if (cluster.listen === undefined) return [];
@@ -337,7 +337,7 @@ export function checkRules(
     checkExchanges,
     links,
     checkLinkedExchanges,
-    membership,
+    checkMembership,
     provenMembers,
     timing,
     halfSent,

@@ -17,7 +17,10 @@ export function addRestoreCommand(program: Command): void {
     .option('--yes', 'restore; without this option, only describe what would be restored and what would be lost')
     .option('--data <dir>', 'restore into this data directory, which is empty or one of the sources')
     .option('--config <file>', 'restore into the node of this configuration file')
-    .option('--node <id>', 'id of the restored node (LOCKSTEP_NODE; default: that of a single node)')
+    .option(
+      '--node <id>',
+      'id of the restored node (LOCKSTEP_NODE; default: the configured member on this machine, or a single node)',
+    )
     .option('--broker <id>', 'id of the restored broker (default: that of the sources)')
     .option('--only <queue>', 'add the messages of this queue that the running broker lacks now, as after a purge')
     .option('--partial', 'give up what is damaged or cannot be restored, instead of refusing')

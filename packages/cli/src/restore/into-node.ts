@@ -1,7 +1,6 @@
 import { existsSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 
-import { readConfig } from '@lockstep/config';
 import type { SettingsDocument } from '@lockstep/config';
 import { isJobQueue, isText, silentLogger } from '@lockstep/kernel';
 import type { Disk, NodeId } from '@lockstep/kernel';
@@ -24,7 +23,7 @@ import {
 } from '../offline/check-export.ts';
 import { thisMachine } from '../offline/command-ports.ts';
 import { restoreExport } from '../offline/import.ts';
-import { requireStoppedNode, resolveDataDirectory, whileLocked, withFileErrors } from '../offline/offline-data.ts';
+import { requireStoppedNode, whileLocked, withFileErrors } from '../offline/offline-data.ts';
 import { systemPorts } from '../offline/single-member-log.ts';
 import { formatCount } from '../offline/texts.ts';
 import { byLatestEnd, sharedEnd } from '../reconcile/compare-logs.ts';
@@ -37,22 +36,12 @@ import type { Source } from '../reconcile/reconcile.ts';
 import type { SavedLog } from '../reconcile/saved-log.ts';
 import { recoverDirectory } from '../recover.ts';
 import { withSetAside } from './sources.ts';
+import type { RestoreTarget, TargetFlags } from './target.ts';
 
-export interface NodeRestoreFlags {
+export interface NodeRestoreFlags extends TargetFlags {
   readonly yes?: boolean;
   readonly json?: boolean;
   readonly partial?: boolean;
-  readonly data?: string;
-  readonly config?: string;
-  readonly node?: string;
-  readonly broker?: string;
-}
-
-/** What flags, variables and configuration say about the restored node. Undefined: the sources decide. */
-export interface RestoreTarget {
-  readonly directory: string | undefined;
-  readonly node: string | undefined;
-  readonly broker: string | undefined;
 }
 
 /** A restore that is described, and not made yet. */
@@ -66,25 +55,6 @@ interface NodePlan {
 
 /** What a node writes before it has an entry, and what a restore writes. */
 const nodeFiles = /^(?:journal|records|snapshot|hard-state|committed|(?:identity|settings|rejoin)\.json)$/;
-
-/** Reads the options as `lockstep start` does. @throws CommandError, ConfigError */
-export async function readTarget({ config, data, node, broker }: NodeRestoreFlags): Promise<RestoreTarget> {
-  const { env } = process;
-  const file = config ?? env['LOCKSTEP_CONFIG'];
-  if (data !== undefined) resolveDataDirectory(data);
-  // The users that let a node listen beyond loopback may come with the sources.
-  const settings = await readConfig(file, { data, node, broker }, env, true);
-  if (settings.cluster.witness === true)
-    throw new CommandError(
-      exitCodes.usage,
-      'this node is a witness, which stores no messages: restore into another one',
-    );
-  return {
-    directory: (data ?? config) === undefined ? undefined : settings.data,
-    node: (node ?? file ?? env['LOCKSTEP_NODE']) === undefined ? undefined : settings.node,
-    broker: (broker ?? file ?? env['LOCKSTEP_BROKER']) === undefined ? undefined : settings.broker,
-  };
-}
 
 /** Makes a stopped node the only member of a new cluster that continues the latest of the sources. @throws CommandError */
 export async function restoreIntoNode(
@@ -382,12 +352,9 @@ function ownerOf(
   soleNode: string | undefined,
 ): DataOwner {
   const known = existsSync(target.directory) ? readDataOwner(target.directory) : null;
-  const node = target.node ?? known?.node ?? soleNode;
+  const node = target.node ?? known?.node ?? (target.node === null ? undefined : soleNode);
   if (node !== undefined) return { broker: target.broker ?? known?.broker ?? broker, node };
-  throw new CommandError(
-    exitCodes.usage,
-    'the broker has several nodes: name the restored one with `--node`, or its configuration with `--config`',
-  );
+  throw new CommandError(exitCodes.usage, 'the broker has several nodes: name the restored one with `--node`');
 }
 
 /** A node that has only waited for the others is empty, and so is the rest of an interrupted restore. @throws CommandError */

@@ -10,8 +10,9 @@ import { keptPosition, readIdentity } from '@lockstep/raft-log/offline';
 import { commandPorts, thisMachine } from '../offline/command-ports.ts';
 import { restoreIntoBroker } from './into-broker.ts';
 import type { BrokerRestoreFlags } from './into-broker.ts';
-import { readTarget, restoreIntoNode } from './into-node.ts';
+import { restoreIntoNode } from './into-node.ts';
 import type { NodeRestoreFlags } from './into-node.ts';
+import { readTarget } from './target.ts';
 
 export interface RestoreFlags extends BrokerRestoreFlags, NodeRestoreFlags {}
 
