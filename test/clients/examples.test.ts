@@ -1,5 +1,7 @@
 /** Runs the example programs of docs/clients with the local cluster that the pages start. */
 import type { ChildProcessByStdio } from 'node:child_process';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Readable, Writable } from 'node:stream';
 
@@ -9,6 +11,9 @@ import type { Test } from 'tap';
 import { PrivateHosts } from '../harness/private-hosts.ts';
 import { Terminal } from '../harness/terminal.ts';
 import { until } from '../harness/until.ts';
+
+// The suite's runner limits the time of this file.
+t.setTimeout(0);
 
 const lockstep = '/opt/lockstep/packages/broker/bin/lockstep.js';
 const examples = '/opt/lockstep/examples';
@@ -24,6 +29,15 @@ const libraries: readonly { readonly name: string; readonly command: readonly st
   { name: 'stompjs', command: javaScript('stompjs-'), end: '.js' },
   { name: 'rx-stomp', command: javaScript('rx-stomp-'), end: '.js' },
 ];
+
+/** Statements that take 35 s, which is longer than any library or the broker waits for a heart-beat. */
+const longJobs: Readonly<Record<string, string>> = {
+  '.py': '; import time; time.sleep(35)',
+  '.rb': '; sleep 35',
+  '.pl': 'sleep 35;',
+  '.php': 'sleep(35);',
+  '.js': 'await new Promise((resolve) => setTimeout(resolve, 35_000));',
+};
 
 /** Number of messages without a receipt, if the library sends several at a time. */
 const inFlight = 20;
@@ -98,17 +112,29 @@ class LocalCluster {
     await this.#cluster.shows(/[abc] was restarted[^]*is a slave/);
   }
 
-  async send(body: string): Promise<void> {
+  async send(body: string, queue = 'orders'): Promise<void> {
     await until('a node to accept the message', async () =>
-      (await this.#ask(8162, 'POST', '/api/v1/queues/orders/messages', { body })).startsWith('HTTP/1.1 20'),
+      (await this.#ask(8162, 'POST', `/api/v1/queues/${queue}/messages`, { body })).startsWith('HTTP/1.1 20'),
     );
+  }
+
+  /** Returns a folder with a copy of the examples, which finds their libraries. */
+  async copyExamples(): Promise<string> {
+    const copy = join(this.hosts.shared, 'examples');
+    const modules = 'javascript/node_modules';
+    await this.#shell.run(
+      `cp -r ${examples} ${copy}; rm -r ${copy}/${modules}; ln -s ${examples}/${modules} ${copy}/${modules}`,
+    );
+    return copy;
   }
 
   /** Resolves when every message has been acknowledged. */
   async drained(): Promise<void> {
-    await until('all messages to be acknowledged', async () =>
-      (await this.#ask(8162, 'GET', '/api/v1/queues')).includes('"name":"/queue/orders","depth":0,'),
-    );
+    await until('all messages to be acknowledged', () => this.isDrained('orders'));
+  }
+
+  async isDrained(queue: string): Promise<boolean> {
+    return (await this.#ask(8162, 'GET', '/api/v1/queues')).includes(`"name":"/queue/${queue}","depth":0,`);
   }
 
   /** Sends an HTTP request from the shell, because only programs on the host reach its ports. */
@@ -179,5 +205,29 @@ t.test('the examples of all libraries survive SIGKILL of the master', async (t) 
       const bodies = await testProducer(t, cluster, start);
       await testConsumer(t, cluster, start, bodies);
     });
+  }
+});
+
+t.test('the consumers of all libraries run a long job once', async (t) => {
+  const cluster = await LocalCluster.start(t);
+  const copy = await cluster.copyExamples();
+  const trials = [];
+  for (const [i, { name, command, end }] of libraries.entries()) {
+    const queue = `long-${i}`;
+    const file = `${command.at(-1)!.replace(examples, copy)}consumer${end}`;
+    const source = readFileSync(file, 'utf8')
+      .replace('/queue/orders', `/queue/${queue}`)
+      .replace(/\((?:message|readError, body)\) =>/, 'async $&')
+      .replace(/(?:#|\/\/) process the message.*/, longJobs[end]!);
+    t.match(source, longJobs[end]!);
+    writeFileSync(file, source);
+    await cluster.send('long', queue);
+    const consumer = new Program(cluster.hosts.spawn('host', [...command.slice(0, -1), file]));
+    trials.push({ name, queue, consumer });
+  }
+  for (const { name, queue, consumer } of trials) {
+    await consumer.prints('long');
+    await until(`${name} to end or repeat its job`, async () => consumer.lines.length > 1 || cluster.isDrained(queue));
+    t.same(consumer.lines, ['long'], name);
   }
 });
