@@ -38,7 +38,7 @@ spec:
       {{- if .Values.restore }}
       initContainers:
         - name: restore
-          image: {{ .Values.image }}
+          image: {{ include "lockstep.image" . }}
           # `lockstep restore` runs in this container, which must outlast it.
           command:
             - sh

@@ -1,8 +1,9 @@
-import { createWriteStream, mkdirSync, mkdtempSync, rmSync, statSync } from 'node:fs';
+import { accessSync, constants, createWriteStream, mkdirSync, mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 
+import { readNodeIdentity } from '@lockstep/config';
 import { readLines } from '@lockstep/node';
 import { CommandError, exitCodes } from '@lockstep/platform/program';
 import { keptPosition, readIdentity } from '@lockstep/raft-log/offline';
@@ -30,7 +31,7 @@ export async function restore(named: readonly string[], flags: RestoreFlags): Pr
   const hasBroker = (ofBroker ?? process.env['LOCKSTEP_ADMIN_URL']) !== undefined;
   const isForNode = ofNode !== undefined || (!hasBroker && (await hasSurvivor(named)));
   const target = isForNode ? await readTarget(flags) : null;
-  const copies = new SourceCopies(target?.directory ?? tmpdir());
+  const copies = new SourceCopies(target?.directory);
   try {
     const sources: string[] = [];
     for (const source of named) sources.push(await copies.readable(source));
@@ -60,18 +61,19 @@ async function hasSurvivor(sources: readonly string[]): Promise<boolean> {
 
 /** Records are read by their places in a file of UTF-8, so pipes and files in UTF-16 are copied first. */
 class SourceCopies {
-  readonly #parent: string;
+  readonly #parent: string | undefined;
   readonly #folders: string[] = [];
 
-  constructor(parent: string) {
+  constructor(parent: string | undefined) {
     this.#parent = parent;
   }
 
   /** Returns the absolute path of the source or of its copy. */
   async readable(source: string): Promise<string> {
     if (source !== '-' && (thisMachine.isDirectory(source) || (await isPlainFile(source)))) return resolve(source);
-    mkdirSync(this.#parent, { recursive: true, mode: 0o700 });
-    this.#folders.push(mkdtempSync(join(this.#parent, 'restore-input-')));
+    const parent = this.#parent ?? (await findTemporaryFolder());
+    mkdirSync(parent, { recursive: true, mode: 0o700 });
+    this.#folders.push(mkdtempSync(join(parent, 'restore-input-')));
     const copy = join(this.#folders.at(-1)!, 'backup.jsonl');
     const chunks = source === '-' ? process.stdin : thisMachine.read(source).chunks;
     async function* lines(): AsyncGenerator<string, void> {
@@ -83,6 +85,22 @@ class SourceCopies {
 
   remove(): void {
     for (const folder of this.#folders) rmSync(folder, { recursive: true, force: true });
+  }
+}
+
+/** A container with a read-only file system can write only to the data directory of its node. */
+async function findTemporaryFolder(): Promise<string> {
+  const file = process.env['LOCKSTEP_CONFIG'];
+  if (file === undefined || isWritable(tmpdir())) return tmpdir();
+  return (await readNodeIdentity(file, {}, process.env)).data;
+}
+
+function isWritable(folder: string): boolean {
+  try {
+    accessSync(folder, constants.W_OK);
+    return true;
+  } catch {
+    return false;
   }
 }
 
