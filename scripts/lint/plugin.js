@@ -147,6 +147,7 @@ const shippedEntries = [
 const testEntries = [
   'admin/testing',
   'cli/offline',
+  'cli/testing',
   'core/trials',
   'platform/testing',
   'raft-log/trials',

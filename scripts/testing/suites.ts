@@ -175,6 +175,7 @@ export const suites: readonly [Suite, ...Suite[]] = [
     files: [
       'test/build/deploy/rolling-update.test.js',
       'test/build/deploy/chart.test.js',
+      'test/build/deploy/kubernetes.test.js',
       'test/build/deploy/alert-rules.test.js',
       bystander,
     ],
@@ -200,9 +201,11 @@ export const suites: readonly [Suite, ...Suite[]] = [
   processSuite('package', ['test/build/package'], {
     files: ['test/build/deploy/image.test.js'],
     needs: ['tarball'],
-    slowest: [...named('package', 'applications', 'install'), ...named('deploy', 'image')],
+    slowest: [...named('package', 'applications', 'install', 'year'), ...named('deploy', 'image')],
     // Each of them installs from the registry. The gate keeps `install`.
     nightly: [...named('package', 'applications', 'fresh-clone'), ...named('deploy', 'image')],
+    // The whole year takes ten minutes.
+    fileSecondsMax: 3600,
   }),
   processSuite('embedded', ['test/build/embedded'], { needs: ['tarball'] }),
   processSuite('logins', ['test/build/logins']),

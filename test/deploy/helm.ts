@@ -1,6 +1,7 @@
 import { execFileSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
 import { homedir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 
 import { root } from './manifests.ts';
 
@@ -10,12 +11,11 @@ export const helmProgram: string = join(
   'bin/helm',
 );
 const chart = join(root, 'deploy/helm/lockstep');
+const offline = { encoding: 'utf8', stdio: 'pipe', env: { ...process.env, KUBECONFIG: '/dev/null' } } as const;
 
 /** Neither command contacts a cluster or a repository. @throws Error with Helm's message */
 function helm(args: readonly ['lint' | 'template', ...string[]], values: object): string {
-  const env = { ...process.env, KUBECONFIG: '/dev/null' };
-  const options = { input: JSON.stringify(values), encoding: 'utf8', stdio: 'pipe', env } as const;
-  return execFileSync(helmProgram, [...args, chart, '--values', '-'], options);
+  return execFileSync(helmProgram, [...args, chart, '--values', '-'], { ...offline, input: JSON.stringify(values) });
 }
 
 export function lintChart(values: object): string {
@@ -25,6 +25,32 @@ export function lintChart(values: object): string {
 /** `only`: one file of `templates`. */
 export function renderChart(release: string, values: object, only?: string): string {
   return helm(['template', release, ...(only === undefined ? [] : [`--show-only=templates/${only}`])], values);
+}
+
+/** Returns the objects that `helm install` would create with these arguments. */
+export function renderInstallation(args: readonly string[], cwd: string): string {
+  return execFileSync(helmProgram, ['template', ...args], { ...offline, cwd });
+}
+
+export const chartVersion: string = (
+  JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as { readonly version: string }
+).version;
+export const releasedImage: string = `registry.example/owner/name:${chartVersion}`;
+
+/** Packs the chart into the directory as a release does, and returns its path. @throws Error if the tag is not that of this version */
+export function packChart(directory: string, tag: string = `v${chartVersion}`): string {
+  const env = {
+    PATH: `${dirname(helmProgram)}:${process.env['PATH']}`,
+    KUBECONFIG: '/dev/null',
+    HOME: directory,
+    RELEASE_DIRECTORY: directory,
+    GITHUB_SERVER_URL: 'https://git.example',
+    GITHUB_REPOSITORY: 'Owner/Name',
+    GITHUB_REF_NAME: tag,
+    REGISTRY: 'registry.example',
+  };
+  execFileSync('bash', ['.ci/release', 'pack-chart'], { cwd: root, env, stdio: 'pipe' });
+  return join(directory, `lockstep-${chartVersion}.tgz`);
 }
 
 /** A chart can read only its own files, so it has a copy of the alert rules. */

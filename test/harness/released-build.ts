@@ -11,7 +11,7 @@ const run = promisify(execFile);
 const root = fileURLToPath(new URL('../../../', import.meta.url));
 
 /** The released versions: later ones open their data, and run beside them in one cluster. */
-const releasedCommits = {
+export const releasedCommits = {
   '0.1.0': 'fc7aedeb1fe7ac8974b7fb91a9b8289fc9414d28',
   '0.2.0': '5d1684d3dc6edbaa5a2dfda761c9b87471da1dea',
   '0.3.0': '16bcb654fc0e274e15b089b02c5705bee06591e0',

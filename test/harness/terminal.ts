@@ -52,6 +52,17 @@ export class Terminal {
     this.type(`. ${this.#script}\n`);
   }
 
+  /** From now on, presses the keys whenever the last line of the output matches the prompt. */
+  answer(prompt: RegExp, keys: string): void {
+    let line = '';
+    this.#child.stdout.on('data', (text: string) => {
+      line = `${line}${text}`.split('\n').at(-1)!;
+      if (!prompt.test(line)) return;
+      line = '';
+      this.type(keys);
+    });
+  }
+
   /** Presses keys. */
   type(keys: string): void {
     this.#child.stdin.write(keys);

@@ -16,6 +16,7 @@ import type { Test } from 'tap';
 import { isShortRun } from '@lockstep/testkit';
 
 import { freeBasePort } from '../harness/free-ports.ts';
+import { printed } from '../harness/manual.ts';
 import { ProcessCluster } from '../harness/process-cluster.ts';
 import { RawClient } from '../harness/raw-client.ts';
 import { until } from '../harness/until.ts';
@@ -46,6 +47,14 @@ const program = `
   console.log(broker.url, JSON.stringify(await broker.queues()));
   await broker.close();
 `;
+
+function argumentsForGit(manager: 'npm' | 'pnpm'): readonly string[] {
+  const command =
+    manager === 'npm'
+      ? printed('start/install', 'npm install git+file')
+      : printed('start/install', 'pnpm add git+file');
+  return command.replaceAll('git+file:///path/to/clone', gitUrl).split(' ').slice(1);
+}
 
 function temporaryFolder(t: Test): string {
   const folder = mkdtempSync(join(tmpdir(), 'lockstep-install-'));
@@ -112,11 +121,10 @@ t.test('the package can be installed and used outside the repository', async (t)
       const node = findNode(major);
       const from = { cwd: folder, node };
       writeFileSync(join(folder, 'package.json'), '{ "private": true, "type": "module" }');
-      if (manager === 'npm') await runCommand(['npm', 'install', source === 'git' ? gitUrl : tarball], from);
-      else {
-        const permission = source === 'git' ? [`--allow-build=lockstep@${gitUrl}`] : [];
-        await runCommand(['npx', '--yes', 'pnpm@12', 'add', ...permission, source === 'git' ? gitUrl : tarball], from);
-      }
+      // npm 12 is the first that refuses git by default. It does not run on Node.js 20.
+      const installer = manager === 'npm' && source === 'tarball' ? ['npm'] : ['npx', '--yes', `${manager}@12`];
+      const args = source === 'git' ? argumentsForGit(manager) : [manager === 'npm' ? 'install' : 'add', tarball];
+      await runCommand([...installer, ...args], from);
       t.match(await runCommand(['node', '--version'], from), `v${major}.`);
       t.match(await runCommand(['node_modules/.bin/lockstep', '--version'], from), /^\d+\.\d+\.\d+\n$/);
       writeFileSync(join(folder, 'program.js'), program);

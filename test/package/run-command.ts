@@ -1,7 +1,10 @@
 import { execFile, execFileSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
+
+import { releasedCommits } from '../harness/released-build.ts';
+import type { ReleasedVersion } from '../harness/released-build.ts';
 
 export const root: string = join(import.meta.dirname, '../../..');
 
@@ -49,11 +52,29 @@ export function findNode(major: string): string {
 /** Packs the package of a clone into the directory, and returns the path of the tarball. */
 export async function packPackage(directory: string, clone: string = root): Promise<string> {
   await runCommand(['npx', '--yes', 'pnpm@12', 'pack', '--pack-destination', directory], { cwd: clone });
-  const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as { readonly version: string };
+  const { version } = JSON.parse(readFileSync(join(clone, 'package.json'), 'utf8')) as { readonly version: string };
   return join(directory, `lockstep-${version}.tgz`);
 }
 
 /** Returns the tarball that the suite's runner has packed. A test file that runs alone packs one into the directory. */
 export async function testedTarball(directory: string): Promise<string> {
   return process.env['TEST_TARBALL'] ?? packPackage(directory);
+}
+
+/** Returns the tarball of a released version. It is packed from the repository's history, unless an earlier run has done so. */
+export async function packReleased(version: ReleasedVersion): Promise<string> {
+  const commit = releasedCommits[version];
+  const tarball = join(root, 'node_modules/.cache/lockstep-released', `${commit}.tgz`);
+  if (existsSync(tarball)) return tarball;
+  for (const folder of [dirname(tarball), join(root, '.tap')]) mkdirSync(folder, { recursive: true });
+  const clone = mkdtempSync(join(root, '.tap/packed-'));
+  try {
+    await runCommand(['git', 'archive', `--output=${clone}/source.tar`, commit], { cwd: root });
+    await runCommand(['tar', '-xf', 'source.tar'], { cwd: clone });
+    await runCommand(['npx', '--yes', 'pnpm@12', 'install', '--frozen-lockfile', '--prefer-offline'], { cwd: clone });
+    renameSync(await packPackage(clone, clone), tarball);
+  } finally {
+    rmSync(clone, { recursive: true, force: true });
+  }
+  return tarball;
 }

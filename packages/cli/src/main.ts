@@ -252,7 +252,8 @@ function addClusterCommands(program: Command): void {
     .action(async (subject: string, flags: AdminFlags) => (await import('./admin/status.ts')).explain(subject, flags));
 }
 
-function makeProgram(startNode: StartNode | undefined): Command {
+/** Returns the parser of the command line, with all commands. */
+export function makeProgram(startNode?: StartNode): Command {
   const program = new Command('lockstep')
     .description('Lockstep, a STOMP message broker whose master and slaves hold the same messages')
     .version(programVersion(), '-V, --version', 'print the version')

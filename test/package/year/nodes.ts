@@ -1,0 +1,113 @@
+/** Chapters in which the team works on healthy nodes. */
+import type { MembersAnswer } from '@lockstep/node';
+
+import { printed, printedBlock } from '../../harness/manual.ts';
+import { newestRelease } from '../../harness/released-build.ts';
+import type { Chapter } from './load.ts';
+import { copyCertificate, prepareNode } from './set-up.ts';
+import { adminOf, firstSite } from './team.ts';
+
+export const upgrade: Chapter = async (t, team, load) => {
+  const list = printed('operate/upgrades', 'lockstep members');
+  t.match(await team.run(list), newestRelease);
+  await team.run(printed('operate/backup', 'lockstep backup broker.jsonl'));
+  await team.run(`mv broker.jsonl before-upgrade.jsonl; cp ${team.tarball} lockstep-VERSION.tgz`);
+  const version = (await team.run(printed('operate/troubleshooting', 'lockstep --version'))).trim();
+  for (const id of firstSite) {
+    await team.on(id, printed('operate/upgrades', 'npm install'));
+    await team.on(id, printed('operate/upgrades', 'systemctl restart').replace('@b', `@${id}`));
+    await team.settled();
+    await team.watch(list, new RegExp(`^${id} .* ${version}$`, 'm'));
+    await load.progress();
+  }
+  const [level = ''] = printedBlock('operate/upgrades', 'all members support').split(':');
+  await team.watch(`grep -h '${level}' *.log`, /it is in use/);
+};
+
+export const maintenance: Chapter = async (t, team, load) => {
+  t.match(await team.run(printed('operate/membership', 'lockstep members')), /^c +(?:master|slave) .* yes/m);
+  t.match(await team.run(printed('operate/membership', 'lockstep transfer')), 'node b is the master');
+  await team.on('b', printed('operate/membership', 'systemctl stop'));
+  await load.progress();
+  await team.service('start', ['b']);
+  await team.settled();
+
+  await team.service('stop', ['a']);
+  t.match(await team.on('a', printed('operate/running', 'lockstep check-config --node')), 'is valid');
+  const foreground = await team.open('a');
+  const ended = foreground.run(printed('operate/running', 'lockstep start --config'));
+  await team.settled();
+  t.match(await team.run(printed('operate/running', 'curl /readyz')), '"ready":true');
+  foreground.type('\u0003');
+  t.match(await ended, '"msg":"ready"');
+  await team.service('start', ['a']);
+  await team.settled();
+
+  await team.on('b', `echo 'keepAlive: 50s' >> /etc/lockstep/lockstep.yaml`);
+  await team.on('b', printed('operate/running', 'kill -HUP').replace('PID', '$(cat /opt/service/pid)'));
+  await team.watch('grep keepAlive b.log', /keepAlive/);
+  t.match(await team.run(printed('operate/running', 'curl /reload')), /"atNextStart":\["keepAlive/);
+
+  // The disk of one node is lost.
+  await team.service('crash', ['c']);
+  await team.on('c', 'rm -r /var/lib/lockstep');
+  await load.progress();
+  await team.service('start', ['c']);
+};
+
+export const certificates: Chapter = async (t, team) => {
+  const served =
+    'openssl s_client -connect broker-a.example:61612 </dev/null 2>/dev/null | openssl x509 -noout -serial';
+  const before = await team.run(served);
+  await team.run(`cd certs; ${printed('start/production-cluster', 'certificate DNS:broker-a')}; cd ..`);
+  await copyCertificate(team, 'a');
+  const renewed = await team.run('openssl x509 -noout -serial -in certs/a/node.crt');
+  t.not(renewed, before);
+  await team.watch(served, new RegExp(renewed));
+  // The members check it only for a new connection.
+  await team.service('stop', ['a']);
+  await team.service('start', ['a']);
+};
+
+export const members: Chapter = async (t, team, load) => {
+  const remove = printed('operate/membership', 'lockstep members remove');
+  await prepareNode(team, 'd');
+  await team.service('start', ['d']);
+  await team.run(`cd certs; ${printed('start/production-cluster', 'lockstep members add')}; cd ..`);
+  await team.settled([...firstSite, 'd']);
+  t.match(await team.run(`lockstep members --login ann --admin ${adminOf('d')}`), /^d /m, 'the new node has the users');
+
+  await team.run(remove);
+  await team.settled(['a', 'c', 'd']);
+  await team.on('b', 'systemctl stop lockstep@b; rm -r /var/lib/lockstep; systemctl start lockstep@b');
+  await load.progress();
+  const addB = printed('operate/membership', 'lockstep members add b=').replace('NEW:PORT', 'broker-b.example:61619');
+  await team.run(`${addB} --admin ${adminOf('a')}`);
+  await team.settled([...firstSite, 'd']);
+  await team.run(remove.replace(/b$/, 'd'));
+  await team.settled();
+  await team.on('d', 'systemctl stop lockstep@d; rm -r /var/lib/lockstep');
+
+  // The same node once more, with the unchanged file of a member and with flags; then as a witness.
+  const start = team.fillIn(printed('operate/membership', 'lockstep start --members'));
+  const addWitness = printed('operate/membership', 'lockstep members add --witness');
+  const ways = [
+    { flags: '', add: printed('operate/membership', 'lockstep members add d=') },
+    { flags: '--witness', add: addWitness.replace('w=HOST:PORT', 'd=broker-d.example:61619') },
+  ];
+  const foreground = await team.open('d');
+  await foreground.run('cp a.yaml /etc/lockstep/lockstep.yaml; cd /etc/lockstep');
+  for (const { flags, add } of ways) {
+    const ended = foreground.run(`${start} ${flags}`);
+    await team.run(add);
+    await team.answers<MembersAnswer>('a', '/api/v1/members', (answer) =>
+      answer.members.some(({ id, part }) => id === 'd' && ['voter', 'witness'].includes(part)),
+    );
+    await load.progress();
+    await team.run(remove.replace(/b$/, 'd'));
+    await team.settled();
+    foreground.type('\u0003');
+    await ended;
+    await foreground.run('rm -r /srv/lockstep');
+  }
+};
