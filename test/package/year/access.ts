@@ -64,7 +64,8 @@ export const browsers: Chapter = (t, team) =>
     team.save('issuer.json', JSON.stringify({ keys: [await exportJWK(publicKey)] }));
     const settings = parseDocument(printedBlock('operate/browsers', 'restricted:'));
     settings.setIn(['oidc', 'keysFile'], `${team.hosts.shared}/issuer.json`);
-    team.save('browsers.yaml', settings.toString());
+    settings.addIn(['restricted', 'except'], 'shop');
+    team.save('browsers.yaml', await team.settingsWith(settings.toString()));
     await team.run(printed('operate/browsers', 'lockstep settings apply'));
     const token = await new SignJWT({ sub: 'eve', groups: ['customers'], aud: 'lockstep' })
       .setProtectedHeader({ alg: 'RS256' })

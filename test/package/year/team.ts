@@ -12,7 +12,12 @@ import { Terminal } from '../../harness/terminal.ts';
 import { until } from '../../harness/until.ts';
 import { root } from '../run-command.ts';
 
-type Lists = Record<string, readonly { readonly match?: string }[]>;
+type Settings = Record<string, unknown>;
+
+interface Entry {
+  readonly name?: string;
+  readonly match?: string;
+}
 
 export const firstSite: readonly string[] = ['a', 'b', 'c'];
 export const secondSite: readonly string[] = ['d', 'e', 'f'];
@@ -37,6 +42,12 @@ export function uriOf(nodes: readonly string[]): string {
 
 export function adminOf(id: string): string {
   return `https://${hostOf(id)}:8161`;
+}
+
+/** Added entries come first, and replace those with the same name or pattern. The entry for all destinations stays last. */
+function mergeEntries(added: readonly Entry[], present: readonly Entry[]): readonly Entry[] {
+  const kept = present.filter(({ name, match }) => !added.some((one) => one.name === name && one.match === match));
+  return [...added, ...kept].toSorted((one, other) => Number(one.match === '>') - Number(other.match === '>'));
 }
 
 /** The machines of a team, each with a shell in the folder that they share. */
@@ -185,14 +196,16 @@ export class Team {
     );
   }
 
-  /** Puts the entries of a page's example into the settings: before the others, and in place of those with the same pattern. */
+  /** Returns the broker's settings with a page's example in them. */
+  async settingsWith(example: string): Promise<string> {
+    const settings = parse(await this.run(printed('operate/settings', 'lockstep settings show'))) as Settings;
+    for (const [key, value] of Object.entries(parse(example) as Settings))
+      settings[key] = Array.isArray(value) ? mergeEntries(value as Entry[], (settings[key] ?? []) as Entry[]) : value;
+    return JSON.stringify(settings);
+  }
+
   async addSettings(example: string): Promise<void> {
-    const settings = parse(await this.run(printed('operate/settings', 'lockstep settings show'))) as Lists;
-    for (const [key, entries] of Object.entries(parse(example) as Lists)) {
-      const kept = (settings[key] ?? []).filter(({ match }) => !entries.some((entry) => entry.match === match));
-      settings[key] = [...entries, ...kept];
-    }
-    this.save('edited.yaml', JSON.stringify(settings));
+    this.save('edited.yaml', await this.settingsWith(example));
     await this.run('lockstep settings apply edited.yaml');
   }
 
