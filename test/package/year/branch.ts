@@ -42,7 +42,7 @@ export const branch: Chapter = (t, team) =>
     await team.service('crash', ['lyon']);
     await team.on('lyon', 'rm -r /var/lib/lockstep');
     await team.send(topic, ['never']);
-    await team.watch(links, /lyon\/hub +down/);
+    await team.watch(links, /lyon\/hub +WAITING/);
     await team.run(printed('operate/networks', 'lockstep links release').replace('NAME', 'lyon/hub'));
     await team.run(printed('operate/networks', 'lockstep links discard').replace('BROKER', 'lyon'));
     t.notMatch(await team.run(links), 'lyon');
