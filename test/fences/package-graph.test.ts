@@ -41,7 +41,7 @@ const subpaths: Readonly<Record<string, readonly string[]>> = {
   platform: ['./program', './testing'],
   config: ['./yaml'],
   admin: ['./server', './types', './testing'],
-  cli: ['./offline'],
+  cli: ['./offline', './testing'],
 };
 
 /** No package imports these. */
