@@ -11,7 +11,7 @@ import { IN_DOUBT, StompClientError } from './connection/client-error.ts';
 import { describeEndpoint } from './connection/streams.ts';
 import { CONNECT_TIMEOUT_MS, toConnectionOptions } from './connection-options.ts';
 import { IncomingMessage } from './incoming-message.ts';
-import { ALIAS_HEADER, keyHeaders } from './message-keys.ts';
+import { ALIAS_HEADER, headersOfKey } from './message-keys.ts';
 import { messageFrame } from './outgoing-message.ts';
 import { readCounts } from './queue-counts.ts';
 import { RequestQueue } from './request-queue.ts';
@@ -223,7 +223,7 @@ export abstract class FailoverClient implements Omit<api.StompClient, keyof api.
     checkDestination(call, queue);
     checkKnownOptions(call, options, { signal: true });
     checkNotAborted(options.signal);
-    const headers = keyHeaders(call, key, call === 'hasKey' ? 'ask' : 'remove', this.broker);
+    const headers = headersOfKey(call, key, call === 'hasKey' ? 'ask' : 'remove', this.broker);
     const { result } = await this.enqueueKeyed(this.#messageFrame(queue, '', { headers }), options.signal);
     return result;
   }

@@ -15,7 +15,7 @@ export interface KeyReceipt {
 }
 
 /** @throws StompClientError */
-export function keyHeaders(call: string, key: unknown, action: string, broker: BrokerAbilities): HeaderList {
+export function headersOfKey(call: string, key: unknown, action: string, broker: BrokerAbilities): HeaderList {
   if (typeof key !== 'string' || key === '')
     throw new StompClientError('misuse', `${call}: the key must be a string, not ${describeValue(key)}`);
   if (!broker.knowsKeys) throw lacksKeys(call, broker);
@@ -31,7 +31,7 @@ export function keyOptionHeaders(
 ): HeaderList {
   if (ifExists !== 'keep' && ifExists !== 'replace')
     throw new StompClientError('misuse', `${call}: ifExists must be 'keep' or 'replace', not ${String(ifExists)}`);
-  return keyHeaders(call, key, ifExists, broker);
+  return headersOfKey(call, key, ifExists, broker);
 }
 
 export function lacksKeys(call: string, broker: BrokerAbilities): StompClientError {

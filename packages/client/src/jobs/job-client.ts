@@ -18,6 +18,7 @@ import type { HeaderList } from '../connection/client-connection.ts';
 import type { ClientRuntime } from '../connection-options.ts';
 import type { IncomingMessage } from '../incoming-message.ts';
 import type { JobRunner } from '../job-worker.ts';
+import type { KeyReceipt } from '../message-keys.ts';
 import type { HandlerRun } from './handler-run.ts';
 
 const SUBMIT_OPTIONS: Record<keyof api.SubmitOptions, true> = {
@@ -101,18 +102,34 @@ export class JobClient extends FailoverClient implements api.StompClient {
     const [destination, ...others] = frame.headers;
     const idAsKey: HeaderList = idAs === null ? [] : [[idAs, id]];
     const headers: HeaderList = [destination!, [JOB_ID_HEADER, id], [JOB_QUEUE_HEADER, queue], ...idAsKey, ...others];
-    const { result, alias = '' } = await this.enqueueKeyed({ ...frame, headers }, signal);
-    if (idAs !== ALIAS_HEADER || result !== 'kept') return id;
-    if (firstOffsetOf(alias) === null) {
-      const message = `submit: ${queue} keeps a message with that key, which has no handle`;
-      throw new StompClientError(
-        'refused',
-        message,
-        undefined,
-        'Use submit for all jobs with that key, or replace it.',
-      );
+    const send = (): Promise<KeyReceipt> => this.enqueueKeyed({ ...frame, headers }, signal);
+    if (idAs === ALIAS_HEADER) return (await this.#sendUnlessUnderWay(queue, send, signal)) ?? id;
+    await send();
+    return id;
+  }
+
+  /**
+   * Resolves to the id of the job that has the key; null: the new job is stored. The message of a job can outlast its end,
+   * after a cancellation or a lost acknowledgement, and must not keep the new job out.
+   */
+  async #sendUnlessUnderWay(
+    queue: string,
+    send: () => Promise<KeyReceipt>,
+    signal: AbortSignal | undefined,
+  ): Promise<string | null> {
+    const refuse = (problem: string, hint: string): Error =>
+      new StompClientError('refused', `submit: ${queue} keeps a message with that key, ${problem}`, undefined, hint);
+    let ended: string | null = null;
+    for (;;) {
+      const { result, alias = '' } = await send();
+      if (result !== 'kept') return null;
+      if (firstOffsetOf(alias) === null)
+        throw refuse('which has no handle', 'Use submit for all jobs with that key, or replace it.');
+      if (alias === ended)
+        throw refuse('whose job has ended', 'Give this user read for the queue, or wait until a worker has taken it.');
+      if (!(await new SubmittedJob(alias, () => this.#holdStates(queue)).removeIfEnded(signal))) return alias;
+      ended = alias;
     }
-    return alias;
   }
 
   job<Result>(queue: string, id: string): api.JobHandle<Result> {

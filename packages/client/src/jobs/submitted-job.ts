@@ -2,7 +2,7 @@ import { abortable, checkNotAborted, onAbort } from '../abort.ts';
 import { checkKnownOptions } from '../check-arguments.ts';
 import { HandlerError, StompClientError } from '../connection/client-error.ts';
 import { JobDeparture } from './job-departure.ts';
-import { CANCELLATION, firstOffsetOf, UNKNOWN_JOB } from './job-records.ts';
+import { CANCELLATION, firstOffsetOf, isFinalStatus, UNKNOWN_JOB } from './job-records.ts';
 import type { JobHandle, JobStatus } from '../api.ts';
 import type { JobStates } from './job-states.ts';
 
@@ -61,6 +61,16 @@ export class SubmittedJob<Result> implements JobHandle<Result> {
     }
     // The order in the stream decides between the result and the cancellation.
     return (await firstOf(this.#follow(undefined, 'recorded'))).error === CANCELLATION;
+  }
+
+  /** Resolves to whether the job is done or cancelled. Its message is then removed, if the user may do that. */
+  async removeIfEnded(signal: AbortSignal | undefined): Promise<boolean> {
+    const status = await firstOf(this.#follow(signal, 'recorded'));
+    checkNotAborted(signal);
+    if (!isFinalStatus(status)) return false;
+    const states = this.#holdStates();
+    await states.keys.remove(this.id).finally(() => states.release());
+    return true;
   }
 
   async *#follow(signal: AbortSignal | undefined, wanted: Wanted): AsyncGenerator<JobStatus, void> {

@@ -57,6 +57,20 @@ t.test('a key gives the handle of the existing job, and is free when that has en
   await t.resolves(client.submit('/queue/log', ''), 'a stream takes a job without a key');
 });
 
+t.test('a job that has ended keeps no successor out, although its message is left', async (t) => {
+  const client = await open(t);
+  for (const state of ['done', 'cancelled']) {
+    const queue = `/queue/left.${state}`;
+    const first = await client.submit(queue, 'first', { key: 'k' });
+    // As a worker does that has lost its connection, or a producer that may not remove the message.
+    await client.send(`${queue}.job-states`, [{ id: first.id, attempt: 1, state, result: 'first' }]);
+    const [second, third] = await Promise.all([1, 2].map(() => client.submit(queue, 'second', { key: 'k' })));
+    t.equal(third!.id, second!.id);
+    await client.work(queue, (job) => job.text());
+    t.equal(await second!.result(), 'second');
+  }
+});
+
 t.test('a cancellation removes its own submission, also from a full queue', async (t) => {
   const client = await open(t);
   const options = { key: 'k', ifExists: 'replace', delayMs: 3_600_000 } as const;
@@ -139,6 +153,8 @@ t.test('replacing and removing need `read`, and a handle needs `write` for the s
   const headers = { 'job-handle': handle.id, 'job-handle-queue': queue };
   await t.rejects(viewer.send(queue, '', { headers }), { message: /job-handle .*job-states: .*no write permission/ });
   await t.rejects(viewer.send('/queue/guarded', '', { headers, delayMs: 1 }), { message: /job-handle/ });
+  const alias = { 'lockstep-key-alias': handle.id };
+  await t.rejects(viewer.send(queue, '', { key: 'other', headers: alias }), { message: /job-handle/ });
   t.equal(await viewer.hasKey('/queue/shown.b', 'k'), false);
   await t.rejects(viewer.send('/queue/shown.b', ''), { message: /no write permission/ }, 'a question grants nothing');
   await t.rejects(viewer.removeKey('/queue/shown.b', 'k'), { message: /no write permission/ });
@@ -150,4 +166,5 @@ t.test('replacing and removing need `read`, and a handle needs `write` for the s
   t.equal((await web.job(queue, handle.id).status()).state, 'waiting');
   t.equal(await handle.cancel(), true);
   t.equal(await producer.hasKey(queue, 'k'), true, 'the cancellation is only recorded');
+  await t.rejects(producer.submit(queue, '', { key: 'k' }), { code: 'refused', message: /whose job has ended/ });
 });

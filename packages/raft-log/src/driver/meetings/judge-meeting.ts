@@ -6,10 +6,10 @@ import type { HelloRefusal, LocalIdentity, PeerHello } from '../peers/peer-hello
 import type { Rival } from '../replicated-log-options.ts';
 import { keptPosition, sharedPosition } from '../standby/takeover-notice.ts';
 import type { TakeoverNotice } from '../standby/takeover-notice.ts';
-import type { HelloMeeting, Meeting, MeetingEffect, OwnSide, RefusalMeeting, Verdict } from './types.ts';
+import type { HelloMeeting, Meeting, MeetingEffect, OwnSide, RefusalMeeting, MeetingVerdict } from './types.ts';
 
 /** Decides what a meeting of two nodes means, and changes nothing. ADR 0056 has the table of all meetings. */
-export function judgeMeeting(own: OwnSide, meeting: Meeting): Verdict {
+export function judgeMeeting(own: OwnSide, meeting: Meeting): MeetingVerdict {
   if (meeting.type === 'trial') {
     const later = hasCommittedOwnConfiguration(meeting.history, own) ? meeting.configuration : null;
     return { refusal: null, effects: [{ type: 'endTrial', later }] };

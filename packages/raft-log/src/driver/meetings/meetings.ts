@@ -8,7 +8,7 @@ import type { LocalIdentity } from '../peers/peer-hello.ts';
 import type { SiteWatch } from '../standby/site-watch.ts';
 import { judgeMeeting } from './judge-meeting.ts';
 import type { RestoreGate } from './restore-gate.ts';
-import type { Meeting, MeetingEffect, OwnSide, Verdict } from './types.ts';
+import type { Meeting, MeetingEffect, OwnSide, MeetingVerdict } from './types.ts';
 
 interface MeetingParts {
   readonly bootstrap: ClusterBootstrap;
@@ -29,7 +29,7 @@ export class Meetings {
     this.#parts = parts;
   }
 
-  meet(node: NodeId, meeting: Meeting): Verdict {
+  meet(node: NodeId, meeting: Meeting): MeetingVerdict {
     const verdict = judgeMeeting(this.#describeOwnSide(), meeting);
     // A node that is changing its cluster meets all others again afterwards.
     if (this.#context.isStopped || this.#parts.site.isJoining) return verdict;

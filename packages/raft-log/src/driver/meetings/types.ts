@@ -77,7 +77,7 @@ export type MeetingEffect =
   | { readonly type: 'stayClosed' }
   | { readonly type: 'askAgain' };
 
-export interface Verdict {
+export interface MeetingVerdict {
   /** Null: this node accepts the other one. Only a hello can be refused. */
   readonly refusal: HelloRefusal | null;
   readonly effects: readonly MeetingEffect[];

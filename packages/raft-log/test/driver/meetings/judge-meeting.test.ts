@@ -4,7 +4,7 @@ import t from 'tap';
 import type { History } from '../../../src/driver/history.ts';
 import { supportedLevels } from '../../../src/driver/levels.ts';
 import { judgeMeeting } from '../../../src/driver/meetings/judge-meeting.ts';
-import type { HelloMeeting, OwnSide, Verdict } from '../../../src/driver/meetings/types.ts';
+import type { HelloMeeting, OwnSide, MeetingVerdict } from '../../../src/driver/meetings/types.ts';
 import { encodeHello, nonceBytes, parseHandshakeFrame } from '../../../src/driver/peers/peer-hello.ts';
 import type { NodeCondition, PeerHello } from '../../../src/driver/peers/peer-hello.ts';
 import { formersMax } from '../../../src/driver/standby/takeover-notice.ts';
@@ -35,11 +35,11 @@ const member: OwnSide = {
   term: 3,
 };
 
-function meet(own: OwnSide, type: HelloMeeting['type'], hello: PeerHello): Verdict {
+function meet(own: OwnSide, type: HelloMeeting['type'], hello: PeerHello): MeetingVerdict {
   return judgeMeeting(own, { type, hello, expected: null, isPeer: false });
 }
 
-const effectsOf = ({ effects }: Verdict): string => effects.map(({ type }) => type).join();
+const effectsOf = ({ effects }: MeetingVerdict): string => effects.map(({ type }) => type).join();
 
 t.test('only a member with a committed configuration claims a removal', async (t) => {
   const codeOf = (own: Partial<OwnSide>): unknown => meet({ ...member, ...own }, 'call', helloOf(d, 'x')).refusal?.code;

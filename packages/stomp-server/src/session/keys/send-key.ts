@@ -19,6 +19,7 @@ const KEY_INITIAL = KEY.charCodeAt(0);
 const HANDLE_INITIAL = jobQueueHeader.charCodeAt(0);
 const NO_BYTES = new Uint8Array(0);
 
+const statesOf = (queue: string): string => `${queue}.job-states`;
 const refuse = (problem: string, hint: string): FrameError => new FrameError({ message: `SEND: ${problem}`, hint });
 
 /** False: the frame has no header of a key or a handle. It decodes nothing. */
@@ -70,16 +71,19 @@ export function readKey(frame: Frame, destination: string, { broker }: SessionCo
 
 /** The lines that the frame needs besides those of its destination. */
 export function planKey(frame: Frame, destination: string, key: KeyHeaders | null, context: SessionContext): Plan {
-  const ofHandle = planHandle(frame, context);
+  const named = frame.header(jobQueueHeader);
+  let ofHandle = planHandle(named, context);
+  // In a queue of jobs, another producer takes the alias of a kept message for its handle.
+  if (key !== null && key.alias !== '' && named !== destination && context.broker.isStream(statesOf(destination)))
+    ofHandle = [...ofHandle, ...planHandle(destination, context)];
   if (key?.action !== 'replace' && key?.action !== 'remove') return ofHandle;
   return [...ofHandle, { action: 'read', destination, createsNothing: true, role: `${ACTION}:${key.action}` }];
 }
 
 /** A worker records its result under the id that the sender names, so the sender must be allowed to do that itself. */
-function planHandle(frame: Frame, { exchanges }: SessionContext): Plan {
-  const queue = frame.header(jobQueueHeader);
+function planHandle(queue: string | undefined, { exchanges }: SessionContext): Plan {
   if (queue === undefined || !isNamedQueue(queue)) return [];
-  const states = resolveDestinations('SEND', `${queue}.job-states`, { temporary: unresolvedTemporaryNames, exchanges });
+  const states = resolveDestinations('SEND', statesOf(queue), { temporary: unresolvedTemporaryNames, exchanges });
   // No worker can write there either.
   if (states instanceof FrameError) return [];
   return states.map((destination) => ({ action: 'write', destination, createsNothing: true, role: 'job-handle' }));
