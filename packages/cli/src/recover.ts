@@ -118,7 +118,9 @@ function findObstacle({ identity, damages, snapshot }: Survey): string | null {
   if (identity.unfinished !== undefined && identity.leftBehind !== undefined)
     return 'its node was interrupted in a takeover: start it, and it finishes that or says why it does not';
   const witnesses = snapshot?.configuration?.configuration.witnesses ?? identity.witnesses ?? [];
-  return witnesses.includes(identity.node) ? 'this node is a witness, which stores no messages' : null;
+  return witnesses.includes(identity.node)
+    ? 'this node is a witness, which stores no messages but the latest: restore another node or a backup, and keep this directory until `lockstep restore DATA --admin URL` has added them'
+    : null;
 }
 
 /** Describes the effects, including possible losses. */

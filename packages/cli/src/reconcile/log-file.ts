@@ -232,7 +232,7 @@ export async function openLogFile(path: string, machine: MachinePorts): Promise<
     if (!(error instanceof ExportFileError)) throw error;
     const remedy = (await hasLog(path, machine))
       ? 'name the folder `replaced-…` in the data directory of its node instead'
-      : 'load its intact messages with `lockstep import --partial`';
+      : 'restore its intact part and its settings into an empty node, with `lockstep restore FILE --partial --data DIRECTORY`';
     throw new CommandError(exitCodes.failed, `${path}, ${error.message}: copy it again, or ${remedy}`, error);
   }
 }

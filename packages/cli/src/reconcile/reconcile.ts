@@ -177,18 +177,21 @@ async function openSource(path: string, quiet: boolean, ports: MachinePorts): Pr
   );
 }
 
+const withoutComparison =
+  'that compares nothing: if this broker was restored from an export or a damaged backup, it gets those messages twice';
+
 export function describeStranger(
   { node, broker: name, clusterId, savedAtMs }: SavedLog,
   { basis }: BrokerView,
 ): string {
   const owner = name === basis.broker ? '' : ` belongs to the broker ${name}, and`;
   if (savedAtMs !== undefined && clusterId !== basis.clusterId)
-    return `${node}${owner} has no history in common with this broker; restore it into an empty node with \`--data\`, or add its messages to these with \`lockstep import\``;
+    return `${node}${owner} has no history in common with this broker; restore it into an empty node with \`--data\`, or add its messages to these with \`lockstep import\`; ${withoutComparison}`;
   if (name !== basis.broker)
     return `the log of node ${node} belongs to the broker ${name}, and this is ${basis.broker}`;
   if (clusterId === basis.clusterId)
     return `node ${node} belongs to this very cluster: check that --admin names the site that has taken over; if the node has entries that the broker lacks, name the first of them with \`lockstep restore --from-entry\``;
-  return `node ${node} has no history in common with this broker, which has not replaced its cluster: \`lockstep export\` and \`lockstep import\` add the messages of another broker; if it is of a first site that has started again with empty disks, add \`--from-entry 1\``;
+  return `node ${node} has no history in common with this broker, which has not replaced its cluster: \`lockstep export\` and \`lockstep import\` add the messages of another broker; if it is of a first site that has started again with empty disks, add \`--from-entry 1\`; ${withoutComparison}`;
 }
 
 /** Returns the number of imported messages. */

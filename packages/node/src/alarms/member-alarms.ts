@@ -81,7 +81,9 @@ function availabilityAlarms({
   if (removed !== null) return [removal(node, removed)];
   if (waiting !== null) {
     if (waiting.forMs < masterlessMs) return [];
-    const alarm = isNew ? notMember(node, holder, isWitness) : noMajority(node, members, waiting, lookups.length > 0);
+    const alarm = isNew
+      ? notMember(node, holder, isWitness)
+      : noMajority(node, members, waiting, lookups.length > 0, isWitness);
     const remedy = hasRival ? 'follow the alarm `two-takeovers`' : alarm.remedy;
     return [{ ...alarm, remedy, reason: [alarm.reason, ...lookups.map(({ reason }) => reason)].join('; ') }];
   }
@@ -122,6 +124,10 @@ function removal(node: NodeId, entries: RemovedEntries): AlarmCondition {
   return { code: 'removed', severity: 'warning', about: null, reason, remedy };
 }
 
+/** A witness cannot be restored, but its log can have the only copies of the latest messages. */
+const besideWitness =
+  'stop all nodes, restore a backup into a node that is no witness, and add the latest messages from the witness with `lockstep restore DATA --admin URL`';
+
 function notMember(node: NodeId, holder: NodeId | undefined, isWitness: boolean): AlarmCondition {
   if (holder !== undefined) {
     const reason = `node ${node} has an empty disk and serves no clients, but node ${holder} has the data of this broker`;
@@ -129,6 +135,7 @@ function notMember(node: NodeId, holder: NodeId | undefined, isWitness: boolean)
       `if the broker serves, list ${holder} in \`cluster.members\` here`,
       'otherwise start the members that still have their data',
       `if too few are left, run \`lockstep takeover\` at ${holder} if it is a standby member, or stop the empty nodes, then ${holder}, and run \`lockstep restore DATA\` there`,
+      `if ${holder} is a witness, ${besideWitness}`,
       `to found a new broker without that data, stop ${holder}, start it with an empty directory or take it out of \`cluster.members\`, and restart the nodes that keep this alarm`,
     ].join('; ');
     return { code: 'no-majority', severity: 'critical', about: null, reason, remedy };
@@ -143,6 +150,7 @@ function noMajority(
   members: readonly LogMemberStatus[],
   { forMs }: MasterWait,
   hasLookupProblem: boolean,
+  isWitness: boolean,
 ): AlarmCondition {
   const { reached, missing, needed } = reachableVoters({ node, members });
   const reason = `there has been no master for ${formatDuration(forMs)}: no message is acknowledged or delivered`;
@@ -150,9 +158,10 @@ function noMajority(
     const remedy = 'enough members are running: repair the lookup of their host names';
     return { code: 'no-majority', severity: 'critical', about: null, reason, remedy };
   }
+  const restore = isWitness ? besideWitness : 'stop this node and run `lockstep restore DATA`';
   const remedy =
     reached.length >= needed
       ? 'enough members can be reached for an election: if it does not succeed, check their logs; members that have lost their data have no vote, and if too few others are left, stop one of those and run `lockstep restore DATA` there'
-      : `start ${formatList(missing)}: ${needed} members are needed, and ${reached.length} can be reached; check whether the broker runs elsewhere and has removed this node; if the others are lost for good, stop this node and run \`lockstep restore DATA\``;
+      : `start ${formatList(missing)}: ${needed} members are needed, and ${reached.length} can be reached; check whether the broker runs elsewhere and has removed this node; if the others are lost for good, ${restore}`;
   return { code: 'no-majority', severity: 'critical', about: null, reason, remedy };
 }

@@ -70,7 +70,7 @@ export function gateAlarms(
 ): readonly AlarmCondition[] {
   if (closedBy === null) return [];
   const reason = `node ${node} was restored, but node ${closedBy} belongs to another restore of this broker: ${node} serves no clients`;
-  const remedy = `keep the broker that serves, stop the nodes with this alarm, ${returnEmpty}; to keep ${node} instead, stop all nodes, and run \`lockstep restore DATA\` here again`;
+  const remedy = `keep the broker that serves, stop the nodes with this alarm, ${returnEmpty}; if none serves, or to keep ${node} instead, stop all nodes, and run \`lockstep restore DATA\` here again`;
   return [{ code: 'two-takeovers', severity: 'critical', about: null, reason, remedy }];
 }
 

@@ -49,3 +49,22 @@ t.test('the alarm about a missing master names the remedy for a majority without
   ]);
   t.end();
 });
+
+t.test('a witness that is left alone advises a backup, because it cannot be restored', (t) => {
+  const members = ['a', 'b', 'w'].map(
+    (id) => ({ id: id as NodeId, part: 'voter', alive: id === 'w' }) as LogMemberStatus,
+  );
+  const waiting = { forMs: 60_000, closedInMs: null, clients: 0 };
+  const node = 'w' as NodeId;
+  const alarms = memberAlarms({
+    node,
+    isMaster: false,
+    isNew: false,
+    isWitness: true,
+    members,
+    removed: null,
+    waiting,
+  });
+  t.match(alarms, [{ remedy: /lost for good, stop all nodes, restore a backup .* latest messages from the witness/ }]);
+  t.end();
+});
