@@ -43,10 +43,11 @@ async function receive(clients: readonly StageClient[], count: number): Promise<
 
 async function judge(clients: readonly StageClient[], wanted: number, messages: number): Promise<Outcome> {
   await receive(clients, messages);
-  const lost = wanted - clients.filter(({ isClosed }) => !isClosed).length;
+  const refused = wanted - clients.length;
+  const closed = clients.filter(({ isClosed }) => isClosed).length;
   const error = clients.find((client) => client.error !== null)?.error;
-  const note = `${lost} of ${wanted} clients closed${error ? ` (${error})` : ''}, ${received(clients)} of ${messages} messages`;
-  return { note, isFault: lost > 0 || received(clients) < messages };
+  const note = `${refused} of ${wanted} clients refused and ${closed} closed${error ? ` (${error})` : ''}, ${received(clients)} of ${messages} messages`;
+  return { note, isFault: refused + closed > 0 || received(clients) < messages };
 }
 
 /**
@@ -193,6 +194,14 @@ export const situations: Readonly<Record<string, Load>> = {
       const count = sum(await Promise.all(range(0, 20, () => stage.produce(1, 1, () => text))));
       stage.stored += count;
       return { note: `${count} of 20 messages of 5 MiB`, isFault: count < 20 };
+    },
+  },
+  'large-jobs': {
+    async run(stage) {
+      const workers = await stage.subscribe(250, subscribe('/queue/files', 'ack:client-individual'));
+      workers.forEach(acknowledgeAll);
+      await stage.produce(250, 4, () => send('/queue/files', 1_000_000));
+      return judge(workers, 250, 250);
     },
   },
   'stalled-sockets': {

@@ -41,6 +41,8 @@ interface Settings {
 const receiptMsMax = 10_000;
 /** The alarm `memory-low` lasts a minute longer than its cause. */
 const recoveryMsMax = 90_000;
+/** A node checks its alarms every two seconds, so a refusal can come before its alarm. */
+const alarmMsMax = 5000;
 /** These alarms say that stored state has filled the broker. */
 const fullStoreCodes = ['heap-full', 'index-filling', 'index-full', 'store-full'];
 
@@ -123,8 +125,13 @@ class TrialRun {
     const faults = await this.#finishBystanders(bystanders, 'the bystander');
     if (this.#hasNodeEnded) return void this.faults.push('a node has ended');
     if (this.bystanderMs > receiptMsMax && isShort !== true) faults.push('the bystander has waited too long');
-    const alarms = await listAlarms(this.#cluster.nodes);
-    this.#isStoreFull = alarms.some((code) => fullStoreCodes.includes(code));
+    const endMs = performance.now() + (faults.length > 0 ? alarmMsMax : 0);
+    let alarms: readonly string[] = [];
+    await until('the alarms', async () => {
+      alarms = await listAlarms(this.#cluster.nodes);
+      this.#isStoreFull = alarms.some((code) => fullStoreCodes.includes(code));
+      return this.#isStoreFull || performance.now() >= endMs;
+    });
     if (alarms.includes('memory-low')) this.notes.push('memory-low');
     if (this.#isStoreFull) this.notes.push('stored state has filled the broker', ...faults);
     else this.faults.push(...faults);

@@ -4,8 +4,9 @@ import type { Socket } from 'node:net';
 const LARGE_BYTES = 64 * 1024;
 const CHECK_MS = 250;
 
-/** Node.js has no public way to see this number. Its own timeouts of sockets use it too. */
+/** Node.js has no public way to see these numbers. Its own sockets use them too. */
 interface Handle {
+  readonly bytesWritten?: number;
   readonly writeQueueSize?: number;
   /** The TCP handle below TLS. */
   readonly _parent?: Handle;
@@ -13,10 +14,11 @@ interface Handle {
 
 const watched = new WeakSet<Socket>();
 
-function queuedBytesOf(socket: Socket): number | undefined {
+/** What the operating system has accepted. */
+function acceptedBytesOf(socket: Socket): number {
   const { _handle: handle } = socket as { _handle?: Handle | null };
   const { _parent: tcp = handle } = handle ?? {};
-  return tcp?.writeQueueSize;
+  return (tcp?.bytesWritten ?? 0) - (tcp?.writeQueueSize ?? 0);
 }
 
 /**
@@ -26,13 +28,13 @@ function queuedBytesOf(socket: Socket): number | undefined {
 export function watchLargeWrite(socket: Socket, onProgress: () => void): void {
   if (socket.writableLength < LARGE_BYTES || watched.has(socket)) return;
   watched.add(socket);
-  let queuedBytes = queuedBytesOf(socket);
+  let acceptedBytes = acceptedBytesOf(socket);
   const timer = setInterval(() => {
-    const before = queuedBytes;
-    queuedBytes = queuedBytesOf(socket);
+    const before = acceptedBytes;
+    acceptedBytes = acceptedBytesOf(socket);
     if (socket.destroyed || socket.writableLength === 0) {
       clearInterval(timer);
       watched.delete(socket);
-    } else if (queuedBytes !== before) onProgress();
+    } else if (acceptedBytes !== before) onProgress();
   }, CHECK_MS).unref();
 }

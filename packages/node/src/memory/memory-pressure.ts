@@ -158,7 +158,6 @@ export class MemoryPressure {
     const refusesConsumers = share >= memorySteps.refusing || (share >= memorySteps.limitingHosts && this.#isCrowded());
     this.refusesConsumers = refusesConsumers;
     broker.edge.setPressure({ freezesWindows, refusesConsumers });
-    // A TLS socket keeps buffers for its largest write, which no gauge sees.
     pool.isTight = isSlowing || this.#reading!.isResidentHigh;
     if (pool.isTight) releaseCaches();
     if (isSlowing || refusesConsumers) this.shortChecks++;

@@ -16,6 +16,7 @@ import { NodeConnection } from '../node-connection.ts';
 import { certifiedNames, explainDistrust, toTlsError } from '../node-tls.ts';
 import type { SocketSlots } from '../socket-slots.ts';
 import { readProxyHeader } from './proxy-header.ts';
+import { limitTlsWrites } from './tls-writes.ts';
 import { WebSocketConnection } from './web-socket-connection.ts';
 import { WebSocketHandshake } from './web-socket-handshake.ts';
 
@@ -291,6 +292,7 @@ class ClientListener {
       rejectUnauthorized: false,
     };
     const server = createTlsServer(options, (socket) => {
+      limitTlsWrites(socket);
       const error = clientCertificates === 'none' ? null : explainDistrust(socket, clientCertificates === 'required');
       if (error === null) this.#upgrade(socket);
       else this.#refuse(socket, error.message, true);
