@@ -26,6 +26,8 @@ const drawn: readonly NetworkOptions[] = [
   { seed: 8_123_016 },
   // A broker passed a restored topic message on without its mark, to one that was restored too.
   { seed: 917_138_002 },
+  // A hub refuses messages for a branch that comes and goes, and newer ones for itself.
+  { seed: 830_083 },
 ];
 
 /** The states that the chosen and the drawn runs must reach together. */

@@ -1,0 +1,82 @@
+import type { ReceivedTransfer } from '../../links/link-port.ts';
+import type { SeriesId } from '../../links/series-id.ts';
+
+interface RefusedCopy {
+  /** The number that the origin has given the message for the addressed broker. */
+  readonly place: number;
+  /** The number of its last transfer. */
+  refusedAs: number;
+}
+
+/**
+ * The refused messages of one topic that a series has to transfer again, and that later ones must not overtake.
+ *
+ * The origin's numbers tell which message is later. The order of the transfers does not: when a branch returns, its old
+ * messages follow newer ones for the other brokers, and one message can come for several brokers together or apart.
+ */
+export class RefusedOrder {
+  readonly series: SeriesId;
+  /** By origin and addressed broker. Each line is sorted by `place`, and is not empty. */
+  readonly #lines = new Map<string, RefusedCopy[]>();
+  #settled = 0;
+
+  constructor(series: SeriesId) {
+    this.series = series;
+  }
+
+  get isEmpty(): boolean {
+    return this.#lines.size === 0;
+  }
+
+  /**
+   * Whether the sender did not know of an earlier message's refusal yet. If it knew, that message is gone or has taken
+   * another route. A transfer that is repeated because this broker's log is slow stays refused.
+   */
+  holdsBack({ number, settled, message: { origin, to } }: ReceivedTransfer): boolean {
+    for (const [broker, own] of to) {
+      for (const { place, refusedAs } of this.#lines.get(`${origin} ${broker}`) ?? []) {
+        if (place > own) break;
+        if (place === own ? refusedAs === number : settled < refusedAs && refusedAs < number) return true;
+      }
+    }
+    return false;
+  }
+
+  add(transfer: ReceivedTransfer): void {
+    const { number, message } = transfer;
+    this.#forgetSettled(transfer);
+    for (const [broker, place] of message.to) {
+      const key = `${message.origin} ${broker}`;
+      const line = this.#lines.get(key) ?? [];
+      this.#lines.set(key, line);
+      const at = line.findLastIndex((one) => one.place <= place);
+      const known = line[at];
+      if (known?.place === place) known.refusedAs = Math.max(known.refusedAs, number);
+      else line.splice(at + 1, 0, { place, refusedAs: number });
+    }
+  }
+
+  /** The message is accepted. */
+  remove(transfer: ReceivedTransfer): void {
+    this.#forgetSettled(transfer);
+    const { origin, to } = transfer.message;
+    for (const [broker, place] of to) {
+      const key = `${origin} ${broker}`;
+      const line = this.#lines.get(key) ?? [];
+      const at = line.findIndex((one) => one.place >= place);
+      if (line[at]?.place === place) line.splice(at, 1);
+      if (line.length === 0) this.#lines.delete(key);
+    }
+  }
+
+  /** A refusal that the sender knows holds nothing back any more. */
+  #forgetSettled({ settled }: ReceivedTransfer): void {
+    if (settled <= this.#settled) return;
+    this.#settled = settled;
+    for (const [key, line] of this.#lines) {
+      const left = line.filter(({ refusedAs }) => refusedAs > settled);
+      if (left.length === 0) this.#lines.delete(key);
+      else this.#lines.set(key, left);
+    }
+  }
+}
