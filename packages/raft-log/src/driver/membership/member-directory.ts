@@ -397,9 +397,9 @@ export class MemberDirectory {
   #ownAddress(configuration: Configuration): string | null {
     const { node, listens } = this.#options;
     const localAddress = this.#configured.get(node);
-    return listens && localAddress !== undefined && membersOf(configuration).join() === node
-      ? formatAddress(localAddress)
-      : null;
+    // An operator can add a member to a restored node before that has logged its address.
+    const overrides = membersOf(configuration).join() === node || configuration.addresses[node] === undefined;
+    return listens && localAddress !== undefined && overrides ? formatAddress(localAddress) : null;
   }
 
   #missingAddresses(configuration: Configuration): Readonly<Record<string, string>> {

@@ -20,3 +20,7 @@ t.test('removed, stale, empty and restored nodes keep running and return', async
     t.ok(length > 0, `${state}: ${length} seeds`);
   }
 });
+
+t.test('a restored node adds the empty nodes although an operator has added another one at once', async (t) => {
+  await t.resolves(runEpisodes(700_414));
+});
