@@ -55,7 +55,7 @@ function configOf({ mebibytes, nodes, loads, isShort }: Trial, node: ProcessNode
   return JSON.stringify({
     ...(Object.assign({}, ...all) as Settings),
     ...(destinations.length > 0 && { destinations }),
-    ...(permissions.length > 0 && { permissions: [...permissions, ofBystanders] }),
+    ...(permissions.length > 0 && { permissions: [ofBystanders, ...permissions] }),
     ...(tls !== null && { tls }),
     listeners: [
       { [stomp]: `127.0.0.1:${node.stompPort}`, anonymous: true },
