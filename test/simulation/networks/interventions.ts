@@ -185,7 +185,9 @@ async function damageAndRepair(
   if (data.state.broker.replica.linkRecovery.isUnfinished) events.count('repairs that affect links');
   // The report excuses nothing. `checkRepairReports` compares it with the losses.
   const counts = Array.from(report.matchAll(/(\d+) (?:more )?message/g), ([, count]) => Number(count));
-  const reportedMax = report.includes('at least') ? Infinity : counts.reduce((sum, count) => sum + count, 0);
+  const reportedMax = /at least|an unknown number/.test(report)
+    ? Infinity
+    : counts.reduce((sum, count) => sum + count, 0);
   events.count(`repairs that report ${reportedMax === 0 ? 'no' : 'a'} loss`);
   // Behind other damage, nothing shows that the last write was never confirmed, so its transactions count as lost.
   if (stored.survey.damages.some(({ kind }) => kind === 'torn')) history.torn.push(...history.unconfirmedAt(broker));

@@ -121,7 +121,8 @@ function damagedMessagesText({ state }: OfflineData, damages: readonly AssessedD
   const lost = new Set(damages.flatMap(({ messages }) => messages.map(({ id }) => id)));
   for (const index of state.lost) if (!state.settled.has(index)) lost.add(String(index));
   for (const index of state.broker.replica.linkRecovery.unforwarded) lost.add(String(index));
-  if (lost.size === 0) return 'the data listed above is lost';
+  if (lost.size === 0)
+    return lacksEnd(damages) ? 'an unknown number of messages lost' : 'the data listed above is lost';
   return `at ${lacksEnd(damages) ? 'least' : 'most'} ${formatCount(lost.size, 'message')} lost`;
 }
 
