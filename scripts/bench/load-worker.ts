@@ -40,8 +40,10 @@ class LoadProcess implements Host {
     if (this.#ended) return;
     this.#ended = true;
     const { user, system } = process.cpuUsage();
-    const { count, histogram } = this.#role;
-    const result = { role: this.#plan.role, count, histogram, cpuSeconds: (user + system) / 1e6 };
+    const { latencies } = this.#role;
+    const { count, seconds } = latencies;
+    const histogram = latencies.encoded();
+    const result = { role: this.#plan.role, count, histogram, seconds, cpuSeconds: (user + system) / 1e6 };
     tell({ type: 'ended', result }, () => process.exit(0));
   }
 }

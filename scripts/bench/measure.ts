@@ -5,7 +5,7 @@ import type { Histogram } from 'hdr-histogram-js';
 
 import { makeQueue } from './make-queue.ts';
 import { nowMs } from './plan.ts';
-import type { WorkerPlan, WorkerResult } from './plan.ts';
+import type { Second, WorkerPlan, WorkerResult } from './plan.ts';
 import { cpuOfNodes } from './processes.ts';
 import type { Measured, MeasuredNode } from './processes.ts';
 import { Load } from './run-load.ts';
@@ -40,6 +40,8 @@ export interface Figures {
   /** Zeros where there are no receipts. */
   readonly receiptMs: Percentiles;
   readonly endToEndMs: Percentiles;
+  /** Absent in the files of earlier versions. */
+  readonly receiptsBySecond?: readonly Second[];
   /** Cores that the load itself used, which show whether it was the bottleneck. */
   readonly loadCores: number;
 }
@@ -126,7 +128,8 @@ function figures(
   cpuOf: readonly number[],
   lifeSeconds: number,
 ): Figures {
-  const receipts = merged(results.filter(({ role }) => role === 'producers'));
+  const producers = results.filter(({ role }) => role === 'producers');
+  const receipts = merged(producers);
   const deliveries = merged(results.filter(({ role }) => role === 'consumers'));
   const load = results.reduce((sum, { cpuSeconds: part }) => sum + part, 0);
   const cpu = cpuOf.reduce((sum, part) => sum + part, 0);
@@ -136,7 +139,16 @@ function figures(
     cores: cpuOf.map((part) => Math.round((part / seconds) * 1000) / 1000),
     receiptMs: percentiles(receipts),
     endToEndMs: percentiles(deliveries),
+    receiptsBySecond: Array.from({ length: seconds }, (_, i) => mergeSecond(producers, i)),
     loadCores: Math.round((load / lifeSeconds) * 100) / 100,
+  };
+}
+
+function mergeSecond(results: readonly WorkerResult[], index: number): Second {
+  const parts = results.flatMap(({ seconds }) => seconds[index] ?? []);
+  return {
+    count: parts.reduce((sum, { count }) => sum + count, 0),
+    slowestMs: Math.max(0, ...parts.map(({ slowestMs }) => slowestMs)),
   };
 }
 

@@ -42,6 +42,12 @@ export interface Span {
   readonly drainToMs: number;
 }
 
+/** The receipts, or deliveries, of one second. */
+export interface Second {
+  count: number;
+  slowestMs: number;
+}
+
 /** What a load process saw in the measured span. */
 export interface WorkerResult {
   readonly role: WorkerPlan['role'];
@@ -49,6 +55,8 @@ export interface WorkerResult {
   readonly count: number;
   /** Microseconds: SEND to RECEIPT, or SEND to MESSAGE. An HDR histogram, base64. With a rate, from when the message was due. */
   readonly histogram: string;
+  /** From the start of the span to its last receipt or delivery. */
+  readonly seconds: readonly Second[];
   /** CPU seconds of this process in all. */
   readonly cpuSeconds: number;
 }

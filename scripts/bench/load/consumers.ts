@@ -42,12 +42,8 @@ export class Consumers implements Role {
     // Only producers need this.
   }
 
-  get count(): number {
-    return this.#latencies.count;
-  }
-
-  get histogram(): string {
-    return this.#latencies.encoded();
+  get latencies(): Latencies {
+    return this.#latencies;
   }
 
   #openNext(): void {

@@ -1,6 +1,6 @@
 import { build, encodeIntoCompressedBase64 } from 'hdr-histogram-js';
 
-import type { Span } from '../plan.ts';
+import type { Second, Span } from '../plan.ts';
 import { noteEvent } from '../trace/trace-file.ts';
 
 /** Longer latencies, as in a deep queue, count as this. */
@@ -15,6 +15,7 @@ export class Latencies {
   });
   readonly #span: Span;
   count = 0;
+  readonly seconds: Second[] = [];
 
   constructor(span: Span) {
     this.#span = span;
@@ -23,6 +24,11 @@ export class Latencies {
   record(kind: 'receipt' | 'delivery', now: number, sentAtMicros: number): void {
     if (now < this.#span.measureFromMs || now >= this.#span.measureToMs) return;
     this.count++;
+    const index = Math.floor((now - this.#span.measureFromMs) / 1000);
+    while (this.seconds.length <= index) this.seconds.push({ count: 0, slowestMs: 0 });
+    const second = this.seconds[index]!;
+    second.count++;
+    second.slowestMs = Math.max(second.slowestMs, now - sentAtMicros / 1000);
     noteEvent(kind, sentAtMicros / 1000, now);
     this.#histogram.recordValue(Math.min(latencyMaxMicros, Math.max(1, Math.round(now * 1000 - sentAtMicros))));
   }

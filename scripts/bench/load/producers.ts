@@ -59,12 +59,8 @@ export class Producers implements Role {
     if (++this.#receipts === this.plan.messages) this.#host.end();
   }
 
-  get count(): number {
-    return this.#latencies?.count ?? 0;
-  }
-
-  get histogram(): string {
-    return (this.#latencies ?? new Latencies({ measureFromMs: 0, measureToMs: 0, drainToMs: 0 })).encoded();
+  get latencies(): Latencies {
+    return this.#latencies ?? new Latencies({ measureFromMs: 0, measureToMs: 0, drainToMs: 0 });
   }
 }
 

@@ -1,13 +1,12 @@
 import type { Span } from '../plan.ts';
+import type { Latencies } from './latencies.ts';
 
 /** Producers or consumers of one process. */
 export interface Role {
   go(span: Span): void;
   /** Messages of this process that consumers have received since the start. */
   delivered(messages: number): void;
-  /** In the measured span. */
-  readonly count: number;
-  readonly histogram: string;
+  readonly latencies: Latencies;
 }
 
 export interface Host {

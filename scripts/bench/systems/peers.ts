@@ -50,7 +50,7 @@ const webStompName = 'RabbitMQ 4.2, Web STOMP';
 export const rabbitMqForBrowsers: SystemPlan = {
   name: webStompName,
   nodes: 1,
-  start: async () => startRabbitMq(webStompName, 1, 'classic', true),
+  start: async () => startRabbitMq(webStompName, 1, 'classic', { hasWebStomp: true }),
 };
 
 /** Writes a certificate, and returns the configuration of the listeners. */
@@ -69,7 +69,21 @@ web_stomp.ssl.cacertfile = ${ca}
   return { port, tlsPort, ca: authority.cert, settings };
 }
 
-async function startRabbitMq(name: string, count: number, type: QueueType, hasWebStomp = false): Promise<System> {
+interface RabbitMqExtras {
+  readonly hasWebStomp?: boolean;
+  /** For a single node. It then also has the plugin for shovels. */
+  readonly amqpPort?: number;
+}
+
+/** `control` runs `rabbitmqctl`. */
+type RabbitMqSystem = System & { readonly control: (...args: readonly string[]) => Promise<unknown> };
+
+export async function startRabbitMq(
+  name: string,
+  count: number,
+  type: QueueType,
+  { hasWebStomp = false, amqpPort }: RabbitMqExtras = {},
+): Promise<RabbitMqSystem> {
   const directory = await mkdtemp(join(tmpdir(), 'bench-rabbitmq-'));
   const webSockets = hasWebStomp ? await prepareWebStomp(directory) : undefined;
   const [mapper = 0, ...ports] = await freePorts(1 + count * 2);
@@ -89,7 +103,11 @@ cluster_formation.classic_config.nodes.2 = ${node}
     distribution: ports[i * 2 + 1]!,
     settings: i === 0 ? (webSockets?.settings ?? '') : joining(node),
     plugins: hasWebStomp ? ['rabbitmq_web_stomp'] : [],
+    ...(amqpPort !== undefined && { amqpPort, plugins: ['rabbitmq_shovel'] }),
   }));
+  const env = { ...process.env, ...rabbitMqEnvironment(plans[0]!) };
+  const control = (...args: readonly string[]): Promise<unknown> =>
+    promisify(execFile)(rabbitMqProgram('rabbitmqctl', version), args, { env });
   const portMapper = await spawnPortMapper(mapper, directory);
   const running: Awaited<ReturnType<typeof spawnRabbitMq>>[] = [];
   const stop = async (): Promise<void> => {
@@ -104,9 +122,7 @@ cluster_formation.classic_config.nodes.2 = ${node}
       running.push(broker);
       await untilConnects(broker, plan.port, `host:/\n${guest}`, plan.directory);
     }
-    const env = { ...process.env, ...rabbitMqEnvironment(plans[0]!) };
-    const awaiting = ['-t', '60', 'await_online_nodes', `${count}`];
-    if (count > 1) await promisify(execFile)(rabbitMqProgram('rabbitmqctl', version), awaiting, { env });
+    if (count > 1) await control('-t', '60', 'await_online_nodes', `${count}`);
     if (webSockets !== undefined) await untilListens(webSockets.tlsPort);
   } catch (error) {
     await stop();
@@ -117,7 +133,7 @@ cluster_formation.classic_config.nodes.2 = ${node}
   const connect = `host:/\n${guest}`;
   // RabbitMQ reads `persistent:false` as `durable:false`, and refuses the SEND to a durable queue.
   const dialect = { connect, queue, volatile: '', prefetch: 'prefetch-count:100\n', makesQueuesFirst: true };
-  return { name, nodes, stop, dialect, webSockets };
+  return { name, nodes, stop, dialect, webSockets, control };
 }
 
 /** Plugins start one after the other. */
@@ -132,19 +148,29 @@ async function untilListens(port: number): Promise<void> {
 /** With its default store, which syncs before it confirms, and its default heap. */
 export const activeMq: SystemPlan = { name: 'ActiveMQ', nodes: 1, start: startActiveMq };
 
-async function startActiveMq(): Promise<System> {
+/** The place of a broker in a network: its port for OpenWire, and that of the broker to which it connects. */
+interface ActiveMqLink {
+  readonly port: number;
+  readonly to?: number;
+}
+
+export async function startActiveMq(link?: ActiveMqLink): Promise<System> {
   const directory = await mkdtemp(join(tmpdir(), 'bench-activemq-'));
   const [port = 0] = await freePorts(1);
-  const elements = `<systemUsage><systemUsage>
+  const connector = `<networkConnector uri="static:(tcp://127.0.0.1:${link?.to})" duplex="true"/>`;
+  const elements = `${link?.to === undefined ? '' : `<networkConnectors>${connector}</networkConnectors>`}
+    <systemUsage><systemUsage>
       <memoryUsage><memoryUsage percentOfJvmHeap="70"/></memoryUsage>
       <storeUsage><storeUsage limit="20 gb"/></storeUsage>
       <tempUsage><tempUsage limit="10 gb"/></tempUsage>
     </systemUsage></systemUsage>
     <transportConnectors>
       <transportConnector name="stomp" uri="stomp+nio://127.0.0.1:${port}?maximumConnections=20000"/>
+      ${link === undefined ? '' : `<transportConnector name="openwire" uri="tcp://127.0.0.1:${link.port}"/>`}
     </transportConnectors>`;
-  const attributes = 'advisorySupport="false"';
-  const child = await spawnActiveMq({ name: 'bench', directory, attributes, elements, heapMebibytes: 1024 });
+  // A network learns of consumers from advisories.
+  const attributes = `advisorySupport="${link !== undefined}"`;
+  const child = await spawnActiveMq({ name: `bench-${port}`, directory, attributes, elements, heapMebibytes: 1024 });
   const stop = async (): Promise<void> => {
     await killChild(child);
     await rm(directory, { recursive: true, force: true });
