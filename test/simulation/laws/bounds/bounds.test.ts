@@ -67,7 +67,7 @@ const runs: Readonly<Record<string, readonly [Run, RegExp]>> = {
   ],
   'topic messages for a full host behind a link': [
     runOf('shop', [], [subscribe(durable, 'rome'), send('/topic/t', 2000)]),
-    /SEND: virtual host shop is full \(maxBytes\)/,
+    /SEND \/topic\/t: backlogs of links take their share of maxBytes/,
   ],
 };
 
