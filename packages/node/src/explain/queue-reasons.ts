@@ -107,7 +107,11 @@ const workingCodes: ReadonlySet<Reason['code']> = new Set([
 const hangMs = 10_000;
 
 /** Whether no consumer seems to hang, and no backlog builds up. */
-function keepsUp(queue: QueueWithTrend, { consumers }: DispatchDetails, { nowMs }: ExplainInput): boolean {
+function keepsUp(
+  queue: QueueWithTrend,
+  { consumers, reachedLimit }: DispatchDetails,
+  { nowMs }: ExplainInput,
+): boolean {
   if (consumers.some(({ longestSinceMs }) => longestSinceMs !== null && nowMs - longestSinceMs >= hangMs)) return false;
   const flow = flowOf(queue, consumers);
   // At low rates, a single message makes one rate exceed the other.
@@ -115,6 +119,8 @@ function keepsUp(queue: QueueWithTrend, { consumers }: DispatchDetails, { nowMs 
   // So does a burst that the consumers finish within a second.
   if (queue.depth <= flow.outPerSecond && flow.inPerSecond <= 2 * flow.outPerSecond) return true;
   if (queue.growth !== undefined) return false;
+  // Nothing leaves until the next period of a rate limit, so every arrival adds to the backlog.
+  if (reachedLimit?.policy === 'rateLimit' && flow.outPerSecond === 0) return flow.inPerSecond === 0;
   const remedy = chooseFlowRemedy(flow);
   return remedy === 'none' || remedy === 'acknowledge';
 }
