@@ -13,7 +13,6 @@ export function noteRefused(refused: RefusedSessions, session: number, through: 
 
 /** `lastCompleted`: as in `NodeMessage`. */
 export function removeCompletedRefusals(refused: RefusedSessions, lastCompleted: number): void {
-  if (refused.size === 0) return;
   for (const [session, through] of refused) {
     if (through > lastCompleted) return;
     refused.delete(session);

@@ -116,8 +116,8 @@ export class MemoryPressure {
     const reading = (this.#reading = this.#gauge.read(unseen));
     const wasSlowing = this.share >= memorySteps.slowing;
     this.share = memoryShareOf(reading, unseen, limit);
-    this.#producerWait.update(this.share);
     const isSlowing = this.share >= memorySteps.slowing;
+    if (isSlowing || wasSlowing) this.#producerWait.update(this.share);
     if (isSlowing && !wasSlowing) this.#slowingSinceMs = clock.monotonicMs();
     const needsCheck = this.share >= memorySteps.limitingHosts || reading.isResidentHigh || this.#parts.pool.isTight;
     const isNews = reading.number !== before?.number && needsCheck;

@@ -49,7 +49,16 @@ export class LiveSet implements LivePositions {
 
   /** Does nothing when the position is already live. */
   retain(position: number): void {
-    this.#setBits(Math.floor(position / wordPositions), 1 << (position & 31));
+    const number = Math.floor(position / wordPositions);
+    const bit = 1 << (position & 31);
+    const page = this.#pages.at(-1);
+    // Most records follow the previous one, so their word is the last, and needs no search.
+    if (page?.owner !== this.#token || page.numbers.at(-1) !== number) return this.#setBits(number, bit);
+    const slot = page.words.length - 1;
+    if ((page.words[slot]! & bit) !== 0) return;
+    page.words[slot]! |= bit;
+    page.count += 1;
+    this.#size += 1;
   }
 
   /** False: the position was not live. */

@@ -101,7 +101,7 @@ export class FrameWriter {
 
   /** Copies stored header lines, each with its LF and already escaped for this version (`transcodeHeaderBlock`). */
   headerBlock(block: Uint8Array): void {
-    this.#writeBytes(block);
+    if (block.length > 0) this.#writeBytes(block);
   }
 
   /**
@@ -114,7 +114,7 @@ export class FrameWriter {
       this.#seal();
       (this.#chunks ??= []).push(body);
       this.#sealedBytes += body.length;
-    } else this.#writeBytes(body);
+    } else if (body.length > 0) this.#writeBytes(body);
     this.#reserve(2);
     this.#piece[this.#at++] = NUL;
     if (this.#endsWithLf) this.#piece[this.#at++] = LF;
@@ -198,7 +198,6 @@ export class FrameWriter {
   }
 
   #writeBytes(bytes: Uint8Array): void {
-    if (bytes.length === 0) return;
     this.#reserve(bytes.length);
     this.#piece.set(bytes, this.#at);
     this.#at += bytes.length;

@@ -158,7 +158,7 @@ export class Frame {
   /** The index in `lines` of the first header of that name; -1 if absent. */
   #findLine(name: string): number {
     const { bytes, base, lines, nameBits, hasBackslash } = this.head;
-    if (hasBackslash || !this.#isComparable(name)) {
+    if (hasBackslash || (!this.head.isAscii && !isAscii(name))) {
       for (let i = 0; i < lines.length; i += 3) if (this.#nameAt(i) === name) return i;
       return -1;
     }
@@ -186,14 +186,9 @@ export class Frame {
       while (start < end && bytes[end - 1] === BLANK) end--;
     }
     const mayBeUsual = usual?.length === end - start && !this.head.hasBackslash;
-    return mayBeUsual && matchesAscii(bytes, start, usual) && this.#isComparable(usual)
-      ? usual
-      : this.#decode(bytes, start, end);
-  }
-
-  /** Whether `matchesAscii` decides if the head contains the text. */
-  #isComparable(text: string): boolean {
-    return this.head.isAscii || isAscii(text);
+    // Equal units mean equal text only if one side is ASCII.
+    const isUsual = mayBeUsual && matchesAscii(bytes, start, usual) && (this.head.isAscii || isAscii(usual));
+    return isUsual ? usual : this.#decode(bytes, start, end);
   }
 
   #decode(bytes: Buffer, start: number, end: number): string {

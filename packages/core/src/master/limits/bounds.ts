@@ -43,7 +43,8 @@ export function hostOwnerOf(owner: Owner): HostOwner | null {
 }
 
 export function resourcesOf(owner: Owner): readonly Resource[] {
-  return boundedResources[(hostOwnerOf(owner) ?? owner).kind];
+  const isWithinHost = owner.kind === 'forwards' && owner.within !== null;
+  return boundedResources[isWithinHost ? 'host' : owner.kind];
 }
 
 export function costOfOwner(account: CostAccount, owner: Owner): Cost {

@@ -73,7 +73,7 @@ export class SequenceProposals {
     if (commands === null) return 'invalid';
     if (commands.length === 0) return 'accepted';
     if (!areNext(attachedNode, commands, commandType.enqueue, commandType.temporary)) return 'invalid';
-    removeCompletedRefusals(attachedNode.refused, lastCompleted);
+    if (attachedNode.refused.size > 0) removeCompletedRefusals(attachedNode.refused, lastCompleted);
     const hasRefusals = attachedNode.refused.size > 0 || attachedNode.publisher.isAnyRefused(sessions);
     if (hasRefusals || !this.#limits.admitAll(commands)) {
       return this.#proposePermitted(

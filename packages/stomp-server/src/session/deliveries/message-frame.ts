@@ -19,14 +19,11 @@ const HAS_TIMESTAMP = 8;
 /** Versions up to 0.4.0 store this bit and pass it on without reading it. */
 const HAS_DECLARED_ADDRESS = 16;
 
-export function envelopeOf(frame: Frame): number {
-  return envelopeOfVersion(frame.version, frame.hasContentLength);
-}
-
 /** The envelope of a SEND, whose own `timestamp` is forwarded. `hasDeclaredAddress`: see `isSentToDeclaredQueue`. */
 export function envelopeOfSend(frame: Frame, hasDeclaredAddress: boolean = false): number {
   const address = hasDeclaredAddress ? HAS_DECLARED_ADDRESS : 0;
-  return envelopeOf(frame) | address | (frame.header('timestamp') === undefined ? 0 : HAS_TIMESTAMP);
+  const timestamp = frame.header('timestamp') === undefined ? 0 : HAS_TIMESTAMP;
+  return envelopeOfVersion(frame.version, frame.hasContentLength) | address | timestamp;
 }
 
 /** Whether the SEND had the destination `/amq/queue/NAME`. */

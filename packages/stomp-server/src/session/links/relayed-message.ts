@@ -16,7 +16,7 @@ import {
 } from '@lockstep/kernel';
 import { escapeText, HeaderSearch, markWithheld, stripHeaders, transcodeHeaderBlock } from '../../codec/index.ts';
 import { readSendAttributes, NOT_RELAYED } from '../send/attributes.ts';
-import { envelopeOf, hasCountedBody, versionOf } from '../deliveries/message-frame.ts';
+import { envelopeOfVersion, hasCountedBody, versionOf } from '../deliveries/message-frame.ts';
 import { FrameError } from '../frame-error.ts';
 import type { ForwardedMessage, MessageAttributes } from '@lockstep/core';
 import type { Frame, StompVersion } from '../../codec/index.ts';
@@ -87,7 +87,7 @@ export function readRelayedMessage(
   const isInSeconds = isRabbit && timestamp < unixSecondsMax;
   return {
     timestampMs: (isInSeconds ? timestamp * 1000 : timestamp) || nowMs,
-    envelope: envelopeOf(frame),
+    envelope: envelopeOfVersion(frame.version, frame.hasContentLength),
     headerBlock: restoreHeaders(frame, rabbitReplyTo, origin),
     body: frame.body,
     attributes: readRelayedAttributes(frame, isRabbit, nowMs),
@@ -107,7 +107,7 @@ function restoreHeaders(
   rabbitReplyTo: ((replyTo: string) => string) | null,
   origin: string | undefined,
 ): Uint8Array {
-  const version = versionOf(envelopeOf(frame));
+  const { version } = frame;
   let block = stripHeaders(frame, NOT_RELAYED);
   // The mark only keeps the message from subscribers, so a sender there gains nothing by claiming it.
   if (frame.header(routeHeader) === 'withheld') block = markWithheld(block);
