@@ -37,6 +37,39 @@ jobs:
           init-shell: none
       - run: bash .ci/run ${{ matrix.part }}
 
+  tarball:
+    runs-on: ubuntu-latest
+    timeout-minutes: 15
+    steps:
+      - uses: actions/checkout@v6
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 24
+      - run: npx --yes pnpm@12 pack --out "$RUNNER_TEMP/trial/lockstep.tgz"
+      - run: cp test/package/application/operating-system.mjs "$RUNNER_TEMP/trial"
+      - uses: actions/upload-artifact@v6
+        with:
+          name: trial
+          path: ${{ runner.temp }}/trial
+
+  operating-systems:
+    needs: tarball
+    runs-on: ${{ matrix.system }}
+    timeout-minutes: 15
+    strategy:
+      fail-fast: false
+      matrix:
+        system: [macos-latest, windows-latest]
+    steps:
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 24
+      - uses: actions/download-artifact@v7
+        with:
+          name: trial
+      - run: npm install --prefix . ./lockstep.tgz
+      - run: node operating-system.mjs
+
   comparisons:
     if: github.event_name == 'pull_request'
     runs-on: ubuntu-latest
@@ -65,7 +98,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [full, versions, coverage, mutants, seeds, fuzz, conversion]
+        part: [full, platforms, versions, coverage, mutants, seeds, fuzz, conversion]
     # The same as for the gate.
     container:
       image: node:20-bookworm
@@ -75,7 +108,7 @@ jobs:
         with:
           fetch-depth: 0
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - if: matrix.part == 'full' || matrix.part == 'conversion'
+      - if: matrix.part == 'full' || matrix.part == 'platforms' || matrix.part == 'conversion'
         uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none

@@ -5,7 +5,7 @@ import { filesOf, groupsOf, hasProperties, nameOf } from '../testing/test-files.
 import type { Group } from '../testing/test-files.ts';
 
 /** In the order in which they run. The longest search comes last. */
-export const parts = ['full', 'versions', 'coverage', 'mutants', 'conversion', 'fuzz', 'seeds'] as const;
+export const parts = ['full', 'platforms', 'versions', 'coverage', 'mutants', 'conversion', 'fuzz', 'seeds'] as const;
 export type Part = (typeof parts)[number];
 
 /** Test files, or a compiled script with its arguments and a guard against hanging. */
@@ -100,6 +100,7 @@ export function planPieces({ root, firstSeed, mutants, fuzzTargets }: PlanInput)
   });
   const pieces: Readonly<Record<Part, readonly Unassigned[]>> = {
     full: whole(fullSuites.map(suiteNamed)),
+    platforms: whole([suiteNamed('platforms')]),
     versions: whole([
       ...nodeVersions.map((node) => ({ ...suiteNamed('versions'), node })),
       { ...suiteNamed('reversed'), node: nodeVersions.at(-1)! },

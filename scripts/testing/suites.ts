@@ -208,6 +208,8 @@ export const suites: readonly [Suite, ...Suite[]] = [
     fileSecondsMax: 3600,
   }),
   processSuite('embedded', ['test/build/embedded'], { needs: ['tarball'] }),
+  // Nightly.
+  processSuite('platforms', ['test/build/platforms'], { needs: ['tarball'], fileSecondsMax: 1800 }),
   processSuite('logins', ['test/build/logins']),
   processSuite('federation', ['test/build/federation'], {
     slowest: named('federation', 'activemq', 'client-with-peers', 'drains', 'move', 'rabbitmq', 'rabbitmq-limits'),

@@ -37,8 +37,8 @@ export const chartVersion: string = (
 ).version;
 export const releasedImage: string = `registry.example/owner/name:${chartVersion}`;
 
-/** Packs the chart into the directory as a release does, and returns its path. @throws Error if the tag is not that of this version */
-export function packChart(directory: string, tag: string = `v${chartVersion}`): string {
+/** Packs the chart of a clone into the directory as a release does, and returns its path. @throws Error if the tag is not that of the clone */
+export function packChart(directory: string, tag: string = `v${chartVersion}`, clone: string = root): string {
   const env = {
     PATH: `${dirname(helmProgram)}:${process.env['PATH']}`,
     KUBECONFIG: '/dev/null',
@@ -49,8 +49,8 @@ export function packChart(directory: string, tag: string = `v${chartVersion}`): 
     GITHUB_REF_NAME: tag,
     REGISTRY: 'registry.example',
   };
-  execFileSync('bash', ['.ci/release', 'pack-chart'], { cwd: root, env, stdio: 'pipe' });
-  return join(directory, `lockstep-${chartVersion}.tgz`);
+  execFileSync('bash', ['.ci/release', 'pack-chart'], { cwd: clone, env, stdio: 'pipe' });
+  return join(directory, `lockstep-${tag.slice(1)}.tgz`);
 }
 
 /** A chart can read only its own files, so it has a copy of the alert rules. */
