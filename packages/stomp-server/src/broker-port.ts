@@ -104,7 +104,7 @@ export interface BrokerPort {
   checkMemory?(): string | null;
   /** Calls the endpoint's `resume` once when `checkMemory` returns null again. */
   callWhenMemoryFree?(endpoint: SessionEndpoint): void;
-  /** The offset of the last log entry that this node has applied. No message id is greater. */
+  /** The offset of the last log entry that this node has applied. It has delivered no greater message id. */
   readonly appliedPosition: number;
   /** False if no queue has a limit, so that `sendStatusOf` need not be called. */
   readonly hasQueueLimits: boolean;

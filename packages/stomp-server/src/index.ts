@@ -38,6 +38,7 @@ export { BlockedProducers } from './blocked-producers.ts';
 export type { BlockedProducer } from './blocked-producers.ts';
 export { FrameReservation } from './frame-reservation.ts';
 export { InputBudget } from './input-budget.ts';
+export type { MasterQuestions } from './session/session-context.ts';
 export type { DestinationFigures, NamedFigures, StatisticsSource } from './statistics-source.ts';
 export type { BrokerIdentity } from './session/connect.ts';
 export { advisoryMessage } from './session/monitoring/advisory-message.ts';

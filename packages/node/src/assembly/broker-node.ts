@@ -115,7 +115,11 @@ export class BrokerNode implements RunningNode {
       turns,
       sessionIds,
       otherListeners: () => this.#listenersOfOtherMembers(),
-      services: () => this.services,
+      statistics: () => this.services.statistics,
+      master: {
+        hasQueue: (queue) => this.services.queueAdmin.existsAtMaster(queue),
+        appliedPosition: async () => (await this.services.requests.appliedPosition.ask()).reply ?? null,
+      },
       onLink: (link) => this.#services?.linkListener.accept(link),
     });
     this.#role = new RoleTracker({ clock, runner: this.#runner, clients: this.#clients, openedLog: ports.openedLog });

@@ -19,6 +19,7 @@ import type { Monitoring } from '../watch/create-monitoring.ts';
 /** The node's services for operators, and its links, which belong to the master. */
 export interface NodeServices extends AdminServices, NodeLinking, Monitoring {
   readonly hosts: NodeParts['hostLimits'];
+  readonly requests: NodeRequests;
   readonly explainer: Explainer;
   readonly publisher: OperatorPublisher;
   readonly handover: DiskHandover;
@@ -61,6 +62,7 @@ export function createNodeServices(node: Omit<NodeParts, 'requests'>): NodeServi
     ...watch,
     ...admin,
     hosts: node.hostLimits,
+    requests,
     handover,
     memberUsers: users,
     explainer,

@@ -10,7 +10,14 @@ import {
   RestrictedUsers,
   StompConnection,
 } from '@lockstep/stomp-server';
-import type { AccessControl, IncomingLink, InputScheduler, SessionIds, StatisticsSource } from '@lockstep/stomp-server';
+import type {
+  AccessControl,
+  IncomingLink,
+  InputScheduler,
+  MasterQuestions,
+  SessionIds,
+  StatisticsSource,
+} from '@lockstep/stomp-server';
 
 import { ClientListeners, formatAddresses } from './client-listeners.ts';
 import { advertisedAddress, failoverUri, listenerUris } from './failover-uri.ts';
@@ -43,10 +50,8 @@ export interface ClientServerParts {
   readonly sessionIds: SessionIds;
   /** The `listenerUris` of the other members; null for those that have not been heard. */
   readonly otherListeners: () => readonly (string | null)[];
-  readonly services: () => {
-    readonly statistics: StatisticsSource;
-    readonly queueAdmin: { existsAtMaster(queue: string): Promise<boolean | null> };
-  };
+  readonly statistics: () => StatisticsSource;
+  readonly master: MasterQuestions;
   /** Another broker has connected as a link. */
   readonly onLink: (link: IncomingLink) => void;
 }
@@ -274,7 +279,7 @@ export class ClientServer {
   #serve(connection: Connection, onClosed: () => void, listener: ListenerKind | null, access?: AccessControl): void {
     const kind = listener ?? 'stomp';
     const { broker, limits, clock, log, version } = this.#options;
-    const { runner, turns, sessionIds, services, onLink } = this.#parts;
+    const { runner, turns, sessionIds, statistics, master, onLink } = this.#parts;
     const session = sessionIds.next();
     const served: StompConnection = new StompConnection(connection, runner, {
       session,
@@ -285,8 +290,8 @@ export class ClientServer {
       limits,
       budget: this.budget,
       exchanges: this.#options.exchangeNames,
-      statistics: () => services().statistics,
-      masterHasQueue: (queue) => services().queueAdmin.existsAtMaster(queue),
+      statistics,
+      master,
       restrictedUsers: this.#restrictedUsers,
       heartBeatTimers: this.#heartBeatTimers,
       flow: defaultFlowOptions,

@@ -13,6 +13,8 @@ interface FrameErrorFields {
   readonly isTemporary?: boolean;
   /** The client may not create this queue, and the frame is valid if the master has it. */
   readonly unknownQueue?: string | undefined;
+  /** This node has not applied the log up to here, and the frame is valid if the master has. */
+  readonly unknownPosition?: number | undefined;
 }
 
 /**
@@ -52,6 +54,10 @@ export class FrameError {
 
   get unknownQueue(): string | undefined {
     return this.#fields.unknownQueue;
+  }
+
+  get unknownPosition(): number | undefined {
+    return this.#fields.unknownPosition;
   }
 
   /** Returns a copy in which these fields are replaced. */

@@ -35,10 +35,18 @@ export interface SessionOptions {
   readonly exchanges?: ((host: string) => ExchangeNames) | undefined;
   /** Called only for a client that is connected. Absent: requests for statistics are ordinary messages. */
   readonly statistics?: () => StatisticsSource;
-  /** Asks the master whether a canonical queue exists; null: none has answered. Absent: this node knows all queues. */
-  readonly masterHasQueue?: (queue: string) => Promise<boolean | null>;
+  /** Absent: this node knows all queues and messages. */
+  readonly master?: MasterQuestions;
   /** Shared by all connections of the node. Absent: no user is restricted. */
   readonly restrictedUsers?: RestrictedUsers;
+}
+
+/** What only the master knows for sure. Null: none has answered. */
+export interface MasterQuestions {
+  /** Takes a canonical name. */
+  hasQueue(queue: string): Promise<boolean | null>;
+  /** No message id is greater. */
+  appliedPosition(): Promise<number | null>;
 }
 
 /** Tells a session's connection of the changes that need a socket or a timer. */

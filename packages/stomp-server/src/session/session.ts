@@ -6,7 +6,7 @@ import { readConnect, refuseLink, writeConnected } from './connect.ts';
 import { findFailedDelivery, toSettlementError } from './deliveries/failed-delivery.ts';
 import { FrameError, hintInHost, hostIsFull, invalidFrame, refusedByBroker, storeIsFull } from './frame-error.ts';
 import { writeStartReceipt } from './deliveries/message-frame.ts';
-import { retryWithMaster } from './names/queue-lookup.ts';
+import { mayPassWithMaster, retryWithMaster } from './master-lookup.ts';
 import { SendHandler } from './send/send-handler.ts';
 import { dependsOnRouting } from './send/send-target.ts';
 import { SessionContext } from './session-context.ts';
@@ -196,15 +196,15 @@ export class Session {
     const { owedError } = this.#transacting;
     if (fault === null && owedError !== null && !this.context.deliveries.holdsQueueMessages) this.finish(owedError);
     if (fault === null) return;
-    const { masterHasQueue } = this.#options;
-    if (fault.unknownQueue === undefined || masterHasQueue === undefined) return this.refuse(frame, fault);
+    const { master } = this.#options;
+    if (master === undefined || !mayPassWithMaster(fault)) return this.refuse(frame, fault);
     this.#asksMaster = true;
     const handle = (again: Frame): FrameError | null => (this.isFinishing ? null : this.#handleConnected(again));
     const onDone = (again: Frame, remaining: FrameError | null): void => {
       this.#asksMaster = false;
       if (remaining !== null) this.refuse(again, remaining);
     };
-    void retryWithMaster(frame.copy(), fault, { context: this.context, masterHasQueue, handle, onDone });
+    void retryWithMaster(frame.copy(), fault, { context: this.context, master, handle, onDone });
   }
 
   /** Answers a frame that has had no effect. The session ends, unless the client learns of the refusal otherwise. */

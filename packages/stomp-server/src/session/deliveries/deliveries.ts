@@ -29,6 +29,12 @@ function takeTags(subscription: Subscription): WrittenMessages {
   return { subscription, tags };
 }
 
+/** Returns the position of the log that a message id contains, or undefined if no message can have that id. */
+function positionIn(messageId: string): number | undefined {
+  const position = Number(/^v?(\d{1,16})(?:-\d{1,16})?$/.exec(messageId)?.[1]);
+  return position > 0 && Number.isSafeInteger(position) ? position : undefined;
+}
+
 /** Keeps the messages of some topics from the client: see `isHiddenTopic`. */
 interface HiddenTopics {
   isHidden(subscription: Subscription, destination: string, topic: string | null): boolean;
@@ -56,6 +62,8 @@ export class Deliveries {
   hasConsumedQueue = false;
   /** See `SessionEndpoint.settlementCount`. */
   settlementCount = 0;
+  /** How far the master had applied the log when the session last asked it. */
+  positionAtMaster = 0;
   #order = 0;
   /** The subscription of the last ACK or NACK. The next one usually names its oldest message. */
   #lastSettled: Subscription | null = null;
@@ -277,11 +285,13 @@ export class Deliveries {
       const isVoid = this.#voidDeliveries.find(messageId) !== undefined || this.#deliveredIds.isIndividual(messageId);
       return isVoid ? 'void' : 'settled';
     }
+    const position = positionIn(messageId);
     // An id with `v` belongs to a topic message, which no queue delivers again.
-    if (this.#isFromEarlierConnection(messageId)) return messageId.startsWith('v') ? 'settled' : 'void';
+    if (this.#isFromEarlierConnection(position)) return messageId.startsWith('v') ? 'settled' : 'void';
     return new FrameError({
       message: `${command}: unknown message: this session was never given ${name} ${quoteForError(id)}`,
       hint: 'No message of this broker has that id.',
+      unknownPosition: position,
     });
   }
 
@@ -347,13 +357,12 @@ export class Deliveries {
   }
 
   /**
-   * Whether the id may belong to a message that was delivered over an earlier connection of this client: after a
+   * Whether the position may belong to a message that was delivered over an earlier connection of this client: after a
    * reconnect, clients acknowledge the messages they still have. Such a message returned to its queue when that
    * connection closed, so the acknowledgement has no effect.
    */
-  #isFromEarlierConnection(messageId: string): boolean {
-    const [, position] = /^v?(\d{1,16})(?:-\d{1,16})?$/.exec(messageId) ?? [];
-    return position !== undefined && Number(position) > 0 && Number(position) <= this.#broker.appliedPosition;
+  #isFromEarlierConnection(position: number | undefined): boolean {
+    return position !== undefined && position <= Math.max(this.#broker.appliedPosition, this.positionAtMaster);
   }
 
   /**

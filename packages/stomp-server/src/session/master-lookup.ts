@@ -1,0 +1,64 @@
+/** Before a session refuses a frame for something that its node does not know, it asks the master. */
+import { aliasTargetOf } from '@lockstep/kernel';
+import { FrameError } from './frame-error.ts';
+
+import type { Frame } from '../codec/index.ts';
+import type { MasterQuestions, SessionContext } from './session-context.ts';
+
+interface LookupParts {
+  readonly context: SessionContext;
+  readonly master: MasterQuestions;
+  /** Tries the frame again. */
+  readonly handle: (frame: Frame) => FrameError | null;
+  /** Gets the fault that remains, before `SessionEvents.onWaitEnded`. */
+  readonly onDone: (frame: Frame, fault: FrameError | null) => void;
+}
+
+export function mayPassWithMaster(fault: FrameError): boolean {
+  return fault.unknownQueue !== undefined || fault.unknownPosition !== undefined;
+}
+
+export async function retryWithMaster(frame: Frame, first: FrameError, parts: LookupParts): Promise<void> {
+  const { unknownPosition } = first;
+  const fault = await (unknownPosition === undefined
+    ? retryWithQueues(frame, first, parts)
+    : retryWithPosition(frame, unknownPosition, parts));
+  parts.onDone(frame, fault);
+  parts.context.events.onWaitEnded?.();
+}
+
+/**
+ * Asks about each queue of a frame that this node does not know and the client may not create. An empty queue is not in
+ * the log, so only the master knows all of them.
+ */
+async function retryWithQueues(frame: Frame, first: FrameError, parts: LookupParts): Promise<FrameError | null> {
+  const { context, master, handle } = parts;
+  const found: string[] = [];
+  let fault: FrameError | null = first;
+  while (fault?.unknownQueue !== undefined && !found.includes(fault.unknownQueue)) {
+    const queue: string = fault.unknownQueue;
+    const names = [queue, aliasTargetOf(queue)].filter((name) => name !== null);
+    const answers = await Promise.all(names.map((name) => master.hasQueue(context.broker.toCanonical(name))));
+    if (answers.includes(null))
+      return new FrameError({
+        message: `${fault.message}, and no master says whether the queue exists`,
+        isTemporary: true,
+      });
+    if (!answers.includes(true)) break;
+    found.push(queue);
+    context.queuesAtMaster = found;
+    fault = handle(frame);
+    context.queuesAtMaster = [];
+  }
+  return fault;
+}
+
+/**
+ * A client that has reconnected may settle a message that it got from a node which is ahead of this one. Such a frame
+ * has no effect, so the session believes the client if no master answers.
+ */
+async function retryWithPosition(frame: Frame, position: number, parts: LookupParts): Promise<FrameError | null> {
+  const { context, master, handle } = parts;
+  context.deliveries.positionAtMaster = (await master.appliedPosition()) ?? position;
+  return handle(frame);
+}
