@@ -111,6 +111,15 @@ export class KnownLog {
     return entry !== undefined && this.has(entry) && !lineage.some(({ position }) => this.isHole(position));
   }
 
+  /**
+   * Whether this log has brought nothing for a message, because it ends before the run or the copy which `earlier` had.
+   * The job or the original then counted as dealt with, and was not imported.
+   */
+  isOvertakenBy(earlier: KnownLog, lineage: readonly EntryId[]): boolean {
+    const reached = lineage.findIndex((one) => this.#reaches(one));
+    return reached > 0 && earlier.has(lineage[reached]!) && earlier.hasMessage(lineage.slice(0, reached));
+  }
+
   isHole(position: number): boolean {
     return this.#extent !== null && isInRanges(this.#extent.holes, position);
   }

@@ -199,7 +199,8 @@ export class MissingMessages {
           all === forLinks
             ? !known.hasHoleBefore(position)
             : isBoundHere || isRetainedQueue(destination) || !known.isHole(bound);
-        if (others.some((known) => has(known) && isBoundIn(known))) continue;
+        const holders = others.filter(has);
+        if (holders.some((known) => isBoundIn(known) && !known.isOvertakenBy(holders[0]!, origins))) continue;
         if (await isImportedAt(log, lineage, imported)) continue;
         if (record === null) unreadable.push(position);
         else {
