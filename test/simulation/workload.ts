@@ -74,7 +74,8 @@ export class Workload {
     const { sessions } = cluster;
     const masters = {
       masterships: () => sessions.commands.masterships,
-      coldStarts: () => sessions.seen['cold starts of masters'] ?? 0,
+      timeJumps: () =>
+        (sessions.seen['cold starts of masters'] ?? 0) + (cluster.events.counts.get('months passed') ?? 0),
       timeLagMs: () => {
         const times = cluster.nodes.flatMap(({ node, witness }) => (witness ? [] : (node?.broker.time.now() ?? [])));
         return Math.max(0, (cluster.leader?.node?.broker.time.now() ?? 0) - Math.min(...times));

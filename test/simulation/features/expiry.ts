@@ -24,14 +24,14 @@ export class Expiry implements Feature {
   readonly #producer: ProducerScript;
   readonly #received = new Set<string>();
   /**
-   * Messages that must arrive, with the number of cold starts before each was sent. After another cold start, the
+   * Messages that must arrive, with the number of time jumps before each was sent. After another jump, the
    * broker's time is unknown.
    */
   readonly #expected = new Map<string, number>();
-  readonly #coldStarts: () => number;
+  readonly #timeJumps: () => number;
 
   constructor(context: FeatureContext) {
-    this.#coldStarts = context.coldStarts;
+    this.#timeJumps = context.timeJumps;
     const [history] = this.histories as [History];
     const destination = '/queue/passing';
     const check = (frame: Frame): null => {
@@ -50,7 +50,7 @@ export class Expiry implements Feature {
       sent: (id: string) => {
         history.sent(id);
         if (lifetimeOf(id) === lifetimesMs.at(-1) && !this.#expected.has(id))
-          this.#expected.set(id, context.coldStarts());
+          this.#expected.set(id, context.timeJumps());
       },
       confirmed: () => {},
     };
@@ -64,8 +64,8 @@ export class Expiry implements Feature {
 
   get missing(): string | null {
     if (!this.#producer.done) return 'the producer of expiring messages still waits for receipts';
-    for (const [id, coldStarts] of this.#expected)
-      if (!this.#received.has(id) && coldStarts === this.#coldStarts())
+    for (const [id, timeJumps] of this.#expected)
+      if (!this.#received.has(id) && timeJumps === this.#timeJumps())
         return `${id}, with a lifetime of an hour, has not arrived`;
     return null;
   }

@@ -31,10 +31,10 @@ export interface FeatureContext {
   /** The number of masterships so far. */
   readonly masterships: () => number;
   /**
-   * The number of masterships that began without the previous master's time, and used the node's own clock, which may
-   * have jumped.
+   * How often the broker's time may have jumped: a month has passed, or a mastership has begun without the previous
+   * master's time, and has used the node's own clock.
    */
-  readonly coldStarts: () => number;
+  readonly timeJumps: () => number;
   /** Milliseconds by which the broker's time on a running node is behind the master's, at most. */
   readonly timeLagMs: () => number;
   /** The lowest feature level that a running member uses; 0: none runs. */

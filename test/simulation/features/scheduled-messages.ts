@@ -59,14 +59,14 @@ export class ScheduledMessages implements Feature {
   readonly #consumers: readonly FeatureConsumer[];
   readonly #producer: ProducerScript;
   /** The time at which each message was first sent, less the lag of the nodes' time. */
-  readonly #sentAt = new Map<string, { readonly ms: number; readonly coldStarts: number }>();
+  readonly #sentAt = new Map<string, { readonly ms: number; readonly timeJumps: number }>();
   readonly #receipted = new Set<string>();
   /** The message-ids of the deliveries of each message. */
   readonly #received = new Map<string, Set<string>>();
   /** By message-id. */
   readonly #delayedNacks = new Map<string, DelayedNack>();
   readonly #problems: string[] = [];
-  readonly #coldStarts: () => number;
+  readonly #timeJumps: () => number;
   readonly #masterships: () => number;
   /** The mastership in which each message first arrived. */
   readonly #firstMastership = new Map<string, number>();
@@ -75,7 +75,7 @@ export class ScheduledMessages implements Feature {
 
   constructor(context: FeatureContext) {
     this.#clock = context.clients.clock;
-    this.#coldStarts = context.coldStarts;
+    this.#timeJumps = context.timeJumps;
     this.#masterships = context.masterships;
     const destination = '/queue/later';
     this.#consumers = ['later1', 'later2'].map((name) =>
@@ -91,7 +91,7 @@ export class ScheduledMessages implements Feature {
       sent: (id: string) => {
         if (this.#sentAt.has(id)) return;
         const ms = this.#clock.monotonicMs() - Math.min(context.timeLagMs(), timeLagMaxMs);
-        this.#sentAt.set(id, { ms, coldStarts: context.coldStarts() });
+        this.#sentAt.set(id, { ms, timeJumps: context.timeJumps() });
       },
       confirmed: (id: string) => {
         this.#receipted.add(id);
@@ -114,8 +114,8 @@ export class ScheduledMessages implements Feature {
     if ((this.#firstMastership.get(id) ?? mastership) !== mastership) this.#continuedByNextMaster++;
     this.#firstMastership.set(id, mastership);
     if (received.size > times) return `${id} arrived ${received.size} times instead of ${times}`;
-    // After a cold start, a master's clock may be ahead.
-    if (sent?.coldStarts !== this.#coldStarts()) return null;
+    // After a jump, a master's clock may be ahead.
+    if (sent?.timeJumps !== this.#timeJumps()) return null;
     const nowMs = this.#clock.monotonicMs();
     const nack = this.#delayedNacks.get(messageId);
     if (nack !== undefined) {

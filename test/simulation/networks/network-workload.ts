@@ -144,7 +144,7 @@ export class NetworkWorkload {
       random: this.#random,
       paceMs: this.#context.scenario.paceMs,
       masterships: () => brokers.reduce((sum, { cluster }) => sum + cluster.sessions.commands.masterships, 0),
-      coldStarts: () => 0,
+      timeJumps: () => 0,
       timeLagMs: () => 0,
       featureLevel: () => 0,
     };
