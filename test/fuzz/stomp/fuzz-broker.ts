@@ -263,10 +263,11 @@ export class FuzzBroker implements BrokerPort {
     });
   }
 
-  #settle(client: Client, { subscription, tags }: Settlement): void {
+  #settle(client: Client, { subscription, outcome, tags }: Settlement): void {
     const consumer = client.consumers.get(subscription);
     check(consumer !== undefined, 'a settlement refers to an existing subscription');
-    check(tags.length > 0, 'a settlement is not empty');
+    const showsProgress = outcome === 'ack' && consumer.held.size > 0;
+    check(tags.length > 0 || showsProgress, 'a settlement is empty only to show the progress of a busy consumer');
     for (const tag of tags) check(consumer.held.delete(tag), `message ${tag} is unacknowledged before its settlement`);
   }
 

@@ -79,7 +79,7 @@ export interface Settlement {
   readonly delayMs?: number;
   /** Why the consumer has failed, for messages that become dead letters. It needs the feature `deadLetterErrors`. */
   readonly error?: string;
-  /** Tags of the `deliver` effects. */
+  /** Tags of the `deliver` effects. An `ack` without any shows that the client works through deliveries that have ended. */
   readonly tags: readonly number[];
 }
 
