@@ -143,6 +143,32 @@ t.test('the last step closes the largest client, and one more for each measureme
   t.same(await closedAt(99), [true, true, false, true], 'a small client is not the cause');
 });
 
+t.test('the last step closes enough clients to get back to the step before it', async (t) => {
+  const bench = await RunnerBench.start();
+  const endpoints = Array.from({ length: 20 }, (_, i) =>
+    Object.assign(bench.attach(`c${i}`), { inputBytes: 2 * percent }),
+  );
+  bench.gauge.set({ totalBytes: 95 * percent });
+  bench.runner.wake();
+  await bench.pass(5000);
+  t.equal(endpoints.filter(isClosed).length, 8);
+});
+
+t.test('queues without consumers count the room for a pattern that drains them', async (t) => {
+  const bench = await RunnerBench.start();
+  const reservedBytes = (): number => {
+    bench.runner.checkMemory();
+    return bench.runner.memory.usedBytes;
+  };
+  for (let token = 1; token <= 200; token++) bench.send('p', token, 10, `/queue/q.${token}`);
+  await bench.commitAll();
+  t.equal(reservedBytes(), 200 * 3 * kib);
+  bench.attach('worker');
+  bench.subscribe('worker', 1, 1000, '/queue/q.>');
+  await bench.commitAll();
+  t.equal(reservedBytes(), 0, 'the gauge sees what the pattern has taken');
+});
+
 t.test('high resident memory empties the caches, and slows nobody', async (t) => {
   const bench = await RunnerBench.start();
   bench.gauge.set({ totalBytes: 10 * percent }, true);

@@ -106,6 +106,11 @@ export class Edge {
     return this.#parts.consumers.namedCount;
   }
 
+  /** The same with the consumers that patterns have for each of their queues. */
+  get allConsumers(): number {
+    return this.#parts.consumers.count;
+  }
+
   /** Returns the approximate memory for the topic messages of each session that has some. */
   topicBytesBySession(): ReadonlyMap<SessionId, number> {
     const sums = new Map<SessionId, number>();

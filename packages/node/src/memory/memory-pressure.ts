@@ -35,10 +35,12 @@ export interface MemoryPressureParts extends MemoryOptions {
 const checkMs = 250;
 /** Clients that take less than this share of the memory together are not the cause of the pressure. */
 const harmlessShare = 1 / 16;
-/** The part of the clients' memory that is freed at a time. The next measurement shows whether that was enough. */
+/** The least part of the clients' memory that is freed at a time. The next measurement shows whether that was enough. */
 const closedShare = 1 / 8;
 /** Connections and subscriptions that take this share of the memory are a main cause of its use at the first step. */
 const crowdedShare = 1 / 4;
+/** A pattern for this many queues takes less memory than the gauge can notice. */
+const fewQueues = 100;
 
 const waitReason = 'this node is short of memory';
 const closeReason =
@@ -106,11 +108,15 @@ export class MemoryPressure {
 
   /** Reads the gauge, and returns `share`. The steps that concern many clients follow in a timer. */
   update(): number {
-    const { broker, limit, countNodes, clock } = this.#parts;
+    const { broker, limit, countNodes, clock, gauge } = this.#parts;
     const unseen = this.#unseen;
     // A slave must be able to become the master of its own consumers, and of as many at each other node.
     const consumers = broker.isMaster ? 0 : broker.edge.namedConsumers;
     unseen.heapBytes = consumers === 0 ? 0 : consumers * countNodes() * clientPrices.subscription;
+    // No step refuses a pattern that drains the queues, so others must leave its room free. `#count` includes that room.
+    const queues = gauge === undefined ? 0 : broker.replica.state.costs.matchableQueues;
+    if (queues > fewQueues)
+      unseen.heapBytes += Math.max(0, queues - broker.edge.allConsumers) * clientPrices.subscription;
     unseen.totalBytes = unseen.heapBytes + this.#transportBytes;
     const before = this.#reading;
     const reading = (this.#reading = this.#gauge.read(unseen));
@@ -206,7 +212,9 @@ export class MemoryPressure {
     const isDueToTopics = users.reduce((sum, one) => sum + one.topicBytes, 0) > bytes / 2;
     const hasLasted = clock.monotonicMs() - this.#slowingSinceMs >= waitMsMax;
     broker.edge.relieveTopics(isDueToTopics ? 'all' : hasLasted ? 'lagging' : 'stalled', keptBytes, effects);
-    let left = isDueToTopics || bytes <= keptBytes ? 0 : closedShare * bytes;
+    // Workers pass every step, and can take more until the next reading than a fixed part would free.
+    const excessBytes = Math.min((this.share - memorySteps.refusing) * this.#limitBytes, bytes - keptBytes);
+    let left = isDueToTopics || bytes <= keptBytes ? 0 : Math.max(closedShare * bytes, excessBytes);
     for (const { outbox, bytes: own } of users) {
       if (left <= 0) break;
       left -= own;

@@ -110,6 +110,10 @@ export class QueueSubscriptions {
     return this.#byKey.get(key);
   }
 
+  get count(): number {
+    return this.#byKey.size;
+  }
+
   /** The consumers of subscriptions to a single queue. */
   get namedCount(): number {
     return this.#namedCount;

@@ -84,6 +84,8 @@ export class CostAccount {
   readonly declarations: Cost = new Cost();
   /** No client is refused for duplicate ids, because new ones displace old ones. */
   duplicateIdBytes = 0;
+  /** The queues with messages that a pattern can match. */
+  matchableQueues = 0;
   readonly #hosts = new Map<string, Cost>();
   readonly #forwardsByHost = new Map<string, Cost>();
 

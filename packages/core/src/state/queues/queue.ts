@@ -4,6 +4,7 @@ import {
   hostOf,
   isForwardQueue,
   isJobQueue,
+  isNamedQueue,
   isTemporaryQueue,
   isVirtualTopicQueue,
   unqualifiedQueueOf,
@@ -167,6 +168,7 @@ export class Queue {
     this.#bytes += bytes;
     this.#costs.all.addMessages(messages, 0, overheadBytes, queues, this.name);
     this.#hostCost.addMessages(messages, bytes, overheadBytes, queues, this.name);
+    if (queues !== 0 && isNamedQueue(this.name)) this.#costs.matchableQueues += queues;
     if (this.#isStream) this.#costs.streams.addMessages(messages, bytes, overheadBytes, queues, this.name);
     if (this.isForward) this.#countForward(messages, bytes, queues);
     if (!this.isOfJobs) return;
