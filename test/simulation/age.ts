@@ -13,8 +13,11 @@ const retryMs = 50;
 /** These seeds would not repeat their runs with age. */
 const fixedSeeds = new Set(knownSeeds.map(({ seed }) => seed));
 
-/** The checks of these features compare the broker's times with the simulated time, in which no month passes. */
-const timedFeatures: ReadonlySet<FeatureName> = new Set(['expiry', 'schedules', 'ack-timeout']);
+/**
+ * The checks of these features compare the broker's times with the simulated time, in which no month passes. At a full
+ * queue, a SEND often waits too briefly for `letAgePass` to see it, and would time out.
+ */
+const timedFeatures: ReadonlySet<FeatureName> = new Set(['expiry', 'schedules', 'ack-timeout', 'full queues']);
 
 /** Selects the part of the time with faults after which age passes, from 0 to 1. Null: it does not pass in this run. */
 export function drawAge(random: SimRandom, seed: number, features: readonly FeatureName[]): number | null {
