@@ -3,7 +3,7 @@
  * seed. The test then fails, and prints the seed to put here.
  */
 export const firstSeeds: Readonly<Record<string, number>> = {
-  'entries of an earlier term are committed by counting': 16,
+  'entries of an earlier term are committed by counting': 49,
   'a SEND gets its RECEIPT before its entry is committed': 2,
   'a resumed node answers a read without a majority': 3,
   'a write counts as persisted after its entries were replaced': 198,
