@@ -13,11 +13,8 @@ const retryMs = 50;
 /** These seeds would not repeat their runs with age. */
 const fixedSeeds = new Set(knownSeeds.map(({ seed }) => seed));
 
-/**
- * The checks of these features compare the broker's times with the simulated time, in which no month passes. At a full
- * queue, a SEND often waits too briefly for `letAgePass` to see it, and would time out.
- */
-const timedFeatures: ReadonlySet<FeatureName> = new Set(['expiry', 'schedules', 'ack-timeout', 'full queues']);
+/** The checks of these features compare the broker's times with the simulated time, in which no month passes. */
+const timedFeatures: ReadonlySet<FeatureName> = new Set(['expiry', 'schedules', 'ack-timeout']);
 
 /** Selects the part of the time with faults after which age passes, from 0 to 1. Null: it does not pass in this run. */
 export function drawAge(random: SimRandom, seed: number, features: readonly FeatureName[]): number | null {
@@ -30,7 +27,9 @@ export function drawAge(random: SimRandom, seed: number, features: readonly Feat
  * move on, and so does the master's count of deliveries. It waits while a frame is held back, which would rightly time out.
  */
 export function letAgePass(cluster: SimCluster): void {
-  if (cluster.nodes.some(({ node }) => node !== null && node.producers.connections > 0)) {
+  // A connection counts as blocked only after a while, but its frames count at once.
+  const producers = cluster.nodes.flatMap(({ node }) => node?.producers ?? []);
+  if (producers.some(({ connections, parkedBytes }) => connections > 0 || parkedBytes > 0)) {
     cluster.world.simulation.schedule(retryMs, 'age', null, () => letAgePass(cluster));
     return;
   }
