@@ -31,6 +31,17 @@ for (const ack of ['client', 'client-individual']) {
   }
 }
 
+t.test('it answers the ACK of a worker that has subscribed again first', async (t) => {
+  const { sim, worker, id } = await reconnectBehind('client-individual');
+  worker.send('SUBSCRIBE', { id: '0', destination, ack: 'client-individual' });
+  worker.send('ACK', { id, receipt: 'old' });
+  await sim.until('the answer', () => worker.hasReceipt('old') || worker.error !== undefined);
+  t.equal(worker.error, undefined);
+  await sim.request(worker, 'SEND', { destination }, 'next');
+  await sim.until('the next job', () => worker.bodies.includes('next'));
+  t.same(worker.bodies, ['job', 'next']);
+});
+
 t.test('it also accepts the ACK if the master fails before it answers', async (t) => {
   const { sim, master, worker, id } = await reconnectBehind('client-individual');
   master.process!.pause();
