@@ -1,5 +1,4 @@
 /** Clients fill every use of a small heap at once. The nodes must refuse or close some, live, and let a worker drain. */
-import { memorySteps } from '@lockstep/kernel';
 import { until } from '@lockstep/test/harness';
 import type { ProcessCluster } from '@lockstep/test/harness';
 import t from 'tap';
@@ -9,7 +8,6 @@ import { frame, LoadClient, range } from './load-client.ts';
 import { askProbe, probeOptions } from './probe.ts';
 
 const heapMebibytes = 128;
-const heapBytesMax = memorySteps.closing * heapMebibytes * 2 ** 20;
 const rounds = 20;
 const queuesPerRound = 500;
 
@@ -39,26 +37,6 @@ const uses: Readonly<Record<string, (ask: Ask, round: number) => Promise<boolean
     (await Promise.all(range(0, 150, () => ask([subscribe(0, '/topic/none')])))).every(Boolean),
 };
 
-/** The last step can close a worker too, if it has become the largest client. It may do so only a few times. */
-async function drain(connect: () => LoadClient, destination: string, messages: number): Promise<void> {
-  let left = messages;
-  for (let attempt = 0; attempt < 3 && left > 0; attempt++) {
-    const worker = connect();
-    worker.say(frame('SUBSCRIBE', 'id:0', `destination:${destination}`));
-    await until(`the messages of ${destination}`, () => worker.messages >= left || worker.hasEnded);
-    left -= worker.messages;
-  }
-  if (left > 0) throw new Error(`three workers have left ${left} messages in ${destination}`);
-}
-
-/** Returns the live heap of each node. One that has just passed the last step needs a moment to notice that. */
-function weighWhenRelieved({ nodes }: ProcessCluster): Promise<readonly number[]> {
-  return until('all heaps to be below the last step', async () => {
-    const heaps = await Promise.all(nodes.map(async (one) => askProbe(one, 'heap')));
-    return heaps.every((bytes) => bytes < heapBytesMax) ? heaps : null;
-  });
-}
-
 async function fillAndDrain(cluster: ProcessCluster): Promise<readonly number[]> {
   const master = await cluster.settled();
   // The master does not know what the clients of a slave have taken when it admits the queues.
@@ -71,7 +49,7 @@ async function fillAndDrain(cluster: ProcessCluster): Promise<readonly number[]>
       () => false,
     );
   try {
-    const producer = connect(master.stompPort);
+    const [producer, worker] = [connect(master.stompPort), connect(master.stompPort)];
     await producer.request(range(0, 1000, () => send('/queue/work')).join(''));
     const open = new Map(Object.entries(uses));
     for (let round = 0; round < rounds; round++) {
@@ -81,10 +59,15 @@ async function fillAndDrain(cluster: ProcessCluster): Promise<readonly number[]>
     const queuesOf = (round: number): string[] => range(0, queuesPerRound, (i) => send(`/queue/q.${round}.${i}`));
     let filled = 0;
     while (await request(producer, queuesOf(filled))) filled++;
-    const full = await weighWhenRelieved(cluster);
-    await drain(() => connect(master.stompPort), '/queue/work', 1000);
-    await drain(() => connect(master.stompPort), '/queue/q.>', filled * queuesPerRound);
-    return [...full, ...(await weighWhenRelieved(cluster))];
+    const weigh = (): Promise<number[]> => Promise.all(cluster.nodes.map(async (one) => askProbe(one, 'heap')));
+    const full = await weigh();
+    await worker.request(frame('SUBSCRIBE', 'id:0', 'destination:/queue/work'));
+    await until('the drained queue', () => worker.messages === 1000);
+    await worker.request(frame('SUBSCRIBE', 'id:1', 'destination:/queue/q.>'));
+    await until('the drained queues', () => worker.hasEnded || worker.messages >= 1000 + filled * queuesPerRound);
+    // This rejects with the node's ERROR if the worker was closed.
+    await worker.request(frame('UNSUBSCRIBE', 'id:0'));
+    return [...full, ...(await weigh())];
   } finally {
     for (const client of clients) client.drop();
   }
@@ -94,6 +77,6 @@ for (const nodes of [1, 3]) {
   t.test(`a broker of ${nodes} survives clients that fill all shares of the heap`, async (t) => {
     const launch = { nodeOptions: [...probeOptions, `--max-old-space-size=${heapMebibytes}`] };
     for (const bytes of await withCluster({ nodes, launch, isPatient: true }, fillAndDrain))
-      t.ok(bytes < heapBytesMax, `${Math.round(bytes / 2 ** 20)} MiB leave room for garbage`);
+      t.ok(bytes < 0.85 * heapMebibytes * 2 ** 20, `${Math.round(bytes / 2 ** 20)} MiB leave room for garbage`);
   });
 }
