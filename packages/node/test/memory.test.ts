@@ -163,10 +163,30 @@ t.test('queues without consumers count the room for a pattern that drains them',
   for (let token = 1; token <= 200; token++) bench.send('p', token, 10, `/queue/q.${token}`);
   await bench.commitAll();
   t.equal(reservedBytes(), 200 * 3 * kib);
+  bench.attach('idle');
+  bench.subscribe('idle', 1, 1, '/queue/empty');
+  await bench.commitAll();
+  t.equal(reservedBytes(), 200 * 3 * kib, 'the consumer of another queue takes none of it');
   bench.attach('worker');
   bench.subscribe('worker', 1, 1000, '/queue/q.>');
   await bench.commitAll();
   t.equal(reservedBytes(), 0, 'the gauge sees what the pattern has taken');
+});
+
+t.test('the last step makes room for the deliveries of such a pattern before it comes', async (t) => {
+  const bench = await RunnerBench.start(1e9);
+  const large = Object.assign(bench.attach('large'), { inputBytes: 20 * percent });
+  // The consumers of these queues would take 3 %, and their first deliveries 1 %.
+  for (let token = 1; token <= 1024; token++) bench.send('p', token, 10, `/queue/q.${token}`);
+  await bench.commitAll();
+  const isClosedAt = async (share: number): Promise<boolean> => {
+    bench.gauge.set({ heapBytes: share * percent });
+    bench.runner.wake();
+    await bench.pass(5000);
+    return isClosed(large);
+  };
+  t.notOk(await isClosedAt(85.5));
+  t.ok(await isClosedAt(86.5));
 });
 
 t.test('high resident memory empties the caches, and slows nobody', async (t) => {

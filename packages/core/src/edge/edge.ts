@@ -106,9 +106,10 @@ export class Edge {
     return this.#parts.consumers.namedCount;
   }
 
-  /** The same with the consumers that patterns have for each of their queues. */
-  get allConsumers(): number {
-    return this.#parts.consumers.count;
+  /** The number of consumers that this node's patterns have, one for each of their queues. */
+  get matchedConsumers(): number {
+    const { count, namedCount } = this.#parts.consumers;
+    return count - namedCount;
   }
 
   /** Returns the approximate memory for the topic messages of each session that has some. */

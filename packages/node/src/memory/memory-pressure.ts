@@ -41,6 +41,8 @@ const closedShare = 1 / 8;
 const crowdedShare = 1 / 4;
 /** A pattern for this many queues takes less memory than the gauge can notice. */
 const fewQueues = 100;
+/** What a pattern takes for a moment, besides its consumer, to deliver the first message of a queue. */
+const firstDeliveryBytes = 1024;
 
 const waitReason = 'this node is short of memory';
 const closeReason =
@@ -59,6 +61,8 @@ export class MemoryPressure {
   readonly #producerWait: ProducerWait;
   readonly #unseen = { heapBytes: 0, totalBytes: 0 };
   #transportBytes = 0;
+  /** The queues for which the node keeps the room of a pattern's consumer. */
+  #unmatchedQueues = 0;
   #reading: MemoryReading | null = null;
   #countedAtMs = -Infinity;
   #slowingSinceMs = 0;
@@ -115,8 +119,8 @@ export class MemoryPressure {
     unseen.heapBytes = consumers === 0 ? 0 : consumers * countNodes() * clientPrices.subscription;
     // No step refuses a pattern that drains the queues, so others must leave its room free. `#count` includes that room.
     const queues = gauge === undefined ? 0 : broker.replica.state.costs.matchableQueues;
-    if (queues > fewQueues)
-      unseen.heapBytes += Math.max(0, queues - broker.edge.allConsumers) * clientPrices.subscription;
+    this.#unmatchedQueues = queues > fewQueues ? Math.max(0, queues - broker.edge.matchedConsumers) : 0;
+    unseen.heapBytes += this.#unmatchedQueues * clientPrices.subscription;
     unseen.totalBytes = unseen.heapBytes + this.#transportBytes;
     const before = this.#reading;
     const reading = (this.#reading = this.#gauge.read(unseen));
@@ -207,13 +211,15 @@ export class MemoryPressure {
     if (this.#reading!.number === this.#relievedAt) return effects;
     this.#relievedAt = this.#reading!.number;
     const keptBytes = harmlessShare * this.#limitBytes;
-    const users = this.share >= memorySteps.closing ? this.listUsers() : [];
+    // A pattern that drains the queues must not reach the last step itself: it would be the largest client.
+    const share = this.share + (this.#unmatchedQueues * firstDeliveryBytes) / this.#limitBytes;
+    const users = share >= memorySteps.closing ? this.listUsers() : [];
     const bytes = sumBytes(users);
     const isDueToTopics = users.reduce((sum, one) => sum + one.topicBytes, 0) > bytes / 2;
     const hasLasted = clock.monotonicMs() - this.#slowingSinceMs >= waitMsMax;
     broker.edge.relieveTopics(isDueToTopics ? 'all' : hasLasted ? 'lagging' : 'stalled', keptBytes, effects);
     // Workers pass every step, and can take more until the next reading than a fixed part would free.
-    const excessBytes = Math.min((this.share - memorySteps.refusing) * this.#limitBytes, bytes - keptBytes);
+    const excessBytes = Math.min((share - memorySteps.refusing) * this.#limitBytes, bytes - keptBytes);
     let left = isDueToTopics || bytes <= keptBytes ? 0 : Math.max(closedShare * bytes, excessBytes);
     for (const { outbox, bytes: own } of users) {
       if (left <= 0) break;
