@@ -11,7 +11,7 @@ import { NodeClock, NodeDisk } from '@lockstep/platform';
 
 import { writePast } from './age/aged-disk.ts';
 import { defaultAge, playPast } from './age/past.ts';
-import type { Age } from './age/past.ts';
+import type { Age, Past } from './age/past.ts';
 import { freePorts } from './free-ports.ts';
 import { withLongElection } from './patient-settings.ts';
 import { PeerWires } from './peer-wires.ts';
@@ -69,6 +69,9 @@ export interface ProcessClusterOptions {
 const answerMsMax = 60_000;
 /** For questions that are repeated: a node may be suspended while it is being asked. */
 const attemptMs = 2000;
+
+/** Playing a past blocks this process for many seconds, and with it the proxies and clients of its other clusters. */
+let lastPast: { readonly key: string; readonly past: Past } | null = null;
 
 type FourPorts = [number, number, number, number];
 
@@ -161,7 +164,9 @@ export class ProcessCluster {
     const { flags = [] } = this.#options;
     const broker = flags.includes('--broker') ? flags[flags.lastIndexOf('--broker') + 1]! : 'test';
     const addresses = Object.fromEntries(this.#founders.split(',').map((one) => one.split('=') as [string, string]));
-    const past = playPast(broker, age, Date.now());
+    const key = JSON.stringify([broker, age]);
+    if (lastPast?.key !== key) lastPast = { key, past: playPast(broker, age, Date.now()) };
+    const { past } = lastPast;
     for (const { id, data } of this.nodes) {
       await mkdir(data, { recursive: true, mode: 0o700 });
       await writePast(past, {

@@ -3,6 +3,7 @@ import { writeFile } from 'node:fs/promises';
 import { Agent, request } from 'node:https';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
+import { createSecureContext } from 'node:tls';
 
 import { parse } from 'yaml';
 
@@ -65,7 +66,7 @@ export class SecuredSetup {
     this.caFile = join(directory, 'ca.crt');
     this.#authority = authority;
     this.#directory = directory;
-    this.#agent = new Agent({ ca: this.ca, keepAlive: true });
+    this.#agent = new Agent({ secureContext: createSecureContext({ ca: this.ca }), keepAlive: true });
   }
 
   static async create(directory: string, coversClients: boolean): Promise<SecuredSetup> {
