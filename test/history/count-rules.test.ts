@@ -51,6 +51,16 @@ t.test('all nodes must have the same counts, which must balance, without an alar
   t.end();
 });
 
+t.test('a reason that an earlier version does not know counts as 0', (t) => {
+  const history = [began, ...stored('p-0')];
+  const current = accountOf(1, { outdated: 0 });
+  const earlier = structuredClone(current);
+  Reflect.deleteProperty(earlier.left, 'outdated');
+  t.same(miscounted(...history, countedAt([earlier, current], 1)), []);
+  t.match(miscounted(...history, countedAt([earlier, accountOf(1, { outdated: 1 })], 1)), [/the nodes differ/]);
+  t.end();
+});
+
 t.test('entered lies between the confirmed and the attempted SENDs', (t) => {
   const repeated = [sent('p-0'), ...stored('p-0')];
   const unique = [sent('p-1', { isUnique: true }), ...stored('p-1', { isUnique: true })];

@@ -70,9 +70,15 @@ function rangesOf({ passesOn }: QueueRole, messages: readonly Evidence[], depth:
   };
 }
 
+/** Leaves out the reasons for which no message has left, because a node of an earlier version does not know all. */
+function describeCounts({ depth, account }: Counted['nodes'][number]): string {
+  const left = Object.fromEntries(Object.entries(account?.left ?? {}).filter(([, count]) => count !== 0));
+  return JSON.stringify([depth, account && { ...account, left }]);
+}
+
 function findInQueue({ role, nodes }: Counted, messages: readonly Evidence[]): readonly string[] {
   const { queue, depth, account } = nodes[0]!;
-  const texts = nodes.map((one) => JSON.stringify([one.depth, one.account]));
+  const texts = nodes.map(describeCounts);
   if (new Set(texts).size > 1)
     return [`${queue}: the nodes differ: ${nodes.map(({ node }, i) => `${node} has ${texts[i]}`).join(', ')}`];
   const ranges = rangesOf(role, messages, depth);
