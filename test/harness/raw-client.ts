@@ -1,11 +1,20 @@
 import { connect } from 'node:net';
 import type { Socket } from 'node:net';
-import { connect as connectTls } from 'node:tls';
+import { connect as connectTls, createSecureContext } from 'node:tls';
+import type { SecureContext } from 'node:tls';
 
 import { until } from './until.ts';
 
 /** A node without a master lets a CONNECT wait at least this long (docs/reference/differences.md). */
 const connectWaitMs = 1500;
+
+const contexts = new Map<string, SecureContext>();
+
+/** A new context takes milliseconds, which clients that reconnect would take from the nodes. */
+function contextFor(ca: string): SecureContext {
+  if (!contexts.has(ca)) contexts.set(ca, createSecureContext({ ca }));
+  return contexts.get(ca)!;
+}
 
 /** A frame, parsed leniently: header values are unescaped as in STOMP 1.2, whatever the version. */
 export interface RawFrame {
@@ -40,7 +49,7 @@ export class RawClient {
   static async open(port: number, ca?: string): Promise<RawClient> {
     return new Promise((resolve, reject) => {
       const to = { host: '127.0.0.1', port, allowHalfOpen: true };
-      const socket = ca === undefined ? connect(to) : connectTls({ ...to, ca });
+      const socket = ca === undefined ? connect(to) : connectTls({ ...to, secureContext: contextFor(ca) });
       socket.once('error', reject);
       socket.once('connect', () => {
         socket.off('error', reject);

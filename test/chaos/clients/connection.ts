@@ -5,6 +5,8 @@ import type { History } from '../../history/history.ts';
 import type { Dialect, Place } from '../systems/system.ts';
 
 const againMs = 50;
+/** While all nodes are down, clients try less often, so that the starting nodes get the cores. */
+const againMsMax = 800;
 /** A node that is stopped, or cut off, still has its connections: a client leaves it when nothing came for so long. */
 const silenceMs = 8000 * patience;
 const heartBeatMs = 1000;
@@ -85,13 +87,14 @@ export class Connection {
 
   async #connect(): Promise<void> {
     const { places, dialect } = this.#context;
-    while (!this.#isOver) {
+    for (let attempt = 0; !this.#isOver; attempt++) {
       const place = places[this.#next++ % places.length]!;
       try {
         this.#follow(await RawClient.open(place.port, dialect.tls?.ca), place);
         return;
       } catch {
-        await new Promise((resolve) => setTimeout(resolve, againMs));
+        const rounds = Math.floor(attempt / places.length);
+        await new Promise((resolve) => setTimeout(resolve, Math.min(againMsMax, againMs * 2 ** rounds)));
       }
     }
   }
