@@ -119,8 +119,13 @@ export const lockstepNemeses: Readonly<Record<string, Nemesis<LockstepSystem>>> 
   descriptors: async (arena) => {
     const node = await pickProcess(arena);
     const files = 40 + arena.random.below(20);
+    const { cluster } = arena.system;
+    const isStarting = (await cluster.status(node, 2000)) === null;
+    if (node.process === null) cluster.revive(node);
     await limited(node, 'nofile', files, async () => pauseBetween(arena.random, 1000, 4000));
-    if (node.process === null) arena.system.cluster.revive(node);
+    // A node divides its descriptors once, so only another start ends this fault.
+    if (isStarting) await cluster.kill(node, 'SIGTERM');
+    if (node.process === null) cluster.revive(node);
     return `${node.id} had ${files} file descriptors`;
   },
   memory: async (arena) => {
