@@ -2,6 +2,8 @@ import { execFileSync } from 'node:child_process';
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
+import type { MembersAnswer } from '@lockstep/node';
+
 import { until } from '../../harness/index.ts';
 import type { ProcessCluster, ProcessNode } from '../../harness/index.ts';
 
@@ -37,9 +39,13 @@ async function ask(
   return (await cluster.ask(node, `/api/v1/${path}`, request).catch(() => null))?.ok ?? false;
 }
 
-async function isMember(cluster: ProcessCluster, node: ProcessNode, id: string): Promise<boolean> {
-  const answer = await cluster.ask(node, '/api/v1/members');
-  return ((await answer.json()) as readonly { readonly id: string }[]).some((member) => member.id === id);
+/** Null: no master has confirmed the answer. */
+async function isMember(cluster: ProcessCluster, node: ProcessNode, id: string): Promise<boolean | null> {
+  const answer = await cluster
+    .ask(node, '/api/v1/members')
+    .then(async (response) => (await response.json()) as MembersAnswer)
+    .catch(() => null);
+  return answer?.confirmed === true ? answer.members.some((member) => member.id === id) : null;
 }
 
 /** Repeats a change of membership until the master has made it; the answer to an earlier attempt may have been lost. */
@@ -50,7 +56,7 @@ async function changeMembers(cluster: ProcessCluster, id: string, peerPort: numb
     const change = isWanted
       ? ask(cluster, master, 'POST', 'members', { id, address: `${cluster.hostOf(id)}:${peerPort}` })
       : ask(cluster, master, 'DELETE', `members/${id}`);
-    return (await change) || (await isMember(cluster, master, id).catch(() => !isWanted)) === isWanted;
+    return (await change) || (await isMember(cluster, master, id)) === isWanted;
   });
 }
 
