@@ -134,7 +134,9 @@ function randomJob<S extends System>(
 ): Job {
   const chosen = Object.fromEntries(Object.entries(from).filter(([kind]) => names.includes(kind)));
   const plan = { seconds: options.seconds, paceMs: options.pace, random: new SimRandom(seed), nemeses: chosen };
-  return jobOf(name, seed, randomFaults(name, start, plan));
+  // A run could otherwise end before any of its nodes has run the current version.
+  const first = 'upgrade' in chosen ? 'upgrade' : undefined;
+  return jobOf(name, seed, randomFaults(name, start, { ...plan, first }));
 }
 
 function lockstepJob(seed: number): Job {

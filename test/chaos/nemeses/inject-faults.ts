@@ -19,11 +19,13 @@ export interface FaultPlan<S extends System> {
   readonly seconds: number | null;
   readonly random: SimRandom;
   readonly nemeses: Readonly<Record<string, Nemesis<S>>>;
+  /** A kind that comes before the random ones. */
+  readonly first?: string | undefined;
 }
 
 /** Injects one fault after the other, sometimes two at once. Each kind of fault occurs once before any kind is repeated. */
 export async function injectFaults<S extends System>(system: S, plan: FaultPlan<S>, run: Run): Promise<void> {
-  const { random, nemeses, seconds } = plan;
+  const { random, nemeses, seconds, first } = plan;
   const draw = createFaultSelector(Object.keys(nemeses), random);
   const unused = new Set(Object.keys(nemeses));
   const inject = async (kind: string, turn: number): Promise<void> => {
@@ -36,7 +38,7 @@ export async function injectFaults<S extends System>(system: S, plan: FaultPlan<
     await (seconds === null ? run.progress(receiptsBetween) : pause(500 + random.below(2500)));
     // A node may end some time after its fault. The next one would then leave no majority.
     await reviveEnded(system, run);
-    const kinds = draw(random.chance(0.5));
+    const kinds = turn === 0 && first !== undefined ? [first] : draw(random.chance(0.5));
     run.clients.send(1);
     await Promise.all(kinds.map(async (kind) => inject(kind, turn)));
     await reviveEnded(system, run);
