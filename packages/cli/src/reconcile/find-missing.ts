@@ -1,4 +1,4 @@
-import { followsClock, isInRanges, openParts, partEpochOf, readMessage, toLacking, toRanges } from '@lockstep/core';
+import { isInRanges, openParts, partEpochOf, readMessage, toLacking, toRanges } from '@lockstep/core';
 import type { LiveMessage, LogExtent, Ranges, RemoteInterest } from '@lockstep/core';
 import { isNamedTopic, isRetainedQueue, isTemporary } from '@lockstep/kernel';
 import { messageHeaders } from '@lockstep/stomp-server';
@@ -11,18 +11,6 @@ import { MissedRuns } from './missed-runs.ts';
 import type { OldLog } from './old-log.ts';
 import type { LogSummary } from './saved-log.ts';
 
-interface IdentifiedSend {
-  readonly id: string;
-  readonly timestampMs: number;
-  /**
-   * The message does not identify this SEND. A job's run lacks the id, and a job that repeats is imported with the time of
-   * its next run.
-   */
-  readonly isOfJob: boolean;
-  /** The time from the SEND to its first run; 0: none, or it is not known, or the clock decides. */
-  readonly delayMs: number;
-}
-
 /** A message of an old log that the broker has never had. */
 export interface MissingMessage {
   readonly log: OldLog;
@@ -31,8 +19,11 @@ export interface MissingMessage {
   /** The queue in which it will wait; the topic if it is for all linked brokers that have not confirmed it. */
   readonly queue: string;
   readonly timestampMs: number;
-  /** Null: its SEND had no duplicate id. */
-  readonly send: IdentifiedSend | null;
+  /**
+   * Its SEND; null: that had no duplicate id. `isOfJob`: the message does not identify that SEND. A job's run lacks the id,
+   * and a job that repeats is imported with the time of its next run.
+   */
+  readonly send: { readonly id: string; readonly timestampMs: number; readonly isOfJob: boolean } | null;
   /** The broker may have had it, and nothing shows that any more. */
   readonly isDoubtful: boolean;
 }
@@ -271,8 +262,7 @@ async function readSend(
     if (attributes === null || attributes.duplicateId === '') continue;
     const { duplicateId: id, schedule } = attributes;
     const repeats = schedule !== null && (schedule.repeat > 0 || schedule.cron !== '');
-    const delayMs = schedule === null || followsClock(schedule) ? 0 : schedule.delayMs;
-    return { id, timestampMs, isOfJob: i > 0 || repeats, delayMs };
+    return { id, timestampMs, isOfJob: i > 0 || repeats };
   }
   return lineage.length === 1 ? null : readSendOfRun(log, live, own);
 }
@@ -283,8 +273,7 @@ function readSendOfRun({ replica }: OldLog, live: LiveMessage, record: Uint8Arra
   const [, id] = messageHeaders(run, false, 1).find(([name]) => name === 'duplicate-id') ?? [];
   if (id === undefined || (run.job ?? 0) === 0) return null;
   const use = { destination: run.topic ?? run.destination, id, timestampMs: run.timestampMs };
-  const timestampMs = replica.state.duplicateIds.findResent(use) ?? run.timestampMs;
-  return { id, timestampMs, isOfJob: true, delayMs: 0 };
+  return { id, timestampMs: replica.state.duplicateIds.findResent(use) ?? run.timestampMs, isOfJob: true };
 }
 
 /** Whether the message stems from one of these imports. Clients have sent other messages in between. */

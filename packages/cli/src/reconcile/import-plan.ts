@@ -1,5 +1,5 @@
 import { inspectCommand, readMessage, toRanges } from '@lockstep/core';
-import type { DelayedSend, FurtherSend, ReconciliationOrder } from '@lockstep/core';
+import type { FurtherSend, ReconciliationOrder } from '@lockstep/core';
 import {
   defaultHost,
   endsWithConsumers,
@@ -38,8 +38,6 @@ export interface PlannedMessage extends MissingMessage {
   /** The destination under which its duplicate id counts; null: it has none that does. */
   readonly sentTo: string | null;
   readonly isLastValue: boolean;
-  /** Its SEND was repeated, and reaches its queue if the import makes that before `dueMs`. */
-  readonly repetition?: { readonly destination: string; readonly dueMs: number };
 }
 
 /** Keeps the first request of an import small. Only the last SENDs of a lost site can lack their RECEIPTs. */
@@ -49,11 +47,6 @@ const furtherSendCharactersMax = 256 * 1024;
 interface Room {
   messages: number;
   bytes: number;
-}
-
-function takeFitting<Send>(sends: readonly Send[]): readonly Send[] {
-  let characters = 0;
-  return sends.filter((send) => (characters += JSON.stringify(send).length) <= furtherSendCharactersMax);
 }
 
 function isSameBinding(one: Omit<ExportedBinding, 'owner'>, other: Omit<ExportedBinding, 'owner'>): boolean {
@@ -141,16 +134,10 @@ export class ImportPlan {
         ? [{ destination: sentTo, id: send.id, timestampMs: send.timestampMs, messages: [number] }]
         : [],
     );
-    return takeFitting([...ofJobs, ...this.#displaced].toSorted((one, other) => other.timestampMs - one.timestampMs));
-  }
-
-  get delayedSends(): readonly DelayedSend[] {
-    const all = this.messages.flatMap(({ send, repetition }, number) => {
-      if (repetition === undefined) return [];
-      const { destination, dueMs } = repetition;
-      return [{ send: { destination, id: send!.id, timestampMs: send!.timestampMs, messages: [number] }, dueMs }];
-    });
-    return takeFitting(all.toSorted((one, other) => other.dueMs - one.dueMs));
+    let characters = 0;
+    return [...ofJobs, ...this.#displaced]
+      .toSorted((one, other) => other.timestampMs - one.timestampMs)
+      .filter((send) => (characters += JSON.stringify(send).length) <= furtherSendCharactersMax);
   }
 
   /**
@@ -213,13 +200,8 @@ export class ImportPlan {
     return planned.flatMap((message) => {
       const resentMs = resent.get(message);
       if (resentMs === undefined) return [message];
-      const { delayMs } = message.send!;
-      const dueMs = resentMs + delayMs;
-      const sinceMs = boundMs.get(message.live.destination) ?? -1;
-      if (sinceMs === Infinity && delayMs > 0)
-        return [{ ...message, sentTo: null, repetition: { destination: message.sentTo!, dueMs } }];
       // A queue that was bound later has missed the second SEND.
-      if (sinceMs >= dueMs) return [{ ...message, sentTo: null }];
+      if ((boundMs.get(message.live.destination) ?? -1) >= resentMs) return [{ ...message, sentTo: null }];
       this.leaveOut(message.live.destination, 'resent', 1);
       return [];
     });

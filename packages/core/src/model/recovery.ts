@@ -1,4 +1,4 @@
-import { arrayOf, isCount, isFlag, isText, orAbsent, partitionPoint, withFields } from '@lockstep/kernel';
+import { arrayOf, isCount, isFlag, isText, partitionPoint, withFields } from '@lockstep/kernel';
 import type { JsonCheck } from '@lockstep/kernel';
 
 /** Ascending ranges of whole numbers that do not overlap, as first and last number of each. */
@@ -89,8 +89,6 @@ export interface ReconciliationOrder {
   readonly rooms: readonly ImportRoom[];
   /** SENDs whose duplicate ids count, although no message carries them: jobs and their runs, and displaced values. */
   readonly furtherSends: readonly FurtherSend[];
-  /** Only the master reads them, in `orderAt`. */
-  readonly delayedSends?: readonly DelayedSend[] | undefined;
 }
 
 /** In the place of an order: the messages of a plain import that would displace newer ones. */
@@ -116,19 +114,6 @@ export interface FurtherSend {
   readonly messages: readonly number[];
 }
 
-/** A delayed SEND to a topic that its producer has repeated. Its messages are for subscriptions that the import makes. */
-export interface DelayedSend {
-  readonly send: FurtherSend;
-  /** When the broker publishes the repeated message. */
-  readonly dueMs: number;
-}
-
-/** Returns the order for an import that makes its subscriptions at that time. They get what is due later by themselves. */
-export function orderAt({ delayedSends = [], ...order }: ReconciliationOrder, nowMs: number): ReconciliationOrder {
-  const coming = delayedSends.filter(({ dueMs }) => dueMs > nowMs).map(({ send }) => send);
-  return { ...order, furtherSends: [...order.furtherSends, ...coming] };
-}
-
 function pairOf<First, Second>(
   isFirst: JsonCheck<First>,
   isSecond: JsonCheck<Second>,
@@ -142,13 +127,6 @@ export const isAncestor: JsonCheck<Ancestor> = withFields<Ancestor>({
   clusterId: isText,
   position: isCount,
   term: isCount,
-});
-
-const isFurtherSend = withFields<FurtherSend>({
-  destination: isText,
-  id: isText,
-  timestampMs: isCount,
-  messages: arrayOf(isCount),
 });
 
 export const isReconciliationOrder: JsonCheck<ReconciliationOrder> = withFields<ReconciliationOrder>({
@@ -168,6 +146,7 @@ export const isReconciliationOrder: JsonCheck<ReconciliationOrder> = withFields<
   bound: arrayOf(isText),
   identified: arrayOf(pairOf(isText, isCountPairs)),
   rooms: arrayOf(withFields<ImportRoom>({ queue: isText, spare: isCount, messages: isCountPairs })),
-  furtherSends: arrayOf(isFurtherSend),
-  delayedSends: orAbsent(arrayOf(withFields<DelayedSend>({ send: isFurtherSend, dueMs: isCount }))),
+  furtherSends: arrayOf(
+    withFields<FurtherSend>({ destination: isText, id: isText, timestampMs: isCount, messages: arrayOf(isCount) }),
+  ),
 });
