@@ -52,7 +52,8 @@ export { Broker, describeStoredQueue } from './broker.ts';
 export { isCron } from './schedule/cron.ts';
 export { isJob } from './schedule/job.ts';
 export { isAmbiguousTimeZone, isTimeZone } from './schedule/time-zone.ts';
-export { repeatForever as endlessRepeat } from './schedule/turns.ts';
+export { duplicateKey } from './state/messages/duplicate-ids.ts';
+export { followsClock, repeatForever as endlessRepeat } from './schedule/turns.ts';
 export type { Advisory, AdvisoryEvent, AdvisoryKind } from './model/advisories.ts';
 export type { JobRemoval } from './master/jobs/job-removal.ts';
 export type {
@@ -196,7 +197,15 @@ export type { LossForecast, QueueLoss } from './loss-forecast.ts';
 export type { LinkDropCause, TopicDropCause, TopicDropListener } from './model/topic-drops.ts';
 export { parsePolicyPattern } from './model/destinations/policy-pattern.ts';
 export { isAncestor, isInRanges, isReconciliationOrder, toRanges } from './model/recovery.ts';
-export type { Ancestor, FurtherSend, LogExtent, Ranges, ReconciliationOrder } from './model/recovery.ts';
+export type {
+  Ancestor,
+  DelayedSend,
+  FurtherSend,
+  LogExtent,
+  PendingJob,
+  Ranges,
+  ReconciliationOrder,
+} from './model/recovery.ts';
 export { openParts, toLacking } from './state/recovery/recovery-history.ts';
 export { partEpochOf, sourcesOf } from './model/commands/sequenced.ts';
 export type {

@@ -198,6 +198,52 @@ for (const isBefore of [true, false])
     t.match(await drill.take('/queue/s', read), { length: 1 });
   });
 
+for (const [when, expected] of [
+  ['before the import', 'x*'],
+  ['during the import', 'x*'],
+  ['after the import', 'x'],
+  ['after its subscriber has returned', 'x'],
+] as const)
+  t.test(`a subscription of the lost site gets a repeated message once if that is due ${when}`, async (t) => {
+    const drill = await Drill.open();
+    const { sites, operator } = drill;
+    const delayMs = 20_000;
+    const send = sends('/topic/news', ['x'], { 'duplicate-id': 'x', AMQ_SCHEDULED_DELAY: String(delayMs) });
+    sites.cutLine();
+    await drill.say(durable('new'));
+    await drill.say(...send);
+    await sites.pass(delayMs);
+    const files = await drill.takeOver();
+    await drill.say(...send);
+    if (when === 'before the import') await sites.pass(delayMs);
+    if (when === 'after its subscriber has returned') await drill.say(durable('new'));
+    await operator.run(operator.desk, (ports) => {
+      const post: typeof ports.post = async (path, body, answerMs) => {
+        if (when === 'during the import' && 'last' in body && body.last === true)
+          await sites.world.simulation.sleep(delayMs);
+        return ports.post(path, body, answerMs);
+      };
+      return reconcile(files, { yes: true }, { ...ports, post });
+    });
+    await sites.pass(delayMs);
+    t.same(await drill.say(durable('new')), [expected]);
+  });
+
+t.test('a subscription of the lost site keeps the runs of a job whose repetition has begun', async (t) => {
+  const drill = await Drill.open();
+  const schedule = { AMQ_SCHEDULED_DELAY: '10', AMQ_SCHEDULED_PERIOD: '3600000', AMQ_SCHEDULED_REPEAT: '1' };
+  const send = sends('/topic/news', ['x'], { 'duplicate-id': 'x', ...schedule });
+  drill.sites.cutLine();
+  await drill.say(durable('new'));
+  await drill.say(...send);
+  await drill.sites.pass(1000);
+  const files = await drill.takeOver();
+  await drill.say(...send);
+  await drill.sites.pass(1000);
+  await drill.reconcile(files);
+  t.same(await drill.say(durable('new')), ['x*']);
+});
+
 t.test('a subscription of the lost site keeps a message whose repetition was due at once', async (t) => {
   const drill = await Drill.open();
   const send = (delay: string): readonly Frame[] =>
@@ -209,6 +255,7 @@ t.test('a subscription of the lost site keeps a message whose repetition was due
   const files = await drill.takeOver();
   // A message for a fixed time has no delay left either.
   await drill.say(...send('0'));
+  await drill.say(...sends('/topic/other', ['y'], { 'duplicate-id': 'x', AMQ_SCHEDULED_DELAY: '20000' }));
   await drill.reconcile(files);
   await drill.sites.pass(20_000);
   t.same(await drill.say(durable('new')), ['x*']);

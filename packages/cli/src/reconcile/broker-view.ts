@@ -1,4 +1,4 @@
-import type { ComparisonQuery } from '@lockstep/core';
+import type { ComparisonQuery, PendingJob } from '@lockstep/core';
 import { comparedAtOnceMax } from '@lockstep/node';
 import type { BrokerAnswers, BrokerBasis, ComparisonOutcome } from '@lockstep/node';
 import { CommandError } from '@lockstep/platform/program';
@@ -11,6 +11,7 @@ const path = '/api/v1/import/comparison';
 const answerMs = 60_000;
 
 type Answer = Extract<ComparisonOutcome, { readonly done: true }>;
+type QuestionKind = Exclude<keyof ComparisonQuery, 'shared'>;
 
 /** The running broker, as a reconciliation sees it. */
 export class BrokerView {
@@ -38,18 +39,33 @@ export class BrokerView {
   }
 
   /** Returns an answer for each question. `shared`: see `ComparisonQuery`. @throws CommandError */
-  async ask<Kind extends keyof BrokerAnswers>(
+  async ask<Kind extends QuestionKind>(
     shared: number,
     kind: Kind,
     questions: ComparisonQuery[Kind],
   ): Promise<readonly BrokerAnswers[Kind][number][]> {
-    const all: BrokerAnswers[Kind][number][] = [];
+    const parts = await this.#askInParts(shared, kind, questions);
+    return parts.flatMap<BrokerAnswers[Kind][number]>((answers) => answers[kind]);
+  }
+
+  /** See `BrokerAnswers.resentJobs`. @throws CommandError */
+  async findResentJobs(shared: number, ids: ComparisonQuery['ids']): Promise<readonly (PendingJob | null)[]> {
+    const parts = await this.#askInParts(shared, 'ids', ids);
+    return parts.flatMap((answers) => answers.resentJobs ?? answers.ids.map(() => null));
+  }
+
+  async #askInParts(
+    shared: number,
+    kind: QuestionKind,
+    questions: readonly unknown[],
+  ): Promise<readonly BrokerAnswers[]> {
+    const parts: BrokerAnswers[] = [];
     for (let from = 0; from < questions.length; from += comparedAtOnceMax) {
       const some = questions.slice(from, from + comparedAtOnceMax);
       const query = { shared, queues: [], ids: [], messages: [], topics: [], [kind]: some };
       const { answers } = (await this.#ports.post(path, { query }, answerMs)) as Answer;
-      all.push(...answers![kind]);
+      parts.push(answers!);
     }
-    return all;
+    return parts;
   }
 }

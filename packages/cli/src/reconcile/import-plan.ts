@@ -1,5 +1,5 @@
 import { inspectCommand, readMessage, toRanges } from '@lockstep/core';
-import type { FurtherSend, ReconciliationOrder } from '@lockstep/core';
+import type { DelayedSend, FurtherSend, PendingJob, ReconciliationOrder } from '@lockstep/core';
 import {
   defaultHost,
   endsWithConsumers,
@@ -38,6 +38,8 @@ export interface PlannedMessage extends MissingMessage {
   /** The destination under which its duplicate id counts; null: it has none that does. */
   readonly sentTo: string | null;
   readonly isLastValue: boolean;
+  /** Its SEND was repeated, and reaches its queue if the import makes that before the job is due. */
+  readonly repetition?: { readonly send: Omit<FurtherSend, 'messages'>; readonly job: PendingJob };
 }
 
 /** Keeps the first request of an import small. Only the last SENDs of a lost site can lack their RECEIPTs. */
@@ -47,6 +49,16 @@ const furtherSendCharactersMax = 256 * 1024;
 interface Room {
   messages: number;
   bytes: number;
+}
+
+/** For a message whose duplicate id counts. */
+function sendOf({ sentTo, send }: PlannedMessage): Omit<FurtherSend, 'messages'> {
+  return { destination: sentTo!, id: send!.id, timestampMs: send!.timestampMs };
+}
+
+function takeFitting<Send>(sends: readonly Send[]): readonly Send[] {
+  let characters = 0;
+  return sends.filter((send) => (characters += JSON.stringify(send).length) <= furtherSendCharactersMax);
 }
 
 function isSameBinding(one: Omit<ExportedBinding, 'owner'>, other: Omit<ExportedBinding, 'owner'>): boolean {
@@ -134,10 +146,15 @@ export class ImportPlan {
         ? [{ destination: sentTo, id: send.id, timestampMs: send.timestampMs, messages: [number] }]
         : [],
     );
-    let characters = 0;
-    return [...ofJobs, ...this.#displaced]
-      .toSorted((one, other) => other.timestampMs - one.timestampMs)
-      .filter((send) => (characters += JSON.stringify(send).length) <= furtherSendCharactersMax);
+    return takeFitting([...ofJobs, ...this.#displaced].toSorted((one, other) => other.timestampMs - one.timestampMs));
+  }
+
+  get delayedSends(): readonly DelayedSend[] {
+    const all = this.messages.flatMap(({ repetition }, number) => {
+      if (repetition === undefined) return [];
+      return [{ send: { ...repetition.send, messages: [number] }, job: repetition.job }];
+    });
+    return takeFitting(all.toSorted((one, other) => other.job.dueMs - one.job.dueMs));
   }
 
   /**
@@ -172,11 +189,7 @@ export class ImportPlan {
       planned.push({ ...message, sentTo: sentTo ?? null, isLastValue: false });
     }
     const identified = planned.filter(({ sentTo }) => sentTo !== null);
-    const ids = identified.map(({ sentTo, send }) => ({
-      destination: sentTo!,
-      id: send!.id,
-      timestampMs: send!.timestampMs,
-    }));
+    const ids = identified.map(sendOf);
     const answers = await this.#broker.ask(shared, 'ids', ids);
     const queues = [...new Set(identified.map(({ live }) => live.destination))];
     const facts = await this.#broker.ask(shared, 'queues', queues);
@@ -197,11 +210,19 @@ export class ImportPlan {
       if (resentMs !== null) resent.set(message, resentMs);
       else this.#sendsById.set(key, timestampMs);
     }
+    // A queue that was bound later has missed the second SEND, unless that still waits as a job.
+    const missed = new Set(
+      [...resent].flatMap(([message, ms]) => ((boundMs.get(message.live.destination) ?? -1) >= ms ? [message] : [])),
+    );
+    const delayed = [...missed].filter(({ send }) => send!.isOfJob);
+    const found = await this.#broker.findResentJobs(shared, delayed.map(sendOf));
+    const jobs = new Map(delayed.map((message, i) => [message, found[i]]));
     return planned.flatMap((message) => {
-      const resentMs = resent.get(message);
-      if (resentMs === undefined) return [message];
-      // A queue that was bound later has missed the second SEND.
-      if ((boundMs.get(message.live.destination) ?? -1) >= resentMs) return [{ ...message, sentTo: null }];
+      if (!resent.has(message)) return [message];
+      const job = jobs.get(message) ?? null;
+      if (missed.has(message) && job === null) return [{ ...message, sentTo: null }];
+      if (job !== null && boundMs.get(message.live.destination) === Infinity)
+        return [{ ...message, sentTo: null, repetition: { send: sendOf(message), job } }];
       this.leaveOut(message.live.destination, 'resent', 1);
       return [];
     });

@@ -241,5 +241,6 @@ function orderOf({ basis }: BrokerView, plan: ImportPlan, logs: readonly LogExte
     identified: Array.from(identified, ([destination, numbers]) => [destination, toRanges(numbers)]),
     rooms: plan.rooms,
     furtherSends: plan.furtherSends,
+    delayedSends: plan.delayedSends,
   };
 }

@@ -1,4 +1,4 @@
-import { arrayOf, isCount, isFlag, isText, partitionPoint, withFields } from '@lockstep/kernel';
+import { arrayOf, isCount, isFlag, isText, orAbsent, partitionPoint, withFields } from '@lockstep/kernel';
 import type { JsonCheck } from '@lockstep/kernel';
 
 /** Ascending ranges of whole numbers that do not overlap, as first and last number of each. */
@@ -89,6 +89,8 @@ export interface ReconciliationOrder {
   readonly rooms: readonly ImportRoom[];
   /** SENDs whose duplicate ids count, although no message carries them: jobs and their runs, and displaced values. */
   readonly furtherSends: readonly FurtherSend[];
+  /** Only the master reads them, in `finalOrder`. */
+  readonly delayedSends?: readonly DelayedSend[] | undefined;
 }
 
 /** In the place of an order: the messages of a plain import that would displace newer ones. */
@@ -114,6 +116,28 @@ export interface FurtherSend {
   readonly messages: readonly number[];
 }
 
+/** A job before its first run. */
+export interface PendingJob {
+  readonly position: number;
+  readonly dueMs: number;
+}
+
+/** A delayed SEND to a topic that its producer has repeated. Its messages are for subscriptions that the import makes. */
+export interface DelayedSend {
+  readonly send: FurtherSend;
+  /** The repeated message at the broker. */
+  readonly job: PendingJob;
+}
+
+/** Returns the order for the log. The new subscriptions get the jobs that still wait, and need no copies of them. */
+export function finalOrder(
+  { delayedSends = [], ...order }: ReconciliationOrder,
+  isWaiting: (job: PendingJob) => boolean,
+): ReconciliationOrder {
+  const coming = delayedSends.filter(({ job }) => isWaiting(job)).map(({ send }) => send);
+  return { ...order, furtherSends: [...order.furtherSends, ...coming] };
+}
+
 function pairOf<First, Second>(
   isFirst: JsonCheck<First>,
   isSecond: JsonCheck<Second>,
@@ -128,6 +152,15 @@ export const isAncestor: JsonCheck<Ancestor> = withFields<Ancestor>({
   position: isCount,
   term: isCount,
 });
+
+const isFurtherSend = withFields<FurtherSend>({
+  destination: isText,
+  id: isText,
+  timestampMs: isCount,
+  messages: arrayOf(isCount),
+});
+
+const isPendingJob = withFields<PendingJob>({ position: isCount, dueMs: isCount });
 
 export const isReconciliationOrder: JsonCheck<ReconciliationOrder> = withFields<ReconciliationOrder>({
   clusterId: isText,
@@ -146,7 +179,6 @@ export const isReconciliationOrder: JsonCheck<ReconciliationOrder> = withFields<
   bound: arrayOf(isText),
   identified: arrayOf(pairOf(isText, isCountPairs)),
   rooms: arrayOf(withFields<ImportRoom>({ queue: isText, spare: isCount, messages: isCountPairs })),
-  furtherSends: arrayOf(
-    withFields<FurtherSend>({ destination: isText, id: isText, timestampMs: isCount, messages: arrayOf(isCount) }),
-  ),
+  furtherSends: arrayOf(isFurtherSend),
+  delayedSends: orAbsent(arrayOf(withFields<DelayedSend>({ send: isFurtherSend, job: isPendingJob }))),
 });

@@ -1,17 +1,18 @@
 import { featureLevels, readMessage } from '@lockstep/core';
-import type { ComparisonQuery, Mastership } from '@lockstep/core';
+import type { ComparisonQuery, Mastership, Replica } from '@lockstep/core';
 import { defaultHost, hostOf } from '@lockstep/kernel';
 import type { ReplicatedLog } from '@lockstep/raft-log';
 
 import type { NodeRequests } from '../requests/node-requests.ts';
 import type { ComparisonOutcome } from './comparison-types.ts';
+import { findResentJobs } from './resent-jobs.ts';
 
 /** The longest list of a query, so that its answer takes one short turn. */
 export const comparedAtOnceMax = 500;
 
 export interface ComparisonServicePorts {
   readonly id: string;
-  readonly broker: { readonly master: Pick<Mastership, 'queueAdmin'> | null };
+  readonly broker: { readonly master: Pick<Mastership, 'queueAdmin'> | null; readonly replica: Pick<Replica, 'state'> };
   readonly log: Pick<ReplicatedLog, 'level' | 'status' | 'readPayloads' | 'appliedHistory'>;
   readonly requests: NodeRequests;
   readonly hasHost: (host: string) => boolean;
@@ -60,6 +61,7 @@ export class ComparisonService {
       const host = hostOf(destination);
       return { ...facts, hasHost: host === defaultHost || hasHost(host), lastSentMs: last?.timestampMs ?? null };
     });
-    return { done: true, basis: null, answers: { ...answers, queues } };
+    const resentJobs = await findResentJobs(broker.replica.state, log, query);
+    return { done: true, basis: null, answers: { ...answers, queues, resentJobs } };
   }
 }

@@ -1,4 +1,4 @@
-import type { ComparisonAnswers, ComparisonBasis, QueueFacts } from '@lockstep/core';
+import type { ComparisonAnswers, ComparisonBasis, PendingJob, QueueFacts } from '@lockstep/core';
 import type { History } from '@lockstep/raft-log';
 
 export interface BrokerBasis extends ComparisonBasis {
@@ -18,6 +18,11 @@ export interface BrokerQueueFacts extends QueueFacts {
 
 export interface BrokerAnswers extends ComparisonAnswers {
   readonly queues: readonly BrokerQueueFacts[];
+  /**
+   * For each of the `ids`: the other SEND, if that is for a topic and not due yet; null: none was found. Versions before
+   * 0.7 send no list.
+   */
+  readonly resentJobs?: readonly (PendingJob | null)[];
 }
 
 /** Without a query, `basis` is set, unless the broker's feature level is too low for a reconciliation. */

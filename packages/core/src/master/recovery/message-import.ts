@@ -8,8 +8,8 @@ import { deadLetterBytesOf } from '../../model/dead-letter-reason.ts';
 import type { Binding, Declaration } from '../../model/declarations.ts';
 import { isSameDeclaration, streamKey } from '../../model/declaration-encoding.ts';
 import { featureLevels } from '../../model/features.ts';
-import { toRanges } from '../../model/recovery.ts';
-import type { ImportOmissions, ReconciliationOrder } from '../../model/recovery.ts';
+import { finalOrder, toRanges } from '../../model/recovery.ts';
+import type { ImportOmissions, PendingJob, ReconciliationOrder } from '../../model/recovery.ts';
 import { streamsUnavailable } from '../../model/refusals.ts';
 import { isStreamByPolicy } from '../../model/stream-rules.ts';
 import {
@@ -116,7 +116,7 @@ export class MessageImport {
   /** Whether the messages are those of another broker; null: it is not decided yet. */
   #isForeign: boolean | null = null;
   #last: number;
-  /** An encoded command that the log has not accepted yet. */
+  /** An encoded message that the log has not accepted yet. */
   #command: Uint8Array | null = null;
 
   constructor(target: ImportTarget, startPosition: number, commandBytesMax: number, order: ReconciliationOrder | null) {
@@ -284,14 +284,20 @@ export class MessageImport {
     if (!this.#separateOffsets()) return 'later';
     // A queue's message from a topic was published long ago, so linked brokers must not get it.
     const isLocal = state.links.hasLinked && level() >= featureLevels.reconciliations;
-    const order =
-      this.order ?? (this.omitted > 0 ? ({ omitted: toRanges(this.#omitted) } satisfies ImportOmissions) : null);
-    this.#command ??= this.#writer.end(order === null ? (isLocal ? '' : null) : JSON.stringify(order));
-    if (this.#command.length > this.#commandBytesMax) return 'too-large';
+    const omissions: ImportOmissions | null = this.omitted > 0 ? { omitted: toRanges(this.#omitted) } : null;
+    const order = this.order === null ? omissions : finalOrder(this.order, (job) => this.#isWaiting(job));
+    const command = this.#writer.end(order === null ? (isLocal ? '' : null) : JSON.stringify(order));
+    if (command.length > this.#commandBytesMax) return 'too-large';
     const obstacle = this.#declareWanted(this.#wanted);
     if (obstacle !== null) return obstacle;
     // That broker may have had further messages after its export.
-    return propose(this.#isForeign ? [this.#command, streamLossCommand()] : [this.#command]) ?? 'later';
+    return propose(this.#isForeign ? [command, streamLossCommand()] : [command]) ?? 'later';
+  }
+
+  /** The run of a job that is due may be on its way already. A later run waits for the import's bindings. */
+  #isWaiting({ position, dueMs }: PendingJob): boolean {
+    const { state, now } = this.#target;
+    return dueMs > now() && state.messages.directory.findJob(position)?.list.notBeforeMs === dueMs;
   }
 
   /** Readers of the other broker may come back with its offsets. False: the log accepts nothing now. */
