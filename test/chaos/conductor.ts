@@ -52,6 +52,8 @@ export async function conduct(
       const clients = new Clients({ history, places: system.places, dialect: system.dialect });
       await play(system, act, new Run(clients, onFault)).finally(() => clients.leave());
     }
+    // Messages that stay are reported already, and have their alarms.
+    if (!history.events.some(({ type }) => type === 'leftOver')) await awaitEndOfAlarms(system);
   } catch (error) {
     if (!(error instanceof WaitTimeoutError)) throw error;
     history.add({ type: 'unavailable', reason: error.message });
@@ -97,6 +99,16 @@ async function drain(
     const isComplete = isEmpty && hasAllMessages(history);
     return (isComplete || silentMs > givenUpMs) && { isComplete, leftovers };
   });
+}
+
+/** @throws WaitTimeoutError */
+async function awaitEndOfAlarms(system: System): Promise<void> {
+  try {
+    await until('the end of the alarms', async () => (await system.alarms()).length === 0);
+  } catch (error) {
+    if (error instanceof WaitTimeoutError) error.message += `: ${(await system.alarms()).join('; ')}`;
+    throw error;
+  }
 }
 
 function hasAllMessages({ events }: History): boolean {

@@ -1,5 +1,6 @@
 import { clientLogin } from '../../harness/index.ts';
 import type { ProcessCluster } from '../../harness/index.ts';
+import { findAlarms } from './lockstep-alarms.ts';
 import { findExpiredLeases, NodeLog } from './node-log.ts';
 import type { Dialect, Feature, Place, System, SystemNode } from './system.ts';
 
@@ -96,6 +97,7 @@ export function clusterSystem(cluster: ProcessCluster): LockstepSystem {
       await cluster.settled();
     },
     leftovers: async (destinations) => findLeftovers(cluster, destinations),
+    alarms: async () => findAlarms(cluster),
     counts: null,
     directories: [cluster.directory],
     stop: async (keep) => cluster.stop(keep),

@@ -9,6 +9,7 @@ import type { Launch, ProcessCluster, ProcessNode, ReleasedVersion, SourceEdit }
 import { fullQueuePrefix } from '../clients/auto-rounds.ts';
 import { clusterSystem } from './cluster.ts';
 import type { LockstepSystem } from './cluster.ts';
+import { findAlarms } from './lockstep-alarms.ts';
 import { openCounts } from './lockstep-counts.ts';
 
 /** What is not consumed stays in its queue. */
@@ -111,6 +112,7 @@ export async function startLockstep(options: LockstepOptions = {}): Promise<Lock
       }
       return [];
     },
+    alarms: async () => (await Promise.all([cluster, far].map(findAlarms))).flat(),
     counts: await openCounts(network, released !== undefined),
     directories: [cluster.directory, far.directory],
     stop: async (keep) => {

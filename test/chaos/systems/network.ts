@@ -35,6 +35,10 @@ export async function startNetwork(plan: readonly BrokerPlan[]): Promise<Network
       });
       return (await Promise.all(found)).flat();
     },
+    alarms: async () => {
+      const found = brokers.map(async ({ name, alarms }) => (await alarms()).map((text) => `broker ${name}: ${text}`));
+      return (await Promise.all(found)).flat();
+    },
     counts: null,
     directories: brokers.flatMap(({ directories }) => directories),
     stop: async (keep) => network.stop(keep),

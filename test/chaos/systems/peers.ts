@@ -12,9 +12,10 @@ import { NodeLog } from './node-log.ts';
 import type { Dialect, System, SystemNode } from './system.ts';
 
 /** What these brokers do not have, or do not tell. */
-export const untold: Pick<System, 'linked' | 'leftovers' | 'counts' | 'master' | 'expiredLeases'> = {
+export const untold: Pick<System, 'linked' | 'leftovers' | 'alarms' | 'counts' | 'master' | 'expiredLeases'> = {
   linked: null,
   leftovers: null,
+  alarms: async () => [],
   counts: null,
   master: async () => null,
   expiredLeases: () => [],

@@ -84,6 +84,8 @@ export interface System {
   readonly settled: () => Promise<void>;
   /** Describes the messages that it still holds, at least those of these destinations. Null: it does not tell. */
   readonly leftovers: ((destinations: readonly string[]) => Promise<readonly string[]>) | null;
+  /** Describes its alarms that must end with their causes. Empty if it does not tell. */
+  readonly alarms: () => Promise<readonly string[]>;
   /** Null: it has none. */
   readonly counts: Counts | null;
   /** Logs and data of its brokers. The first one gets the history of a run that fails. */
