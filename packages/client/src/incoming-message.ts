@@ -19,6 +19,7 @@ export interface MessageSettler {
 interface JobRun extends Pick<Job, 'signal' | 'progress'> {
   noteAcknowledged?(): void;
   notePostponed?(): void;
+  noteRevoked?(): void;
 }
 
 /** The subscription that a message belongs to. */
@@ -52,8 +53,10 @@ export class IncomingMessage implements Job {
   rejection: NackOptions | undefined;
   /** The program has added its ACK or NACK to a transaction. */
   isInTransaction = false;
-  /** It has returned to its queue while it was in a worker's buffer. */
+  /** An acknowledgement timeout has taken it from its worker. */
   isRevoked = false;
+  /** Its worker has got the message again. */
+  isSuperseded = false;
   /** The number of the connection that delivered the message. */
   readonly epoch: number;
   /** Its number among the messages that the program has taken from the subscription; 0 once it is settled. */
@@ -184,6 +187,11 @@ export class IncomingMessage implements Job {
     if (command === 'ACK') this.jobRun?.noteAcknowledged?.();
     this.#settled ??= Promise.resolve(true);
     this.isRejected ||= command === 'NACK';
+  }
+
+  markRevoked(): void {
+    this.isRevoked = true;
+    this.jobRun?.noteRevoked?.();
   }
 
   /** The broker has refused the ACK or NACK, so that another call can settle the message. */

@@ -1,6 +1,6 @@
 import { Backlog } from './backlog.ts';
 import type { StompClientError } from './connection/client-error.ts';
-import type { ClientSubscription, ReceivedMessage, SubscribeOptions } from './api.ts';
+import type { ClientSubscription, NackOptions, ReceivedMessage, SubscribeOptions } from './api.ts';
 import type { ClientClock, ClientTimer } from './connection/streams.ts';
 import type { IncomingMessage, SourceSubscription } from './incoming-message.ts';
 
@@ -25,7 +25,7 @@ export interface MessageStreamEvents {
 export type AcknowledgedBy = NonNullable<SubscribeOptions['ack']> | 'worker' | 'subscription';
 
 const DONE = { done: true, value: undefined } as const;
-const RELEASE = { headers: { action: 'release' } };
+export const RELEASE: NackOptions = { headers: { action: 'release' } };
 /** How long a stopped subscription waits for the jobs that outlast its loop. Kubernetes gives a pod as long to stop. */
 const SETTLE_WAIT_MS = 30_000;
 
@@ -53,7 +53,7 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
   readonly #copies = new Map<string, { readonly last: IncomingMessage; isSettled: boolean }>();
   /** A worker's running jobs, in no order. A set would slow down short jobs. */
   readonly #jobs: IncomingMessage[] = [];
-  /** The groups of these jobs, with the messages that wait for them. */
+  /** The groups of these jobs, with the messages that wait for them. A line feed begins that of a job and its copies. */
   readonly #groups = new Map<string | undefined, Backlog<IncomingMessage>>();
   /** While a worker drains: the ids for ACK of its last jobs. */
   #keptIds: ReadonlySet<string> | null = null;
@@ -103,10 +103,12 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
     if (this.hasWorker && message.id === 'revoked') return this.#markRevoked(new Set(message.text().split('\n')));
     if (this.#end !== undefined) return this.#release(message);
     if (this.#ack === 'auto') this.#pass(message);
-    const group = this.isStarving ? this.#findBusyGroup(message) : undefined;
+    const isCopy = this.hasWorker && message.redelivered;
+    const behindJob = isCopy ? this.#supersede(message) : undefined;
+    const group = behindJob ?? (this.isStarving ? this.#findBusyGroup(message) : undefined);
     const reader = group === undefined ? this.#readers.shift() : undefined;
     if (reader !== undefined) return reader.resolve({ done: false, value: this.#handOver(message) });
-    if (this.hasWorker && message.redelivered) this.#copies.set(message.ackId, { last: message, isSettled: false });
+    if (isCopy) this.#copies.set(message.ackId, { last: message, isSettled: false });
     (group ?? this.#messages).push(message);
     this.#bufferedBytes += message.size;
     this.#events.changed(message.size);
@@ -189,6 +191,8 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
     const name = job.group;
     if (name === undefined) return undefined;
     const group = this.#groups.get(name)!;
+    // Only its own copies have waited for it.
+    if (name.startsWith('\n')) this.#groups.delete(name);
     for (let message = group.shift(); message !== undefined; message = group.shift())
       if (this.#leaveBuffer(message)) return this.#handOver(message);
     this.#groups.delete(name);
@@ -250,16 +254,42 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
     return this.#groups.size === 0 ? undefined : this.#groups.get(groupOf(message));
   }
 
-  /** They are released in their turn. The copies that the broker sends now would cross an earlier NACK. */
+  /**
+   * Notes that a message has come again. If its job still runs and is not the overdue one, the copy waits for that job,
+   * whose ACK settles it. Returns the place for that wait, unless the job's group is one.
+   */
+  #supersede(copy: IncomingMessage): Backlog<IncomingMessage> | undefined {
+    const { ackId } = copy;
+    const earlier = this.#copies.get(ackId);
+    if (earlier !== undefined) earlier.last.isSuperseded = true;
+    this.#copies.delete(ackId);
+    let waiting: Backlog<IncomingMessage> | undefined;
+    for (const job of this.#jobs) {
+      if (job.ackId !== ackId || job.isStale || job.isSettled || job.isInTransaction) continue;
+      job.isSuperseded = true;
+      if (job.attempt < copy.attempt) job.markRevoked();
+      else if (groupOf(job) === undefined) waiting = this.#openGroup((job.group ??= `\n${job.epoch} ${job.ordinal}`));
+    }
+    return waiting;
+  }
+
+  #openGroup(name: string): Backlog<IncomingMessage> {
+    if (!this.#groups.has(name)) this.#groups.set(name, new Backlog());
+    return this.#groups.get(name)!;
+  }
+
+  /** Buffered messages are released in their turn. The copies that the broker sends now would cross an earlier NACK. */
   #markRevoked(ackIds: ReadonlySet<string>): void {
     for (const backlog of [...this.#groups.values(), this.#messages])
       for (const message of backlog.all) message.isRevoked ||= ackIds.has(message.ackId);
+    for (const job of this.#jobs) if (ackIds.has(job.ackId)) job.markRevoked();
   }
 
   /** False: it must not run, because it is a copy or the worker has lost it. */
   #leaveBuffer(message: IncomingMessage): boolean {
     this.#bufferedBytes -= message.size;
     this.#events.changed(-message.size);
+    if (message.isSuperseded) return false;
     const copies = this.#copies.size === 0 ? undefined : this.#copies.get(message.ackId);
     if (copies?.last === message) this.#copies.delete(message.ackId);
     if (copies !== undefined && (copies.last !== message || copies.isSettled)) return false;
@@ -276,7 +306,7 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
     if (this.hasWorker) {
       const name = (message.group = groupOf(message));
       message.jobIndex = this.#jobs.push(message) - 1;
-      if (name !== undefined && !this.#groups.has(name)) this.#groups.set(name, new Backlog());
+      if (name !== undefined) this.#openGroup(name);
     }
     if (this.#ack !== 'auto') {
       message.ordinal = ++this.#takenCount;

@@ -129,3 +129,27 @@ t.test('an ACK in a transaction stops no timeout before its COMMIT', async (t) =
     else t.match([worker.error, depth, rival.bodies], [/no longer holds/, 3, ['a', 'b', 'c']]);
   }
 });
+
+t.test('a busy worker loses the group of its overdue job, and nothing else, also under the next master', async (t) => {
+  for (const [subscribe, destination] of variants.filter(([, , isExclusive]) => isExclusive !== true)) {
+    const sim = await ScriptedCluster.start();
+    const [master, one, other] = sim.nodes;
+    const [worker, successor] = [await sim.connect(one), await sim.connect(other)];
+    const headers = { id: '0', ack: 'client-individual', ...subscribe };
+    await sim.request(worker, 'SUBSCRIBE', { ...headers, 'ack-timeout': '10000', 'lockstep-worker': 'true' });
+    for (const body of ['g1', 'h1', 'g2', 'i1'])
+      await sim.request(worker, 'SEND', { destination, JMSXGroupID: body[0]! }, body);
+    await sim.until('the jobs', () => worker.bodies.length === 4);
+    await sim.request(worker, 'ACK', ackOf(worker, 'i1'));
+    await sim.request(successor, 'SUBSCRIBE', headers);
+    await sim.pass(11_000);
+    t.same(worker.bodies.slice(4), [['g1', 'g2'].map((body) => ackOf(worker, body)['id']).join('\n')], destination);
+    sim.cluster.kill(master);
+    await sim.until('the next master', () => ![undefined, master].includes(sim.cluster.leader));
+    await sim.request(worker, 'ACK', ackOf(worker, 'h1'));
+    await sim.request(worker, 'NACK', { ...ackOf(worker, 'g2'), action: 'release' });
+    await sim.request(worker, 'SEND', { destination, JMSXGroupID: 'g' }, 'g3');
+    await sim.pass(30_000);
+    t.same([worker.bodies.length, successor.bodies], [5, ['g1', 'g2', 'g3']], destination);
+  }
+});

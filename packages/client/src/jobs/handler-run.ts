@@ -24,6 +24,7 @@ export class HandlerRun {
 
   get signal(): AbortSignal {
     this.#controller ??= new AbortController();
+    if (this.reason === null && this.job.isRevoked) this.noteRevoked();
     if (this.reason !== null) this.#controller.abort(this.reason);
     return this.#controller.signal;
   }
@@ -36,6 +37,13 @@ export class HandlerRun {
   abort(reason: StompClientError | HandlerError): void {
     this.reason ??= reason;
     this.#controller?.abort(this.reason);
+  }
+
+  noteRevoked(): void {
+    // A handler that has no signal runs on, and its late result may still count.
+    if (!this.isObserved || this.job.isSettled || this.job.isInTransaction) return;
+    const advice = 'The broker delivers the job again, if it has attempts left. Raise ackTimeout for long jobs.';
+    this.abort(new StompClientError('lost', 'an acknowledgement timeout has taken the job back', undefined, advice));
   }
 
   progress(_value: unknown): void {}

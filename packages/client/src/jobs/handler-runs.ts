@@ -1,5 +1,6 @@
 import { checkMs } from '../check-arguments.ts';
 import { HandlerError, StompClientError } from '../connection/client-error.ts';
+import { RELEASE } from '../message-stream.ts';
 import { messageOfError } from '../outgoing-message.ts';
 import { CANCELLATION } from './job-records.ts';
 import { HandlerRun, RecordedRun } from './handler-run.ts';
@@ -57,7 +58,8 @@ export class HandlerRuns {
         if (recorded?.isCancelled === true) return 'done';
         if (run?.reason && run.reason.code !== 'timeout' && (run.isObserved || !hasStarted)) {
           if (hasStarted) report(run.reason, job);
-          return 'left';
+          // The NACK shows the broker that this worker is free again. It must not meet a later delivery.
+          return job.isRevoked && !job.isSuperseded && !job.isStale && !this.#isClosing ? RELEASE : 'left';
         }
         if (!hasFailed) return recorded === null ? 'done' : await recorded.succeed(result);
         report(result, job);

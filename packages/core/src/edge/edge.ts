@@ -159,7 +159,8 @@ export class Edge {
     if (attachment === localAttachment) return localCopies.confirmDelivery(delivery, record);
     const consumer = attachment === this.#attachment.number ? consumers.get(key) : undefined;
     if (consumer === undefined || !consumer.isReceiving || !multiQueue.confirmAccess(consumer)) return false;
-    if (delivery.revocations !== consumer.revocations) return false;
+    if (delivery.revocations === consumer.revocations) consumer.revokedAt = null;
+    else if (consumer.isRevokedSince(delivery.revocations!, position)) return false;
     if (this.holdsBack) {
       this.#heldBackIn = attachment;
       return false;

@@ -89,7 +89,7 @@ export type Effect =
       readonly subscription: number;
       readonly destination: string;
     }
-  /** The subscription has stalled, and has lost these deliveries. */
+  /** The subscription has lost these deliveries by its acknowledgement timeout. */
   | {
       readonly type: 'revoked';
       readonly session: SessionId;

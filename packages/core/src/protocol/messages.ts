@@ -246,6 +246,13 @@ export type MasterMessage =
    * them. Until it is committed, only the node knows that they were delivered. Needs feature level 7.
    */
   | { readonly type: 'revoked'; readonly consumer: ConsumerKey; readonly applied: number }
+  /** Like `revoked`, for a worker that keeps its other messages. Needs feature level 8. */
+  | {
+      readonly type: 'revokedSome';
+      readonly consumer: ConsumerKey;
+      readonly applied: number;
+      readonly positions: readonly number[];
+    }
   /** Answers each `interest`, also those with 0 consumers. */
   | { readonly type: 'interested'; readonly topic: string }
   /** From earlier versions: a queue that matches one of the node's patterns has messages in the master's memory. */

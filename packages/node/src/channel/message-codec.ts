@@ -270,6 +270,7 @@ const fromMaster = codecOf<MasterMessage>({
   confirmRefusals: [63, { number }],
   accepted: [76, { number }],
   revoked: [111, { consumer: number, applied: number }],
+  revokedSome: [113, { consumer: number, applied: number, positions: numbers }],
 });
 
 export function writeHello(out: ChannelFrameWriter, { node, run }: Omit<ChannelHello, 'type'>): void {

@@ -102,6 +102,7 @@ const fromMaster: readonly [MasterMessage, string][] = [
   [{ type: 'advised', on: true }, '2c01'],
   [{ type: 'contested', consumer: 1 }, '2d01'],
   [{ type: 'revoked', consumer: 1, applied: 2 }, '6f0102'],
+  [{ type: 'revokedSome', consumer: 1, applied: 2, positions: [3] }, '7101020103'],
   [{ type: 'queueHasVolatileMessages', queue: 'q' }, '2e0171'],
   [{ type: 'unbound', number: 1, refusal }, '3201010166'],
   [{ type: 'time', timeMs: 1 }, '333ff0000000000000'],

@@ -241,7 +241,9 @@ export class MasterAttachment {
       case 'synced':
         return localCopies.handleSynced(message.number, effects);
       case 'revoked':
-        return consumers.handleRevoked(message.consumer, effects);
+        return consumers.handleRevoked(message.consumer, null, effects);
+      case 'revokedSome':
+        return consumers.handleRevoked(message.consumer, new Set(message.positions), effects);
       case 'contested':
         return consumers.handleContested(message.consumer, effects);
       case 'subscribed':

@@ -45,8 +45,12 @@ export class QueueSubscription {
   /** The client settles its messages itself. */
   readonly acknowledges: boolean;
   readonly isWorker: boolean;
-  /** Counts the calls of `revoke`. Each voids the deliveries that have not been written yet. */
+  /** Counts the calls of `revoke` and `revokeSome`. Each voids deliveries that have not been written yet. */
   revocations = 0;
+  /** That count after the last `revoke`. */
+  #allRevokedAt = 0;
+  /** That count after the last `revokeSome` of each position; null once a later delivery has had its turn. */
+  revokedAt: Map<number, number> | null = null;
   /** The multi-queue subscription to which this consumer belongs; null: it is a subscription of its own. */
   parent: MultiQueueSubscription | null = null;
   #isOpen = true;
@@ -223,9 +227,26 @@ export class QueueSubscription {
    * still settle them, which the master accepts while no other consumer holds them.
    */
   revoke(): void {
-    this.revocations++;
+    this.#allRevokedAt = ++this.revocations;
+    this.revokedAt = null;
     for (const position of this.ledger.keys()) this.ledger.set(position, returned);
     for (const { counts } of this.outstanding) counts.fill(returned);
+  }
+
+  /** Like `revoke`, for a worker's overdue job and the rest of its group. */
+  revokeSome(lost: ReadonlySet<number>): void {
+    this.revocations++;
+    for (const position of lost) {
+      (this.revokedAt ??= new Map()).set(position, this.revocations);
+      if (this.ledger.has(position)) this.ledger.set(position, returned);
+    }
+    for (const { positions, counts } of this.outstanding)
+      for (const [i, position] of positions.entries()) if (lost.has(position)) counts[i] = returned;
+  }
+
+  /** Whether a delivery from the time of that many revocations is void. */
+  isRevokedSince(revocations: number, position: number): boolean {
+    return revocations < (this.revokedAt?.get(position) ?? this.#allRevokedAt);
   }
 }
 
@@ -299,8 +320,10 @@ export class MultiQueueSubscription {
     return delivered?.consumer.isUnsettled(delivered.position) === true;
   }
 
-  tagsOf(holder: QueueSubscription): number[] {
-    return [...this.#delivered].flatMap(([tag, { consumer }]) => (consumer === holder ? [tag] : []));
+  tagsOf(holder: QueueSubscription, isSelected: (position: number) => boolean): number[] {
+    return [...this.#delivered].flatMap(([tag, { consumer, position }]) =>
+      consumer === holder && isSelected(position) ? [tag] : [],
+    );
   }
 
   /** Returns the tags by consumer and position. */

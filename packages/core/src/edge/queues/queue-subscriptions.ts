@@ -85,12 +85,15 @@ export class QueueSubscriptions {
     if (holder?.isOpen === true) effects.push({ type: 'contested', session: holder.session.id });
   }
 
-  handleRevoked(key: ConsumerKey, effects: BrokerEffect[]): void {
+  /** `only`: the positions that the consumer has lost; null: all. */
+  handleRevoked(key: ConsumerKey, only: ReadonlySet<number> | null, effects: BrokerEffect[]): void {
     const consumer = this.#byKey.get(key);
-    consumer?.revoke();
+    if (only === null) consumer?.revoke();
+    else consumer?.revokeSome(only);
     if (consumer?.isOpen !== true) return;
     const { session, subscription, parent, ledger } = consumer;
-    const tags = parent?.tagsOf(consumer) ?? [...ledger.keys()];
+    const isLost = (position: number): boolean => only === null || only.has(position);
+    const tags = parent?.tagsOf(consumer, isLost) ?? [...ledger.keys()].filter(isLost);
     effects.push({ type: 'revoked', session: session.id, subscription, tags });
   }
 

@@ -26,8 +26,8 @@ export interface ConsumerNode {
   readonly connections?: Map<SessionKey, ConnectionProgress>;
   /** `counts`: see `packDelivery`. */
   deliver(consumer: ConsumerKey, position: number, size: number, counts: number): void;
-  /** Voids all deliveries to the consumer so far. Absent: the consumers have no acknowledgement timeout. */
-  revoke?(consumer: ConsumerKey, applied: number): void;
+  /** Voids the consumer's deliveries so far: all, or those of `only`. Absent: the consumers have no acknowledgement timeout. */
+  revoke?(consumer: ConsumerKey, applied: number, only?: readonly number[]): void;
 }
 
 /** A `QueueDispatch`, of which its own parts need to know no more. */

@@ -83,12 +83,15 @@ export class GroupAssignments {
         wanted--;
       }
     }
-    for (const group of claimed) {
-      this.#remove(group.nextOwner ?? group.owner, group);
-      group.nextOwner = newcomer;
-      this.#getOrCreate(newcomer).groups.add(group);
-    }
+    for (const group of claimed) this.reassign(group, newcomer);
     return claimed;
+  }
+
+  /** Makes the consumer the group's next owner. */
+  reassign(group: MessageGroup, consumer: Consumer): void {
+    this.#remove(group.nextOwner ?? group.owner, group);
+    group.nextOwner = consumer;
+    this.#getOrCreate(consumer).groups.add(group);
   }
 
   /** Removes a consumer that has no groups. */

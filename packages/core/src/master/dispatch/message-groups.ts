@@ -164,6 +164,18 @@ export class MessageGroups {
     if (!this.#groups.has(key)) this.#shares.assign(this.#add(key), consumer);
   }
 
+  /** Takes a group from its owner as soon as its messages have returned. The owner's peers get it in turn. */
+  move(owner: Consumer, key: number, isHealthy: (consumer: Consumer) => boolean): void {
+    const group = this.#groups.get(key);
+    if (group?.owner !== owner) return;
+    const all = [...this.#ports.consumers];
+    const index = all.indexOf(owner);
+    const others = [...all.slice(index + 1), ...all.slice(0, index)];
+    const peer = others.find((other) => other.view === owner.view && isHealthy(other));
+    if (peer === undefined) group.isLeaving = true;
+    else this.#shares.reassign(group, peer);
+  }
+
   /** Releases the groups of consumers that are gone, stalled or not served, as far as nothing of them is in flight. */
   releaseInactive(): void {
     const { isActive } = this.#ports;

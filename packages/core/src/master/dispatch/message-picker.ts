@@ -163,6 +163,11 @@ export class MessagePicker<T extends InspectionClient> {
     this.#getOrCreateGroups.restore(consumer, key);
   }
 
+  /** See `MessageGroups.move`. */
+  moveGroup(from: Consumer, key: number): void {
+    this.#groups?.move(from, key, (consumer) => this.isHealthy(consumer));
+  }
+
   /** Notes that some consumers are no longer served. */
   releaseInactive(): void {
     this.#groups?.releaseInactive();

@@ -98,14 +98,17 @@ export class AttachedNode implements ConsumerNode {
     this.#counts.push(counts);
   }
 
-  revoke(consumer: ConsumerKey, applied: number): void {
-    const consumers = this.#consumers;
-    const isKept = (_: number, index: number): boolean => consumers[index] !== consumer;
+  revoke(consumer: ConsumerKey, applied: number, only?: readonly number[]): void {
+    const [consumers, positions] = [this.#consumers, this.#positions];
+    const lost = only && new Set(only);
+    const isKept = (_: number, index: number): boolean =>
+      consumers[index] !== consumer || lost?.has(positions[index]!) === false;
     this.#consumers = consumers.filter(isKept);
     this.#positions = this.#positions.filter(isKept);
     this.#sizes = this.#sizes.filter(isKept);
     this.#counts = this.#counts.filter(isKept);
-    this.#revoked.push({ type: 'revoked', consumer, applied });
+    if (only === undefined) this.#revoked.push({ type: 'revoked', consumer, applied });
+    else this.#revoked.push({ type: 'revokedSome', consumer, applied, positions: only });
   }
 
   /** Ends the turn: appends the collected deliveries to `messages`. */

@@ -2,6 +2,7 @@ import { ByteWriter } from '../../model/commands/byte-writer.ts';
 import { writeDeadLetters, writeSettleHead } from '../../model/commands/encoder.ts';
 import type { DeadLetters } from '../../model/commands/settlements-reader.ts';
 import type { Dispatcher } from '../dispatch/dispatcher.ts';
+import { keyWithoutFlag } from '../dispatch/message-groups.ts';
 import { noHolder } from '../dispatch/message-holder.ts';
 import type { DispatchConsumer } from '../dispatch/queue-dispatch.ts';
 import type { SettlementWriter } from './settlement-writer.ts';
@@ -57,10 +58,7 @@ export class MasterSettlements {
     const position = consumer.unacknowledged(queue.list)[0]!;
     // A client that has dropped its buffer during a stall would otherwise get one of those messages for each timeout.
     const wasKept = consumer.oldestDelivery() <= ackTimeout.keptThrough;
-    if (ackTimeout.hasSettledOthers && !wasKept) {
-      if (this.#takeBack(consumer, [position], () => true)) consumer.queue.moveToEndOfLine(consumer);
-      return;
-    }
+    if (ackTimeout.hasSettledOthers && !wasKept) return this.#takeBackJob(consumer, position);
     // The client has not got beyond the message that it hangs on, whatever it has been sent since.
     const { hangsOn } = ackTimeout;
     const list = hangsOn?.consumer.queue.queue.list;
@@ -79,6 +77,23 @@ export class MasterSettlements {
       const counted = holder === culprit.consumer && !isTest ? culprit.position : 0;
       if (this.#takeBackAll(holder, counted)) ackTimeout.hangsOn = culprit;
     }
+  }
+
+  /**
+   * Takes one message from a consumer that works on. A worker also loses the rest of that group, which waits behind the job
+   * and would time out next. Other consumers would not learn of that loss.
+   */
+  #takeBackJob(consumer: DispatchConsumer, job: number): void {
+    const { queue, receiver } = consumer;
+    const { list } = queue.queue;
+    const groupOf = (position: number): number => (list.find(position) ? keyWithoutFlag(list.group) : 0);
+    const revokes = consumer.client === 'worker' && receiver.isAttached;
+    const group = revokes ? groupOf(job) : 0;
+    const positions = group === 0 ? [job] : consumer.unacknowledged(list).filter((one) => groupOf(one) === group);
+    if (!this.#takeBack(consumer, positions, (position) => position === job)) return;
+    if (revokes) receiver.revoke?.(consumer.key, this.#ports.proposer.position, positions);
+    if (group !== 0) queue.picker.moveGroup(consumer, group);
+    queue.moveToEndOfLine(consumer);
   }
 
   /**

@@ -381,7 +381,10 @@ export class Scenario {
       return void Object.assign(model.timeoutOf(one), { hangsOn: culprit, since: model.now });
     }
     const isTest = hangsOn !== null && !first.copy.had && model.healthyRivals(one, first.queue).length > 0;
-    for (const held of hasSettledOthers ? [oldest] : all) {
+    const { group, ownership } = first.copy;
+    const job = group === '' ? [oldest] : model.heldIn(one, first.queue).filter(({ copy }) => copy!.group === group);
+    if (hasSettledOthers && group !== '') ownership!.canMove = true;
+    for (const held of hasSettledOthers ? job : all) {
       const { queue } = held.copy!;
       one.timedOut.add(`${queue} ${held.position}`);
       this.#endDeliveries(one, [held], held.copy === culprit.copy && !isTest ? 'requeue' : 'return');
