@@ -155,6 +155,7 @@ export type {
   ForwardPort,
   ForwardQueue,
   RemoteBacklog,
+  OversizedMessages,
   QueueOnLink,
   RemoteConsumer,
   RemoteDemandSource,

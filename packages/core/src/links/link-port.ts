@@ -104,6 +104,8 @@ export interface LocalCapacity {
   readonly arriving: number;
   /** Messages that the queue's limits admit, including `arriving`; Infinity: any number; 0 while it is paused. */
   readonly queueSpace: number;
+  /** Like `queueSpace`, for messages that no client here takes at once: see `ForwardLimits.countTransitSpace`. */
+  readonly transitSpace: number;
   /** Messages in the queue that no client holds; 0 for a pattern. */
   readonly waiting: number;
 }
@@ -218,6 +220,15 @@ export interface LocalDemandPort {
   isDeclared(queue: string): boolean;
 }
 
+/** The messages of a topic or queue that are too large to reach a broker. */
+export interface OversizedMessages {
+  readonly destination: string;
+  readonly broker: string;
+  readonly messages: number;
+  /** The size of the largest one, with its headers. */
+  readonly bytesMax: number;
+}
+
 /** Tells the dispatcher when to ask the `RemoteDemandSource` again. */
 export interface DispatchPort {
   /** The demand of other brokers has changed for these destinations or patterns. */
@@ -226,6 +237,8 @@ export interface DispatchPort {
   handleLinkUp(link: string): void;
   /** These links may have new credit for these queues. True: the dispatcher has work for the next turn. */
   handleNewCredit(resumed: readonly QueueOnLink[]): boolean;
+  /** Lists the messages that stay in their queues because neighbours refuse them. */
+  listOversized(): readonly OversizedMessages[];
 }
 
 /** A numbered message from another broker, with the link's decision whether to refuse it. */

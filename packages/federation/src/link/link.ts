@@ -1,6 +1,6 @@
 import { isHostedId, LinkFilter } from '@lockstep/core';
 import type { RefusedNumber } from '@lockstep/core';
-import { assert, isTopic } from '@lockstep/kernel';
+import { assert } from '@lockstep/kernel';
 import type { Random } from '@lockstep/kernel';
 
 import { presenceIn } from '../demand/demand-route.ts';
@@ -393,8 +393,8 @@ export class Link<M> implements LinkCapacity {
       const destination = series.at(number)?.destination;
       if (destination === undefined) continue;
       if (reasons.get(number) === 'destination') this.#refusedDestinations.suspend(destination, this.#nowMs);
-      // No credit tells when the queue of a topic has room, so its pause must not grow while it accepts messages.
-      else if (!reasons.has(number) && isTopic(destination)) this.#refusedDestinations.resume(destination);
+      // Credit does not show every limit, so the pause of a destination must not grow while it accepts messages.
+      else if (!reasons.has(number)) this.#refusedDestinations.resume(destination);
     }
   }
 

@@ -101,14 +101,7 @@ export interface LinkRefusal extends RefusedDestination {
   readonly broker: string;
 }
 
-/** The messages of a topic that are too large to reach a broker. */
-export interface OversizedMessages {
-  readonly destination: string;
-  readonly broker: string;
-  readonly messages: number;
-  /** The size of the largest one, with its headers. */
-  readonly bytesMax: number;
-}
+export type { OversizedMessages } from '@lockstep/core';
 
 /** Another broker that had demand for a queue. */
 export interface LostDemand {

@@ -88,7 +88,7 @@ export class CreditWatch {
     const watched = this.#watched.get(link)!;
     const { polled, busy } = watched;
     for (const creditKey of takeDue(watched)) {
-      const { waiting, ...capacity } = this.#port.localDemand.capacityFor(creditKey);
+      const { waiting, transitSpace, ...capacity } = this.#port.localDemand.capacityFor(creditKey);
       const { freeCapacity, totalCapacity, arriving, queueSpace } = capacity;
       let hasBacklog = false;
       const forwardable = this.#router.forwardableFor(creditKey, peer, this.#port.now(), (next) => {
@@ -99,11 +99,12 @@ export class CreditWatch {
       const room = freeCapacity + forwardable;
       const isEnded = room === 0 && !this.#isWanted(creditKey, peer);
       // The queue's limits hold credit back until some of its messages are gone.
-      const isBusy = !isEnded && (room === 0 || freeCapacity * 2 < totalCapacity || queueSpace < room || hasBacklog);
+      const isLimited = queueSpace < room || transitSpace < forwardable;
+      const isBusy = !isEnded && (room === 0 || freeCapacity * 2 < totalCapacity || isLimited || hasBacklog);
       busy.delete(creditKey);
       if (arriving > 0 || (isBusy && hasWildcard(creditKey))) polled.add(creditKey);
       else if (isBusy) busy.add(creditKey);
-      yield { creditKey, ...capacity, forwardable, isEnded };
+      yield { creditKey, ...capacity, forwardable: Math.min(forwardable, transitSpace), isEnded };
     }
   }
 

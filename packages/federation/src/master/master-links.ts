@@ -190,7 +190,7 @@ export class MasterLinks {
   }
 
   get oversized(): readonly OversizedMessages[] {
-    return this.#forwards.oversized.list();
+    return [...this.#forwards.oversized.list(), ...this.#context.port.dispatch.listOversized()];
   }
 
   /** Other brokers that had demand in this mastership, and have withdrawn it or can't be reached. */

@@ -265,9 +265,45 @@ t.test('an ordinary queue with drop-oldest destroys no message in transit', (t) 
   net.run();
   for (const body of numbered('m', 100)) net.at('x').publish('/queue/q', body.padEnd(4000));
   net.run(30_000);
-  t.same(bodiesOf(net.at('b')).toSorted(), numbered('m', 100).toSorted());
+  t.same(bodiesOf(net.at('b')), numbered('m', 100));
   t.end();
 });
+
+for (const limit of [{ messagesMax: 3 }, { bytesMax: 350 }])
+  t.test(`a backlog passes a queue with drop-oldest and ${JSON.stringify(limit)} without growing pauses`, async (t) => {
+    const net = network('xh hb');
+    net.at('h').policies.set('/queue/q', { ...limit, whenFull: 'drop-oldest' });
+    for (const body of numbered('m', 100)) net.at('x').publish('/queue/q', body.padEnd(100));
+    net.at('b').subscribe('c', '/queue/q');
+    net.run('messagesMax' in limit ? 900 : 100_000);
+    t.same(bodiesOf(net.at('b')), numbered('m', 100));
+  });
+
+for (const [when, policy, stays] of [
+  ['without dead letters', { deadLetterQueue: null }, '/queue/q'],
+  ['without a limit of deliveries', { maxDeliveries: Infinity }, '/queue/q'],
+  ['as a dead letter', {}, '/queue/ActiveMQ.DLQ'],
+] as const)
+  t.test(`a message that is too large for the neighbour waits ${when}`, async (t) => {
+    const net = network('ab');
+    const [a, b] = [net.at('a'), net.at('b')];
+    Object.assign(b.options, { messageBytesMax: 1000 });
+    b.replace();
+    a.policies.set('/queue/q', policy);
+    b.subscribe('c', '/queue/q,/queue/ActiveMQ.DLQ');
+    net.run(5000);
+    const { applied } = b;
+    for (const body of ['large'.padEnd(2000), 'small']) a.publish('/queue/q', body);
+    net.run(130_000);
+    t.same(bodiesOf(b), ['small']);
+    t.match(a.links!.oversized, [{ destination: stays, broker: 'b', messages: 1 }]);
+    t.ok(b.applied - applied < 30, 'its transfers pause');
+    Object.assign(b.options, { messageBytesMax: 9000 });
+    b.replace();
+    b.subscribe('d', stays);
+    net.run(75_000);
+    t.same([bodiesOf(b).includes('large'), a.links!.oversized], [true, []]);
+  });
 
 t.test('the forecast of a filter counts what it later destroys', (t) => {
   for (const demand of ['/topic/a,/topic/b', '/topic/>']) {

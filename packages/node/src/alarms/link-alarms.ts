@@ -1,5 +1,6 @@
 import type { RemoteBacklog } from '@lockstep/core';
 import type { LinkRefusal, OversizedMessages } from '@lockstep/federation';
+import { isTopic } from '@lockstep/kernel';
 
 import { formatByteCount, formatQuantity } from '../explain/wording.ts';
 import { describeObstacle } from '../links/link-obstacle.ts';
@@ -79,7 +80,7 @@ export function refusalAlarms(refusals: readonly LinkRefusal[]): readonly AlarmC
   }));
 }
 
-/** Alarms for messages of topics that stay here while later ones pass. */
+/** Alarms for messages that stay here while later ones pass. */
 export function oversizeAlarms(oversized: readonly OversizedMessages[]): readonly AlarmCondition[] {
   return oversized.map(({ destination, broker, messages, bytesMax }) => ({
     code: 'link-refused',
@@ -87,7 +88,9 @@ export function oversizeAlarms(oversized: readonly OversizedMessages[]): readonl
     about: destination,
     afterMs: refusedMs,
     reason: `${formatQuantity(messages, 'message')} of ${destination} (up to ${formatByteCount(bytesMax)}) ${messages === 1 ? 'is' : 'are'} too large to reach broker ${broker}: such messages stay here, and later ones overtake them`,
-    remedy: `raise \`limits.bodyBytes\` on the next broker, or \`messageBytes\` of the link, which tries again by itself. Or delete the messages with \`lockstep links discard ${broker} --oversized\``,
+    remedy: !isTopic(destination)
+      ? `raise \`limits.bodyBytes\` on that broker, and the link tries again within a minute. Or consume or delete the messages here`
+      : `raise \`limits.bodyBytes\` on the next broker, or \`messageBytes\` of the link, which tries again by itself. Or delete the messages with \`lockstep links discard ${broker} --oversized\``,
   }));
 }
 

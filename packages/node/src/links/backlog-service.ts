@@ -1,6 +1,7 @@
 import { readMessage } from '@lockstep/core';
 import type { RemoteBacklog } from '@lockstep/core';
 import type { OversizedMessages } from '@lockstep/federation';
+import { isTopic } from '@lockstep/kernel';
 
 import type { LinkedNode } from './link-listener.ts';
 import type { DiscardOutcome, RemoteBacklogView } from './link-views.ts';
@@ -73,7 +74,7 @@ export class BacklogService {
   }
 
   #discardOversized(broker: string): DiscardOutcome {
-    if (!this.oversized.some((one) => one.broker === broker)) {
+    if (!this.oversized.some((one) => one.broker === broker && isTopic(one.destination))) {
       const reason = `no message is known to be too large for a broker ${broker.slice(0, 200)}: the alarm link-refused names these brokers`;
       return { done: false, why: 'not-found', reason };
     }

@@ -116,6 +116,16 @@ export class ForwardLimits {
     return remote.length > 0 && !(isIdle && remote.some(({ link }) => links.hasCredit(queue, link)));
   }
 
+  /** Counts the messages that `refusesQueued` would let pass. More credit would only cause refusals and pauses. */
+  countTransitSpace(queue: string): number {
+    if (!this.#options.hasQueueLimits()) return Infinity;
+    const policy = this.#options.policyOf(queue);
+    if (!removesOldest(policy)) return Infinity;
+    const space = policy.messagesMax - this.#consumers().countForLimits(queue, policy).messages;
+    if (space > 0) return space;
+    return this.refusesQueued(queue, 0) ? 0 : 1;
+  }
+
   /** Counts the messages of a forward queue, with those that will enter it and those that a link may return to it. */
   countHeld(name: string): MessageTotals {
     const queue = this.#state.queues.get(name);

@@ -9,6 +9,7 @@ import type { Queue } from '../../state/queues/queue.ts';
 import type { ConsumerKey } from '../../protocol/messages.ts';
 import type { Timers } from '../../time/timers.ts';
 import { linkPatienceMs } from './awaited-links.ts';
+import type { RefusedMessages } from './refused-messages.ts';
 import type { Dispatcher } from '../dispatch/dispatcher.ts';
 import type { ConsumerNode } from '../dispatch/consumer.ts';
 import type { DispatchConsumer } from '../dispatch/queue-dispatch.ts';
@@ -37,6 +38,7 @@ export interface LinkConsumersPorts {
   /** The queue belongs to one connection of this broker: its messages stay on this broker. */
   readonly isExclusive: (queue: string) => boolean;
   readonly filterOf: (selector: string) => MessageFilter;
+  readonly refused: RefusedMessages;
   readonly timers: Timers;
 }
 
@@ -237,10 +239,9 @@ export class LinkConsumers implements ConsumerNode {
     // The other broker has sent the group here. If some of its messages went back, two consumers would share it.
     const splitsGroup = list.group !== 0 && path.includes(remote.peer) && this.#isWantedAhead(consumer, path, selects);
     if (splitsGroup || this.#ports.isExclusive(name)) return this.#retryLater(known);
-    const choice = this.#remoteDemand.choose(
-      { destination: name, path, arrivedMs, bytes: list.size, selects },
-      remote.link,
-    );
+    const choice =
+      this.#ports.refused.findRetryMs(name, list.position, remote.peer) ??
+      this.#remoteDemand.choose({ destination: name, path, arrivedMs, bytes: list.size, selects }, remote.link);
     if (typeof choice === 'number') {
       this.#ports.dispatcher.examineAt(name, list.position, choice);
       return false;

@@ -117,10 +117,11 @@ export class LocalDemandTracker implements LocalDemandPort {
     const { limits, state } = this.#context;
     const queueSpace = hasWildcard(destination) ? Infinity : limits.queues.countFree(destination);
     const isPaused = state.queues.get(destination)?.paused === true;
-    return { ...this.#capacityOfConsumers(destination), queueSpace: isPaused ? 0 : queueSpace };
+    const transitSpace = hasWildcard(destination) ? Infinity : limits.forwards.countTransitSpace(destination);
+    return { ...this.#capacityOfConsumers(destination), queueSpace: isPaused ? 0 : queueSpace, transitSpace };
   }
 
-  #capacityOfConsumers(destination: string): Omit<LocalCapacity, 'queueSpace'> {
+  #capacityOfConsumers(destination: string): Omit<LocalCapacity, 'queueSpace' | 'transitSpace'> {
     const arriving = this.#incoming.countFor(destination);
     if (!hasWildcard(destination)) {
       const found = this.#context.state.queues.get(destination);

@@ -1,6 +1,7 @@
 import { isNamedQueue } from '@lockstep/kernel';
 
-import type { DispatchPort, QueueOnLink, RemoteDemandSource } from '../../links/link-port.ts';
+import type { DispatchPort, OversizedMessages, QueueOnLink, RemoteDemandSource } from '../../links/link-port.ts';
+import { joinDeadLetterReason } from '../../model/dead-letter-reason.ts';
 import { DestinationPattern, hasWildcard } from '../../model/destinations/destination-pattern.ts';
 import { hasFeature } from '../../model/features.ts';
 import type { LinkChanges } from '../../state/links/replicated-link-state.ts';
@@ -9,9 +10,12 @@ import { LinkConsumers } from './link-consumers.ts';
 import type { ForwardedQueueMessage } from './link-consumers.ts';
 import type { LinkProposer } from './link-proposer.ts';
 import type { PatternDemand } from './pattern-demand.ts';
+import { RefusedMessages } from './refused-messages.ts';
 
 /** Queues whose remote demand is looked up in one turn. */
 const demandUpdatesPerTurn = 500;
+/** Refused transfers of one message that follow each other without a pause. */
+const quickTransfersMax = 10;
 
 type BindType = 'bind' | 'bindExclusive';
 
@@ -28,6 +32,7 @@ export class MasterDispatchPort implements DispatchPort {
   readonly #proposer: LinkProposer;
   readonly #changes: LinkChanges;
   readonly #localPatterns: PatternDemand;
+  readonly #refused: RefusedMessages;
   /** Both are null before `connect` and after `close`. */
   #remoteDemand: RemoteDemandSource | null = null;
   #linkConsumers: LinkConsumers | null = null;
@@ -41,6 +46,7 @@ export class MasterDispatchPort implements DispatchPort {
     this.#proposer = proposer;
     this.#changes = changes;
     this.#localPatterns = localPatterns;
+    this.#refused = new RefusedMessages(context.now);
   }
 
   connect(remoteDemand: RemoteDemandSource): void {
@@ -51,6 +57,7 @@ export class MasterDispatchPort implements DispatchPort {
     this.#linkConsumers = new LinkConsumers(remoteDemand, {
       dispatcher,
       queues,
+      refused: this.#refused,
       filterOf: options.filterOf,
       timers: dispatcher.timers,
       isExclusive: (queue) => declarations.exclusive.size > 0 && declarations.isLockedFor('', queue),
@@ -94,14 +101,18 @@ export class MasterDispatchPort implements DispatchPort {
     return hasResumed || wasOutdated || this.#localPatterns.isSearching;
   }
 
+  listOversized(): readonly OversizedMessages[] {
+    return this.#refused.list();
+  }
+
   /** Applies the changes since the last dispatch to the links' consumers. */
   applyChanges(): void {
     if (this.#remoteDemand === null) return;
     this.#updateConsumers();
     // These entries have bound nothing, because the message or the series was gone.
     for (const credit of this.#changes.missed.splice(0)) this.#remoteDemand.returnCredit(credit);
-    for (const { queue, position, count } of this.#changes.refused.splice(0))
-      this.#handleRefused(queue, position, count);
+    for (const { queue, position, broker } of this.#changes.refused.splice(0))
+      this.#handleRefused(queue, position, broker);
   }
 
   /** Binds the messages that were dispatched to links, with one command for each link and type. */
@@ -162,20 +173,27 @@ export class MasterDispatchPort implements DispatchPort {
     }
   }
 
-  /** Handles a message that no other broker could accept, like one that clients returned `count` times. */
-  #handleRefused(queue: string, position: number, count: number): void {
+  /**
+   * Handles a message that a neighbour could not accept, like one that clients have returned. No consumer has had it, so a
+   * persistent one that cannot become a dead letter stays.
+   */
+  #handleRefused(queue: string, position: number, broker: string): void {
     const { options, state, settlements } = this.#context;
     const { maxDeliveries, deadLetterQueue } = options.policyOf(queue);
-    if (count < maxDeliveries) return;
     const list = state.queues.get(queue)?.list;
     if (list?.find(position) !== true) return;
 
+    const { count, size, deadLetter } = list;
     const { isNonPersistent, lostConnections } = list.found;
-    if (deadLetterQueue !== null && !isNonPersistent) {
-      settlements.propose(queue, [position], { to: deadLetterQueue, reason: 'max-deliveries' });
-      return;
-    }
     // Deliveries that ended with a lost connection are no reason to destroy a message.
-    if (count - lostConnections >= maxDeliveries) settlements.propose(queue, [position], 'dropped');
+    const isExhausted = count - (isNonPersistent ? lostConnections : 0) >= maxDeliveries;
+    if (isExhausted && isNonPersistent) settlements.propose(queue, [position], 'dropped');
+    else if (isExhausted && deadLetter === null && deadLetterQueue !== null && deadLetterQueue !== queue) {
+      const error = hasFeature(options, 'workers')
+        ? `broker ${broker} has refused it, probably for its size`
+        : undefined;
+      const reason = joinDeadLetterReason('max-deliveries', error);
+      settlements.propose(queue, [position], { to: deadLetterQueue, reason });
+    } else if (isExhausted || count >= quickTransfersMax) this.#refused.add({ queue, position, broker, size });
   }
 }

@@ -306,7 +306,7 @@ export class LinkCommands {
         if (reason === 'gone') countCopyLeft(this.#state, item.forward, 'deleted');
         else addForward(this.#state, item.forward, reason === 'message' ? 'oversized' : 'returned');
       } else if (item.place !== null && reason !== 'gone') {
-        this.#putBack(mayBeDelivered ? asRedelivered(item) : item, reason);
+        this.#putBack(mayBeDelivered ? asRedelivered(item) : item, reason, series.peer.broker);
         continue;
       } else if (item.place !== null) this.#state.accounts.leave(item.destination, 'deleted');
       this.#state.messages.releaseShared(item.position, item.size);
@@ -317,7 +317,7 @@ export class LinkCommands {
    * Returns a message to its old place. A refusal of the message itself counts a delivery; the master limits their
    * number.
    */
-  #putBack({ destination, position, size, place }: BoundCopy, reason: TransferRefusal | null): void {
+  #putBack({ destination, position, size, place }: BoundCopy, reason: TransferRefusal | null, broker: string): void {
     const { priority, counts, traits } = place!;
     if (!this.#state.temporaryQueues.admits(destination)) {
       this.#state.accounts.leave(destination, 'deleted');
@@ -325,8 +325,7 @@ export class LinkCommands {
     }
     const counted = reason === 'message' ? withDeliveries(counts, deliveriesIn(counts) + 1) : counts;
     this.#state.copies.enqueue({ destination, position, size, place: { priority, counts: counted, traits } });
-    if (reason === 'message')
-      this.#links.changes?.refused.push({ queue: destination, position, count: deliveriesIn(counted) });
+    if (reason === 'message') this.#links.changes?.refused.push({ queue: destination, position, broker });
     return undefined;
   }
 

@@ -60,7 +60,7 @@ export interface LinkChanges {
   /** Messages that could not be bound, because they were gone or settled. */
   readonly missed: { readonly link: string; readonly creditKey: string | null }[];
   /** Messages that the remote broker refused individually and that were returned. */
-  readonly refused: { readonly queue: string; readonly position: number; readonly count: number }[];
+  readonly refused: { readonly queue: string; readonly position: number; readonly broker: string }[];
   /** Topics and queues whose demand has changed with a declaration or a pause. */
   readonly topics: Set<string>;
 }
