@@ -53,7 +53,7 @@ export class IncomingMessage implements Job {
   rejection: NackOptions | undefined;
   /** The program has added its ACK or NACK to a transaction. */
   isInTransaction = false;
-  /** An acknowledgement timeout has taken it from its worker. */
+  /** An acknowledgement timeout has taken it from its worker, and it should not run. */
   isRevoked = false;
   /** Its worker has got the message again. */
   isSuperseded = false;

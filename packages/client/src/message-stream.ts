@@ -267,7 +267,7 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
     for (const job of this.#jobs) {
       if (job.ackId !== ackId || job.isStale || job.isSettled || job.isInTransaction) continue;
       job.isSuperseded = true;
-      if (job.attempt < copy.attempt) job.markRevoked();
+      if (job.attempt < copy.attempt) this.#abortIfSurplus(job);
       else if (groupOf(job) === undefined) waiting = this.#openGroup((job.group ??= `\n${job.epoch} ${job.ordinal}`));
     }
     return waiting;
@@ -282,7 +282,21 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
   #markRevoked(ackIds: ReadonlySet<string>): void {
     for (const backlog of [...this.#groups.values(), this.#messages])
       for (const message of backlog.all) message.isRevoked ||= ackIds.has(message.ackId);
-    for (const job of this.#jobs) if (ackIds.has(job.ackId)) job.markRevoked();
+    for (const job of this.#jobs) if (ackIds.has(job.ackId)) this.#abortIfSurplus(job);
+  }
+
+  /**
+   * The first run of a job outlasts its timeout, because its late ACK may count. Further ones beside it do not, or one job
+   * that hangs would take all places.
+   */
+  #abortIfSurplus(job: IncomingMessage): void {
+    const isEarlierRun = (other: IncomingMessage): boolean =>
+      other.isSuperseded &&
+      other.ordinal < job.ordinal &&
+      other.ackId === job.ackId &&
+      !other.isStale &&
+      !other.isSettled;
+    if (job.redelivered && this.#jobs.some(isEarlierRun)) job.markRevoked();
   }
 
   /** False: it must not run, because it is a copy or the worker has lost it. */

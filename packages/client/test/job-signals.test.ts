@@ -108,22 +108,29 @@ t.test('a schedule never reaches a broker that would take it for a message', asy
   t.same(two.said, ['CONNECT']);
 });
 
-t.test('an acknowledgement timeout aborts the signal, and the worker is free again', async (t) => {
-  const { bench, one, jobs, errors, id, reason } = await startJob(returnAtAbort);
+t.test('the first run of a job outlasts its acknowledgement timeout, and its late ACK is sent', async (t) => {
+  const ends: (() => void)[] = [];
+  const { bench, one, id, reason } = await startJob(({ signal }) => new Promise((end) => ends.push(() => end(signal))));
+  one.session.deliver(id, 'revoked', 'ack-1');
+  one.session.deliver(id, '1', '1', { redelivered: 'true', 'delivery-count': '2' });
+  await bench.pass(100);
+  ends[0]!();
+  await bench.pass(100);
+  t.same([reason(), ends.length, one.said], [undefined, 1, ['ACK ack-1']]);
+});
+
+t.test('a job that hangs keeps only one place of its worker', async (t) => {
+  const { bench, one, jobs, errors, id } = await startJob(returnAtAbort, { concurrency: 2 });
+  for (const count of ['2', '3']) {
+    one.session.deliver(id, '1', '1', { redelivered: 'true', 'delivery-count': count });
+    await bench.pass(100);
+  }
+  t.same([errors, one.said], [['lost'], []], 'no NACK meets the third delivery');
   one.session.deliver(id, 'revoked', 'ack-1');
   one.session.deliver(id, '2');
   await bench.pass(100);
-  t.same([reason(), errors, jobs.length, one.said], ['lost', ['lost'], 2, ['NACK ack-1']]);
+  t.same([jobs.map(({ signal }) => signal.aborted), one.said], [[false, true, true, false], ['NACK ack-1']]);
   t.equal(one.frames[0]!.header('action'), 'release');
-});
-
-t.test('the next attempt of a job aborts the one that still runs, and stays open', async (t) => {
-  for (const concurrency of [1, 2]) {
-    const { bench, one, jobs, id } = await startJob(returnAtAbort, { concurrency });
-    one.session.deliver(id, '1', '1', { redelivered: 'true', 'delivery-count': '2' });
-    await bench.pass(100);
-    t.same([jobs.map(({ signal }) => signal.aborted), one.said], [[true, false], []]);
-  }
 });
 
 t.test('a job that has returned for the timeout of another one does not run twice at its worker', async (t) => {
@@ -137,19 +144,4 @@ t.test('a job that has returned for the timeout of another one does not run twic
   ends[0]!();
   await bench.pass(100);
   t.same([jobs.length, one.said], [1, ['ACK ack-1']]);
-});
-
-t.test('the copy of an aborted job runs in its place', async (t) => {
-  const ends: (() => void)[] = [];
-  const handler = (job: Job) => new Promise<unknown>((end) => ends.push(() => end(job.signal)));
-  const { bench, one, jobs, id } = await startJob(handler, { concurrency: 3 });
-  one.session.deliver(id, 'revoked', 'ack-1');
-  one.session.deliver(id, '1', '1', { redelivered: 'true' });
-  for (const attempt of [0, 1]) {
-    await bench.pass(100);
-    t.same([jobs.length, one.said], [attempt + 1, []]);
-    ends[attempt]!();
-  }
-  await bench.pass(100);
-  t.same(one.said, ['ACK ack-1']);
 });

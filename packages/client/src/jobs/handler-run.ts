@@ -42,7 +42,7 @@ export class HandlerRun {
   noteRevoked(): void {
     // A handler that has no signal runs on, and its late result may still count.
     if (!this.isObserved || this.job.isSettled || this.job.isInTransaction) return;
-    const advice = 'The broker delivers the job again, if it has attempts left. Raise ackTimeout for long jobs.';
+    const advice = 'An earlier attempt still runs here. Set timeoutMs for jobs that can hang, or raise ackTimeout.';
     this.abort(new StompClientError('lost', 'an acknowledgement timeout has taken the job back', undefined, advice));
   }
 

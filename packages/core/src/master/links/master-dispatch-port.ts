@@ -187,13 +187,16 @@ export class MasterDispatchPort implements DispatchPort {
     const { isNonPersistent, lostConnections } = list.found;
     // Deliveries that ended with a lost connection are no reason to destroy a message.
     const isExhausted = count - (isNonPersistent ? lostConnections : 0) >= maxDeliveries;
-    if (isExhausted && isNonPersistent) settlements.propose(queue, [position], 'dropped');
+    let settled: number | null = null;
+    if (isExhausted && isNonPersistent) settled = settlements.propose(queue, [position], 'dropped');
     else if (isExhausted && deadLetter === null && deadLetterQueue !== null && deadLetterQueue !== queue) {
       const error = hasFeature(options, 'workers')
         ? `broker ${broker} has refused it, probably for its size`
         : undefined;
       const reason = joinDeadLetterReason('max-deliveries', error);
-      settlements.propose(queue, [position], { to: deadLetterQueue, reason });
-    } else if (isExhausted || count >= quickTransfersMax) this.#refused.add({ queue, position, broker, size });
+      settled = settlements.propose(queue, [position], { to: deadLetterQueue, reason });
+    }
+    if (settled === null && (isExhausted || count >= quickTransfersMax))
+      this.#refused.add({ queue, position, broker, size });
   }
 }
