@@ -24,6 +24,7 @@ t.test('every law holds for every seed', async (t) => {
   // In run 309053127, messages are due in 2096. In run 309053139, a user asks for the policy of a queue.
   // In run 661810287, declarations and streams both take their share of the heap.
   // In run 273601505, a pattern with a time to live matches `A::A`, and `A` has an entry of its own.
+  // In run 608525002, a message to `A::A` crosses a link that includes only `A`.
   for (const seed of [
     559,
     4,
@@ -37,6 +38,7 @@ t.test('every law holds for every seed', async (t) => {
     309_053_139,
     273_601_505,
     661_810_287,
+    608_525_002,
     ...Array.from({ length: count }, (_, i) => i + 1),
   ]) {
     const [finding] = (await runLawSeed({ seed })).findings;

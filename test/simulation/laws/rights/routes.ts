@@ -87,6 +87,8 @@ export class Routes {
       if (listOf(policy, 'topics').some((topic) => matches(topic, name))) yield* chosen(policy['match'] as string);
     }
     for (const move of this.#moves) if (isSameSite(move, place) && move.from === name) yield* chosen(move.to);
+    // `A::A` is the queue `A` for consumers behind a link.
+    if (/^\/queue\/(.+)::\1$/.test(name)) yield* chosen(name);
     if (name.startsWith('/topic/')) yield { name: `/retained/${bare}`, topic: name };
     for (const { queue, topic, ...site } of this.#bindings.values()) {
       // `x-queue-name` takes messages from the queue of that name. Its readers need the permission for that queue.
