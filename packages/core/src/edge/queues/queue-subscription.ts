@@ -240,8 +240,8 @@ export class QueueSubscription {
       (this.revokedAt ??= new Map()).set(position, this.revocations);
       if (this.ledger.has(position)) this.ledger.set(position, returned);
     }
-    for (const { positions, counts } of this.outstanding)
-      for (const [i, position] of positions.entries()) if (lost.has(position)) counts[i] = returned;
+    for (const group of this.outstanding)
+      for (const [i, position] of group.positions.entries()) if (lost.has(position)) group.counts[i] = returned;
   }
 
   /** Whether a delivery from the time of that many revocations is void. */
