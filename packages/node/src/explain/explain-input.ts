@@ -1,4 +1,4 @@
-import type { RemoteCapacity, LinkDetails, LostDemand } from '@lockstep/federation';
+import type { RemoteCapacity, LinkDetails, LostDemand, OversizedMessages } from '@lockstep/federation';
 import type { QueueDetails, ReachedBound, RemoteBacklog, SeriesId } from '@lockstep/core';
 import type { DiskState } from '@lockstep/raft-log';
 
@@ -48,6 +48,7 @@ export interface KnownLinks {
   hostOf?(link: string): string;
   readonly details: readonly LinkDetails[];
   readonly obstacles?: readonly LinkObstacle[];
+  readonly oversized?: readonly OversizedMessages[];
   readonly awayBacklogs?: readonly RemoteBacklog[];
   remoteDemand(queue: string): readonly RemoteCapacity[];
   lostDemand(queue: string): readonly LostDemand[];

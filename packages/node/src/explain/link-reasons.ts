@@ -43,6 +43,9 @@ export function linkReasons(
       limits.push(
         `none above ${formatByteCount(messageBytesMax)}: for larger ones, raise \`messageBytes\` at the broker that opens the link`,
       );
+    const refused = links.oversized?.find(({ destination }) => destination === queue);
+    if (refused !== undefined)
+      limits.push(`none that is too large for broker ${refused.broker}: raise \`limits.bodyBytes\` there`);
     const unlimited = isPaused ? ' when the queue is resumed' : ', which are about to be sent there';
     const next = limits.length > 0 ? `, but ${limits.join(', and ')}` : unlimited;
     const full =
