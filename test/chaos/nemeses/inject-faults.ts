@@ -46,6 +46,9 @@ export async function injectFaults<S extends System>(system: S, plan: FaultPlan<
     if (random.chance(0.5)) await system.settled();
   }
   await reviveEnded(system, run);
+  // The last fault may have struck a node that is still ending.
+  await system.settled();
+  await reviveEnded(system, run);
 }
 
 /** Returns a function that selects the next kind of fault, or two kinds that can occur at the same time. */
