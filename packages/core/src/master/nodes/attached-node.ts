@@ -99,7 +99,8 @@ export class AttachedNode implements ConsumerNode {
   }
 
   revoke(consumer: ConsumerKey, applied: number, only?: readonly number[]): void {
-    const [consumers, positions] = [this.#consumers, this.#positions];
+    const consumers = this.#consumers;
+    const positions = this.#positions;
     const lost = only && new Set(only);
     const isKept = (_: number, index: number): boolean =>
       consumers[index] !== consumer || lost?.has(positions[index]!) === false;
