@@ -75,7 +75,7 @@ export class BacklogService {
 
   #discardOversized(broker: string): DiscardOutcome {
     if (!this.oversized.some((one) => one.broker === broker && isTopic(one.destination))) {
-      const reason = `no message is known to be too large for a broker ${broker.slice(0, 200)}: the alarm link-refused names these brokers`;
+      const reason = `no topic message is known to be too large for a broker ${broker.slice(0, 200)}: the alarm link-refused names these brokers`;
       return { done: false, why: 'not-found', reason };
     }
     if (!this.#node.broker.replica.hasForwardQueues) return oldLevel;
