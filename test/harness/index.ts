@@ -2,6 +2,7 @@
 export { SimRandom } from '@lockstep/testkit';
 export { asNew, survivorQueues, yearOld } from './age/past.ts';
 export type { Age } from './age/past.ts';
+export { AckingWorker } from './acking-worker.ts';
 export { Authority } from './certificates.ts';
 export { ClientSocket } from './client-socket.ts';
 export { readQueueCounts } from './queue-counts.ts';

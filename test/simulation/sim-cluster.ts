@@ -370,7 +370,7 @@ export function nodeOptions(
   disk: Disk,
   log: Logger,
   alone: boolean,
-  { sizes: { segmentBytes, snapshotBytes, ...logSettings }, patience, load: { features } }: Scenario,
+  { sizes: { segmentBytes, snapshotBytes, boundedMessages, ...logSettings }, patience, load: { features } }: Scenario,
 ): BrokerNodeOptions {
   return {
     broker: 'sim' as BrokerId,
@@ -406,6 +406,7 @@ export function nodeOptions(
       cacheBytes: 1024 * 1024,
     },
     logSettings,
+    boundedMessages,
     limits: {
       headerBytes: 64 * 1024,
       headers: 100,

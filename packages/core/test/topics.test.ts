@@ -30,7 +30,7 @@ t.test('a topic message goes to all current subscribers without a log entry', as
   t.same(deliveries(effects), ['a/1 1', 'b/1 1']);
   const [first, second] = effects.flatMap((effect) => (effect.type === 'deliver' ? [effect.message] : []));
   t.equal(first, second);
-  t.match(first, { position: 0, volatileId: 'v3-1', destination: '/topic/t', timestampMs: 1000 });
+  t.match(first, { position: 0, volatileId: 'v4-1', destination: '/topic/t', timestampMs: 1000 });
   t.equal(bench.log.commands.length, before);
   t.same(deliveries(bench.ask(subscribe('c', 1, '/topic/t'))), []);
   bench.ask(unsubscribe('a', 1), end('b', 'lost'));
@@ -295,7 +295,7 @@ t.test('a requeued topic message is redelivered before waiting ones', async (t) 
   t.same(deliveries(again), ['a/1 1 again #2']);
   t.match(
     again.find(({ type }) => type === 'deliver'),
-    { message: { volatileId: 'v3-1' } },
+    { message: { volatileId: 'v4-1' } },
   );
   t.same(deliveries(bench.ask(delay('a', 1, 500, [2]))), ['a/1 1 again #3']);
   const next = bench.ask(settle('a', 1, 'requeue', [3]));

@@ -41,7 +41,7 @@ t.test('a transaction takes effect as a whole, and each of its messages has its 
   t.same(deliveries(effects).toSorted(), ['c/1 2', 'c/1 4', 'c/2 3']);
   t.same(
     tags(effects).toSorted((a, b) => a - b),
-    [6, 7, 8],
+    [7, 8, 9],
   );
   t.same(replies(effects), ['p']);
   t.same(deliveries(bench.apply()), ['c/1 5']);

@@ -87,14 +87,15 @@ export class ScriptedClient {
 
 /** Three simulated nodes without load and variations, for a fixed sequence of events. All invariants are checked. */
 export class ScriptedCluster {
-  readonly world: SimWorld = new SimWorld('scripted');
+  readonly world: SimWorld;
   readonly cluster: SimCluster;
   /** The process of all clients. */
   readonly clients: SimProcess;
   readonly #step: ReturnType<typeof stepper>;
   #receipts = 0;
 
-  private constructor(options: (options: BrokerNodeOptions) => BrokerNodeOptions) {
+  private constructor(options: (options: BrokerNodeOptions) => BrokerNodeOptions, seed: number | string) {
+    this.world = new SimWorld(seed);
     this.cluster = new SimCluster(this.world, scenario, { options }, null);
     this.clients = this.world.host('clients').start();
     this.#step = stepper({ cluster: this.cluster, invariants: new Invariants() });
@@ -104,8 +105,11 @@ export class ScriptedCluster {
   }
 
   /** `options` changes the options of each node. */
-  static async start(options = (plain: BrokerNodeOptions): BrokerNodeOptions => plain): Promise<ScriptedCluster> {
-    const started = new ScriptedCluster(options);
+  static async start(
+    options = (plain: BrokerNodeOptions): BrokerNodeOptions => plain,
+    seed: number | string = 'scripted',
+  ): Promise<ScriptedCluster> {
+    const started = new ScriptedCluster(options, seed);
     await started.until('a master', () => started.cluster.leader !== undefined);
     await started.pass(1000);
     return started;

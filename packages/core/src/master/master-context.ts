@@ -1,6 +1,8 @@
 import { isStreamByPolicy } from '../model/stream-rules.ts';
 import { Advisories } from './topics/advisories.ts';
 import { Attachments } from './nodes/attachments.ts';
+import { AwaitedNodes } from './nodes/awaited-nodes.ts';
+import { BoundKeeper } from './dispatch/bound-keeper.ts';
 import { DeclarationChanges } from './declarations/declaration-changes.ts';
 import { ConsumerMarks } from './nodes/consumer-marks.ts';
 import { Dispatcher } from './dispatch/dispatcher.ts';
@@ -26,6 +28,7 @@ export interface MasterContext extends MasterPorts {
   readonly distribution: TopicDistribution;
   readonly advisories: Advisories;
   readonly dispatcher: Dispatcher;
+  readonly bounds: BoundKeeper;
   readonly writer: SettlementWriter;
   readonly settlements: MasterSettlements;
   readonly marks: ConsumerMarks;
@@ -44,19 +47,22 @@ export function createMasterContext(ports: MasterPorts, expired: ExpiredCounts):
   const topicDispatcher = new TopicDispatcher(new EarlyPublications(state.sequences.keys(), options));
   const distribution = new TopicDistribution(ports, topicDispatcher);
   const advisories = new Advisories(ports, topicDispatcher, starts);
+  const awaited = new AwaitedNodes(ports);
+  const bounds = new BoundKeeper(ports, () => awaited.isEmpty && !attachments.hasWork && !marks.hasWork);
   const dispatcher: Dispatcher = new Dispatcher(state, {
     ...options,
     now,
     timers,
     advisories,
-    canDispatch: (queue) => attachments.canDispatch(queue),
+    awaited,
+    bounds,
     isStreamByPolicy: (queue) => isStreamByPolicy(options, queue),
     onAckTimeout: (consumer) => settlements.returnOverdue(consumer),
   });
   const writer = new SettlementWriter(ports);
   const settlements = new MasterSettlements(ports, dispatcher, writer);
-  const marks = new ConsumerMarks(ports);
-  const attachments = new Attachments(ports, dispatcher, marks);
+  const marks: ConsumerMarks = new ConsumerMarks(ports);
+  const attachments: Attachments = new Attachments(ports, awaited, dispatcher, marks);
   const changes = new DeclarationChanges(ports, settlements);
   const collectors = new TopicCollectors(ports, changes);
   const streams = new StreamDeclarations(ports, changes);
@@ -68,6 +74,7 @@ export function createMasterContext(ports: MasterPorts, expired: ExpiredCounts):
     distribution,
     advisories,
     dispatcher,
+    bounds,
     writer,
     settlements,
     marks,
@@ -75,7 +82,7 @@ export function createMasterContext(ports: MasterPorts, expired: ExpiredCounts):
     changes,
     collectors,
     streams,
-    leaseExpiry: new LeaseExpiry(ports),
+    leaseExpiry: new LeaseExpiry(ports, attachments),
     router: new TopicRouter(ports, changes, collectors, streams),
     copier: new RecordCopier(ports),
   };

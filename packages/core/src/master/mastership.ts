@@ -115,7 +115,7 @@ export class Mastership {
       [
         [new AccountStart(context), leaseExpiry, attachments, this.#copier, this.#waitingNodes],
         [collectors, context.streams, receiver, this.#trimmer, changes, declared, consumers],
-        [idle.passes, this.idleQueues.passes, clientIds, marks, this.#outdated],
+        [idle.passes, this.idleQueues.passes, clientIds, marks, context.bounds, this.#outdated],
         [timekeeping, timekeeping.expiry.passes, timekeeping.schedules, this.#aliases],
       ].flat(),
     );
@@ -161,7 +161,15 @@ export class Mastership {
 
   /** Nodes that have not attached to this master, and may hold messages or have subscribers to other brokers' topics. */
   get awaitedNodes(): readonly string[] {
-    return this.#context.attachments.awaited;
+    return this.#context.attachments.awaited.names;
+  }
+
+  /**
+   * Call it when all `awaitedNodes` are silent. Queues then deliver the messages that these nodes cannot hold, and links
+   * begin (ADR 0058). Another turn must follow.
+   */
+  beginEarlyDeliveries(): void {
+    this.#context.attachments.beginEarlyDeliveries();
   }
 
   /**
@@ -258,7 +266,7 @@ export class Mastership {
    * from a majority.
    */
   flush(mayDispatch: boolean): void {
-    const { starts, turns, dispatcher, now } = this.#context;
+    const { starts, turns, dispatcher, bounds, now } = this.#context;
     if (starts.startPosition === null && !this.#proposeStart()) return;
     turns.run(mayDispatch);
     if (!mayDispatch) return;
@@ -266,6 +274,7 @@ export class Mastership {
     if (dispatcher.hasWork) {
       dispatcher.noteTime(now());
       dispatcher.dispatch();
+      if (bounds.hasRequests) bounds.flush();
       this.timekeeping.schedules.runDueJobs();
     }
     this.#links?.afterDispatch();
@@ -286,10 +295,15 @@ export class Mastership {
 
   /** Describes the dispatch state of the queue. `depth`: its number of messages. */
   describeQueue(queue: string, depth: number): DispatchDetails & { readonly expired: number } {
-    const awaited = this.#context.attachments.findAwaitedFor(queue);
+    const awaited = this.#context.attachments.awaited.findFor(queue);
     const expired = this.#context.expired.countFor(queue);
     const details = { ...this.dispatcher.describeQueue(queue, depth), awaited, sinceMs: this.timekeeping.beganMs };
-    return { ...details, expired, ...(this.#aliases.isBarred(queue) && { isBarredFromNamed: true }) };
+    return {
+      ...details,
+      expired,
+      ...(awaited.length > 0 && this.dispatcher.deliversEarly(queue) && { deliversEarly: true }),
+      ...(this.#aliases.isBarred(queue) && { isBarredFromNamed: true }),
+    };
   }
 
   /** Returns the messages to each node since the last call. Nodes without messages are left out. */

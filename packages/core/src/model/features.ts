@@ -112,6 +112,9 @@ export const featureLevels = {
   keys: 8,
   /** A message can return with a delay, and without a counted delivery. */
   postponements: 8,
+
+  /** Masters deliver only within the delivery bounds of the queues, and the end of a lease marks only what a node may hold. */
+  deliveryBounds: 9,
 } as const;
 
 export type Feature = keyof typeof featureLevels;

@@ -106,6 +106,8 @@ export interface BrokerOptions {
   readonly heapBytesMax: number;
   /** The unsettled messages of queues at which the windows of one node's consumers freeze: see `DeliveryCap`. */
   readonly deliveriesMax: number;
+  /** The `DeliveryBound.messages` with which a master enables the bounds; at least 2. Simulations use small ones. */
+  readonly boundedMessages: number;
   /** How full this node's memory is: see `memorySteps`. */
   readonly memoryShare: () => number;
   /** Returns a new object after each measurement of the disk. */
@@ -173,6 +175,7 @@ export const defaultBrokerOptions: BrokerOptions = {
   indexBytesMax: 1024 * 1024 * 1024,
   heapBytesMax: Infinity,
   deliveriesMax: Infinity,
+  boundedMessages: 4096,
   memoryShare: () => 0,
   diskRoom: () => unknownDiskRoom,
   sendsRefused: () => null,

@@ -161,8 +161,10 @@ export interface DispatchDetails {
   readonly settling: number;
   /** Messages that can't be read. They are tried again later. */
   readonly setAside: number;
-  /** Nodes that may hold messages of the queue but have not attached. Until then no message is dispatched. */
+  /** Nodes that may hold messages of the queue but have not attached. Until then the queue waits. */
   readonly awaited: readonly string[];
+  /** The queue waits only with the messages that the awaited nodes may hold, and with those of groups. */
+  readonly deliversEarly?: true;
   readonly consumers: readonly ConsumerDetails[];
 }
 

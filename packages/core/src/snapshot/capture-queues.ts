@@ -14,6 +14,7 @@ export interface CapturedQueue {
   readonly name: string;
   readonly hash: number;
   readonly suspectBelow: number;
+  readonly boundStart: number;
   readonly paused: boolean;
   /** In the order in which they are written. */
   readonly lists: readonly CapturedList[];
@@ -25,9 +26,9 @@ export interface CapturedQueue {
  */
 type Content = MessageChunk | readonly CapturedList[] | null;
 
-type QueueFlags = Pick<Queue, 'suspectBelow' | 'paused'>;
+type QueueFlags = Pick<Queue, 'suspectBelow' | 'boundStart' | 'paused'>;
 
-const usualFlags: QueueFlags = { suspectBelow: 0, paused: false };
+const usualFlags: QueueFlags = { suspectBelow: 0, boundStart: 0, paused: false };
 const noMessages: readonly CapturedList[] = [{ priority: defaultPriority, chunks: [] }];
 /** Approximate number of queues per bin. */
 const queuesPerBin = 32;
@@ -51,8 +52,9 @@ export class QueueCapture {
     this.#store = store;
     this.#queues = [...store.queues.values()];
     this.#queues.forEach((queue) => {
-      const { suspectBelow, paused } = queue;
-      if (suspectBelow !== 0 || paused) this.#flags.set(queue, { suspectBelow, paused });
+      const { suspectBelow, boundStart, paused } = queue;
+      if (suspectBelow !== 0 || boundStart !== 0 || paused)
+        this.#flags.set(queue, { suspectBelow, boundStart, paused });
     });
     this.#bins = Array.from({ length: Math.ceil(this.#queues.length / queuesPerBin) }, () => []);
     store.beginSnapshotEpoch(this);
@@ -93,9 +95,9 @@ export class QueueCapture {
 
   #captured(index: number): CapturedQueue {
     const [queue, content = null] = [this.#queues[index]!, this.#contents[index]];
-    const { suspectBelow, paused } = this.#flags.get(queue) ?? usualFlags;
+    const { suspectBelow, boundStart, paused } = this.#flags.get(queue) ?? usualFlags;
     const lists = content instanceof MessageChunk ? [{ priority: defaultPriority, chunks: [content] }] : content;
-    return { name: queue.name, hash: queue.hash, suspectBelow, paused, lists: lists ?? noMessages };
+    return { name: queue.name, hash: queue.hash, suspectBelow, boundStart, paused, lists: lists ?? noMessages };
   }
 }
 

@@ -35,6 +35,7 @@ export interface CapturedState {
   readonly hostRemovals: readonly (readonly [host: string, position: number])[];
   readonly scheduleNames: readonly NamedJob[];
   readonly doubtfulKeysBelow: number;
+  readonly boundedMessages: number;
   readonly parts: readonly TransactionPart[];
   /** In no particular order. */
   readonly sequences: readonly ProposalSequenceView[];
@@ -70,6 +71,7 @@ export function captureState(state: ReplicatedState): CapturedState {
     hostRemovals: [...state.hostRemovals],
     scheduleNames: [...state.messages.scheduleNames.all()],
     doubtfulKeysBelow: state.messages.keys.doubtfulBelow,
+    boundedMessages: state.messages.deliveryBound.messages,
     parts: parts.slice(),
     sequences,
     queues: new QueueCapture(state.messages),

@@ -47,6 +47,8 @@ export const sectionType = {
   keys: 120,
   /** See `MessageKeys.doubtfulBelow`; absent if it is 0. From feature level 8. */
   doubtfulKeys: 121,
+  /** See `DeliveryBound.messages`; after the queues, and absent if it is 0. From feature level 9. */
+  deliveryBound: 140,
 } as const;
 
 /** The lowest bits of a number that also contains the counted deliveries, `nonPersistentFlag` and the lost connections, times `countScale`. */

@@ -157,6 +157,7 @@ export class StateSnapshotReader {
     switch (type) {
       case sectionType.queue:
         this.#beginQueue(this.#names.read(input), input.number(), input.byte() === 1);
+        if (input.at < input.end) this.#queue!.boundStart = input.number();
         break;
       case sectionType.priority:
         this.#priority = input.number();
@@ -167,6 +168,10 @@ export class StateSnapshotReader {
         break;
       case sectionType.keys:
         return readKeys(input, this.#state.messages.keys, this.#queue);
+      case sectionType.deliveryBound:
+        // It follows the queues, so that reading their messages has moved no bound.
+        this.#state.messages.deliveryBound.messages = input.number();
+        break;
       case sectionType.end:
         assert(input.number() === this.#messageCount, 'the snapshot lacks messages');
         this.#hasEnded = true;

@@ -98,6 +98,9 @@ export class StateSnapshot implements Iterable<Uint8Array> {
       yield* this.#runs(sectionType.doubtfulKeys, [doubtfulKeysBelow], (position) => this.#section.number(position));
     for (const queue of this.#capture.queues.sorted())
       if (this.#capture.hasForwardQueues || !isForwardQueue(queue.name)) yield* this.#queue(queue);
+    const { boundedMessages } = this.#capture;
+    if (boundedMessages > 0)
+      yield* this.#runs(sectionType.deliveryBound, [boundedMessages], (count) => this.#section.number(count));
     this.#beginSection(sectionType.end);
     this.#section.number(this.#messageCount);
     this.#endSection();
@@ -211,11 +214,12 @@ export class StateSnapshot implements Iterable<Uint8Array> {
     if (this.#isFull()) yield this.#takeChunk();
   }
 
-  *#queue({ name, suspectBelow, paused, lists }: CapturedQueue): Generator<Uint8Array, void, undefined> {
+  *#queue({ name, suspectBelow, boundStart, paused, lists }: CapturedQueue): Generator<Uint8Array, void, undefined> {
     this.#beginSection(sectionType.queue);
     this.#section.prefixed(encodeText(name));
     this.#section.number(suspectBelow);
     this.#section.byte(paused ? 1 : 0);
+    if (boundStart !== 0) this.#section.number(boundStart);
     this.#endSection();
     this.#slotsInChunk += queueSlots;
     for (const list of lists) yield* this.#list(list);

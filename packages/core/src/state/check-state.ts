@@ -68,6 +68,7 @@ function checkQueue(state: ReplicatedState, queue: Queue, recount: Recount): voi
     queue.suspectBelow <= (positions.size === 0 ? 0 : state.applied),
     'a queue suspects messages that are to come',
   );
+  assert(queue.boundStart <= (positions.size === 0 ? 0 : state.applied), 'a delivery bound starts in the future');
   recount.messages += positions.size;
   if (positions.size > 0) recount.queues++;
 }

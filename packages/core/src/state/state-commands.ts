@@ -193,6 +193,8 @@ export class StateCommands {
         return this.#sequences.mark(input, listener);
       case commandType.expireLease:
         return this.#sequences.expireLease(position, input, listener);
+      case commandType.boundStarts:
+        return this.#sequences.raiseBoundStarts(position, input);
       case commandType.bind:
         return applyBind(this.#state, this.#names, position, input);
       case commandType.unbind:

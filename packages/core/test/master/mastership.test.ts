@@ -360,7 +360,7 @@ t.test('a new master dispatches a queue after all nodes with its messages have a
   t.same(bench.mastership.awaitedNodes, ['a']);
   const first = bench.rest();
   t.equal(deliveriesTo(first, 'b').length, 1, 'the message is from the other queue');
-  a.attach([attachedConsumer(1, queue, [one!])], 1);
+  a.attach([{ ...attachedConsumer(1, queue, [one!]), prefetchMessages: 1 }], 1);
   t.same(bench.mastership.awaitedNodes, []);
   t.same(
     deliveriesTo(bench.rest(), 'b'),

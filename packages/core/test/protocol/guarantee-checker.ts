@@ -65,6 +65,10 @@ export class GuaranteeChecker implements LiveRecords {
   readonly #delivered = new Set<number>();
   /** Messages below this position may have been delivered by a node whose lease has expired. */
   #suspectBelow = 0;
+  /** The last position of the log when the present master was elected. */
+  #inherited = 0;
+  /** By node, the highest position that a master has dispatched to it. */
+  readonly #highestOf = new Map<string, number>();
   readonly #nodeOf = new Map<number, string>();
   readonly #epochOf = new Map<string, number>();
   readonly #expiredNodes = new Set<string>();
@@ -151,8 +155,13 @@ export class GuaranteeChecker implements LiveRecords {
     this.count(code === 'store-full' ? 'refusals' : 'refusalsAfterRefusal');
   }
 
+  beginMastership(inherited: number): void {
+    this.#inherited = inherited;
+  }
+
   /** A master dispatches the message. `again`: it has done so before. Only a message that a client may have had is marked as redelivered. */
-  dispatched(position: number, redelivered: boolean, again: boolean): void {
+  dispatched(node: string, position: number, redelivered: boolean, again: boolean): void {
+    this.#highestOf.set(node, Math.max(this.#highestOf.get(node) ?? 0, position));
     const holder = this.#holders.get(position);
     if (holder !== undefined) holder.dispatched = true;
     const may = again || this.#delivered.has(position) || position < this.#suspectBelow;
@@ -250,7 +259,9 @@ export class GuaranteeChecker implements LiveRecords {
       return;
     }
     const node = this.#nodeOf.get(input.number())!;
-    this.#suspectBelow = position;
+    // A master knows which of the messages that it has stored itself have gone to the node.
+    const mayHold = Math.max(this.#inherited, this.#highestOf.get(node) ?? 0);
+    this.#suspectBelow = Math.max(this.#suspectBelow, mayHold + 1);
     this.count('leaseExpiries');
     if (!this.nodesWithExpiredLease.has(node)) return;
     this.#expiredNodes.add(node);

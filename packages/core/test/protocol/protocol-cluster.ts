@@ -28,10 +28,12 @@ export class ProtocolCluster {
   /** False: there are no random faults. */
   faults = true;
   readonly #log: Uint8Array[] = [];
+  readonly #boundedMessages: number;
   #captured: { readonly bytes: Buffer; readonly snapshot: Iterable<Uint8Array> } | null = null;
 
   constructor(random: SimRandom, nodes: number) {
     this.random = random;
+    this.#boundedMessages = random.pick([2, 4, 16, 4096]);
     this.checker = new GuaranteeChecker(this.#log);
     this.nodes = ['a', 'b', 'c', 'd', 'e'].slice(0, nodes).map((name) => this.#fresh(name, 1));
   }
@@ -58,7 +60,7 @@ export class ProtocolCluster {
       else node.channel?.up.push(...sent);
       let received: readonly MasterMessage[] = [];
       for (const [name, messages] of broker.master?.takeMessages() ?? []) {
-        for (const message of messages) this.#recordDispatch(node, message);
+        for (const message of messages) this.#recordDispatch(node, name, message);
         const channel = node.served.get(name);
         if (channel?.node === node) received = messages;
         else channel?.down.push(...messages);
@@ -69,10 +71,10 @@ export class ProtocolCluster {
     this.route(node);
   }
 
-  #recordDispatch({ dispatched }: Node, message: MasterMessage): void {
+  #recordDispatch({ dispatched }: Node, to: string, message: MasterMessage): void {
     if (message.type !== 'deliver') return;
     for (const [i, position] of message.positions.entries()) {
-      this.checker.dispatched(position, unpackDelivery(message.counts[i]!).redelivered, dispatched.has(position));
+      this.checker.dispatched(to, position, unpackDelivery(message.counts[i]!).redelivered, dispatched.has(position));
       dispatched.add(position);
     }
   }
@@ -171,6 +173,7 @@ export class ProtocolCluster {
     for (const { name } of this.nodes) node.heardMs.set(name, this.nowMs);
     const propose = (commands: readonly Uint8Array[]) => this.#propose(node, commands);
     node.dispatched.clear();
+    this.checker.beginMastership(kept);
     node.broker.startMastership({ propose });
     node.broker.master!.setWindow(1 << 20, '');
   }
@@ -276,6 +279,8 @@ export class ProtocolCluster {
 
   pass(ms: number): void {
     this.nowMs += ms;
+    // The time at which early deliveries begin changes their order, and no guarantee depends on it.
+    this.leader?.broker.master?.beginEarlyDeliveries();
     this.expireLeases();
   }
 
@@ -317,6 +322,7 @@ export class ProtocolCluster {
   #fresh(name: string, run: number): Node {
     return newNode(name, run, {
       wallMs: () => 1_000 + this.nowMs,
+      boundedMessages: this.#boundedMessages,
       servingNodes: () => this.nodes.map((node) => node.name),
       sendsRefused: () => (this.full ? 'the store is full' : null),
     });

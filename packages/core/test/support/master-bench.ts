@@ -4,7 +4,9 @@ import { commandType } from '../../src/model/commands/format.ts';
 import { defaultBrokerOptions } from '../../src/index.ts';
 import type { MessageAttributes } from '../../src/model/attributes.ts';
 import type { AttachedConsumer, BrokerOptions, MasterMessage, NodeMessage, SettlementGroup } from '../../src/index.ts';
+import { hasFeature } from '../../src/model/features.ts';
 import { unpackDelivery } from '../../src/model/packed-delivery.ts';
+import type { DispatcherOptions } from '../../src/master/dispatch/dispatcher.ts';
 import { ExpiredCounts } from '../../src/master/queues/expired-counts.ts';
 import { Mastership } from '../../src/master/mastership.ts';
 import { ReplicatedState } from '../../src/state/replicated-state.ts';
@@ -15,6 +17,12 @@ import { sequenced } from './sequence-commands.ts';
 import { RecordSet, TestLog } from './test-bench.ts';
 
 type Outcome = SettlementGroup['outcome'];
+
+/** For a dispatcher without a mastership: it awaits no node, and keeps to no bound. */
+export const withoutNodes: Pick<DispatcherOptions, 'awaited' | 'bounds'> = {
+  awaited: { hasMark: () => false, allowsEarlyDeliveries: () => false, heldBelow: () => 0 },
+  bounds: { movingDistance: Infinity, admits: () => true },
+};
 
 /** A simple edge of a node. It sends the messages that a test chooses, and remembers only its command numbers. */
 export class TestNode {
@@ -122,6 +130,8 @@ export class MasterBench {
     this.state.accounts.begin(new Map());
     beginStreams(this.state);
     this.state.messages.streams.offsets.origin = 'bench';
+    if (hasFeature(this.options, 'deliveryBounds'))
+      this.state.messages.deliveryBound.messages = this.options.boundedMessages;
     this.mastership = this.#newMastership();
     this.apply();
   }

@@ -60,6 +60,7 @@ export function createNodeBroker(options: BrokerNodeOptions, ports: NodeBrokerPo
     monotonicMs: () => clock.monotonicMs(),
     featureLevel: () => openedLog()?.level ?? 1,
     checksInvariants: options.checksInvariants ?? false,
+    boundedMessages: options.boundedMessages ?? defaultBrokerOptions.boundedMessages,
     filterOf: messageFilter,
     jobsEndedBy: jobsDeletedBy,
     onFirstDestroyed: createDestructionLog(clock, options.log),

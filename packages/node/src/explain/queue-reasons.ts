@@ -133,7 +133,8 @@ function consumersInState(dispatch: DispatchDetails, state: ConsumerDetails['sta
   return dispatch.consumers.filter((one) => one.state === state);
 }
 
-function awaitedReason({ name }: QueueDetails, { awaited }: DispatchDetails, input: ExplainInput): readonly Reason[] {
+function awaitedReason({ name }: QueueDetails, dispatch: DispatchDetails, input: ExplainInput): readonly Reason[] {
+  const { awaited, deliversEarly = false } = dispatch;
   if (awaited.length === 0) return [];
   const nodes = awaited.map((node) => ({ node, leaseLeftMs: input.leaseLeftMs(node) }));
   const leaseTimes = nodes.flatMap(({ leaseLeftMs }) => (leaseLeftMs === null ? [] : [leaseLeftMs]));
@@ -143,7 +144,10 @@ function awaitedReason({ name }: QueueDetails, { awaited }: DispatchDetails, inp
       : `, or until ${leaseTimes.length === 1 ? 'its lease expires' : 'their leases expire'} in ${formatDuration(Math.max(...leaseTimes))}`;
   const waitingNodes = awaited.length === 1 ? `node ${awaited[0]}` : `nodes ${formatList(awaited)}`;
   const until = awaited.length === 1 ? 'that node connects' : 'those nodes connect';
-  const text = `the master is new, and clients of ${waitingNodes} may hold messages of ${name}: no message of ${name} is delivered until ${until}${latest}. Delivery then continues automatically; to speed it up, start ${waitingNodes} or repair the network`;
+  const waiting = deliversEarly
+    ? 'newer messages are delivered, but the oldest ones and those with a group wait'
+    : `no message of ${name} is delivered`;
+  const text = `the master is new, and clients of ${waitingNodes} may hold messages of ${name}: ${waiting} until ${until}${latest}. Delivery then continues automatically; to speed it up, start ${waitingNodes} or repair the network`;
   return [{ code: 'queue-waits', text, nodes }];
 }
 

@@ -28,6 +28,8 @@ export class MasterService {
   #checkTimer: Timer | null = null;
   /** Nodes that were silent at the last check. */
   #silentNodes: readonly NodeId[] = [];
+  /** True if the master awaited only silent nodes at the last check. */
+  #wereAwaitedSilent = false;
   /** Nodes with clients that were no longer members at the last check. */
   #removedNodes: readonly NodeId[] = [];
 
@@ -74,6 +76,7 @@ export class MasterService {
   lead(): void {
     const { broker, log } = this.#options;
     this.#isLeading = true;
+    this.#wereAwaitedSilent = false;
     for (const node of broker.startMastership(log()).awaitedNodes) this.#startLease(node);
     this.#scheduleCheck();
   }
@@ -184,8 +187,24 @@ export class MasterService {
     for (const node of silent)
       if (this.#silentNodes.includes(node)) this.#channels.drop(node, 'the node does not respond');
     this.#silentNodes = silent;
+    this.#checkAwaitedNodes();
     this.#checkRemovedNodes();
     this.#scheduleCheck();
+  }
+
+  /**
+   * A new master counts every node as silent until its first answer, so it looks twice. Early deliveries change the order
+   * of messages, which a node that attaches a moment later must not cause.
+   */
+  #checkAwaitedNodes(): void {
+    const { broker, log } = this.#options;
+    const awaited = broker.master?.awaitedNodes ?? [];
+    const areSilent = awaited.length > 0 && awaited.every((node) => log().isSilent(node as NodeId));
+    if (areSilent && this.#wereAwaitedSilent) {
+      broker.master?.beginEarlyDeliveries();
+      this.#wake();
+    }
+    this.#wereAwaitedSilent = areSilent;
   }
 
   /**

@@ -6,10 +6,10 @@ import type { DispatchConsumer, QueueDispatch } from './queue-dispatch.ts';
 
 /**
  * Compares the holders of a queue's messages with what its dispatch, consumers and groups count. It reads every
- * message, so only tests and the simulation call it.
+ * message, so only tests and the simulation call it. `bound`: the queue's delivery bound.
  * @throws AssertionError for the first difference.
  */
-export function checkDispatch(queue: Queue, dispatch: QueueDispatch | undefined): void {
+export function checkDispatch(queue: Queue, dispatch: QueueDispatch | undefined, bound: number): void {
   assert(queue.listener === (dispatch ?? null), 'a queue does not report to its dispatch');
   const { list } = queue;
   const held = new Map<number, { messages: number; bytes: number }>();
@@ -40,6 +40,10 @@ export function checkDispatch(queue: Queue, dispatch: QueueDispatch | undefined)
     assert(consumer.window.messages === messages, "a window does not count its consumer's messages");
     assert(consumer.window.bytes === bytes, "a window does not count its consumer's bytes");
     checkConsumer(consumer, dispatch);
+    // A node may report a message that has left the queue since, and has come back at its end.
+    const isBeyond = (position: number): boolean =>
+      position >= bound && list.find(position) && !consumer.wasReported(list.deliveryNumber);
+    assert(!consumer.isClient || !consumer.unacknowledged(list).some(isBeyond), 'a delivery lies beyond the bound');
   }
 }
 

@@ -1,11 +1,20 @@
 import type { TurnBudget } from '@lockstep/kernel';
 import type { DeadLetters } from '../../model/commands/settlements-reader.ts';
 import type { MessageFilter } from '../../model/message-filter.ts';
+import type { Queue as StoredQueue } from '../../state/queues/queue.ts';
 import type { Timers } from '../../time/timers.ts';
 import type { AwaitedLinks } from '../links/awaited-links.ts';
 import type { Consumer, ConsumerQueue } from './consumer.ts';
 import type { GroupRoom } from './group-room.ts';
 import type { SelectorScan } from './selector-scan.ts';
+
+/** What the master knows about the delivery bound of one queue, between two searches of its list. */
+export interface BoundCheck {
+  /** Messages below this position can be delivered without a look at the bound. */
+  freeBelow: number;
+  /** The start that this master has asked for last, and that is not applied yet; 0: none. */
+  requestedStart: number;
+}
 
 /** The parts that all queues of one mastership share. */
 export interface DispatchContext<Queue extends ConsumerQueue> {
@@ -21,6 +30,17 @@ export interface DispatchContext<Queue extends ConsumerQueue> {
   readonly inspection: SelectorScan<Queue>;
   /** Returns true if every node that may hold messages of the queue has attached to this master. */
   canDispatch(queue: string): boolean;
+  /** See `AwaitedNodes`. */
+  readonly awaited: {
+    hasMark(mark: string): boolean;
+    allowsEarlyDeliveries(queue: string): boolean;
+    heldBelow(queue: StoredQueue): number;
+  };
+  /** See `BoundKeeper`. */
+  readonly bounds: {
+    readonly movingDistance: number;
+    admits(queue: StoredQueue, position: number, check: BoundCheck): boolean;
+  };
   /** Neither consumers nor links get the messages of a stream. */
   isStream(queue: { readonly name: string; readonly isStream: boolean }): boolean;
   /** Whether the queue has the policy `strictGroupOrder`. */

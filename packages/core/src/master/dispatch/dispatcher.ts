@@ -53,8 +53,8 @@ export interface DispatcherOptions extends Pick<
   'filterOf' | 'heapBytesMax' | 'monotonicMs' | 'policyOf' | 'records'
 > {
   readonly timers: Timers;
-  /** See `Attachments.canDispatch`. */
-  readonly canDispatch: (queue: string) => boolean;
+  readonly awaited: DispatchContext<QueueDispatch>['awaited'];
+  readonly bounds: DispatchContext<QueueDispatch>['bounds'];
   /** True if the queue is about to be declared as a stream. */
   readonly isStreamByPolicy?: (queue: string) => boolean;
   /** The consumer has held its oldest message for longer than its `ack-timeout`. */
@@ -69,7 +69,8 @@ export interface DispatcherOptions extends Pick<
  */
 export class Dispatcher implements DispatchContext<QueueDispatch> {
   readonly #state: ReplicatedState;
-  readonly canDispatch: (queue: string) => boolean;
+  readonly awaited: DispatcherOptions['awaited'];
+  readonly bounds: DispatcherOptions['bounds'];
   readonly #options: DispatcherOptions;
   readonly now: () => number;
   readonly timers: Timers;
@@ -97,7 +98,8 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
 
   constructor(state: ReplicatedState, options: DispatcherOptions) {
     this.#state = state;
-    this.canDispatch = options.canDispatch;
+    this.awaited = options.awaited;
+    this.bounds = options.bounds;
     this.#options = options;
     this.now = options.now;
     this.timers = options.timers;
@@ -114,6 +116,15 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
     );
     state.messages.directory.watcher = { changed: (queue, event) => this.#onQueueChange(queue, event) };
     state.messages.beginMastershipEpoch();
+  }
+
+  canDispatch(queue: string): boolean {
+    return !this.awaited.hasMark(queue);
+  }
+
+  /** See `QueueDispatch.deliversEarly`. */
+  deliversEarly(queue: string): boolean {
+    return this.#queues.get(queue)?.deliversEarly === true;
   }
 
   isStream({ name, isStream }: Queue): boolean {
@@ -435,7 +446,9 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
 
   /** Costly: see `checkDispatch`. */
   checkInvariants(): void {
-    for (const queue of this.#state.queues.values()) checkDispatch(queue, this.#queues.get(queue.name));
+    const { queues, messages } = this.#state;
+    for (const queue of queues.values())
+      checkDispatch(queue, this.#queues.get(queue.name), messages.deliveryBound.of(queue));
     const awake = new Set(this.#awakeQueues);
     let consumers = 0;
     for (const [name, dispatch] of this.#queues) {

@@ -48,6 +48,8 @@ export class MessagePicker<T extends InspectionClient> {
   #consumer: Consumer | null = null;
   #firstPriority = -1;
   #firstPosition = -1;
+  /** See `passOverBelow`; 0: nothing is passed over. */
+  #heldBelow = 0;
 
   constructor(queue: T, ports: MessagePickerPorts<T>) {
     this.#queue = queue;
@@ -101,6 +103,15 @@ export class MessagePicker<T extends InspectionClient> {
       groups.dropFirstWaiting(consumer.view);
     }
     return cursorDecision.none;
+  }
+
+  /**
+   * Makes the search pass over the messages that clients of an awaited node may hold or own: those below that position,
+   * and those with a group. 0 ends that, and all of them are examined again.
+   */
+  passOverBelow(position: number): void {
+    if (position < this.#heldBelow) this.views.restartAll();
+    this.#heldBelow = position;
   }
 
   /** See `MessageGroups.noteInFlight`. */
@@ -223,6 +234,8 @@ export class MessagePicker<T extends InspectionClient> {
 
   /** Decides whether the asking consumer receives the free message that the list has found. */
   readonly #examine: ExamineMessage = (list) => {
+    if (this.#heldBelow !== 0 && (list.position < this.#heldBelow || list.group !== 0))
+      return this.#ports.inspection.mayStep(this.#queue) ? cursorDecision.pass : cursorDecision.wait;
     const { view, ackTimeout } = this.#consumer!;
     if (this.#firstPriority !== -1 && this.#isBehindFirst(list.priority, list.position)) return cursorDecision.stop;
     const heads = list.group === 0 ? null : this.#getOrCreateHeads();

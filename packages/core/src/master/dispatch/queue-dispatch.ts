@@ -5,7 +5,7 @@ import type { ConsumerAttributes } from '../../model/consumer-attributes.ts';
 import { packDelivery } from '../../model/packed-delivery.ts';
 import type { MessageListView } from '../../state/messages/message-list.ts';
 import type { Queue, QueueListener } from '../../state/queues/queue.ts';
-import type { DispatchContext } from './dispatch-context.ts';
+import type { BoundCheck, DispatchContext } from './dispatch-context.ts';
 import { ReadyConsumers } from './ready-consumers.ts';
 import { DelayedMessages } from './delayed-messages.ts';
 import type { DelayedMessagesPorts } from './delayed-messages.ts';
@@ -100,6 +100,8 @@ export class QueueDispatch implements QueueListener {
   #delayed: DelayedMessages | null = null;
   /** Created with the first call of `examineAt`. */
   #examinedLater: DelayedMessages | null = null;
+  /** Created with the first delivery from a long queue. */
+  #boundCheck: BoundCheck | null = null;
   /** Null: the policy does not limit the deliveries. */
   limit: DeliveryLimit | null = null;
   /** The number of consumers that represent linked brokers (`LinkConsumers`). */
@@ -169,6 +171,13 @@ export class QueueDispatch implements QueueListener {
   /** Consumers that are clients of this broker. */
   get clients(): number {
     return this.consumers.size - this.linkConsumers;
+  }
+
+  /** For a queue that waits for a node: true if it delivers the messages that the node cannot hold (ADR 0058). */
+  get deliversEarly(): boolean {
+    const countsHolders = this.limit !== null && this.limit.policy.unacknowledgedMax !== Infinity;
+    if (countsHolders || this.exclusive.hasCandidates) return false;
+    return this.#context.awaited.allowsEarlyDeliveries(this.queue.name);
   }
 
   /** The consumer for which the message is reserved by its group. */
@@ -307,7 +316,10 @@ export class QueueDispatch implements QueueListener {
   /** Delivers messages as far as the consumers have capacity, and the policy allows. */
   dispatch(): void {
     this.picker.heads?.advance();
-    if (this.queue.paused || !this.#context.canDispatch(this.queue.name)) return;
+    const { awaited } = this.#context;
+    const waitsForNode = awaited.hasMark(this.queue.name);
+    if (this.queue.paused || (waitsForNode && !this.deliversEarly)) return;
+    this.picker.passOverBelow(waitsForNode ? awaited.heldBelow(this.queue) : 0);
     if (this.#context.awaitedLinks.holds(this.queue.name) || this.#context.isStream(this.queue)) return;
     this.#awaitsReturns &&= this.settling > 0;
     if (this.#awaitsReturns) return;
@@ -325,8 +337,8 @@ export class QueueDispatch implements QueueListener {
     while (this.#inFlight < inFlightMax) {
       views.startRound();
       this.#readyConsumers.restart();
-      this.#serveRound(inFlightMax);
-      if (!views.isLimitReached && !views.hasNewMessages) break;
+      const isAtBound = this.#serveRound(inFlightMax);
+      if (isAtBound || (!views.isLimitReached && !views.hasNewMessages)) break;
       // Rounds without a delivery count as well, so that their number can't hold up the event loop.
       turnBudget.spend();
       if (turnBudget.isSpent) break;
@@ -340,16 +352,34 @@ export class QueueDispatch implements QueueListener {
     if (isReached) limit.awaitNextPeriod(this.unacknowledged, () => this.#context.wake(this));
   }
 
-  /** Serves each ready consumer in turn, repeatedly while messages are available. */
-  #serveRound(inFlightMax: number): void {
+  /**
+   * Serves each ready consumer in turn, repeatedly while messages are available. True: the next message lies beyond the
+   * delivery bound, and the queue waits for `onBoundRaised`.
+   */
+  #serveRound(inFlightMax: number): boolean {
     const { turnBudget } = this.#context;
+    const { list } = this.queue;
+    const isLong = list.length > this.#context.bounds.movingDistance;
     for (let consumer = this.#nextReadyConsumer(); consumer !== undefined; consumer = this.#nextReadyConsumer()) {
-      if (turnBudget.isSpent || this.#inFlight >= inFlightMax) return;
-      if (this.picker.find(consumer) === cursorDecision.take) this.#deliver(consumer, this.queue.list.found);
-      else if (this.picker.isDry) return;
+      if (turnBudget.isSpent || this.#inFlight >= inFlightMax) break;
+      if (this.picker.find(consumer) === cursorDecision.take) {
+        if (isLong && this.#stopsAtBound(consumer)) return true;
+        this.#deliver(consumer, list.found);
+      } else if (this.picker.isDry) break;
       else this.#readyConsumers.skip(consumer);
-      if (this.picker.views.hasNewMessages) return;
+      if (this.picker.views.hasNewMessages) break;
     }
+    return false;
+  }
+
+  /** True if the message that the list has found must wait. A link needs no bound, because the log has its deliveries. */
+  #stopsAtBound(consumer: Consumer): boolean {
+    if (!consumer.isClient) return false;
+    const { priority, position } = this.queue.list;
+    this.#boundCheck ??= { freeBelow: 0, requestedStart: 0 };
+    if (this.#context.bounds.admits(this.queue, position, this.#boundCheck)) return false;
+    this.picker.views.makeReady(priority, position);
+    return true;
   }
 
   #nextReadyConsumer(): Consumer | undefined {
@@ -480,6 +510,8 @@ export class QueueDispatch implements QueueListener {
   // The queue calls the following methods while it applies the log. See `QueueListener`: it has just found the message.
 
   onAdded(priority: number, position: number): void {
+    // A message with an older position was not counted by the last check.
+    if (this.#boundCheck !== null && position < this.#boundCheck.freeBelow) this.#boundCheck.freeBelow = 0;
     this.#offer(priority, position);
   }
 
@@ -516,6 +548,11 @@ export class QueueDispatch implements QueueListener {
 
   onResumed(): void {
     this.#context.changedCapacity?.add(this.queue.name);
+    this.#context.wake(this);
+  }
+
+  onBoundRaised(start: number): void {
+    if (this.#boundCheck?.requestedStart === start) this.#boundCheck.requestedStart = 0;
     this.#context.wake(this);
   }
 

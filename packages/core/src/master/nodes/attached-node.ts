@@ -44,9 +44,9 @@ export class AttachedNode implements ConsumerNode {
   readonly freeze: DeliveryCap;
   /** See `NodePressure`. */
   refusesConsumers = false;
-  /** Number of the node's consumers by queue. */
-  readonly queues: Map<string, number> = new Map();
-  /** Marks in flight by queue: their number, and the value of the last one. */
+  /** By mark, the number of the node's consumers that need it: see `ConsumerMarks`. */
+  readonly neededMarks: Map<string, number> = new Map();
+  /** By mark, the number of its changes in flight, and the value of the last one. */
   readonly marksInFlight: Map<string, { count: number; on: boolean }> = new Map();
   readonly publisher: TopicPublisher = new TopicPublisher();
   #consumers: ConsumerKey[] = [];
@@ -74,20 +74,18 @@ export class AttachedNode implements ConsumerNode {
     this.refusesConsumers = refusesConsumers;
   }
 
-  add(consumer: DispatchConsumer): void {
+  add(consumer: DispatchConsumer, marks: readonly string[]): void {
     this.consumers.set(consumer.key, consumer);
-    const { name } = consumer.queue.queue;
-    this.queues.set(name, (this.queues.get(name) ?? 0) + 1);
+    for (const mark of marks) this.neededMarks.set(mark, (this.neededMarks.get(mark) ?? 0) + 1);
   }
 
-  /** Returns true if it was the node's last consumer of the queue. */
-  remove(consumer: DispatchConsumer): boolean {
+  remove(consumer: DispatchConsumer, marks: readonly string[]): void {
     this.consumers.delete(consumer.key);
-    const { name } = consumer.queue.queue;
-    const left = (this.queues.get(name) ?? 1) - 1;
-    if (left > 0) this.queues.set(name, left);
-    else this.queues.delete(name);
-    return left === 0;
+    for (const mark of marks) {
+      const left = (this.neededMarks.get(mark) ?? 1) - 1;
+      if (left > 0) this.neededMarks.set(mark, left);
+      else this.neededMarks.delete(mark);
+    }
   }
 
   deliver(consumer: ConsumerKey, position: number, size: number, counts: number): void {

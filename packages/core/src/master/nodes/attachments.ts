@@ -5,6 +5,8 @@ import type { DispatchConsumer } from '../dispatch/queue-dispatch.ts';
 import type { ProposalSequenceView } from '../../state/nodes/proposal-sequence-state.ts';
 import type { AttachedConsumer, ConsumerKey, ConsumerRequest, NodeMessage } from '../../protocol/messages.ts';
 import { AttachedNode } from './attached-node.ts';
+import type { AwaitedNodes } from './awaited-nodes.ts';
+import { exclusiveMarkOf, queueOfMark } from './consumer-marks.ts';
 import type { ConsumerMarks } from './consumer-marks.ts';
 import type { MasterPorts } from '../master-ports.ts';
 
@@ -18,67 +20,58 @@ type Release = Extract<NodeMessage, { type: 'release' | 'withdraw' }>;
 const consumersPerTurn = 500;
 /** The cost of a step that only looks up a consumer or a queue, in consumers. */
 const lookupCost = 0.125;
+/** The key of follow-up work that concerns no single node. No node has this name. */
+const noNode = '';
 
 export interface AttachResult {
   readonly attachedNode: AttachedNode;
   readonly leaseExpired: boolean;
 }
 
-/** The marks do not change until their node has attached: a lease expiry replaces the object. */
-type Awaited = Pick<ProposalSequenceView, 'node' | 'marks'>;
-
 /** Knows the nodes that take part in a mastership, with their consumers, and those that have yet to attach. */
 export class Attachments {
   /** Consumers of large attachments that may still be resumed in this turn of the event loop. */
   readonly turnBudget: TurnBudget = new TurnBudget(consumersPerTurn);
+  readonly awaited: AwaitedNodes;
   readonly #dispatcher: Dispatcher;
   readonly #marks: ConsumerMarks;
   readonly #turns: TurnList<boolean>;
   readonly #deliveriesMax: number;
   readonly #attachedNodes = new Map<number, AttachedNode>();
-  /**
-   * Sequences by epoch whose nodes have yet to attach. Such a node may hold messages unknown to this mastership, have
-   * clients with temporary queues, or subscribers whose topics other brokers must keep sending. Taken from the state when the mastership began.
-   */
-  readonly #awaited = new Map<number, Awaited>();
+  /** The consumers that have subscribed as exclusive ones. A draining one loses that attribute, and keeps its mark. */
+  readonly #exclusive = new Set<DispatchConsumer>();
+  /** The queues with consumers that get their marks when a wait for a node has ended. */
+  readonly #unmarked = new Set<string>();
   /** Unfinished work that follows a node's attachment or the expiry of its lease, by node. */
   readonly #followUps = new Map<string, Steps>();
 
-  constructor({ state, options, turns }: MasterPorts, dispatcher: Dispatcher, marks: ConsumerMarks) {
-    const servingNodes = options.servingNodes();
+  constructor({ options, turns }: MasterPorts, awaited: AwaitedNodes, dispatcher: Dispatcher, marks: ConsumerMarks) {
+    this.awaited = awaited;
     this.#turns = turns;
     this.#deliveriesMax = options.deliveriesMax;
     this.#dispatcher = dispatcher;
     this.#marks = marks;
-    for (const { node, epoch, marks: queues, owners } of state.sequences.values()) {
-      const mayHaveDemand = state.links.hasLinked && servingNodes.includes(node);
-      if (queues.size + owners.size > 0 || mayHaveDemand) this.#awaited.set(epoch, { node, marks: queues });
-    }
-  }
-
-  get awaited(): readonly string[] {
-    return [...this.#awaited.values()].map(({ node }) => node);
-  }
-
-  /** Returns the awaited nodes for which the queue has to wait. */
-  findAwaitedFor(queue: string): readonly string[] {
-    return [...this.#awaited.values()].filter(({ marks }) => marks.has(queue)).map(({ node }) => node);
   }
 
   /** The queue has a consumer, or may have one on a node that has yet to attach. */
   isUsed(queue: string): boolean {
-    return this.#dispatcher.countConsumers(queue).consumers > 0 || this.findAwaitedFor(queue).length > 0;
+    return this.#dispatcher.countConsumers(queue).consumers > 0 || this.awaited.hasMark(queue);
   }
 
   findNode(epoch: number): AttachedNode | undefined {
     return this.#attachedNodes.get(epoch);
   }
 
-  /** A queue delivers nothing while a node that has not attached to this master may hold messages of it. */
+  /** False: a node that has not attached to this master may hold messages of the queue. */
   canDispatch(queue: string): boolean {
-    if (this.#awaited.size === 0) return true;
-    for (const { marks } of this.#awaited.values()) if (marks.has(queue)) return false;
-    return true;
+    return !this.awaited.hasMark(queue);
+  }
+
+  /** All awaited nodes are silent, so queues deliver what these cannot hold. */
+  beginEarlyDeliveries(): void {
+    if (this.awaited.areSilent) return;
+    this.awaited.areSilent = true;
+    this.#follow(noNode, this.#resumeQueues(this.awaited.queuesWithSurvivors));
   }
 
   /**
@@ -128,7 +121,10 @@ export class Attachments {
     const consumer = attachedNode.consumers.get(key);
     if (consumer === undefined) return;
     this.#dispatcher.unsubscribe(consumer);
-    if (attachedNode.remove(consumer)) this.#marks.scheduleCheck(attachedNode, consumer.queue.queue.name);
+    const marks = this.#marksOf(consumer);
+    this.#exclusive.delete(consumer);
+    attachedNode.remove(consumer, marks);
+    for (const mark of marks) if (!attachedNode.neededMarks.has(mark)) this.#marks.scheduleCheck(attachedNode, mark);
   }
 
   /** See `Dispatcher.drain`. */
@@ -150,13 +146,14 @@ export class Attachments {
   }
 
   /** Handles an applied mark of the node. */
-  handleMarked(attachedNode: AttachedNode, queue: string): void {
-    this.#marks.handleApplied(attachedNode, queue);
+  handleMarked(attachedNode: AttachedNode, mark: string): void {
+    const queue = queueOfMark(mark);
+    this.#marks.handleApplied(attachedNode, mark);
     // `#stopAwaiting` does not find a queue whose mark was removed before its step.
-    if (this.#followUps.size > 0 || this.#awaited.size > 0) this.#dispatcher.resumeQueue(queue);
-    if (!attachedNode.isAttached || !this.#marks.isSet(attachedNode, queue)) return;
+    if (this.#followUps.size > 0 || !this.awaited.isEmpty) this.#dispatcher.resumeQueue(queue);
+    if (!attachedNode.isAttached || !this.#marks.isSet(attachedNode, mark)) return;
     for (const consumer of this.#dispatcher.consumersOf(queue)) {
-      if (consumer.receiver === attachedNode) consumer.queue.setServed(consumer, true);
+      if (consumer.receiver === attachedNode) this.#serveIfMarked(attachedNode, consumer);
     }
   }
 
@@ -168,7 +165,7 @@ export class Attachments {
       this.#marks.forget(attachedNode);
       attachedNode.detach();
     }
-    const node = attachedNode?.node ?? this.#awaited.get(epoch)?.node;
+    const node = attachedNode?.node ?? this.awaited.find(epoch)?.node;
     if (node !== undefined) this.#follow(node, this.#removeAll(attachedNode, epoch));
     return attachedNode;
   }
@@ -222,10 +219,10 @@ export class Attachments {
       this.#serveIfMarked(attachedNode, consumer);
       yield 2 * lookupCost;
     }
-    for (const queue of marks) {
+    for (const mark of marks) {
       if (!attachedNode.isAttached) return;
-      const isUnused = !attachedNode.queues.has(queue);
-      if (isUnused) this.#marks.scheduleCheck(attachedNode, queue);
+      const isUnused = !attachedNode.neededMarks.has(mark);
+      if (isUnused) this.#marks.scheduleCheck(attachedNode, mark);
       yield isUnused ? 1 : lookupCost;
     }
     yield* this.#stopAwaiting(epoch);
@@ -233,6 +230,7 @@ export class Attachments {
 
   *#removeAll(attachedNode: AttachedNode | undefined, epoch: number): Steps {
     for (const consumer of attachedNode?.consumers.values() ?? []) {
+      this.#exclusive.delete(consumer);
       this.#dispatcher.unsubscribe(consumer);
       yield 1;
     }
@@ -246,27 +244,49 @@ export class Attachments {
     const positions = leaseExpired ? [] : request.held;
     if (existing !== undefined || positions.length > 0) consumer.queue.replaceUnacknowledged(consumer, positions);
     consumer.isClosing = request.prefetchMessages === 0;
+    this.awaited.noteReported(attachedNode.epoch, request.destination);
     return consumer;
   }
 
   #addConsumer(attachedNode: AttachedNode, request: ConsumerRequest): DispatchConsumer {
     const consumer = this.#dispatcher.subscribe(attachedNode, request);
-    attachedNode.add(consumer);
+    if (consumer.attributes.exclusive) this.#exclusive.add(consumer);
+    attachedNode.add(consumer, this.#marksOf(consumer));
     return consumer;
   }
 
-  #serveIfMarked(attachedNode: AttachedNode, consumer: DispatchConsumer): void {
+  #marksOf(consumer: DispatchConsumer): readonly string[] {
     const { name } = consumer.queue.queue;
-    if (this.#marks.isSet(attachedNode, name)) consumer.queue.setServed(consumer, true);
-    else this.#marks.scheduleCheck(attachedNode, name);
+    return this.#exclusive.has(consumer) ? [name, exclusiveMarkOf(name)] : [name];
+  }
+
+  #serveIfMarked(attachedNode: AttachedNode, consumer: DispatchConsumer): void {
+    const missing = this.#marksOf(consumer).filter((mark) => !this.#marks.isSet(attachedNode, mark));
+    if (missing.length === 0) return consumer.queue.setServed(consumer, true);
+    // The next master would take the mark for that of a survivor, and deliver the queue out of order.
+    const { name } = consumer.queue.queue;
+    if (this.awaited.hasAllConsumers(name)) return void this.#unmarked.add(name);
+    for (const mark of missing) this.#marks.scheduleCheck(attachedNode, mark);
   }
 
   /** The messages of that sequence's node are known: its queues need not wait for it any longer. */
   *#stopAwaiting(epoch: number): Steps {
-    const awaited = this.#awaited.get(epoch);
+    const awaited = this.awaited.find(epoch);
     if (awaited === undefined) return;
-    this.#awaited.delete(epoch);
-    for (const queue of awaited.marks) {
+    this.awaited.delete(epoch);
+    yield* this.#resumeQueues(awaited.marks);
+    for (const queue of [...this.#unmarked]) {
+      this.#unmarked.delete(queue);
+      for (const consumer of this.#dispatcher.consumersOf(queue)) {
+        const { receiver } = consumer;
+        if (receiver instanceof AttachedNode && receiver.isAttached) this.#serveIfMarked(receiver, consumer);
+        yield lookupCost;
+      }
+    }
+  }
+
+  *#resumeQueues(queues: Iterable<string>): Steps {
+    for (const queue of queues) {
       this.#dispatcher.resumeQueue(queue);
       yield lookupCost;
     }

@@ -1,9 +1,14 @@
-import { writeLeaseExpiry } from '../../model/commands/sequence-encoder.ts';
+import { queuePositionsMax, writeLeaseExpiry } from '../../model/commands/sequence-encoder.ts';
+import type { HeldBelow } from '../../model/commands/sequence-encoder.ts';
+import { hasFeature } from '../../model/features.ts';
+import type { ProposalSequenceView } from '../../state/nodes/proposal-sequence-state.ts';
+import type { Attachments } from './attachments.ts';
 import type { MasterPorts } from '../master-ports.ts';
 
 /** Expires the leases of nodes that were detached for too long: their messages go to other consumers. */
 export class LeaseExpiry {
   readonly #ports: MasterPorts;
+  readonly #attachments: Attachments;
   /** Nodes whose lease expiry is yet to be proposed, and whether their processes have ended. */
   readonly #requested = new Map<string, boolean>();
   /** Epochs of the sequences whose lease expiry is in flight. */
@@ -11,8 +16,9 @@ export class LeaseExpiry {
   /** Epochs of the sequences whose lease has expired, and whose nodes have not attached since. */
   readonly #expired = new Set<number>();
 
-  constructor(ports: MasterPorts) {
+  constructor(ports: MasterPorts, attachments: Attachments) {
     this.#ports = ports;
+    this.#attachments = attachments;
   }
 
   request(node: string, gone: boolean): void {
@@ -50,12 +56,44 @@ export class LeaseExpiry {
   /** Proposes the requested expiries. */
   flush(): void {
     for (const [node, gone] of this.#requested) {
-      const epoch = this.#ports.state.sequences.get(node)?.epoch;
-      if (epoch !== undefined && !this.#inFlight.has(epoch)) {
-        if (this.#ports.proposer.proposeOne((out) => writeLeaseExpiry(out, epoch, gone)) === null) return;
+      const sequence = this.#ports.state.sequences.get(node);
+      if (sequence !== undefined && !this.#inFlight.has(sequence.epoch)) {
+        const { epoch } = sequence;
+        const heldBelow = hasFeature(this.#ports.options, 'deliveryBounds') ? this.#findHeld(sequence) : null;
+        if (this.#ports.proposer.proposeOne((out) => writeLeaseExpiry(out, epoch, gone, heldBelow)) === null) return;
         this.#inFlight.add(epoch);
       }
       this.#requested.delete(node);
     }
+  }
+
+  /**
+   * The master knows the messages of a node that has attached to it, and the former delivery bounds for an awaited one. In
+   * the queues that do not fit into the list, the state marks the present messages within the delivery bound.
+   */
+  #findHeld({ epoch, marks }: ProposalSequenceView): HeldBelow {
+    const { state, names } = this.#ports;
+    const { awaited } = this.#attachments;
+    const isAwaited = awaited.find(epoch) !== undefined;
+    const heldBelow = new Map<string, number>();
+    for (const mark of marks) {
+      const queue = state.queues.get(mark);
+      if (queue === undefined || queue.list.length === 0) continue;
+      heldBelow.set(mark, isAwaited ? awaited.heldBelow(queue) : 0);
+      if (heldBelow.size === queuePositionsMax) break;
+    }
+    const attachedNode = this.#attachments.findNode(epoch);
+    for (const consumer of attachedNode?.consumers.values() ?? []) {
+      const { name, list } = consumer.queue.queue;
+      const known = heldBelow.get(name);
+      if (known === undefined) continue;
+      heldBelow.set(
+        name,
+        consumer.unacknowledged(list).reduce((below, position) => Math.max(below, position + 1), known),
+      );
+    }
+    const inQueues = [...heldBelow].map(([name, position]) => ({ queue: names.bytesOf(name), position }));
+    if (inQueues.length < queuePositionsMax) return { inQueues, inOthers: 0 };
+    return { inQueues, inOthers: attachedNode === undefined ? awaited.ownFrom : state.applied + 1 };
   }
 }

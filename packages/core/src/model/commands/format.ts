@@ -55,6 +55,8 @@ export const commandType = {
   hostRemoved: 96,
   /** Like `importEnd`, but the messages stay at this broker. It can end a reconciliation. Needs feature level 6. */
   localImportEnd: 100,
+  /** Moves the delivery bounds of queues. The first such entry enables the bounds. Needs feature level 9. */
+  boundStarts: 140,
 } as const;
 
 /** True for the types that store or refuse a message from another broker. */

@@ -31,6 +31,7 @@ const kinds: Readonly<Record<number, CommandSummary['kind']>> = {
   [commandType.refuse]: 'sequence',
   [commandType.mark]: 'sequence',
   [commandType.expireLease]: 'sequence',
+  [commandType.boundStarts]: 'sequence',
   [commandType.lost]: 'sequence',
   [commandType.relayed]: 'sequence',
   [commandType.move]: 'care',

@@ -69,13 +69,51 @@ export function writeTemporaryOwner(out: ByteWriter, on: boolean, owner: Uint8Ar
   out.raw(owner);
 }
 
+/** A position in the queue with that name. */
+export interface QueuePosition {
+  readonly queue: Uint8Array;
+  readonly position: number;
+}
+
+/** The most queues in a list of `QueuePosition`. With the longest names, it then has about 256 KiB. */
+export const queuePositionsMax = 500;
+
+/** The positions from which a node holds no message, in the listed queues and in all others. */
+export interface HeldBelow {
+  readonly inQueues: readonly QueuePosition[];
+  readonly inOthers: number;
+}
+
 /**
  * Returns the messages that the sequence's node holds to their queues. `gone`: its process has ended, and so its clients
- * are disconnected.
+ * are disconnected. `heldBelow` needs feature level 9.
  */
-export function writeLeaseExpiry(out: ByteWriter, epoch: number, gone: boolean): void {
+export function writeLeaseExpiry(
+  out: ByteWriter,
+  epoch: number,
+  gone: boolean,
+  heldBelow: HeldBelow | null = null,
+): void {
   out.byte(commandVersion);
   out.byte(commandType.expireLease);
   out.number(epoch);
   out.byte(gone ? 1 : 0);
+  if (heldBelow === null) return;
+  out.number(heldBelow.inOthers);
+  writeQueuePositions(out, heldBelow.inQueues);
+}
+
+/** Raises the `Queue.boundStart` of queues. The first such entry sets `DeliveryBound.messages` to `boundedMessages`. */
+export function writeBoundStarts(out: ByteWriter, boundedMessages: number, starts: readonly QueuePosition[]): void {
+  out.byte(commandVersion);
+  out.byte(commandType.boundStarts);
+  out.number(boundedMessages);
+  writeQueuePositions(out, starts);
+}
+
+function writeQueuePositions(out: ByteWriter, list: readonly QueuePosition[]): void {
+  for (const { queue, position } of list) {
+    out.prefixed(queue);
+    out.number(position);
+  }
 }

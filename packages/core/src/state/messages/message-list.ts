@@ -87,6 +87,23 @@ export class MessageList {
     return count;
   }
 
+  /** Returns the position of the message that follows the first `count` ones from `from` on; Infinity: there is none. */
+  positionAfter(from: number, count: number): number {
+    if (this.#length <= count) return Infinity;
+    let left = count;
+    for (let index = this.#chunkIndex(from); index < this.#chunks.length; index++) {
+      const chunk = this.#chunks[index]!;
+      const first = chunk.lowerBound(from);
+      if (first === 0 && chunk.live <= left) {
+        left -= chunk.live;
+        continue;
+      }
+      for (let slot = first; slot < chunk.used; slot++)
+        if (chunk.sizes[slot] !== removedSlot && left-- === 0) return chunk.positions[slot]!;
+    }
+    return Infinity;
+  }
+
   /** Returns the current chunks. They do not change once the snapshot epoch has increased. */
   capture(): readonly MessageChunk[] {
     return this.#chunks.slice();

@@ -10,6 +10,7 @@ import { sharedFlag } from './message-chunk.ts';
 import type { MessageTraits } from './message-traits.ts';
 import { ScheduleNames } from './schedule-names.ts';
 import { QualifiedQueues } from '../queues/qualified-queues.ts';
+import { DeliveryBound } from '../queues/delivery-bound.ts';
 import { QueueChanges } from '../queues/queue-changes.ts';
 import { QueueDirectory } from '../queues/queue-directory.ts';
 import type { Queue } from '../queues/queue.ts';
@@ -106,7 +107,9 @@ export class MessageStore {
   readonly keys: MessageKeys = new MessageKeys(this.costs);
   readonly forwardWays: ForwardWays = new ForwardWays(this.costs);
   readonly lateArrivals: LateArrivals;
+  readonly deliveryBound: DeliveryBound = new DeliveryBound();
   readonly #onRareChange: () => void;
+  readonly #applied: () => number;
   readonly #counts = new LiveCounts();
   readonly #shared = new SharedRecords();
   /** Learns which records are needed from now on, and which no longer, while a command is applied. */
@@ -137,6 +140,7 @@ export class MessageStore {
     this.accounts = accounts;
     this.lateArrivals = new LateArrivals(applied);
     this.#onRareChange = onRareChange;
+    this.#applied = applied;
     this.directory = new QueueDirectory(this.#epochs, this.changes, this.costs, (queue) => {
       queue.isStream = this.streams.isStream(queue.name);
       onRareChange();
@@ -181,7 +185,7 @@ export class MessageStore {
       this.onPossibleAliasFilled?.(queue.name);
       if (queue.isOfVirtualTopic) this.onVirtualQueueFilled?.(queue);
       if (!queue.isStream) this.onQueueFilled?.(queue);
-    }
+    } else if (position < this.#applied()) this.deliveryBound.keepBeforeInsertion(queue, position);
     this.#counts.change(1);
     if ((counts & sharedFlag) === 0) this.costs.all.bytes += size;
     if (traits !== null && traits.expiresAtMs !== 0) this.#countExpiring(queue, 1);
@@ -216,6 +220,7 @@ export class MessageStore {
     if (this.newlyNonEmpty !== null) this.newlyEmpty.add(queue.name);
     this.qualified.delete(queue);
     queue.suspectBelow = 0;
+    queue.boundStart = 0;
   }
 
   #countForward(position: number, size: number, { way }: Forward, sign: 1 | -1): void {

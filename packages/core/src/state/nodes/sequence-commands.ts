@@ -51,6 +51,7 @@ export class SequenceCommands {
     if (old?.run === run) return;
     if (old !== undefined) {
       this.#state.transactions.drop(old);
+      this.#suspectMessages(old, position, new Map());
       this.#releaseMarks(old, position, listener);
       this.#state.temporaryQueues.removeOwnersOf(old);
     }
@@ -94,8 +95,39 @@ export class SequenceCommands {
   expireLease(position: number, input: ByteReader, listener: SequenceListener | null): void {
     const sequence = this.#sequences.open(input.number());
     if (sequence === undefined) return;
+    const isGone = input.byte() === 1;
+    const heldBelow = input.at < input.end ? input.number() : position;
+    this.#suspectMessages(sequence, heldBelow, this.#readQueuePositions(input));
     this.#releaseMarks(sequence, position, listener);
-    if (input.byte() === 1) this.#state.temporaryQueues.removeOwnersOf(sequence);
+    if (isGone) this.#state.temporaryQueues.removeOwnersOf(sequence);
+  }
+
+  raiseBoundStarts(position: number, input: ByteReader): void {
+    const boundedMessages = input.number();
+    if (!this.#state.messages.deliveryBound.isEnabled) this.#enableBounds(position, boundedMessages);
+    for (const [name, start] of this.#readQueuePositions(input)) {
+      const queue = this.#state.queues.get(name);
+      if (queue === undefined) continue;
+      if (queue.list.length > 0) queue.boundStart = Math.max(queue.boundStart, start);
+      queue.listener?.onBoundRaised(start);
+    }
+  }
+
+  /** Masters have kept to no bound so far, so a node with a mark may hold any message of that queue. */
+  #enableBounds(position: number, boundedMessages: number): void {
+    this.#state.messages.deliveryBound.messages = boundedMessages;
+    for (const { marks } of this.#sequences.byNode.values()) {
+      for (const name of marks) {
+        const queue = this.#state.queues.get(name);
+        if (queue !== undefined && queue.list.length > 0) queue.boundStart = position;
+      }
+    }
+  }
+
+  #readQueuePositions(input: ByteReader): ReadonlyMap<string, number> {
+    const positions = new Map<string, number>();
+    while (input.at < input.end) positions.set(this.#names.read(input), input.number());
+    return positions;
   }
 
   /** For a log with a lost entry, which may have belonged to any sequence. */
@@ -103,11 +135,17 @@ export class SequenceCommands {
     for (const sequence of this.#sequences.byNode.values()) sequence.acceptsGap = true;
   }
 
-  #releaseMarks(sequence: ProposalSequenceState, position: number, listener: SequenceListener | null): void {
-    for (const name of sequence.marks) {
+  /** The messages that the sequence's node may hold count as delivered before. See `HeldBelow` for the positions. */
+  #suspectMessages({ marks }: ProposalSequenceState, inOthers: number, inQueues: ReadonlyMap<string, number>): void {
+    for (const name of marks) {
       const queue = this.#state.queues.get(name);
-      if (queue !== undefined && queue.list.length > 0) queue.suspectBelow = position;
+      if (queue === undefined || queue.list.length === 0) continue;
+      const heldBelow = inQueues.get(name) ?? Math.min(inOthers, this.#state.messages.deliveryBound.of(queue));
+      queue.suspectBelow = Math.max(queue.suspectBelow, heldBelow);
     }
+  }
+
+  #releaseMarks(sequence: ProposalSequenceState, position: number, listener: SequenceListener | null): void {
     sequence.marks = new Set();
     sequence.leaseExpiredAt = position;
     listener?.leaseExpired(sequence.epoch);

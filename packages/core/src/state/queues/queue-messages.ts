@@ -80,6 +80,15 @@ export class QueueMessages {
     return this.priorities.reduce((count, priority) => count + this.list(priority)!.countFrom(position), 0);
   }
 
+  /**
+   * Returns the lowest position that has `count` messages of its own priority before it, counted from the position `from`
+   * on; Infinity: there is none. It leaves the found message as it is.
+   */
+  positionAfter(from: number, count: number): number {
+    if (this.#lists === null) return this.#defaultList.positionAfter(from, count);
+    return Math.min(...this.#lists.map((list) => list?.positionAfter(from, count) ?? Infinity));
+  }
+
   /** The position must not be in any of the lists. */
   insert(priority: number, position: number, size: number, counts: number, traits: MessageTraits | null): void {
     this.#beforeChange();

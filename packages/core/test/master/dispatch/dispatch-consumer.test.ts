@@ -1,4 +1,5 @@
 import t from 'tap';
+import { withoutNodes } from '../../support/master-bench.ts';
 import { Dispatcher } from '../../../src/master/dispatch/dispatcher.ts';
 import { nextHolderId } from '../../../src/master/dispatch/message-holder.ts';
 import { defaultBrokerOptions } from '../../../src/model/options.ts';
@@ -14,7 +15,7 @@ function startDispatcher(positions: readonly number[] = []) {
   const advisories = { hasSubscribers: false, publishEvent: () => {}, publishConsumerEvent: () => {} };
   const ports = {
     timers: new Timers(() => 0),
-    canDispatch: () => true,
+    ...withoutNodes,
     now: () => 0,
     onAckTimeout: () => {},
     advisories,

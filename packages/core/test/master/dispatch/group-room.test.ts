@@ -1,4 +1,5 @@
 import t from 'tap';
+import { withoutNodes } from '../../support/master-bench.ts';
 
 import { Dispatcher } from '../../../src/master/dispatch/dispatcher.ts';
 import { groupsHeapShare } from '../../../src/master/dispatch/group-room.ts';
@@ -13,7 +14,7 @@ t.test('the groups of all queues together level off, and a queue with few groups
   const heapBytesMax = (16_384 * 440 * stateHeapShare) / groupsHeapShare;
   const state = new ReplicatedState();
   const advisories = { hasSubscribers: false, publishEvent: () => {}, publishConsumerEvent: () => {} };
-  const ports = { timers: new Timers(() => 0), canDispatch: () => true, now: () => 0, onAckTimeout: () => {} };
+  const ports = { timers: new Timers(() => 0), ...withoutNodes, now: () => 0, onAckTimeout: () => {} };
   const dispatcher = new Dispatcher(state, { ...defaultBrokerOptions, ...ports, advisories, heapBytesMax });
   const receiver = { node: 'a', isAttached: true, deliver: () => {} };
   let position = 0;

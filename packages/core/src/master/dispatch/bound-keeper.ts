@@ -1,0 +1,103 @@
+import { writeBoundStarts, queuePositionsMax } from '../../model/commands/sequence-encoder.ts';
+import type { QueuePosition } from '../../model/commands/sequence-encoder.ts';
+import { hasFeature } from '../../model/features.ts';
+import type { DeliveryBound } from '../../state/queues/delivery-bound.ts';
+import type { Queue } from '../../state/queues/queue.ts';
+import type { BoundCheck } from './dispatch-context.ts';
+import type { MasterPorts } from '../master-ports.ts';
+
+/**
+ * Keeps the master's deliveries within the delivery bounds of the queues, and moves the bounds ahead of them (ADR 0058).
+ *
+ * For example, a queue has the messages 1 to 20,000, and a consumer with a prefetch of 5,000 subscribes:
+ *
+ * ```text
+ *   event                      start   bound   the consumer gets
+ *   dispatch                   0       4,097   1 to 4,096. The delivery of 2,049 asks for that start.
+ *   4,097 is next              0       4,097   nothing. The master asks for the start 4,097.
+ *   the log applies the start  2,049   6,145   4,097 to 5,000
+ * ```
+ *
+ * With a prefetch of 1,000, the acknowledgements keep each delivery among the first 2,048 messages, and the master
+ * proposes nothing.
+ */
+export class BoundKeeper {
+  readonly #ports: MasterPorts;
+  readonly #bound: DeliveryBound;
+  readonly #knowsAllConsumers: () => boolean;
+  /** The starts that are yet to be proposed, by queue. */
+  readonly #requested = new Map<string, number>();
+  #isEnablingProposed = false;
+
+  /** `knowsAllConsumers`: every node has attached, and the marks of its consumers are proposed. */
+  constructor(ports: MasterPorts, knowsAllConsumers: () => boolean) {
+    this.#ports = ports;
+    this.#bound = ports.state.messages.deliveryBound;
+    this.#knowsAllConsumers = knowsAllConsumers;
+  }
+
+  /**
+   * A delivery with this many messages between it and the start moves the start, so that the bound is further on before the
+   * master reaches it. A queue with no more messages than this needs no check.
+   */
+  get movingDistance(): number {
+    return this.#bound.isEnabled ? this.#bound.messages >> 1 : Infinity;
+  }
+
+  /** False: the message lies beyond the bound. The queue's listener is told when the bound has moved. */
+  admits(queue: Queue, position: number, check: BoundCheck): boolean {
+    if (position < check.freeBelow) return true;
+    const { list, name, boundStart } = queue;
+    const findMovingPosition = (): number =>
+      list.positionAfter(Math.max(boundStart, check.requestedStart), this.movingDistance);
+    let movingPosition = findMovingPosition();
+    if (position >= movingPosition) {
+      check.requestedStart = position;
+      this.#requested.set(name, position);
+      this.#ports.turns.add(this);
+      movingPosition = findMovingPosition();
+    }
+    // Messages that have yet to arrive count too.
+    check.freeBelow = Math.min(movingPosition, this.#bound.of(queue), this.#ports.state.applied + 1);
+    return position < check.freeBelow;
+  }
+
+  get hasRequests(): boolean {
+    return this.#requested.size > 0;
+  }
+
+  /** Nothing reports a new feature level, so this part stays listed until the bounds are enabled. */
+  get hasWork(): boolean {
+    return this.hasRequests || this.#mustEnable;
+  }
+
+  get #mustEnable(): boolean {
+    return !this.#isEnablingProposed && !this.#bound.isEnabled;
+  }
+
+  flush(): void {
+    if (this.#mustEnable) return this.#enable();
+    while (this.hasRequests) {
+      const queues: string[] = [];
+      const starts: QueuePosition[] = [];
+      for (const [queue, position] of this.#requested) {
+        queues.push(queue);
+        starts.push({ queue: this.#ports.names.bytesOf(queue), position });
+        if (starts.length === queuePositionsMax) break;
+      }
+      if (!this.#propose(starts)) return;
+      for (const queue of queues) this.#requested.delete(queue);
+    }
+  }
+
+  /** A master that finds the bounds enabled also relies on the marks of exclusive consumers, which older versions lack. */
+  #enable(): void {
+    if (hasFeature(this.#ports.options, 'deliveryBounds') && this.#knowsAllConsumers())
+      this.#isEnablingProposed = this.#propose([]);
+  }
+
+  #propose(starts: readonly QueuePosition[]): boolean {
+    const { options, proposer } = this.#ports;
+    return proposer.proposeOne((out) => writeBoundStarts(out, options.boundedMessages, starts)) !== null;
+  }
+}

@@ -1,0 +1,101 @@
+import type { DeliveryBound } from '../../state/queues/delivery-bound.ts';
+import type { ProposalSequenceView } from '../../state/nodes/proposal-sequence-state.ts';
+import type { Queue } from '../../state/queues/queue.ts';
+import { exclusiveMarkOf } from './consumer-marks.ts';
+import type { MasterPorts } from '../master-ports.ts';
+
+/** The marks do not change until their node has attached: a lease expiry replaces the object. */
+type AwaitedNode = Pick<ProposalSequenceView, 'node' | 'marks'>;
+
+/**
+ * The nodes that have yet to attach to a new master, and what waits for them (ADR 0058). Such a node may hold messages
+ * unknown to this mastership, have clients with temporary queues, or subscribers whose topics other brokers must keep
+ * sending.
+ */
+export class AwaitedNodes {
+  /** True once all awaited nodes were silent at the same time. Queues then deliver what these nodes cannot hold. */
+  areSilent = false;
+  /** The position of this master's first entry. No earlier master has delivered a message from there on. */
+  readonly ownFrom: number;
+  /** By epoch. Taken from the state when the mastership began. */
+  readonly #byEpoch = new Map<number, AwaitedNode>();
+  readonly #bound: DeliveryBound;
+  /** The queues that wait, and that had a consumer at a node that has attached since. */
+  readonly #withSurvivors = new Set<string>();
+  /** By queue, its delivery bound before this master has moved it. */
+  readonly #formerBounds = new Map<string, number>();
+
+  constructor({ state, options }: MasterPorts) {
+    const servingNodes = options.servingNodes();
+    this.ownFrom = state.applied + 1;
+    this.#bound = state.messages.deliveryBound;
+    for (const { node, epoch, marks, owners } of state.sequences.values()) {
+      const mayHaveDemand = state.links.hasLinked && servingNodes.includes(node);
+      if (marks.size + owners.size > 0 || mayHaveDemand) this.#byEpoch.set(epoch, { node, marks });
+    }
+  }
+
+  get isEmpty(): boolean {
+    return this.#byEpoch.size === 0;
+  }
+
+  get names(): readonly string[] {
+    return [...this.#byEpoch.values()].map(({ node }) => node);
+  }
+
+  /** The queues that can deliver early. */
+  get queuesWithSurvivors(): Iterable<string> {
+    return this.#withSurvivors;
+  }
+
+  find(epoch: number): AwaitedNode | undefined {
+    return this.#byEpoch.get(epoch);
+  }
+
+  /** Returns the awaited nodes for which the queue has to wait. */
+  findFor(queue: string): readonly string[] {
+    return [...this.#byEpoch.values()].filter(({ marks }) => marks.has(queue)).map(({ node }) => node);
+  }
+
+  /** True if an awaited node has that mark. For the name of a queue, it may then hold messages of that queue. */
+  hasMark(mark: string): boolean {
+    if (this.#byEpoch.size === 0) return false;
+    for (const { marks } of this.#byEpoch.values()) if (marks.has(mark)) return true;
+    return false;
+  }
+
+  /** The attaching node of that epoch reports a consumer of the queue. */
+  noteReported(epoch: number, queue: string): void {
+    if (this.#byEpoch.get(epoch)?.marks.has(queue) !== true || this.findFor(queue).length < 2) return;
+    this.#withSurvivors.add(queue);
+  }
+
+  /** True if the queue waits, and all its known consumers under the previous master were at awaited nodes. */
+  hasAllConsumers(queue: string): boolean {
+    return this.hasMark(queue) && !this.#withSurvivors.has(queue);
+  }
+
+  /** For a queue that waits: true if the marks let it deliver the messages from `heldBelow` on. */
+  allowsEarlyDeliveries(queue: string): boolean {
+    // Before the bounds were enabled, a master may have set no marks for exclusive consumers.
+    if (!this.areSilent || !this.#bound.isEnabled) return false;
+    return this.#withSurvivors.has(queue) && !this.hasMark(exclusiveMarkOf(queue));
+  }
+
+  /** Returns the position below which the awaited nodes may hold messages of the queue. Call it before early deliveries. */
+  heldBelow(queue: Queue): number {
+    const known = this.#formerBounds.get(queue.name);
+    if (known !== undefined) return known;
+    const bound = Math.min(this.ownFrom, this.#bound.of(queue));
+    this.#formerBounds.set(queue.name, bound);
+    return bound;
+  }
+
+  /** The node of that epoch has attached, or its lease has expired. */
+  delete(epoch: number): void {
+    this.#byEpoch.delete(epoch);
+    if (this.#byEpoch.size > 0) return;
+    this.#withSurvivors.clear();
+    this.#formerBounds.clear();
+  }
+}
