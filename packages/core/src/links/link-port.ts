@@ -209,6 +209,8 @@ export interface LinkStatePort {
 export interface LocalDemandPort {
   /** True if every node has reported its clients' demand or was given up. */
   readonly isComplete: boolean;
+  /** True if the demand is complete, or lacks only that of silent nodes. */
+  readonly isUsable: boolean;
   /** Returns destinations whose demand may have changed since the last call; the first call returns all with demand. */
   takeChanged(): readonly string[];
   /** Returns the queues whose capacity may have grown since the last call. */

@@ -70,9 +70,9 @@ export class Announcements implements AnnouncementProgress {
 
   /**
    * Returns about `routesMax` changes for the neighbour; null: there are none. `routeOf`: the current route as the
-   * neighbour should know it.
+   * neighbour should know it. `mayComplete` false: more parts of the first announcement follow in any case.
    */
-  next(routeOf: RouteOf, routesMax: number): DemandAnnouncement | null {
+  next(routeOf: RouteOf, routesMax: number, mayComplete: boolean): DemandAnnouncement | null {
     const isFirst = this.#batchNumber === 0;
     if (this.#batch.size === 0) {
       [this.#batch, this.#changes] = [this.#changes, this.#batch];
@@ -86,7 +86,8 @@ export class Announcements implements AnnouncementProgress {
       const announcement = this.#announceBroker(broker, part, routeOf);
       if (announcement.set.length > 0 || announcement.unset.length > 0) brokers.push(announcement);
     }
-    if (this.#isComplete || this.#batch.size > 0) return brokers.length > 0 ? { isComplete: false, brokers } : null;
+    if (this.#isComplete || this.#batch.size > 0 || !mayComplete)
+      return brokers.length > 0 ? { isComplete: false, brokers } : null;
     this.#isComplete = true;
     return isFirst ? { isComplete: true, brokers } : { isComplete: false, isLastPart: true, brokers };
   }

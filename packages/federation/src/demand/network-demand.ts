@@ -70,6 +70,8 @@ export class NetworkDemand {
   /** Topics without local demand that had some, the earliest end first, and whether it was durable. */
   readonly #ended = new Map<string, boolean>();
   #changeCount = 0;
+  /** The claims that neighbours have reported while the local demand is incomplete; null: it is complete. */
+  #earlyClaims: FormerClaims[] | null = null;
   /** What the first and the last route of each virtual host say about this broker. */
   readonly #founded: Pick<BrokerDemand, 'founded'>;
   /** The stamp of this broker's general routes. None of its durable demand is older. */
@@ -99,6 +101,29 @@ export class NetworkDemand {
     this.#founded = options.founded ? { founded: options.founded } : {};
     this.#presenceSince = this.#nextStamp();
     this.#setPresence(presenceDestination);
+  }
+
+  /** False between `beginIncomplete` and `complete`. */
+  get isComplete(): boolean {
+    return this.#earlyClaims === null;
+  }
+
+  /**
+   * A silent node of this broker may have consumers that are unknown here (ADR 0058). Until `complete`, announcements
+   * lack their last part and this broker's general route, so other brokers take no missing demand for ended.
+   */
+  beginIncomplete(): void {
+    this.#earlyClaims = [];
+  }
+
+  /** All local demand is set. Returns the queues whose exclusive consumers may have regained their former rank. */
+  complete(): readonly string[] {
+    const claims = this.#earlyClaims ?? [];
+    this.#earlyClaims = null;
+    for (const former of claims) this.restoreClaims(former);
+    for (const route of this.#localRoutes.values())
+      if (isPresence(route.destination)) this.#markChanged(this.options.broker, route.destination);
+    return claims.flatMap(({ queues }) => queues.map(([queue]) => queue));
   }
 
   /** Sets the demand of this broker's own consumers for the destination; null: there is none. */
@@ -235,7 +260,7 @@ export class NetworkDemand {
     const neighbour = this.#neighbours.get(link)!;
     const routeOf = (broker: string, destination: string): DemandRoute | undefined =>
       this.#routeFor(neighbour, broker, destination);
-    return neighbour.announcements?.next(routeOf, routesMax) ?? null;
+    return neighbour.announcements?.next(routeOf, routesMax, this.isComplete) ?? null;
   }
 
   hasNeighbour(link: string): boolean {
@@ -348,8 +373,10 @@ export class NetworkDemand {
   }
 
   /** Gives this broker's exclusive consumers the rank that they had under its previous master. */
-  restoreClaims({ broker, queues }: FormerClaims): void {
+  restoreClaims(claims: FormerClaims): void {
+    const { broker, queues } = claims;
     if (broker !== this.options.broker) return;
+    this.#earlyClaims?.push(claims);
     for (const [queue, exclusive] of queues) {
       const want = this.localDemand(queue);
       if (want?.exclusive?.priority === exclusive.priority && exclusive.sinceMs < want.exclusive.sinceMs)
@@ -484,7 +511,7 @@ export class NetworkDemand {
       : (best?.route ?? this.#stored.get(broker)?.get(destination));
     if (route === undefined || broker === peer || !this.isRouteAround(route.path, peer)) return undefined;
     if (!isAnnounced(destination, filter) || (isCollecting(route) && !knowsCollectors)) return undefined;
-    if (isLocal) return route;
+    if (isLocal) return this.isComplete || !isPresence(destination) ? route : undefined;
     return route.path.length < this.options.networkTtl ? this.#forwardRoute(route, best?.link) : undefined;
   }
 

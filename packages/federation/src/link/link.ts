@@ -329,8 +329,13 @@ export class Link<M> implements LinkCapacity {
     return this.#options.takes && this.#peer?.sends === true;
   }
 
+  /** A remote broker that takes no parts would take incomplete demand for all of it. */
+  get #mayAnnounce(): boolean {
+    return this.#announcesDemand && (this.#demand.isComplete || this.#peer?.takesParts === true);
+  }
+
   get #hasPendingDemand(): boolean {
-    return this.#announcesDemand && this.#demand.hasAnnouncement(this.name);
+    return this.#mayAnnounce && this.#demand.hasAnnouncement(this.name);
   }
 
   /** Announces this side's demand, and grants credit for it. */

@@ -25,15 +25,22 @@ export class DemandExchange {
     this.#context = context;
   }
 
-  /** Sets all local demand, before the first link announces any. */
+  /** Sets all known local demand, before the first link announces any. */
   start(): void {
-    const { port, demand } = this.#context;
+    const { demand } = this.#context;
+    demand.beginIncomplete();
     this.updateLocalDemand();
     demand.wantReplies(defaultHost);
+  }
+
+  /** Call it once all nodes have reported their demand, or were given up. */
+  #complete(): void {
+    const { port, demand } = this.#context;
     // A broker that was away may not have heard of these ends from the previous master.
     for (const topic of port.state.endedTopics()) {
       if (port.localDemand.demandFor(topic) === null) demand.endDemand(topic);
     }
+    port.dispatch.handleDemandChange(demand.complete());
   }
 
   handleLinkAdded(link: BrokerLink): void {
@@ -103,6 +110,7 @@ export class DemandExchange {
       const hasCollectors = demand.routesNamed(destination).some(({ route }) => isCollecting(route));
       if (hasOtherClaim || hasCollectors) port.dispatch.handleDemandChange([destination]);
     }
+    if (!demand.isComplete && port.localDemand.isComplete) this.#complete();
   }
 
   /** Applies the changes in the demand of other brokers, and ends the interests whose time is up. */

@@ -49,12 +49,11 @@ export class MasterLinks {
   readonly #startedMs: number;
 
   /**
-   * Returns null until this broker's identity is committed and its own demand is complete: other brokers would take a
-   * partial announcement for the end of the rest.
+   * Returns null until this broker's identity is committed, and all its nodes have reported their demand or are silent.
    */
   static open(port: LinkPort, options: MasterLinksOptions, connections: ConnectionPort): MasterLinks | null {
     const self = port.identify(options.broker);
-    if (self === null || !port.localDemand.isComplete) return null;
+    if (self === null || !port.localDemand.isUsable) return null;
     return new MasterLinks(port, self, options, connections);
   }
 

@@ -94,6 +94,7 @@ export class LogEvents {
     this.#services?.work.notifyProgress();
     this.#services?.hostRemovals.continue();
     this.#services?.handover.update();
+    this.#services?.linkListener.followMaster();
     role.updateClientListeners();
     role.report();
   }

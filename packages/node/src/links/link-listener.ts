@@ -33,6 +33,8 @@ export class LinkListener {
   readonly #node: LinkedNode;
   readonly #links: NodeLinks;
   readonly #incoming = new Set<IncomingLink>();
+  /** The master to which each relayed link leads. */
+  readonly #relayedTo = new WeakMap<IncomingLink, NodeId>();
 
   constructor(node: LinkedNode, links: NodeLinks) {
     this.#node = node;
@@ -52,6 +54,17 @@ export class LinkListener {
     else void this.#relayToMaster(incoming);
   }
 
+  /**
+   * Call it when the master may have changed. A silent master closes no connection, so a relayed link would wait for its
+   * heart-beats. This ends the relays to a former master, and their brokers reconnect.
+   */
+  followMaster(): void {
+    const master = this.#node.master();
+    if (master === null) return;
+    for (const incoming of this.#incoming)
+      if ((this.#relayedTo.get(incoming) ?? master) !== master) incoming.connection.destroy();
+  }
+
   /** Disconnects links whose users have lost the permission to act as a link. */
   #recheckAccess(): void {
     for (const incoming of this.#incoming) {
@@ -66,13 +79,17 @@ export class LinkListener {
     }
   }
 
-  async #relayToMaster({ link, connection, access: { host = defaultHost } }: IncomingLink): Promise<void> {
+  async #relayToMaster(incoming: IncomingLink): Promise<void> {
+    const { link, connection, access } = incoming;
+    const { host = defaultHost } = access;
     const { master, log, options } = this.#node;
     const masterId = master();
     try {
       if (masterId === null) throw new Error('no master is known');
       const channel = await log.dialChannel(masterId, host === defaultHost ? 'link' : 'host-link');
       relayConnections(connection, channel, host);
+      this.#relayedTo.set(incoming, masterId);
+      this.followMaster();
     } catch (error) {
       // The other broker will reconnect, perhaps to another node.
       options.log.info(`link ${link}: can't reach the master`, { link, reason: (error as Error).message });

@@ -15,6 +15,8 @@ export class LocalDemandTracker implements LocalDemandPort {
   #changed = new Set<string>();
   /** See `BrokerOptions.retainedTopics`. */
   #retained: ReadonlySet<string> = new Set();
+  /** The destinations whose demand may change when the last awaited node has attached or was given up. */
+  readonly #provisional = new Set<string>();
   readonly patterns: PatternDemand;
 
   constructor(context: MasterContext) {
@@ -45,10 +47,18 @@ export class LocalDemandTracker implements LocalDemandPort {
   }
 
   get isComplete(): boolean {
-    return this.#context.attachments.awaited.length === 0;
+    return this.#context.attachments.awaited.isEmpty;
+  }
+
+  get isUsable(): boolean {
+    return this.isComplete || this.#context.attachments.awaited.areSilent;
   }
 
   takeChanged(): readonly string[] {
+    if (this.#provisional.size > 0 && this.isComplete) {
+      for (const destination of this.#provisional) this.#changed.add(destination);
+      this.#provisional.clear();
+    }
     const topics = this.#context.state.links.changes?.topics;
     for (const name of topics ?? []) this.patterns.noteQueueChange(name);
     this.patterns.advance();
@@ -79,7 +89,11 @@ export class LocalDemandTracker implements LocalDemandPort {
       const isAwaited = [...this.#context.connections.values()].some(({ formerTopics }) =>
         formerTopics.has(destination),
       );
-      if (!bound && !isAwaited && this.#countSubscribers(destination) === 0) return null;
+      if (!bound && !isAwaited && this.#countSubscribers(destination) === 0) {
+        if (this.isComplete) return null;
+        // Its last known subscriber has left, but a node that has yet to attach may have another one.
+        this.#provisional.add(destination);
+      }
       return { credit: null, durable: bound, selectors: null };
     }
     // The messages that a topic puts into a bound queue are on this broker already, and likewise on brokers where
@@ -94,6 +108,10 @@ export class LocalDemandTracker implements LocalDemandPort {
     const isPaused = this.#context.state.queues.get(destination)?.paused === true;
     const credit = isPaused ? 0 : active.reduce((sum, { window }) => sum + window.messagesMax, 0);
     const selectors = new Set(consumers.map(({ attributes }) => attributes.selector));
+    if (this.#waitsForNode(destination, !selectors.has(''))) {
+      this.#provisional.add(destination);
+      return null;
+    }
     const demand = { credit, durable: false, selectors: selectors.has('') ? null : [...selectors].toSorted() };
     // Its claim would stop the workers at another broker that collects its own copies.
     if (collects) return { ...demand, collects };
@@ -101,6 +119,15 @@ export class LocalDemandTracker implements LocalDemandPort {
     if (exclusive.length === 0) return demand;
     const priority = exclusive.reduce((highest, { attributes }) => Math.max(highest, attributes.priority), -Infinity);
     return { ...demand, exclusive: { priority, holdsMessages: exclusive.some(({ window }) => window.messages > 0) } };
+  }
+
+  /**
+   * True if other brokers must not learn the demand for the queue while a node is awaited. They would send messages that
+   * only wait here. And they would give the groups of that node to others if the remaining selectors exclude them.
+   */
+  #waitsForNode(queue: string, hasOnlySelectors: boolean): boolean {
+    const { dispatcher } = this.#context;
+    return !dispatcher.canDispatch(queue) && (hasOnlySelectors || !dispatcher.deliversEarly(queue));
   }
 
   isDeclared(queue: string): boolean {
