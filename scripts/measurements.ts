@@ -29,6 +29,7 @@ export const measurements = {
   'standby-trials': 'takeovers under load between two sites with a slow line that loses packets',
   'surviving-clients': 'pauses of clients while another node than theirs fails',
   sustained: 'rate and slowest receipt of each second, during minutes of load beside a backlog',
+  'worker-pauses': 'time without deliveries after the loss of a master, also over a link, and beside RabbitMQ',
   'virtual-hosts': 'CPU time of a message with 1,000 virtual hosts of 10 queues, and with one of 10,000 queues',
 } as const;
 
