@@ -1,3 +1,4 @@
+import { isShortRun } from '@lockstep/testkit';
 import t from 'tap';
 
 import { AckingWorker } from '../harness/acking-worker.ts';
@@ -5,7 +6,7 @@ import { ProcessCluster } from '../harness/process-cluster.ts';
 import { RawClient } from '../harness/raw-client.ts';
 import { until } from '../harness/until.ts';
 
-const backlog = 20_000;
+const backlog = isShortRun ? 5000 : 20_000;
 
 const cases = [
   ['a queue', '/queue/jobs', ''],

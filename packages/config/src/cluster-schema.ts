@@ -62,7 +62,7 @@ export const clusterSection = sectionKey('Without `members`, the logical broker 
   ).prefault('100ms'),
   lease: durationKey(
     '1s',
-    'How long an unreachable node keeps the unacknowledged messages of its clients. Then other consumers get them. If the node was the master, all messages of the queues that its clients consume wait for this time.',
+    'How long an unreachable node keeps the unacknowledged messages of its clients. Then other consumers get them. If the node was the master, the oldest messages of the queues that its clients consume wait for this time, and so do groups and exclusive consumers.',
   ).prefault('10s'),
   masterWait: durationKey(
     '1s',
