@@ -85,7 +85,7 @@ t.test('an empty pool closes the connection that has not read for the longest, a
     endpoints.push(await stalledSubscriber(bench, name, 140 * kib, 1));
     if (name === 'ended') bench.runner.sessions.close(name as SessionId);
   }
-  const waiting = await stalledSubscriber(bench, 'waiting', 20 * kib, 1);
+  const waiting = await stalledSubscriber(bench, 'waiting', 30 * kib, 1);
   await bench.pass(1500);
   await read(bench, 'reader', endpoints[0]!, 139 * kib);
   t.equal(deliveriesOf(waiting), 0);
@@ -122,6 +122,51 @@ t.test('small messages pass while large ones fill the pool, within a reserve', a
   t.equal(deliveriesOf(small), 2);
   await read(bench, 'small', small);
   t.equal(deliveriesOf(small), 4);
+});
+
+/** A worker whose socket takes nothing, and whose next messages have that size. */
+async function stalledWorker(bench: RunnerBench, name: string, bytes: number, count: number): Promise<Endpoint> {
+  return Object.assign(await stalledSubscriber(bench, name, bytes, count), { hasConsumedQueue: true });
+}
+
+t.test('a client that reads gets large messages from the reserve of an empty pool', async (t) => {
+  const bench = await RunnerBench.start(1e9, smallPool);
+  for (let i = 0; i < 10; i++) bench.attach(`idle-${i}`);
+  const slow = await stalledWorker(bench, 'slow', 500 * kib, 1);
+  const quick = await stalledSubscriber(bench, 'quick', 24 * kib, 5);
+  t.equal(deliveriesOf(quick), 1, 'its share still applies');
+  for (let round = 0; round < 4; round++) await read(bench, 'quick', quick);
+  t.same([deliveriesOf(quick), slow.isDropped], [5, false]);
+});
+
+t.test('large messages leave half of the reserve to smaller ones, and get the room that others return', async (t) => {
+  const bench = await RunnerBench.start(1e9, smallPool);
+  for (let i = 0; i < 20; i++) bench.attach(`idle-${i}`);
+  await stalledWorker(bench, 'slow', 500 * kib, 1);
+  const endpoints = [
+    await stalledWorker(bench, 'first', 20 * kib, 1),
+    await stalledWorker(bench, 'second', 20 * kib, 1),
+    await stalledWorker(bench, 'small', 5 * kib, 1),
+  ];
+  t.same(endpoints.map(deliveriesOf), [1, 0, 1]);
+  await read(bench, 'first', endpoints[0]!);
+  t.same(endpoints.map(deliveriesOf), [1, 1, 1]);
+});
+
+t.test('a client that has stalled gets nothing from the reserve for a minute', async (t) => {
+  const bench = await RunnerBench.start(1e9, smallPool);
+  for (let i = 0; i < 10; i++) bench.attach(`idle-${i}`);
+  const busy = Object.assign(await stalledWorker(bench, 'busy', 500 * kib, 1), { settlementCount: 0 });
+  const worker = await stalledWorker(bench, 'worker', 24 * kib, 2);
+  await bench.pass(3000);
+  await read(bench, 'worker', worker);
+  const counts = [];
+  for (let round = 0; round < 3; round++) {
+    busy.settlementCount++;
+    await bench.pass(25_000);
+    counts.push(deliveriesOf(worker));
+  }
+  t.same([counts, busy.isDropped], [[1, 1, 2], false]);
 });
 
 t.test('the last step closes the largest client, and one more for each measurement', async (t) => {

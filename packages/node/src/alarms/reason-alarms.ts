@@ -6,6 +6,7 @@ type Harmless =
   | 'nothing blocks the messages'
   | 'the sender or the policy has asked for it'
   | 'it tells what has happened'
+  | 'it ends when the clients that cause it read, or are closed with an alarm'
   | 'the queue that it names has its own reasons';
 
 const ofConsumers = ['consumer-stuck', 'consumers-slow'] as const;
@@ -74,6 +75,7 @@ export const reasonAlarms: Readonly<Record<ReasonCode, readonly AlarmCode[] | Ha
   destroyed: 'it tells what has happened',
   missed: 'it tells what has happened',
   'lost-connections': 'it tells what has happened',
+  'output-full': 'it ends when the clients that cause it read, or are closed with an alarm',
   stored: 'the queue that it names has its own reasons',
 };
 

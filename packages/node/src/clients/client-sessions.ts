@@ -12,6 +12,8 @@ export interface ClientFacts {
   readonly address: string;
   /** Bytes that it has not received yet. */
   readonly unsentBytes: number;
+  /** See `NodeSubscription.outputWaitMs`. */
+  readonly outputWaitMs?: number;
   readonly user?: string;
   readonly clientId?: string;
 }
@@ -93,10 +95,12 @@ export class ClientSessions {
 
   /** Null if there is no such session. */
   client(session: SessionId): ClientFacts | null {
-    const endpoint = this.#outboxes.get(session)?.endpoint;
-    if (endpoint === undefined) return null;
-    const { client: address, unsentBytes, user, clientId } = endpoint;
-    return { address, unsentBytes, ...(user ? { user } : {}), ...(clientId ? { clientId } : {}) };
+    const outbox = this.#outboxes.get(session);
+    if (outbox === undefined) return null;
+    const { client: address, unsentBytes, user, clientId } = outbox.endpoint;
+    const outputWaitMs = Math.round(this.#options.clock.monotonicMs() - outbox.starvedSinceMs);
+    const identity = { ...(user ? { user } : {}), ...(clientId ? { clientId } : {}) };
+    return { address, unsentBytes, ...(outputWaitMs > 0 && { outputWaitMs }), ...identity };
   }
 
   /** Whether the session's client may read the queue. */

@@ -37,6 +37,7 @@ import {
 import { findSubscription } from './explain-input.ts';
 import type { AskableLinks, ExplainInput, IntakeUsage, QueueWithTrend } from './explain-input.ts';
 import { queueLimitReasons, intakeReasons } from './intake-reasons.ts';
+import { withOutputReasons } from './output-reasons.ts';
 import { scheduledReason } from './delay-reasons.ts';
 import type { JobPorts } from './delay-reasons.ts';
 import { readerReasons, streamReasons, summarizeStream } from './stream-reasons.ts';
@@ -50,7 +51,14 @@ import {
   topicReasons,
   summarizeTopic,
 } from './topic-reasons.ts';
-import type { Explanation, MasterWait, NodeSubscription, NodeClientsView, Reason } from './types.ts';
+import type {
+  Explanation,
+  MasterWait,
+  NodeSubscription,
+  NodeClientsView,
+  Reason,
+  SubscriptionsInput,
+} from './types.ts';
 import { formatCommand } from './wording.ts';
 
 export interface ExplainerPorts {
@@ -219,7 +227,7 @@ export class Explainer {
     const collected = collectorReasons(broker.replica.collectorsOf(name));
     if (subject.kind === 'queue') {
       const { queue, summary, reasons } = this.#describeQueue(name, input);
-      const all = [...nodeProblems, ...reasons, ...collected, ...destroyedReasons(queue)];
+      const all = [...nodeProblems, ...withOutputReasons(reasons, input), ...collected, ...destroyedReasons(queue)];
       const counts = queue.known && queue.account ? { account: queue.account } : {};
       return { subject: name, kind: 'queue', summary, ...counts, reasons: all };
     }
@@ -229,10 +237,12 @@ export class Explainer {
       const hasReceivers = queues.length > 0 || broker.replica.hasRemoteDemand(name);
       const isStored = isRetained || (hasReceivers && !hasWildcard(name));
       const retained = isRetained ? broker.status.describeQueue(retainedQueueName(name)) : null;
+      const { whenSlow } = policyOf(name);
+      const ofSubscribers = topicReasons(name, input, topicBacklogBytes, whenSlow, { isRetained, queues });
       const reasons = [
         ...nodeProblems,
         ...(isStored ? intakeReasons(input.intake, name, expectedMessageBytes) : []),
-        ...topicReasons(name, input, topicBacklogBytes, policyOf(name).whenSlow, { isRetained, queues }),
+        ...withOutputReasons(ofSubscribers, input),
         ...(retained === null ? [] : streamReasons(name, retained, input)),
         ...readerReasons(input, retained?.inPerSecond),
         ...this.#refusingQueueReasons(name),
@@ -262,7 +272,8 @@ export class Explainer {
       ...left,
       ...queueAndNodeReasons.filter((reason) => appliesToMessage(reason, message, input)),
     ];
-    return { subject: name, kind, summary: summarizeMessage(message), reasons };
+    const all = withOutputReasons(reasons, viewOfReceivers(message, input));
+    return { subject: name, kind, summary: summarizeMessage(message), reasons: all };
   }
 
   /** Names the first collecting queue that refuses the messages of the topic. */
@@ -384,6 +395,19 @@ function appliesToMessage({ code, node, session }: Reason, { holder }: MessageDe
   if (holder.state !== 'held' || consumer === null || node !== consumer.node) return false;
   if (code === 'node-waits' || code === 'node-behind') return true;
   return code === 'slow-socket' && session === findSubscription(input, consumer.node, consumer.consumer)?.session;
+}
+
+/** Returns the subscriptions that the message waits for: that of its holder, or all of its queue if it is ready. */
+function viewOfReceivers({ holder }: MessageDetails, { nodes }: ExplainInput): SubscriptionsInput {
+  if (holder?.state === 'ready') return { nodes };
+  const held = holder?.state === 'held' ? holder.consumer : null;
+  const ofHolder = nodes.filter(({ node }) => node === held?.node);
+  return {
+    nodes: ofHolder.map(({ node, subscriptions }) => ({
+      node,
+      subscriptions: subscriptions.filter(({ consumer }) => consumer === held!.consumer),
+    })),
+  };
 }
 
 function backlogOf({ unsentBytes, waitingBytes, unsettled }: NodeSubscription): number {

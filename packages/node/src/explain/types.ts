@@ -53,6 +53,7 @@ export const reasonCodes = [
   'subscriber-behind',
   'missed',
   'slow-socket',
+  'output-full',
   'queue-full',
   'store-full',
   'index-full',
@@ -133,6 +134,8 @@ export interface NodeSubscription {
   readonly droppedMessages: number;
   /** Bytes that were written for the client and that it has not received. */
   readonly unsentBytes: number;
+  /** How long the client's next message has waited for the node's `OutputPool`. Absent: none waits, or the node is older. */
+  readonly outputWaitMs?: number;
 }
 
 /** A node's knowledge of its own clients. */

@@ -3,7 +3,7 @@ import type { Clock, SessionId } from '@lockstep/kernel';
 import type { SessionOutbox } from '../runner/session-outbox.ts';
 
 export interface OutputPoolOptions {
-  /** When the output of all sessions takes this much, they get only small messages. */
+  /** When the output of all sessions takes this much, the pool is empty, and only its reserve is left. */
   readonly bytesMax: number;
   /** The part that any session may take. Beyond it, a session gets messages only below its own share. */
   readonly sharedBytesMax: number;
@@ -27,12 +27,19 @@ const stallMs = 2000;
 const workerStallMs = 30_000;
 /** An empty pool is relieved until it is this full. */
 const relievedShare = 0.75;
-/** What all sessions together may take beyond an empty pool, so that small messages need not wait for large ones. */
+/** The size of the reserve beyond an empty pool, from which clients that read get their messages. */
 const reserveShare = 1 / 8;
+/** A client that has stalled is expected to stall again for this long. It covers the longest job that keeps a worker. */
+const distrustMs = 2 * workerStallMs;
 
 /**
  * Counts the memory for the output of all sessions: records that are being read, and frames that the operating system
  * has not accepted. Messages for which it has no room wait in their outboxes as references.
+ *
+ * Clients that do not read can empty the pool. The others then use a reserve, of which one message may take half of what
+ * is left. For example, the reserve has 8 MiB, and three new workers each take a job of 2 MiB from it, and stall. The next
+ * such job waits, but a quick worker still gets jobs of up to 1 MiB. When the three have read their jobs, they are known
+ * to stall, so the whole reserve stays free for quick workers.
  */
 export class OutputPool {
   bytes = 0;
@@ -46,6 +53,8 @@ export class OutputPool {
   /** Ended sessions whose connections still have output. */
   readonly #leaving = new Map<SessionId, SessionOutbox>();
   #requestedBytes = 0;
+  /** The part of `bytes` that was added while the pool was empty. */
+  #borrowedBytes = 0;
 
   constructor(
     options: OutputPoolOptions,
@@ -66,6 +75,11 @@ export class OutputPool {
     return this.bytes < sharedBytesMax && this.#requestedBytes < askedBytesMax && !this.isTight;
   }
 
+  /** The size of the largest message that the reserve has room for. */
+  get loanBytesMax(): number {
+    return (reserveShare * this.#options.bytesMax - this.#borrowedBytes) / 2;
+  }
+
   /** The shares together take half of what is not shared, because each can be exceeded by one message. */
   isBelowShare({ heldBytes }: SessionOutbox): boolean {
     const { bytesMax, sharedBytesMax, sessionShareBytes } = this.#options;
@@ -75,7 +89,14 @@ export class OutputPool {
   /** `bytes`: the size of the session's next message. */
   hasRoomFor(outbox: SessionOutbox, bytes: number): boolean {
     if (!this.isEmpty) return this.hasSharedRoom || this.isBelowShare(outbox);
-    return (outbox.heldBytes + bytes) * this.#outboxes.size <= reserveShare * this.#options.bytesMax;
+    // Small messages always pass, whatever others have borrowed. Together they take at most a second reserve.
+    if ((outbox.heldBytes + bytes) * this.#outboxes.size <= reserveShare * this.#options.bytesMax) return true;
+    return bytes <= this.loanBytesMax && this.mayBorrow(outbox);
+  }
+
+  /** Whether the session's client is likely to read a message from the reserve at once. */
+  mayBorrow(outbox: SessionOutbox): boolean {
+    return this.isBelowShare(outbox) && this.#clock.monotonicMs() - outbox.stalledAtMs >= distrustMs;
   }
 
   /** Also finds an ended session that has output. */
@@ -86,6 +107,10 @@ export class OutputPool {
   /** Counts a message until the next `update` finds its frame. */
   add(outbox: SessionOutbox, bytes: number): void {
     outbox.heldBytes += bytes;
+    const loanBytes = bytes > 0 && this.isEmpty ? bytes : 0;
+    const borrowedBytes = Math.min(outbox.heldBytes, outbox.borrowedBytes + loanBytes);
+    this.#borrowedBytes += borrowedBytes - outbox.borrowedBytes;
+    outbox.borrowedBytes = borrowedBytes;
     this.bytes += bytes;
   }
 
@@ -107,18 +132,21 @@ export class OutputPool {
     else this.#leaving.set(session, outbox);
   }
 
-  /** Closes the connections that have not read for the longest, until the others have room. */
+  /** Notes the clients that do not read, and closes those that have not for the longest, until the others have room. */
   closeStalled(): void {
     const nowMs = this.#clock.monotonicMs();
     for (const outbox of this.#outboxes.values()) this.#noteSettlements(outbox);
-    const isStalled = ({ unreadSinceMs, endpoint }: SessionOutbox): boolean =>
-      nowMs - unreadSinceMs >= (endpoint.hasConsumedQueue === true ? workerStallMs : stallMs);
+    const isStalled = ({ unreadSinceMs }: SessionOutbox): boolean => nowMs - unreadSinceMs >= stallMs;
     const suspects = [...this.#outboxes.values(), ...this.#leaving.values()].filter(isStalled);
     // A socket does not report a write that it has accepted at once.
     for (const outbox of suspects) this.update(outbox, false);
     const stalled = suspects.filter(isStalled);
+    for (const outbox of stalled) outbox.stalledAtMs = nowMs;
+    const closable = stalled.filter(
+      ({ unreadSinceMs, endpoint }) => endpoint.hasConsumedQueue !== true || nowMs - unreadSinceMs >= workerStallMs,
+    );
     let excess = this.bytes - relievedShare * this.#options.bytesMax;
-    for (const outbox of stalled.sort((one, other) => one.unreadSinceMs - other.unreadSinceMs)) {
+    for (const outbox of closable.sort((one, other) => one.unreadSinceMs - other.unreadSinceMs)) {
       if (excess <= 0) return;
       excess -= outbox.heldBytes;
       this.closings++;

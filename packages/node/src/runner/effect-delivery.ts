@@ -62,6 +62,8 @@ export class EffectDelivery {
   readonly #blockedOutboxes = new Set<SessionOutbox>();
   /** Those of them that are below their share. */
   readonly #starvedOutboxes = new Set<SessionOutbox>();
+  /** The size of the smallest message among them that waits only for room in the pool's reserve. */
+  #wantedLoanBytes = Infinity;
   #isPoolCheckDue = false;
   #outboxesToFlush = new Set<SessionOutbox>();
   #batch = new Batch();
@@ -110,12 +112,24 @@ export class EffectDelivery {
   #recount(outbox: SessionOutbox, hasRead: boolean): void {
     this.pool.update(outbox, hasRead);
     if (this.#blockedOutboxes.has(outbox) && this.pool.isBelowShare(outbox)) {
-      const next = outbox.nextToRequest?.effect;
-      const isSmall = this.pool.isEmpty && next && isMessage(next) && this.pool.hasRoomFor(outbox, bytesOf(next));
-      if (isSmall === true) this.#activate(outbox);
-      else this.#starvedOutboxes.add(outbox);
+      this.#starvedOutboxes.add(outbox);
+      if (outbox.starvedSinceMs === Infinity) outbox.starvedSinceMs = this.#parts.clock.monotonicMs();
+      if (this.pool.isEmpty) this.#offerReserve(outbox);
     }
     this.activateBlocked();
+  }
+
+  /** Activates a starved outbox if its next message fits into the reserve of the empty pool. */
+  #offerReserve(outbox: SessionOutbox): void {
+    const next = outbox.nextToRequest?.effect;
+    if (next === undefined || !isMessage(next)) return;
+    if (this.pool.hasRoomFor(outbox, bytesOf(next))) this.#activate(outbox);
+    else if (this.pool.mayBorrow(outbox)) this.#wantedLoanBytes = Math.min(this.#wantedLoanBytes, bytesOf(next));
+  }
+
+  #offerReserveToAll(): void {
+    this.#wantedLoanBytes = Infinity;
+    for (const outbox of this.#starvedOutboxes) this.#offerReserve(outbox);
   }
 
   /** The readers may have freed a little by then, which the others would take at once. */
@@ -126,7 +140,10 @@ export class EffectDelivery {
       this.#isPoolCheckDue = false;
       this.pool.closeStalled();
       this.activateBlocked();
-      if (this.pool.isEmpty) this.#checkPoolLater();
+      if (!this.pool.isEmpty) return;
+      // A client that has stalled long ago may borrow again.
+      this.#offerReserveToAll();
+      this.#checkPoolLater();
     });
   }
 
@@ -258,6 +275,10 @@ export class EffectDelivery {
         }
       }
       outbox.markRequested();
+      if (outbox.starvedSinceMs !== Infinity) {
+        outbox.starvedSinceMs = Infinity;
+        this.#starvedOutboxes.delete(outbox);
+      }
     }
     this.#blockedOutboxes.delete(outbox);
   }
@@ -293,7 +314,11 @@ export class EffectDelivery {
 
   /** Call it when the pool may have gained room. */
   activateBlocked(): void {
-    if (this.#blockedOutboxes.size === 0 || this.pool.isEmpty) return;
+    if (this.#blockedOutboxes.size === 0) return;
+    if (this.pool.isEmpty) {
+      if (this.#wantedLoanBytes <= this.pool.loanBytesMax) this.#offerReserveToAll();
+      return;
+    }
     const served = this.pool.hasSharedRoom ? this.#blockedOutboxes : this.#starvedOutboxes;
     if (served.size === 0) return;
     for (const outbox of served) {

@@ -32,6 +32,12 @@ export class SessionOutbox implements WatchedSession {
   heldBytes = 0;
   /** The part of `heldBytes` that is requested but not delivered. */
   requestedBytes = 0;
+  /** The part of `heldBytes` that is from the pool's reserve. */
+  borrowedBytes = 0;
+  /** Since when its next message waits for the pool, although its client has read the earlier ones; Infinity: none does. */
+  starvedSinceMs: number = Infinity;
+  /** When its client was last found not to read while the pool was empty. */
+  stalledAtMs: number = -Infinity;
   /** Since when its client has output, and has neither read nor settled anything; Infinity: it has no output. */
   unreadSinceMs: number = Infinity;
   /** The `settlementCount` of its endpoint when the pool last looked at it. */

@@ -7,6 +7,8 @@ import { Explainer } from '../../src/explain/explainer.ts';
 import type { ExplainerPorts } from '../../src/explain/explainer.ts';
 import { RunnerBench } from '../runner-bench.ts';
 import { codes, subscription, view } from './bench.ts';
+import { outputPoolOptions } from '../../src/memory/output-pool.ts';
+import type { OutputPoolOptions } from '../../src/memory/output-pool.ts';
 import { RequestNetwork } from '../requests/request-network.ts';
 
 const [a, b, c, d] = ['a', 'b', 'c', 'd'] as [NodeId, NodeId, NodeId, NodeId];
@@ -22,8 +24,8 @@ interface Set {
   readonly explainer: Explainer;
 }
 
-async function start(more: Partial<ExplainerPorts> = {}): Promise<Set> {
-  const bench = await RunnerBench.start();
+async function start(more: Partial<ExplainerPorts> = {}, pool: Partial<OutputPoolOptions> = {}): Promise<Set> {
+  const bench = await RunnerBench.start(1e9, pool);
   const network = new RequestNetwork();
   const { clock } = bench.world.host('explainer').start();
   const explainer = new Explainer({
@@ -66,6 +68,30 @@ async function start(more: Partial<ExplainerPorts> = {}): Promise<Set> {
   });
   return { bench, network, explainer };
 }
+
+t.test('a consumer whose message waits for the output pool is not blamed for holding it', async (t) => {
+  const { bench, explainer } = await start({}, outputPoolOptions(100_000));
+  const deaf = Object.assign(bench.attach('deaf'), { stalled: true, hasConsumedQueue: true });
+  bench.attach('s');
+  bench.subscribe('deaf', 1, 1, '/topic/large');
+  bench.subscribe('s', 1, 1, '/queue/jobs');
+  await bench.commitAll();
+  bench.send('p', 1, 200_000, '/topic/large');
+  await bench.commitAll();
+  for (const token of [2, 3]) bench.send('p', token, 50_000, '/queue/jobs');
+  await bench.commitAll();
+  await bench.pass(3000);
+  const [held, ready] = [...bench.live];
+  for (const subject of ['/queue/jobs', `${held}`, `${ready}`]) {
+    const { reasons } = (await explainer.explain(subject))!;
+    t.same(codes(reasons), ['output-full'], subject);
+    t.match(reasons[0], { node: 'a', session: 's', count: 1, text: /has waited for 3(\.0)? s in the node/ });
+  }
+  deaf.unsentBytes = 0;
+  bench.runner.notifyOutputDrained('deaf' as SessionId);
+  await bench.turn();
+  t.same(codes((await explainer.explain('/queue/jobs'))!.reasons), ['windows-full']);
+});
 
 t.test('the master asks all reachable nodes for their clients', async (t) => {
   const { bench, network, explainer } = await start();
