@@ -8,6 +8,7 @@ import { assert, messageFragmentsMax, NetworkError } from '@lockstep/kernel';
 import type { Address, Connection, ConnectionHandlers } from '@lockstep/kernel';
 import { FrameReservation } from '@lockstep/stomp-server';
 import type { InputBudget } from '@lockstep/stomp-server';
+import { isolateBytes } from '@lockstep/stomp-server/codec';
 
 import type { KeepAlive } from '../keep-alive.ts';
 import { toNetworkError } from '../network-errors.ts';
@@ -99,6 +100,8 @@ export class WebSocketConnection implements Connection {
   readonly #unsentSizes = new Fifo<number>();
   #unsentBytes = 0;
   #sentBytes = 0;
+  /** The socket had unsent output before the present write, or before it was corked. */
+  #hasBacklog = false;
   /** Messages that count as sent before their writes have been reported. */
   #earlyCounts = 0;
   #isSentScheduled = false;
@@ -206,13 +209,20 @@ export class WebSocketConnection implements Connection {
   }
 
   /** Without compression, `ws` writes its pings and Close frames at once, so they stay in order with these frames. */
-  #writeFrame(chunks: readonly Uint8Array[]): void {
+  #writeFrame(frame: readonly Uint8Array[]): void {
     const socket = this.#socket;
+    this.#noteBacklog();
+    // The frame may wait for long, and would keep a slab alive that other connections have filled.
+    const chunks = this.#hasBacklog ? frame.map(isolateBytes) : frame;
     if (chunks.length === 1) return void socket.write(chunks[0]!, this.#onWritten);
     socket.cork();
     for (const [index, chunk] of chunks.entries())
       socket.write(chunk, index === chunks.length - 1 ? this.#onWritten : undefined);
     socket.uncork();
+  }
+
+  #noteBacklog(): void {
+    if (this.#socket.writableCorked === 0) this.#hasBacklog = this.#socket.writableLength > 0;
   }
 
   #sendMasked(parts: readonly Uint8Array[], bytes: number): void {
@@ -228,6 +238,7 @@ export class WebSocketConnection implements Connection {
   }
 
   cork(): void {
+    this.#noteBacklog();
     this.#socket.cork();
   }
 

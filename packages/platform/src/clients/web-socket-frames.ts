@@ -1,5 +1,7 @@
 import { isUtf8 } from 'node:buffer';
 
+import { allocateKept } from '@lockstep/stomp-server/codec';
+
 /** The first byte of an unfragmented message (RFC 6455, §5.2). */
 const FINAL_TEXT = 0x81;
 const FINAL_BINARY = 0x82;
@@ -37,7 +39,7 @@ export function toServerFrame(parts: readonly Uint8Array[], bytes: number, usesT
 /** Returns a header with the message's length, followed by `spareBytes`. The caller sets the first byte. */
 function allocateFrame(bytes: number, spareBytes: number): Buffer {
   const lengthBytes = bytes < LENGTH_16 ? 0 : bytes <= 0xffff ? 2 : 8;
-  const frame = Buffer.allocUnsafe(2 + lengthBytes + spareBytes);
+  const frame = allocateKept(2 + lengthBytes + spareBytes) as Buffer;
   frame[1] = lengthBytes === 0 ? bytes : lengthBytes === 2 ? LENGTH_16 : LENGTH_64;
   if (lengthBytes === 2) frame.writeUInt16BE(bytes, 2);
   else if (lengthBytes === 8) frame.writeBigUInt64BE(BigInt(bytes), 2);

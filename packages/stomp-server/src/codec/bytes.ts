@@ -21,6 +21,54 @@ export function allocateBytes(size: number): Uint8Array {
   return HAS_BUFFER ? Buffer.allocUnsafe(size) : new Uint8Array(size);
 }
 
+/** The most that a few bytes of `allocateKept` keep alive. */
+const SLAB_BYTES = 8 * 1024;
+
+let slab: ArrayBufferLike | null = null;
+let slabUsed = 0;
+
+/**
+ * Like `allocateBytes`, for bytes that may wait for long, such as output to a socket. Small Buffers share a pool, which
+ * one of them keeps alive. The pool's size is a setting of the whole process, and has 64 KiB in new versions of Node.js.
+ */
+export function allocateKept(size: number): Uint8Array {
+  if (!HAS_BUFFER) return new Uint8Array(size);
+  if (size >= SLAB_BYTES / 2) return Buffer.allocUnsafeSlow(size);
+  if (slab === null || slabUsed + size > SLAB_BYTES) {
+    slab = Buffer.allocUnsafeSlow(SLAB_BYTES).buffer;
+    slabUsed = 0;
+  }
+  const bytes = Buffer.from(slab, slabUsed, size);
+  slabUsed += size;
+  return bytes;
+}
+
+/** Joins the parts in memory of `allocateKept`. Not for browsers. */
+export function joinKept(parts: readonly Uint8Array[]): Buffer {
+  let length = 0;
+  for (const part of parts) length += part.length;
+  const joined = allocateKept(length);
+  let at = 0;
+  for (const part of parts) {
+    joined.set(part, at);
+    at += part.length;
+  }
+  return joined as Buffer;
+}
+
+/** The subscribers of a topic get the same frame, one after the other, and share its copy. */
+let lastIsolated: { readonly bytes: Uint8Array; readonly copy: Uint8Array } | null = null;
+
+/** Copies a few immutable bytes that lie in much larger memory, and returns others as they are. Not for browsers. */
+export function isolateBytes(bytes: Uint8Array): Uint8Array {
+  if (bytes.length >= SLAB_BYTES / 2 || bytes.length * 2 >= bytes.buffer.byteLength) return bytes;
+  if (lastIsolated?.bytes !== bytes) {
+    lastIsolated = { bytes, copy: Buffer.allocUnsafeSlow(bytes.length) };
+    lastIsolated.copy.set(bytes);
+  }
+  return lastIsolated.copy;
+}
+
 export const EMPTY: Buffer = allocateBytes(0) as Buffer;
 
 /** The same memory, with the fastest search and decoding that the platform has. */

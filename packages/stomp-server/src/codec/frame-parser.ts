@@ -1,5 +1,5 @@
 import { BudgetShare, InputBudget } from '../input-budget.ts';
-import { asBuffer, BLANK, CR, decodeRange, EMPTY, LF, matchesAscii, NUL } from './bytes.ts';
+import { allocateKept, asBuffer, BLANK, CR, decodeRange, EMPTY, joinKept, LF, matchesAscii, NUL } from './bytes.ts';
 import { COMMAND_BYTES_MAX, findCommand, isConnectFrame, mayHaveBody } from './command.ts';
 import { findUndefinedEscape, unescapeText } from './escaping.ts';
 import { Frame } from './frame.ts';
@@ -136,7 +136,7 @@ export class FrameParser {
       // Returned frames may hold views of the old window, so its bytes never move. If chunks are small, the new
       // window has twice the size, so that a slow sender causes linear work.
       const needed = held + chunk.length;
-      const joined = Buffer.allocUnsafe(held > chunk.length ? needed * 2 : needed);
+      const joined = allocateKept(held > chunk.length ? needed * 2 : needed) as Buffer;
       this.#window.copy(joined, 0, this.#at, this.#end);
       this.#window = joined;
       this.#at = 0;
@@ -271,7 +271,7 @@ export class FrameParser {
       this.#hasAsked = true;
       if (!this.#reservation.reserve(headBytes + headroomBytes + this.#bodyLength)) return null;
     }
-    this.#collectedHead = Buffer.from(this.#window.subarray(this.#at, bodyStart));
+    this.#collectedHead = joinKept([this.#window.subarray(this.#at, bodyStart)]);
     this.#collectedBody = new BodyBuffer(this.#bodyLength, headroomBytes);
     this.#at = bodyStart;
     this.#state = COLLECTING_BODY;
@@ -364,7 +364,7 @@ export class FrameParser {
     const held = this.#end - this.#at;
     const kept = this.#ownsWindow ? this.#window.length : this.#window.buffer.byteLength;
     if (held * 4 <= kept || (held <= UNCHARGED_BYTES_MAX && !this.#ownsWindow)) {
-      this.#window = Buffer.from(this.#window.subarray(this.#at, this.#end));
+      this.#window = joinKept([this.#window.subarray(this.#at, this.#end)]);
       this.#at = 0;
       this.#end = held;
       this.#ownsWindow = true;

@@ -1,4 +1,4 @@
-import { allocateBytes, BLANK, COLON, EMPTY, encodeUtf8, LF, NUL, ORDINARY, writeUtf8 } from './bytes.ts';
+import { allocateKept, BLANK, COLON, EMPTY, encodeUtf8, LF, NUL, ORDINARY, writeUtf8 } from './bytes.ts';
 import { isConnectFrame } from './command.ts';
 import { escapeText, mayNeedEscaping } from './escaping.ts';
 import type { Command } from './command.ts';
@@ -232,7 +232,7 @@ export class FrameWriter {
   #reserve(count: number): void {
     if (this.#at + count <= this.#piece.length) return;
     this.#seal();
-    this.#piece = allocateBytes(Math.max(this.#nextPieceBytes, count));
+    this.#piece = allocateKept(Math.max(this.#nextPieceBytes, count));
     this.#start = 0;
     this.#at = 0;
     this.#nextPieceBytes = Math.min(this.#nextPieceBytes * 2, PIECE_BYTES_MAX);

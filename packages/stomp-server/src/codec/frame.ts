@@ -1,4 +1,4 @@
-import { BLANK, decodeRange, EMPTY, matchesAscii } from './bytes.ts';
+import { BLANK, decodeRange, EMPTY, joinKept, matchesAscii } from './bytes.ts';
 import { escapeText, unescapeText } from './escaping.ts';
 import { nameBit } from './head-scanner.ts';
 import type { Command } from './command.ts';
@@ -74,7 +74,7 @@ export class Frame {
   /** A copy with its own bytes, which keeps no received chunk alive. */
   copy(): Frame {
     const { bytes, base, end } = this.head;
-    const copy = Buffer.concat([bytes.subarray(base, base + end), this.body]);
+    const copy = joinKept([bytes.subarray(base, base + end), this.body]);
     const { command, version, rule, bodyLength, hasContentLength } = this;
     return new Frame(
       command,

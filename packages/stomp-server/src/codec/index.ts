@@ -17,7 +17,7 @@ export { StompError } from './stomp-error.ts';
 export type { StompErrorCode } from './stomp-error.ts';
 export type { ClientCommand, Command, ServerCommand } from './command.ts';
 export { HeartBeats } from '../connection/heart-beats.ts';
-export { allocateBytes, asNative, decodeRange, encodeUtf8 } from './bytes.ts';
+export { allocateBytes, allocateKept, asNative, decodeRange, encodeUtf8, isolateBytes, joinKept } from './bytes.ts';
 export { escapeText, unescapeText } from './escaping.ts';
 export type { StompVersion } from './escaping.ts';
 export { levelOfUser } from './user-level.ts';

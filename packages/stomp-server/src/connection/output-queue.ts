@@ -1,6 +1,7 @@
 import { Fifo } from '@lockstep/core';
 import { assert } from '@lockstep/kernel';
 import type { Connection } from '@lockstep/kernel';
+import { isolateBytes } from '../codec/index.ts';
 import type { FrameWriter } from '../codec/index.ts';
 import type { Session } from '../session/session.ts';
 import type { Subscription, WrittenMessages } from '../session/subscribe/subscription.ts';
@@ -44,6 +45,8 @@ export class OutputQueue {
   #state: 'open' | 'ending' | 'ended' = 'open';
   #endReason: string | undefined;
   #isClosed = false;
+  /** The `sentBytes` at the last flush if that has left output unsent; otherwise -1. */
+  #stuckAtBytes = -1;
 
   constructor(connection: Connection, writer: FrameWriter, session: Session) {
     this.#connection = connection;
@@ -121,6 +124,7 @@ export class OutputQueue {
       this.#state = 'ended';
       this.#connection.end(this.#endReason);
     }
+    this.#stuckAtBytes = this.#connectionBytes > 0 ? this.#connection.sentBytes : -1;
     this.#settleSent();
   }
 
@@ -156,6 +160,9 @@ export class OutputQueue {
       this.#connection.writeMessage === undefined ? [writer.take(isContinued)] : writer.takeMessages(isContinued);
     const written = this.#session.context.deliveries.takeWritten();
     if (this.#isClosed) return;
+    // These frames may wait for long, and each would keep a slab alive that other connections have filled.
+    if (this.#stuckAtBytes === this.#connection.sentBytes)
+      for (const [i, chunks] of messages.entries()) messages[i] = chunks.map(isolateBytes);
     this.#waiting.push({ messages, bytes, owner, written });
     this.#waitingBytes += bytes;
     this.#waitingMessages += messages.length;

@@ -274,3 +274,35 @@ t.test('no delivery counts as failed when the node closes a connection for its m
   t.match(consumer.bench.broker.requests.at(-1), { type: 'endSession', how: 'clean' });
   t.match(consumer.warnings, [{ message: /does not read/, reason: /prefetch-count.*limits.processBytes/ }]);
 });
+
+t.test('small frames for a client that does not read keep no memory of other connections alive', async (t) => {
+  const { poolSize } = Buffer;
+  t.teardown(() => void (Buffer.poolSize = poolSize));
+  Buffer.poolSize = 64 * 1024;
+  // The old pool has no room for this.
+  Buffer.allocUnsafe(16 * 1024);
+  const chunks: Uint8Array[] = [];
+  const bench = await ConnectionBench.start({
+    wrap(connection) {
+      const write = connection.write.bind(connection);
+      connection.write = (chunk) => (chunks.push(chunk), write(chunk));
+      return connection;
+    },
+  });
+  const client = await bench.connected('');
+  client.send('SUBSCRIBE\nid:s\ndestination:/queue/a\n\n\0');
+  await bench.until(() => bench.broker.asked.some((request) => request.startsWith('subscribe')));
+  const keptBytes = (): number => Math.max(...chunks.splice(0).map(({ buffer }) => buffer.byteLength));
+  t.ok(keptBytes() <= 8 * 1024, 'whatever the size of the pool of Buffer is');
+  client.connection.pause();
+  bench.broker.give(...upTo(COUNT).map((position) => delivery(bench.broker.session, { position, body })));
+  for (let position = COUNT + 1; position <= COUNT + 5; position++) {
+    await bench.pass(100);
+    bench.broker.give(delivery(bench.broker.session, { position, body: 'small' }));
+  }
+  await bench.pass(100);
+  client.connection.resume();
+  await bench.until(() => client.frames.filter((frame) => frame.includes('small')).length === 5);
+  chunks.splice(0, chunks.length - 5);
+  t.ok(keptBytes() < 512);
+});

@@ -1,4 +1,4 @@
-import { FrameWriter } from '../../codec/index.ts';
+import { FrameWriter, joinKept } from '../../codec/index.ts';
 import { shownDuplicateId } from '../send/duplicate-id.ts';
 import { versionOf, writeMessageFrame } from './message-frame.ts';
 import type { Effect } from '@lockstep/core';
@@ -47,7 +47,7 @@ export function writeSharedFrame(
     const own = new FrameWriter({ frameEnd: 'nul' });
     own.version = version;
     writeMessageFrame(own, delivery, messageId, subscriptionId, ackId, destination);
-    last!.frame = Buffer.concat(own.take());
+    last!.frame = joinKept(own.take());
   }
   writer.encodedFrame(last!.frame);
 }
