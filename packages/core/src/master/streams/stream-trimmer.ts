@@ -8,6 +8,7 @@ import { DueTimes } from '../../time/due-times.ts';
 import { findFirstNewer, findStreamExcess } from '../limits/excess-messages.ts';
 import type { MasterContext } from '../master-context.ts';
 import { settlementWaitMs } from '../proposer.ts';
+import { JobStateStreams } from './job-state-streams.ts';
 
 const tickMs = 1000;
 const pauseMs = 2;
@@ -22,7 +23,8 @@ const proposedAtOnceMax = 16_000;
 /**
  * Keeps streams within their limits, wherever their messages came from, and deletes the empty streams of topics. It
  * examines a stream when it has changed and when its oldest message gets too old, and all streams only for a new master or
- * new policies. `StreamDeclarations` sees each of them first.
+ * new policies. `StreamDeclarations` sees each of them first. At each tick, it also removes the states of jobs that must
+ * give way.
  */
 export class StreamTrimmer {
   readonly #context: MasterContext;
@@ -33,6 +35,10 @@ export class StreamTrimmer {
   #unexamined: Iterator<string> | null = null;
   /** Topics' streams that were empty at the last look. */
   readonly #empty = new Set<string>();
+  readonly #jobStates: JobStateStreams;
+  #areJobStatesDue = false;
+  /** The last position that each stream of job states must lose. */
+  #displaced = new Map<string, number>();
   /** Position of the last proposed command. */
   #through = 0;
   /** Messages that have entered streams since then. */
@@ -43,6 +49,7 @@ export class StreamTrimmer {
 
   constructor(context: MasterContext) {
     this.#context = context;
+    this.#jobStates = new JobStateStreams(context);
     context.state.messages.streams.onActivity = (queue, isAdded) => {
       if (isAdded) this.#added++;
       this.#examineSoon(queue);
@@ -63,10 +70,12 @@ export class StreamTrimmer {
     };
     state.messages.onQueueFilled = options.hasStreamPolicies() ? examineFirst : null;
     this.#unexamined = this.#allNames();
+    this.#displaced.clear();
     turns.add(this);
   }
 
   get hasWork(): boolean {
+    if (this.#areJobStatesDue) return true;
     return this.#due.size > 0 || this.#unexamined !== null || this.#later.earliestMs <= this.#tickedMs;
   }
 
@@ -84,6 +93,7 @@ export class StreamTrimmer {
     if (now() < this.#tickedMs - tickMs) this.examineAll();
     this.#tickedMs = now();
     this.#isTimerSet = false;
+    this.#areJobStatesDue = !this.#jobStates.isEmpty;
     turns.add(this);
   }
 
@@ -106,8 +116,10 @@ export class StreamTrimmer {
     const costMax = proposedAtOnceMax + this.#added;
     this.#added = 0;
     let cost = 0;
+    if (this.#areJobStatesDue) this.#findDisplacedStates();
     for (const name of this.#takeDue()) {
       if (!streams.followPolicy(name)) this.#due.add(name);
+      this.#jobStates.note(name);
       const queue = state.queues.get(name);
       const excess = !queue ? null : cost < costMax ? this.#findExcess(queue, costMax - cost) : undefined;
       if (excess === null) this.#later.set(name, this.#nextLookMs(name, queue));
@@ -130,6 +142,12 @@ export class StreamTrimmer {
     if (proposer.position > before) this.#through = proposer.position;
     // The rest of a long list needs a turn, too.
     else if (this.hasWork) timers.after(this.#due.size > 0 ? tickMs / 10 : pauseMs, () => {});
+  }
+
+  #findDisplacedStates(): void {
+    this.#areJobStatesDue = false;
+    this.#displaced = this.#jobStates.findExcess();
+    for (const name of this.#displaced.keys()) this.#due.add(name);
   }
 
   #takeDue(): ReadonlySet<string> {
@@ -184,6 +202,14 @@ export class StreamTrimmer {
       if (positions.length >= max || isOld !== (limit === 'retainFor')) break;
       positions.push(list.position);
     }
-    return positions.length === 0 ? null : { positions, reason: isOld ? 'expired' : 'displaced' };
+    if (positions.length > 0) return { positions, reason: isOld ? 'expired' : 'displaced' };
+    const through = this.#displaced.get(name) ?? 0;
+    for (
+      let from = 0;
+      positions.length < max && list.findFrom(from) && list.position <= through;
+      from = list.position + 1
+    )
+      positions.push(list.position);
+    return positions.length === 0 ? null : { positions, reason: 'displaced' };
   }
 }

@@ -1,0 +1,123 @@
+import { hostOf } from '@lockstep/kernel';
+
+import { isStreamByPolicy } from '../../model/stream-rules.ts';
+import { Cost } from '../../state/limits/cost-account.ts';
+import { overheadBytesOf } from '../../state/limits/costs.ts';
+import type { Queue } from '../../state/queues/queue.ts';
+import { boundOf, costOfOwner, resourcesOf, streamShare } from '../limits/bounds.ts';
+import type { Owner, Resource } from '../limits/bounds.ts';
+import { findFirstNewer } from '../limits/excess-messages.ts';
+import type { MasterPorts } from '../master-ports.ts';
+
+const hourMs = 3_600_000;
+
+/** Lockstep's client declares the stream for the states of a queue's jobs with this name and these limits (ADR 0051). */
+const declared = { suffix: '.job-states', ageMs: 7 * 24 * hourMs, bytes: 128 * 1024 * 1024 } as const;
+/** The states of this time never give way. */
+const keptMs = hourMs;
+/**
+ * The states may take this part of the room that others leave. The rest takes a burst, and keeps a broker without other
+ * streams below the alarm `streams-full`.
+ */
+const roomShare = 0.75;
+/** Messages that one call of `findExcess` walks over. */
+const foundAtOnceMax = 16_000;
+
+/**
+ * Finds the oldest states of jobs that must give way, so that they fill neither the share of streams nor a virtual host
+ * (ADR 0060). This applies only to streams whose limits nobody has chosen.
+ */
+export class JobStateStreams {
+  readonly #ports: MasterPorts;
+  readonly #namesByHost = new Map<string, Set<string>>();
+  /** The result of the running `findExcess`, and the number of its messages. */
+  #excess = new Map<string, number>();
+  #found = 0;
+
+  constructor(ports: MasterPorts) {
+    this.#ports = ports;
+  }
+
+  get isEmpty(): boolean {
+    return this.#namesByHost.size === 0;
+  }
+
+  /** Call it for each stream that has begun or ended, has got or lost all messages, or has a new policy. */
+  note(name: string): void {
+    if (!name.endsWith(declared.suffix)) return;
+    const host = hostOf(name);
+    const names = this.#namesByHost.get(host) ?? new Set<string>();
+    if (this.#findYielding(name) === null) names.delete(name);
+    else names.add(name);
+    if (names.size === 0) this.#namesByHost.delete(host);
+    else this.#namesByHost.set(host, names);
+  }
+
+  /** Returns for each stream the last position that it must lose. A large excess needs several calls. */
+  findExcess(): Map<string, number> {
+    const { options } = this.#ports;
+    [this.#excess, this.#found] = [new Map(), 0];
+    for (const [name, streams] of this.#namesByHost) {
+      const maxBytes = options.hostBytesMax(name);
+      if (maxBytes !== Infinity) this.#relieve({ kind: 'host', name, maxBytes }, [streams]);
+    }
+    this.#relieve({ kind: 'streams', share: streamShare }, this.#namesByHost.values());
+    return this.#excess;
+  }
+
+  /** Null: it has no messages, or is no stream with the client's own limits. */
+  #findYielding(name: string): Queue | null {
+    const { state, options } = this.#ports;
+    const queue = state.queues.get(name);
+    if (queue?.isStream !== true || queue.list.length === 0 || isStreamByPolicy(options, name)) return null;
+    const { retained, retainedMs, retainedBytes } = options.policyOf(name);
+    return retained === 0 && retainedMs === declared.ageMs && retainedBytes === declared.bytes ? queue : null;
+  }
+
+  /** `groups`: the names of the owner's streams of states. */
+  #relieve(owner: Owner, groups: Iterable<ReadonlySet<string>>): void {
+    const { state, options } = this.#ports;
+    const own = costOfOwner(state.costs, owner);
+    let streams: readonly { readonly queue: Queue; readonly cost: Cost }[] | null = null;
+    for (const resource of resourcesOf(owner)) {
+      const bound = boundOf(options, owner, resource, own[resource], state.costs.all);
+      // The messages of a stream take no heap.
+      if (resource === 'heapBytes' || own[resource] <= roomShare * bound) continue;
+      streams ??= [...groups]
+        .flatMap((names) => [...names].flatMap((name) => this.#findYielding(name) ?? []))
+        .map((queue) => ({ queue, cost: costOfMessages(queue) }));
+      const ofStates = streams.reduce((sum, { cost }) => sum + cost[resource], 0);
+      const room = bound - (own[resource] - ofStates);
+      // If others fill the bound, SENDs are refused however few states there are.
+      let excess = room <= 0 ? 0 : ofStates - roomShare * room;
+      for (const { queue } of streams.toSorted((one, other) => other.cost[resource] - one.cost[resource])) {
+        if (excess <= 0) break;
+        excess -= this.#takeOldest(queue, resource, excess);
+      }
+    }
+  }
+
+  /** Adds the oldest messages of the stream to the result, up to that amount of the resource. Returns their amount. */
+  #takeOldest(queue: Queue, resource: Resource, amount: number): number {
+    const { state, options, now } = this.#ports;
+    const { name, list } = queue;
+    const policy = { ...options.policyOf(name), retainedMs: keptMs };
+    const firstKept = findFirstNewer(state.messages.streams, queue, policy, now());
+    const [taken, overheadBytes] = [new Cost(), overheadBytesOf(name)];
+    let through = 0;
+    while (taken[resource] < amount && this.#found < foundAtOnceMax && list.findFrom(through + 1)) {
+      if (list.position >= firstKept) break;
+      through = list.position;
+      taken.addMessages(1, list.size, overheadBytes, 0);
+      this.#found++;
+    }
+    if (through > (this.#excess.get(name) ?? 0)) this.#excess.set(name, through);
+    return taken[resource];
+  }
+}
+
+function costOfMessages({ name, list, bytes }: Queue): Cost {
+  const cost = new Cost();
+  cost.addMessages(list.length, bytes, overheadBytesOf(name), 0);
+  return cost;
+}
