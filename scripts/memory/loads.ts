@@ -17,17 +17,17 @@ export interface Load {
   run(stage: Stage): Promise<Outcome>;
 }
 
-const send = (to: string, bytes: number, ...headers: readonly string[]): string =>
+export const send = (to: string, bytes: number, ...headers: readonly string[]): string =>
   `${['SEND', `destination:${to}`, `content-length:${bytes}`, ...headers].join('\n')}\n\n${'x'.repeat(bytes)}\0`;
-const subscribe = (to: string, ...headers: readonly string[]): string =>
+export const subscribe = (to: string, ...headers: readonly string[]): string =>
   frame('SUBSCRIBE', 'id:0', `destination:${to}`, ...headers);
 const sum = (numbers: readonly number[]): number => numbers.reduce((one, other) => one + other, 0);
-const received = (clients: readonly StageClient[]): number => sum(clients.map(({ messages }) => messages));
+export const received = (clients: readonly StageClient[]): number => sum(clients.map(({ messages }) => messages));
 
-const pause = (ms: number): Promise<void> => new Promise((resolve) => void setTimeout(resolve, ms));
+export const pause = (ms: number): Promise<void> => new Promise((resolve) => void setTimeout(resolve, ms));
 const jobsPerResult = 100;
 
-function acknowledgeAll(client: StageClient): void {
+export function acknowledgeAll(client: StageClient): void {
   client.onMessage = (ack) => client.socket.say(frame('ACK', `id:${ack}`));
 }
 

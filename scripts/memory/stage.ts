@@ -98,6 +98,13 @@ export class Stage {
     return count;
   }
 
+  /** Returns the codes of the reasons that `explain` gives. */
+  async explain(subject: string): Promise<readonly string[]> {
+    const response = await fetch(`http://127.0.0.1:${this.#node.adminPort}/api/v1/explain?subject=${subject}`);
+    const { reasons } = (await response.json()) as { readonly reasons: readonly { readonly code: string }[] };
+    return reasons.map(({ code }) => code);
+  }
+
   dropClients(): void {
     for (const client of this.#clients.splice(0)) client.socket.drop();
   }

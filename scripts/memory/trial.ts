@@ -20,6 +20,8 @@ export interface Trial {
   readonly loads: readonly Load[];
   /** The gate's form: it allows for a busy machine, waits for no alarm to end, and restarts no node. */
   readonly isShort?: boolean;
+  /** `lockstep.js` of another build. */
+  readonly build?: string | undefined;
 }
 
 export interface TrialResult {
@@ -188,12 +190,12 @@ class TrialRun {
  * the nodes, and drains their queues.
  */
 export async function runTrial(trial: Trial): Promise<TrialResult> {
-  const { mebibytes, transport, nodes } = trial;
+  const { mebibytes, transport, nodes, build } = trial;
   const directory = await mkdtemp(join(tmpdir(), 'lockstep-memory-'));
   const authority = transport === 'tls' || transport === 'wss' ? await Authority.create('memory') : null;
   const files = await authority?.certify(directory, 'node');
   const tls = files === undefined ? null : { cert: files.cert, key: files.key };
-  const launch = { nodeOptions: [`--max-old-space-size=${mebibytes / 2}`] };
+  const launch = { nodeOptions: [`--max-old-space-size=${mebibytes / 2}`], ...(build !== undefined && { build }) };
   const cluster = await ProcessCluster.prepare({ nodes, launch, hasDefaultElection: true });
   const meter = new PeakMeter(cluster.nodes);
   const run = new TrialRun(trial, cluster, authority?.cert);

@@ -1,0 +1,112 @@
+/** The pairs of `pnpm measure memory`: a flow of messages runs calm, and again beside a trouble that takes memory. */
+import { frame, range } from '../growth/load-client.ts';
+import { acknowledgeAll, pause, received, send, subscribe } from './loads.ts';
+import type { Outcome } from './loads.ts';
+import type { Stage, StageClient } from './stage.ts';
+import { runTrial } from './trial.ts';
+import type { Trial, TrialResult } from './trial.ts';
+
+interface PairOutcome extends Outcome {
+  /** The messages of the flow in a second. */
+  readonly pace: number;
+}
+
+/** Runs the flow on a new node with that budget, with or without its trouble. */
+type Pair = (stage: Stage, isTroubled: boolean, mebibytes: number) => Promise<PairOutcome>;
+
+/** The law of progress: a neighbour keeps at least this part of its calm pace. */
+const paceShareMin = 0.5;
+
+const slowJobMs = 20_000;
+const quickRunMs = 45_000;
+/** Both runs offer the same jobs, so that the speed of the disk does not decide. */
+const quickPauseMs = 50;
+
+/** Starts workers that read nothing during a job. */
+async function startSlowWorkers(stage: Stage, count: number): Promise<readonly StageClient[]> {
+  const connected = await Promise.all(range(0, count, () => stage.connect()));
+  const workers = connected.filter((worker) => worker !== null);
+  for (const worker of workers) {
+    const { socket } = worker;
+    const work = (then: () => void): void => {
+      socket.pause();
+      setTimeout(() => (then(), socket.resume()), slowJobMs).unref();
+    };
+    worker.onMessage = (ack) => work(() => socket.say(frame('ACK', `id:${ack}`)));
+    socket.say(subscribe('/queue/slow', 'ack:client-individual', 'prefetch-count:4'));
+    // It begins busy. The buffer of a socket that has been read grows, and could take all its messages.
+    work(() => {});
+  }
+  return workers;
+}
+
+/** A quick worker takes jobs of 200 KB. The trouble: workers of another queue do not read during jobs of 2 MB. */
+const quickWorker: Pair = async (stage, isTroubled, mebibytes) => {
+  const [quick] = await stage.subscribe(1, subscribe('/queue/quick', 'ack:client-individual', 'prefetch-count:1'));
+  const producer = await stage.connect();
+  if (quick === undefined || producer === null) return { pace: 0, note: 'refused', isFault: true };
+  acknowledgeAll(quick);
+  // With 512 MiB, 40 of them empty the node's pool, but only if the kernel takes little of their output.
+  const slowCount = isTroubled ? Math.ceil(mebibytes / 8) : 0;
+  await stage.produce(6 * slowCount, 4, () => send('/queue/slow', 2_000_000));
+  const slow = await startSlowWorkers(stage, slowCount);
+  const [job, endMs] = [send('/queue/quick', 200_000), performance.now() + quickRunMs];
+  while (performance.now() < endMs) await Promise.all([producer.request(job), pause(quickPauseMs)]);
+  const closed = slow.filter(({ socket }) => !socket.isHeard).length;
+  const note = `${quick.messages} jobs${isTroubled ? `, ${closed} of ${slow.length} slow workers closed` : ''}`;
+  return { pace: (1000 * quick.messages) / quickRunMs, note, isFault: closed > 0 };
+};
+
+const quietTopicCount = 40;
+const quietMessages = 10_000;
+
+/** Sends messages to the topic until the node has output that the socket of its subscriber does not take. */
+async function fillSocket(stage: Stage, producer: StageClient, topic: string): Promise<void> {
+  const messages = send(topic, 50_000).repeat(2);
+  while (!(await stage.explain(topic)).includes('slow-socket')) if (!(await producer.request(messages))) return;
+}
+
+/**
+ * Sixteen subscribers read a busy topic, and get 56 KB together between two messages of 100 bytes for quiet topics. The trouble:
+ * their 40 subscribers have stopped reading, and their sockets are full.
+ */
+const quietTopics: Pair = async (stage, isTroubled) => {
+  const readers = await stage.subscribe(16, subscribe('/topic/busy'));
+  const producer = await stage.connect();
+  if (readers.length < 16 || producer === null) return { pace: 0, note: 'refused', isFault: true };
+  for (let i = 0; i < quietTopicCount; i++) {
+    const [subscriber] = await stage.subscribe(1, subscribe(`/topic/quiet.${i}`));
+    if (!isTroubled || subscriber === undefined) continue;
+    subscriber.socket.pause();
+    await fillSocket(stage, producer, `/topic/quiet.${i}`);
+  }
+  const [busy, startMs] = [send('/topic/busy', 3400), performance.now()];
+  let sent = 0;
+  while (sent < quietMessages && (await producer.request(busy + send(`/topic/quiet.${sent % quietTopicCount}`, 100))))
+    sent++;
+  const pace = (1000 * received(readers)) / (performance.now() - startMs);
+  const note = `${sent} of ${quietMessages} quiet messages${producer.error === null ? '' : ` (${producer.error})`}`;
+  return { pace, note, isFault: sent < quietMessages || readers.some(({ isClosed }) => isClosed) };
+};
+
+export const pairs: Readonly<Record<string, Pair>> = { 'quick-worker': quickWorker, 'quiet-topics': quietTopics };
+
+/** Returns the result of the run with the trouble, with the faults of both runs. */
+export async function runPair(pair: Pair, trial: Omit<Trial, 'loads'>): Promise<TrialResult> {
+  const runOnce = async (isTroubled: boolean): Promise<TrialResult & { readonly pace: number }> => {
+    let pace = 0;
+    const run = async (stage: Stage): Promise<Outcome> => {
+      const outcome = await pair(stage, isTroubled, trial.mebibytes);
+      pace = outcome.pace;
+      return outcome;
+    };
+    const result = await runTrial({ ...trial, loads: [{ run }] });
+    return { ...result, pace };
+  };
+  const calm = await runOnce(false);
+  const troubled = await runOnce(true);
+  const faults = [...calm.faults.map((fault) => `calm: ${fault}`), ...troubled.faults];
+  if (troubled.pace < paceShareMin * calm.pace) faults.push('the neighbour has lost its pace');
+  const paces = `${troubled.pace.toFixed(1)} messages a second, calm ${calm.pace.toFixed(1)}`;
+  return { ...troubled, notes: [paces, ...troubled.notes], faults };
+}
