@@ -20,15 +20,16 @@ export class ImitatedNamespace {
   readonly release: string;
   readonly stores: Stores = new Map();
   /** The only image that the registry has. */
-  readonly #image: string;
+  readonly image: string;
   readonly #pods = new Map<number, ImitatedPod>();
+  readonly #idlePods = new Map<string, ImitatedPod>();
   #template: IPodSpec | null = null;
   #crash: string | null = null;
 
   private constructor(hosts: PrivateHosts, release: string, image: string) {
     this.hosts = hosts;
     this.release = release;
-    this.#image = image;
+    this.image = image;
   }
 
   static async create(directory: string, release: string, image: string): Promise<ImitatedNamespace> {
@@ -36,9 +37,18 @@ export class ImitatedNamespace {
   }
 
   pod(name: string): ImitatedPod {
-    const pod = [...this.#pods.values()].find((one) => one.name === name);
+    const pod = this.#idlePods.get(name) ?? [...this.#pods.values()].find((one) => one.name === name);
     if (pod === undefined) throw new Error(`there is no pod ${name}`);
     return pod;
+  }
+
+  /** Adds a pod that only waits for `kubectl exec`. */
+  addIdlePod(name: string, image: string): void {
+    this.#idlePods.set(name, this.#createPod('job', name, { containers: [{ name, image }] }));
+  }
+
+  deleteIdlePod(name: string): void {
+    if (!this.#idlePods.delete(name)) throw new Error(`there is no pod ${name}`);
   }
 
   store(name: string, values: Readonly<Record<string, string>>): void {
@@ -99,7 +109,7 @@ export class ImitatedNamespace {
 
   #createPod(host: string, name: string, spec: IPodSpec): ImitatedPod {
     for (const container of [...spec.containers, ...(spec.initContainers ?? [])])
-      if (container.image !== this.#image)
+      if (container.image !== this.image)
         throw new Error(`container ${container.name} has the image ${container.image}`);
     return new ImitatedPod(this.hosts, host, name, spec, this.stores);
   }

@@ -30,6 +30,12 @@ const options = {
   selector: { type: 'string' },
   container: { type: 'string' },
   stdin: { type: 'boolean' },
+  image: { type: 'string' },
+  restart: { type: 'string' },
+  command: { type: 'boolean' },
+  for: { type: 'string' },
+  timeout: { type: 'string' },
+  now: { type: 'boolean' },
 } as const;
 
 interface Call {
@@ -79,6 +85,10 @@ async function kubectl(namespace: ImitatedNamespace, { directory, args, input }:
     if (code !== 0) throw new Error(`exit code ${code}: ${stdout}${stderr}`);
     return stdout;
   }
+  if (verb === 'run' && values.command === true) {
+    namespace.addIdlePod(pod, values.image!);
+    return '';
+  }
   const name = `Secret/${positionals.at(-1)}`;
   const { release } = namespace;
   switch ([...positionals, values.selector].join(' ').trimEnd()) {
@@ -110,6 +120,15 @@ async function kubectl(namespace: ImitatedNamespace, { directory, args, input }:
       break;
     case `delete pod app.kubernetes.io/name=${release}`:
       await namespace.replaceAll();
+      break;
+    case `get pod ${release}-0`:
+      if (values.output !== 'jsonpath={.spec.containers[0].image}') throw new Error(`${values.output} is not imitated`);
+      return namespace.image;
+    case 'wait pod restore':
+      namespace.pod('restore');
+      break;
+    case 'delete pod restore':
+      namespace.deleteIdlePod('restore');
       break;
     default:
       throw new Error(`kubectl ${args.join(' ')} is not imitated`);

@@ -26,6 +26,15 @@ function inPod(pod: string, user = 'ann'): string {
   return `kubectl exec ${pod} -- env LOCKSTEP_LOGIN=${user} LOCKSTEP_PASSCODE=PASSWORD lockstep`;
 }
 
+function undoPurge(hasTls: boolean): string {
+  const commands = printedBlock('start/containers', 'kubectl run restore').replace('lockstep-nodes', 'shop-nodes');
+  if (!hasTls) return commands;
+  const copyAuthority = printed('start/containers', 'kubectl exec tee');
+  const withTls = commands.replace(/^(kubectl exec .*) http:(\S+)/m, `${copyAuthority}\n$1 https:$2 --ca /tmp/ca.crt`);
+  // Imitated pods share /tmp with the machine.
+  return withTls.replaceAll('/tmp/', '/opt/');
+}
+
 async function followWithHelm(t: Test, hasTls: boolean): Promise<void> {
   const namespace = await ImitatedNamespace.create(t.testdir({}), 'shop', releasedImage);
   t.teardown(() => namespace.hosts.remove());
@@ -49,11 +58,7 @@ async function followWithHelm(t: Test, hasTls: boolean): Promise<void> {
   await run(`${inPod('shop-1')} send ${orders} saved`);
   await run(`${backUp} ${admin}`);
   await run(`${inPod('shop-1')} purge orders ${admin}`);
-  t.match(
-    await run(`${printed('start/containers', 'kubectl restore --only')} ${admin}`),
-    /^1 message /m,
-    'a purge is undone',
-  );
+  t.match(await run(undoPurge(hasTls)), /^1 message /m, 'a purge is undone');
 
   await namespace.loseNodes();
   t.match(await run(printedBlock('start/containers', 'restore=true')), /node shop-0 [^]* is restored/);
