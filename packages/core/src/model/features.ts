@@ -115,6 +115,8 @@ export const featureLevels = {
 
   /** Masters deliver only within the delivery bounds of the queues, and the end of a lease marks only what a node may hold. */
   deliveryBounds: 9,
+  /** The master has the replicas forget outdated duplicate ids. */
+  outdatedIds: 9,
 } as const;
 
 export type Feature = keyof typeof featureLevels;

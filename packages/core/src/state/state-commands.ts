@@ -213,6 +213,8 @@ export class StateCommands {
         return applyStreamChange(this.#state, this.#names, position, input);
       case commandType.streamRecords:
         return applyRecordChange(this.#state, position, input);
+      case commandType.forgetIds:
+        return this.#forgetIds(input);
       case commandType.lost:
         for (const lost of this.abandonParts(position)) this.#state.messages.release(lost);
         return;
@@ -222,6 +224,12 @@ export class StateCommands {
           `the command at ${position} has the unknown type ${type}`,
         );
     }
+  }
+
+  #forgetIds(input: ByteReader): void {
+    const atMs = input.number();
+    while (input.at < input.end)
+      this.#state.duplicateIds.forgetOutdated(decodeText(input.prefixed()), input.number(), atMs);
   }
 
   #startMastership(position: LogPosition, input: ByteReader): void {

@@ -2,6 +2,7 @@ import type { LogPosition } from '@lockstep/kernel';
 import type { MastershipGap } from '../../time/broker-time.ts';
 import { Expiry } from '../queues/expiry.ts';
 import { JobCorrection } from '../jobs/job-correction.ts';
+import { OutdatedIds } from '../messages/outdated-ids.ts';
 import { Schedules } from '../jobs/schedules.ts';
 import type { EdgeConnection } from '../nodes/edge-connection.ts';
 import { TimeCorrection } from './time-correction.ts';
@@ -9,8 +10,8 @@ import { TimeBroadcast } from './time-broadcast.ts';
 import type { MasterContext } from '../master-context.ts';
 
 /**
- * Runs the time-dependent work of a mastership: expiry and scheduled jobs. It also corrects times after
- * the broker's time was set.
+ * Runs the time-dependent work of a mastership: expiry, scheduled jobs and the end of duplicate ids. It also corrects
+ * times after the broker's time was set.
  */
 export class Timekeeping {
   readonly expiry: Expiry;
@@ -33,6 +34,7 @@ export class Timekeeping {
     this.#broadcast = new TimeBroadcast(context);
     this.#jobs = new JobCorrection(context);
     this.#correction = new TimeCorrection(context, this.#jobs);
+    new OutdatedIds(context, () => !this.isAdjusting).checkLater();
     if (wentBackMs + outageMs > 0) this.#handleGap(wentBackMs + outageMs);
     if (wentBackMs > 0) this.#correction.start(this.#context.now() + wentBackMs, -wentBackMs);
   }

@@ -57,6 +57,8 @@ export const commandType = {
   localImportEnd: 100,
   /** Moves the delivery bounds of queues. The first such entry enables the bounds. Needs feature level 9. */
   boundStarts: 140,
+  /** A time, and for each virtual host a number of its ids: see `DuplicateIds.forgetOutdated`. Needs feature level 9. */
+  forgetIds: 160,
 } as const;
 
 /** True for the types that store or refuse a message from another broker. */

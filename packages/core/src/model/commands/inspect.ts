@@ -49,6 +49,7 @@ const kinds: Readonly<Record<number, CommandSummary['kind']>> = {
   [commandType.settings]: 'care',
   [commandType.settingsRemovingHosts]: 'care',
   [commandType.hostRemoved]: 'care',
+  [commandType.forgetIds]: 'care',
   [commandType.link]: 'link',
   [commandType.takeOver]: 'link',
   [commandType.takeOverWithHistory]: 'link',

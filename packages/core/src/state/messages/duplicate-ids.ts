@@ -31,6 +31,9 @@ export interface DuplicateLimits {
   readonly ageMs: number;
 }
 
+/** A SEND that is on its way has an earlier time than the master, so an id is outdated only at this multiple of its age. */
+const outdatedFactor = 1.1;
+
 const noBytes = new Uint8Array(0);
 
 /**
@@ -53,6 +56,13 @@ export class DuplicateIds {
 
   get limits(): DuplicateLimits {
     return this.#limits;
+  }
+
+  /** The number of ids in all virtual hosts. */
+  get length(): number {
+    let length = 0;
+    for (const ids of this.#byHost.values()) length += ids.length;
+    return length;
   }
 
   /** Sets the limits. Excess ids are removed when the next one is added. */
@@ -119,6 +129,35 @@ export class DuplicateIds {
     this.#byHost.delete(host);
   }
 
+  /**
+   * Returns for each virtual host how many of its oldest ids are outdated at that time. It is an estimate if their
+   * times are out of order, as after an import.
+   */
+  countOutdated(atMs: number): ReadonlyMap<string, number> {
+    const counts = new Map<string, number>();
+    for (const [host, ids] of this.#byHost) {
+      if (ids.length === 0 || !this.#isOutdated(ids.oldestTimestampMs, atMs)) continue;
+      let [outdated, end] = [1, ids.length];
+      while (outdated < end) {
+        const middle = Math.floor((outdated + end) / 2);
+        if (this.#isOutdated(ids.timestampAt(middle), atMs)) outdated = middle + 1;
+        else end = middle;
+      }
+      counts.set(host, outdated);
+    }
+    return counts;
+  }
+
+  /** Forgets up to `count` of the oldest ids of a virtual host. It stops at one that is not outdated at that time. */
+  forgetOutdated(host: string, count: number, atMs: number): void {
+    const ids = this.#byHost.get(host);
+    if (ids === undefined) return;
+    const keptMin = Math.max(0, ids.length - count);
+    while (ids.length > keptMin && this.#isOutdated(ids.oldestTimestampMs, atMs)) this.#keepAtMost(ids, ids.length - 1);
+    if (ids.length === 0) this.#byHost.delete(host);
+    else ids.shrink();
+  }
+
   /** Appends an id from a snapshot, in the snapshot's order. */
   append(destination: string, id: Uint8Array, timestampMs: number): void {
     this.#setKey(destination, id, { from: 0, length: id.length });
@@ -134,6 +173,10 @@ export class DuplicateIds {
   /** The clocks of nodes may differ in either direction. False for NaN. */
   #isRecent(usedMs: number, timestampMs: number): boolean {
     return Math.abs(timestampMs - usedMs) <= this.#limits.ageMs;
+  }
+
+  #isOutdated(usedMs: number, atMs: number): boolean {
+    return Math.abs(atMs - usedMs) > outdatedFactor * this.#limits.ageMs;
   }
 
   /** NaN: the id is unknown. */

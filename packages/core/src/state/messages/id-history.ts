@@ -105,7 +105,13 @@ export class IdHistory {
 
   /** When the oldest id was used; the history must have one. */
   get oldestTimestampMs(): number {
-    return this.#chunks[0]!.timestampOf(this.#oldest - this.#base);
+    return this.timestampAt(0);
+  }
+
+  /** When the id was used that has this many older ones. */
+  timestampAt(index: number): number {
+    const offset = this.#oldest - this.#base + index;
+    return this.#chunks[Math.floor(offset / chunkLength)]!.timestampOf(offset % chunkLength);
   }
 
   /** Returns the time of the id's latest use; NaN: it is unknown. */
@@ -123,7 +129,7 @@ export class IdHistory {
   }
 
   add(key: IdKey, timestampMs: number): void {
-    if (this.length * 2 >= this.#buckets.length) this.#grow();
+    if (this.length * 2 >= this.#buckets.length) this.#rehash(this.#buckets.length * 2);
     const chunks = this.#chunks;
     if (this.#next - this.#base === chunks.length * chunkLength)
       chunks.push(new IdChunk(chunks.at(-1)?.startOf(chunkLength) ?? firstChunkBytes));
@@ -147,8 +153,15 @@ export class IdHistory {
     return { chunks: this.#chunks.slice(), head: this.#oldest - this.#base, length: this.length };
   }
 
-  #grow(): void {
-    const buckets = (this.#buckets = new Float64Array(this.#buckets.length * 2));
+  /** Frees the buckets that were needed for forgotten ids. */
+  shrink(): void {
+    let count = this.#buckets.length;
+    while (count > bucketsMin && count > 8 * this.length) count /= 2;
+    if (count < this.#buckets.length) this.#rehash(count);
+  }
+
+  #rehash(bucketCount: number): void {
+    const buckets = (this.#buckets = new Float64Array(bucketCount));
     for (let offset = (this.#oldest - this.#base) | 0; offset < this.#next - this.#base; offset++) {
       const { numbers } = this.#chunks[Math.floor(offset / chunkLength)]!;
       const at = (offset % chunkLength) * FIELDS;

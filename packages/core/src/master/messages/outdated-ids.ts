@@ -1,0 +1,75 @@
+import { encodeText } from '@lockstep/kernel';
+
+import { commandType, commandVersion } from '../../model/commands/format.ts';
+import { hasFeature } from '../../model/features.ts';
+import type { MasterPorts } from '../master-ports.ts';
+
+const checkMs = 5000;
+/** Outdated ids may take this much memory, as a part of `limits.indexBytes`, or be as many as one virtual host has. */
+const indexShare = 1 / 8;
+/** Forgetting this many takes a few milliseconds. */
+const forgottenAtOnceMax = 250_000;
+
+/**
+ * Bounds the duplicate ids that are past their age, for all virtual hosts together (ADR 0060). No SEND needs them, but
+ * `restore` finds by them what producers have sent again.
+ */
+export class OutdatedIds {
+  readonly #ports: MasterPorts;
+  readonly #isTimeSettled: () => boolean;
+  /** Position of the last proposed command. */
+  #through = 0;
+
+  /** `isTimeSettled`: whether the log has the age that goes with the broker's present time. */
+  constructor(ports: MasterPorts, isTimeSettled: () => boolean) {
+    this.#ports = ports;
+    this.#isTimeSettled = isTimeSettled;
+  }
+
+  /** Starts the periodic check, which ends with the mastership's timers. */
+  checkLater(): void {
+    this.#ports.timers.afterAligned(checkMs, () => {
+      this.#check();
+      this.checkLater();
+    });
+  }
+
+  #check(): void {
+    const { state, options, proposer, now } = this.#ports;
+    const ids = state.duplicateIds;
+    const { length, limits } = ids;
+    if (length <= limits.idsMax || state.applied < this.#through) return;
+    if (!hasFeature(options, 'outdatedIds') || !this.#isTimeSettled()) return;
+    const affordable = (indexShare * options.indexBytesMax * length) / state.costs.duplicateIdBytes;
+    const atMs = now();
+    const excess = findExcess(ids.countOutdated(atMs), Math.max(limits.idsMax, affordable));
+    if (excess.size === 0) return;
+    const position = proposer.proposeOne((out) => {
+      out.byte(commandVersion);
+      out.byte(commandType.forgetIds);
+      out.number(atMs);
+      let left = forgottenAtOnceMax;
+      for (const [host, count] of excess) {
+        out.prefixed(encodeText(host));
+        out.number(Math.min(left, count));
+        if ((left -= count) <= 0) break;
+      }
+    });
+    this.#through = position ?? 0;
+  }
+}
+
+/**
+ * Returns how many ids each host must lose, so that `totalMax` are left. The hosts with the most lose them, because a busy
+ * host must not displace the ids of a quiet one. For example, hosts with 10, 70 and 90 ids keep 10, 45 and 45 of 100.
+ */
+function findExcess(counts: ReadonlyMap<string, number>, totalMax: number): ReadonlyMap<string, number> {
+  const excess = new Map<string, number>();
+  let [room, hosts] = [totalMax, counts.size];
+  for (const [host, count] of [...counts].sort(([, one], [, other]) => one - other)) {
+    const kept = Math.min(count, Math.floor(room / hosts--));
+    room -= kept;
+    if (kept < count) excess.set(host, count - kept);
+  }
+  return excess;
+}
