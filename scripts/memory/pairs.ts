@@ -19,7 +19,7 @@ const paceShareMin = 0.5;
 
 const slowJobMs = 20_000;
 const quickRunMs = 45_000;
-/** Both runs offer the same jobs, so that the speed of the disk does not decide. */
+/** Both runs offer the same jobs, so that the speed of the machine does not decide. */
 const quickPauseMs = 50;
 
 /** Starts workers that read nothing during a job. */
@@ -42,23 +42,29 @@ async function startSlowWorkers(stage: Stage, count: number): Promise<readonly S
 
 /** A quick worker takes jobs of 200 KB. The trouble: workers of another queue do not read during jobs of 2 MB. */
 const quickWorker: Pair = async (stage, isTroubled, mebibytes) => {
-  const [quick] = await stage.subscribe(1, subscribe('/queue/quick', 'ack:client-individual', 'prefetch-count:1'));
+  const [quick] = await stage.subscribe(1, subscribe('/queue/quick', 'ack:client-individual', 'prefetch-count:4'));
   const producer = await stage.connect();
   if (quick === undefined || producer === null) return { pace: 0, note: 'refused', isFault: true };
   acknowledgeAll(quick);
   // With 512 MiB, 40 of them empty the node's pool, but only if the kernel takes little of their output.
   const slowCount = isTroubled ? Math.ceil(mebibytes / 8) : 0;
-  await stage.produce(6 * slowCount, 4, () => send('/queue/slow', 2_000_000));
+  await stage.produce(5 * slowCount, 4, () => send('/queue/slow', 2_000_000));
   const slow = await startSlowWorkers(stage, slowCount);
   const [job, endMs] = [send('/queue/quick', 200_000), performance.now() + quickRunMs];
-  while (performance.now() < endMs) await Promise.all([producer.request(job), pause(quickPauseMs)]);
+  let sent = 0;
+  for (; performance.now() < endMs; sent++) {
+    producer.socket.say(job);
+    await pause(quickPauseMs);
+  }
   const closed = slow.filter(({ socket }) => !socket.isHeard).length;
-  const note = `${quick.messages} jobs${isTroubled ? `, ${closed} of ${slow.length} slow workers closed` : ''}`;
+  const note = `${quick.messages} of ${sent} jobs${isTroubled ? `, ${closed} of ${slow.length} slow workers closed` : ''}`;
   return { pace: (1000 * quick.messages) / quickRunMs, note, isFault: closed > 0 };
 };
 
 const quietTopicCount = 40;
 const quietMessages = 10_000;
+/** See `quickPauseMs`. */
+const quietPauseMs = 5;
 
 /** Sends messages to the topic until the node has output that the socket of its subscriber does not take. */
 async function fillSocket(stage: Stage, producer: StageClient, topic: string): Promise<void> {
@@ -82,8 +88,11 @@ const quietTopics: Pair = async (stage, isTroubled) => {
   }
   const [busy, startMs] = [send('/topic/busy', 3400), performance.now()];
   let sent = 0;
-  while (sent < quietMessages && (await producer.request(busy + send(`/topic/quiet.${sent % quietTopicCount}`, 100))))
-    sent++;
+  for (; sent < quietMessages; sent++) {
+    const frames = busy + send(`/topic/quiet.${sent % quietTopicCount}`, 100);
+    const [isConfirmed] = await Promise.all([producer.request(frames), pause(quietPauseMs)]);
+    if (!isConfirmed) break;
+  }
   const pace = (1000 * received(readers)) / (performance.now() - startMs);
   const note = `${sent} of ${quietMessages} quiet messages${producer.error === null ? '' : ` (${producer.error})`}`;
   return { pace, note, isFault: sent < quietMessages || readers.some(({ isClosed }) => isClosed) };
