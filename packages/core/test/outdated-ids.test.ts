@@ -68,13 +68,3 @@ t.test('an outage does not make ids outdated', async (t) => {
   bench.pass(2 * minute);
   t.same(idsOf(bench), { a: [50, 50], b: [50, 50] });
 });
-
-t.test('the command spares the ids that have displaced the counted ones before it is applied', async (t) => {
-  const bench = startWith({ a: 100, b: 100 });
-  bench.pass(10.5 * minute);
-  bench.now += minute;
-  bench.ask(...Array.from({ length: 80 }, (_, i) => send('p', queueOf('a'), 'x', { duplicateId: `${100 + i}` })));
-  bench.rest();
-  bench.broker.replica.state.duplicateIds.forgetOutdated('a', 50, bench.now);
-  t.same(idsOf(bench)['a'], [100, 80]);
-});

@@ -27,8 +27,8 @@ export interface MastershipStart {
  */
 export class ReplicatedState {
   /**
-   * Called when the state gets a new queue, a declaration, a shared record or its only expiring message. Each may give a
-   * part of the master work. Not part of the replicated state.
+   * Called when the state gets a new queue, a declaration, a shared record, its only expiring message, or duplicate ids
+   * in a second virtual host. Each may give a part of the master work. Not part of the replicated state.
    */
   onRareChange: (() => void) | null = null;
   /** See `BrokerOptions.onFirstDestroyed`. Not part of the replicated state. */
@@ -59,7 +59,7 @@ export class ReplicatedState {
   readonly temporaryQueues: TemporaryQueues = new TemporaryQueues(this.messages);
   readonly transactions: TransactionParts = new TransactionParts(this.messages);
   readonly copies: PendingCopies = new PendingCopies(this.messages);
-  readonly duplicateIds: DuplicateIds = new DuplicateIds(this.costs);
+  readonly duplicateIds: DuplicateIds = new DuplicateIds(this.costs, () => this.onRareChange?.());
   readonly settings: SettingsHistory = new SettingsHistory();
   /** The virtual hosts that were removed last, oldest first, each with the position of its latest removal. */
   readonly hostRemovals: Map<string, number> = new Map();

@@ -44,6 +44,20 @@ t.test('the ids are those of a plain list, across chunks, growth and forgetting'
   t.doesNotThrow(() => fc.assert(property, { numRuns: 12 }));
 });
 
+t.test('forgetting outdated ids keeps the others known, also in a smaller table', async (t) => {
+  const costs = new CostAccount();
+  const ids = new DuplicateIds(costs);
+  ids.limit({ idsMax: 5000, ageMs });
+  const sent = (i: number): StoredDuplicateId => ({ destination: '/queue@shop/a', id: `${i}`, timestampMs: i });
+  for (let i = 0; i < 5000; i++) ids.admit(sent(i));
+  t.same([...ids.countOutdated(5800)], [['shop', 4810]]);
+  ids.forgetOutdated('shop', Infinity, 5800);
+  const known = Array.from({ length: 5000 }, (_, i) => i).filter((i) => ids.isDuplicate(sent(i)));
+  t.same([known.length, known[0], ids.admit(sent(5000)), ids.admit(sent(5000))], [190, 4810, true, false]);
+  ids.forgetOutdated('shop', Infinity, 10_000);
+  t.same([ids.capture(), costs.duplicateIdBytes], [[], 0]);
+});
+
 t.test('two ids with the same hash are different ids', async (t) => {
   const [destination, byHash] = ['/queue/a', new Map<number, number>()];
   const bytes = new Uint8Array(8);

@@ -19,6 +19,7 @@ export class OutdatedIds {
   readonly #isTimeSettled: () => boolean;
   /** Position of the last proposed command. */
   #through = 0;
+  #isTimerSet = false;
 
   /** `isTimeSettled`: whether the log has the age that goes with the broker's present time. */
   constructor(ports: MasterPorts, isTimeSettled: () => boolean) {
@@ -26,11 +27,19 @@ export class OutdatedIds {
     this.#isTimeSettled = isTimeSettled;
   }
 
-  /** Starts the periodic check, which ends with the mastership's timers. */
-  checkLater(): void {
+  /** The ids of a single host never exceed the bound. See `ReplicatedState.onRareChange` for the second one. */
+  get needsTimer(): boolean {
+    return !this.#isTimerSet && this.#ports.state.duplicateIds.hasSeveralHosts;
+  }
+
+  /** Starts the periodic check if it is needed. */
+  setTimer(): void {
+    if (!this.needsTimer) return;
+    this.#isTimerSet = true;
     this.#ports.timers.afterAligned(checkMs, () => {
+      this.#isTimerSet = false;
       this.#check();
-      this.checkLater();
+      this.setTimer();
     });
   }
 

@@ -19,6 +19,7 @@ export class Timekeeping {
   readonly #broadcast: TimeBroadcast;
   readonly #jobs: JobCorrection;
   readonly #correction: TimeCorrection;
+  readonly #outdatedIds: OutdatedIds;
   readonly #context: MasterContext;
   /** Total of all changes by which the time was set, milliseconds. */
   #offsetMs = 0;
@@ -34,7 +35,8 @@ export class Timekeeping {
     this.#broadcast = new TimeBroadcast(context);
     this.#jobs = new JobCorrection(context);
     this.#correction = new TimeCorrection(context, this.#jobs);
-    new OutdatedIds(context, () => !this.isAdjusting).checkLater();
+    this.#outdatedIds = new OutdatedIds(context, () => !this.isAdjusting);
+    this.#outdatedIds.setTimer();
     if (wentBackMs + outageMs > 0) this.#handleGap(wentBackMs + outageMs);
     if (wentBackMs > 0) this.#correction.start(this.#context.now() + wentBackMs, -wentBackMs);
   }
@@ -93,10 +95,11 @@ export class Timekeeping {
   }
 
   get hasWork(): boolean {
-    return this.#mustLogStart;
+    return this.#mustLogStart || this.#outdatedIds.needsTimer;
   }
 
   flush(): void {
+    this.#outdatedIds.setTimer();
     if (this.#mustLogStart) this.#mustLogStart = this.#context.starts.propose(this.#context.now()) === null;
   }
 

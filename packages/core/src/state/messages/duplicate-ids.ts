@@ -44,18 +44,25 @@ export class DuplicateIds {
   #limits: DuplicateLimits = { idsMax: 0, ageMs: 0 };
   readonly #byHost = new Map<string, IdHistory>();
   readonly #costs: CostAccount;
+  readonly #onSecondHost: () => void;
   /** The id of the present call. */
   readonly #key: IdKey = { destination: '', bytes: noBytes, from: 0, length: 0, hash: 0 };
   /** What follows from the destination of `#key`. Consecutive ids mostly have the same one. */
   #host = hostOf('');
   #destinationHash = hashOfName('');
 
-  constructor(costs: CostAccount) {
+  /** `onSecondHost`: called when `hasSeveralHosts` becomes true. */
+  constructor(costs: CostAccount, onSecondHost: () => void = () => {}) {
     this.#costs = costs;
+    this.#onSecondHost = onSecondHost;
   }
 
   get limits(): DuplicateLimits {
     return this.#limits;
+  }
+
+  get hasSeveralHosts(): boolean {
+    return this.#byHost.size > 1;
   }
 
   /** The number of ids in all virtual hosts. */
@@ -201,7 +208,9 @@ export class DuplicateIds {
 
   #openHistory(): IdHistory {
     let ids = this.#byHost.get(this.#host);
-    if (ids === undefined) this.#byHost.set(this.#host, (ids = new IdHistory()));
+    if (ids !== undefined) return ids;
+    this.#byHost.set(this.#host, (ids = new IdHistory()));
+    if (this.#byHost.size === 2) this.#onSecondHost();
     return ids;
   }
 
