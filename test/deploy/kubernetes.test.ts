@@ -91,7 +91,7 @@ if (!isShortRun)
     t.match(await run(printed('start/containers', 'kubectl exec status')), 'master');
     await run(`${inPod('lockstep-1')} send tcp://lockstep:61613 /queue/orders kept`);
     await run(printedBlock('start/containers', 'kubectl rollout restart'));
-    await run(printedBlock('start/containers', 'kubectl delete pod'));
+    await run(printedBlock('start/containers', 'kubectl delete pod --selector'));
     await namespace.ready();
     t.equal(await run(`${inPod('lockstep-2', 'bob')} receive tcp://lockstep:61613 /queue/orders`), 'kept\n');
   });
