@@ -89,6 +89,7 @@ const sampleRequests: readonly (readonly [operation: string, path?: string | und
   ['POST /api/v1/links/{name}/pause', '/api/v1/links/far/pause'],
   ['POST /api/v1/links/{name}/resume', '/api/v1/links/far/resume'],
   ['POST /api/v1/links/{name}/release', '/api/v1/links/far/release'],
+  ['POST /api/v1/backlogs/{broker}/hand-over', '/api/v1/backlogs/lost/hand-over'],
   ['DELETE /api/v1/backlogs/{broker}', '/api/v1/backlogs/lost'],
   ['DELETE /api/v1/backlogs/{broker}/oversized', '/api/v1/backlogs/lost/oversized'],
   ['DELETE /api/v1/connections/{id}', '/api/v1/connections/none'],

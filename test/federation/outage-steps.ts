@@ -1,6 +1,7 @@
 /** What the tests of outages do with real brokers. */
 import type { Alarm } from '@lockstep/node';
 
+import { lockstep } from '../harness/program-runs.ts';
 import { RawClient } from '../harness/raw-client.ts';
 import { until } from '../harness/until.ts';
 import type { Network } from './network.ts';
@@ -92,4 +93,11 @@ export async function alarmOf(network: Network, broker: string, code: string): P
     const answer = (await network.ask(broker, '/api/v1/alarms')) as readonly Alarm[] | null;
     return answer?.find((alarm) => alarm.code === code) ?? null;
   });
+}
+
+/** Runs a command at a broker's first node, and resolves with its output in one line. */
+export async function run(network: Network, broker: string, ...args: readonly string[]): Promise<string> {
+  const admin = `127.0.0.1:${network.broker(broker).nodes[0]!.adminPort}`;
+  const { stdout, stderr } = await lockstep(...args, '--admin', admin);
+  return (stdout + stderr).replaceAll(/\s+/g, ' ');
 }

@@ -4,11 +4,10 @@ import { join } from 'node:path';
 
 import t from 'tap';
 
-import { lockstep } from '../harness/program-runs.ts';
 import { RawClient } from '../harness/raw-client.ts';
 import { until } from '../harness/until.ts';
 import { Network } from './network.ts';
-import { alarmOf, bodiesOf, cut, numbered, send, subscribe, subscribeFor } from './outage-steps.ts';
+import { alarmOf, bodiesOf, cut, numbered, run, send, subscribe, subscribeFor } from './outage-steps.ts';
 
 const journal = { hardLimitBytes: '8MiB', segmentBytes: '1MiB' };
 const destinations = [{ match: '/queue/billing', topics: ['/topic/orders'] }];
@@ -18,12 +17,6 @@ const network = await Network.start([
 ]);
 t.teardown(async () => network.stop(!t.passing()));
 const [hub, branch] = [network.port('hub'), network.port('branch')];
-
-async function run(broker: string, ...args: readonly string[]): Promise<string> {
-  const admin = `127.0.0.1:${network.broker(broker).nodes[0]!.adminPort}`;
-  const { stdout, stderr } = await lockstep(...args, '--admin', admin);
-  return (stdout + stderr).replaceAll(/\s+/g, ' ');
-}
 
 t.test('both ends stop at their share, serve their queues, and drain', async (t) => {
   const atHub = await subscribeFor(network, 'hub', '/topic/up', ['branch']);
@@ -35,7 +28,7 @@ t.test('both ends stop at their share, serve their queues, and drain', async (t)
   t.ok(down.confirmed.length > 190 && down.confirmed.length < 210, `${down.confirmed.length} messages are half`);
   t.equal((await send(hub, '/queue/local', numbered('l', 20), 20_000)).refusal, null);
   t.match(await alarmOf(network, 'hub', 'forwards-full'), { severity: 'critical', remedy: /links discard/ });
-  t.match(await run('hub', 'explain', '/topic/down'), 'have reached their share of journal.hardLimitBytes');
+  t.match(await run(network, 'hub', 'explain', '/topic/down'), 'have reached their share of journal.hardLimitBytes');
 
   heal();
   await until(
@@ -66,7 +59,7 @@ t.test('a group waits for the job of a draining worker at another broker', async
   draining.say('UNSUBSCRIBE\nid:1\ndrain:true\nreceipt:d\n\n\0');
   await until(
     'the hub to know',
-    async () => (await run('hub', 'explain', '/queue/groups')) !== '' && draining.count('RECEIPT') === 2,
+    async () => (await run(network, 'hub', 'explain', '/queue/groups')) !== '' && draining.count('RECEIPT') === 2,
   );
   const other = await subscribe(hub, '/queue/groups');
   sendJob('g', 'second');
@@ -90,7 +83,7 @@ t.test('a branch that starts once without its volume is served, and later gets i
     reason: /broker branch has connected as an unrelated cluster.* 200 messages/,
     remedy: /former data directory.*`lockstep links discard branch`/,
   });
-  t.match(await run('hub', 'links'), 'unrelated cluster');
+  t.match(await run(network, 'hub', 'links'), 'unrelated cluster');
   const stranger = await subscribe(branch, '/topic/news');
   await until('a new message', async () => {
     await send(hub, '/topic/news', ['probe']);
@@ -108,8 +101,28 @@ t.test('a branch that starts once without its volume is served, and later gets i
   t.same(await network.ask('hub', '/api/v1/backlogs'), []);
 });
 
+t.test('a branch that starts without its volume while nothing waits for it raises an alarm', async (t) => {
+  const cluster = network.broker('branch');
+  const node = cluster.nodes[0]!;
+  const volume = `${node.data}.volume`;
+  await subscribeFor(network, 'branch', '/topic/quiet', ['hub']);
+  await cluster.kill(node, 'SIGTERM');
+  renameSync(node.data, volume);
+  cluster.revive(node);
+  t.match(await alarmOf(network, 'hub', 'subscriptions-ended'), {
+    about: 'branch',
+    reason: /its former durable subscriptions to \d+ topics have ended here/,
+  });
+  await cluster.kill(node, 'SIGTERM');
+  rmSync(node.data, { recursive: true });
+  renameSync(volume, node.data);
+  cluster.revive(node);
+  await cluster.settled();
+  await network.linked('branch');
+});
+
 t.test('the preview of a filter counts the backlog that it destroys, and warns of others', async (t) => {
-  await run('branch', 'settings', 'adopt', '--yes');
+  await run(network, 'branch', 'settings', 'adopt', '--yes');
   const cluster = network.broker('branch');
   await cluster.configure(JSON.stringify({ journal }));
   await cluster.reload(cluster.nodes[0]!);
@@ -120,7 +133,7 @@ t.test('the preview of a filter counts the backlog that it destroys, and warns o
   const { uri } = (await network.links('branch'))[0]!;
   const preview = async (include: readonly string[]): Promise<string> => {
     writeFileSync(file, JSON.stringify({ links: [{ name: 'hub', uri, duplex: true, include }] }));
-    return run('branch', 'settings', 'diff', file);
+    return run(network, 'branch', 'settings', 'diff', file);
   };
   const narrow = await preview(['/queue/>', '/topic/up']);
   t.match(narrow, '1 queue changes, 0 connected clients lose access, 500 messages are destroyed');

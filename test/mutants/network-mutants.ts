@@ -134,8 +134,8 @@ export const networkMutants: readonly NetworkMutant[] = [
     'a link does not return to the topic messages that it has passed over',
     { ...outages, shape: 'ring' },
     {
-      file: 'federation/build/src/master/forward-reader.js',
-      from: 'cursor.from = Math.min(cursor.from, first.position);',
+      file: 'federation/build/src/master/forward-cursor.js',
+      from: 'this.from = Math.min(this.from, first.position);',
       to: ';',
     },
   ),

@@ -40,6 +40,7 @@ export const auditedActions: Readonly<Record<string, string>> = {
   'POST /api/v1/links/:name/pause': 'pause-link',
   'POST /api/v1/links/:name/resume': 'resume-link',
   'POST /api/v1/links/:name/release': 'release-link',
+  'POST /api/v1/backlogs/:broker/hand-over': 'hand-over-backlog',
   'DELETE /api/v1/backlogs/:broker': 'discard-backlog',
   'DELETE /api/v1/backlogs/:broker/oversized': 'discard-oversized',
   'POST /api/v1/members': 'add-member',

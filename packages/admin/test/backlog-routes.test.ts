@@ -13,6 +13,8 @@ t.test('what waits for a broker that is away can be listed and deleted', async (
   t.equal(node.asked.pop(), 'discard nice');
   t.same((await server.inject({ method: 'DELETE', url: `${url}/oversized` })).json(), { done: true, messages: 1 });
   t.equal(node.asked.pop(), 'discard oversized nice');
+  t.same((await server.inject({ method: 'POST', url: `${url}/hand-over` })).json(), { done: true, topics: 1 });
+  t.equal(node.asked.pop(), 'hand over nice');
   t.equal((await server.inject({ method: 'DELETE', url, headers: { origin: 'http://evil.example' } })).statusCode, 403);
   t.equal((await server.inject({ method: 'DELETE', url: '/api/v1/backlogs/lyon' })).statusCode, 404);
   node.ready = false;

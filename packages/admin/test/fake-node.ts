@@ -312,6 +312,10 @@ export class FakeNode implements RunningNode {
         ? { done: true, messages: backlog.messages }
         : { done: false, why: 'not-found', reason: 'nothing is kept for it' };
     },
+    handOver: async (broker) => {
+      this.asked.push(`hand over ${broker}`);
+      return { done: true, topics: 1 };
+    },
     discardOversized: async (broker) => {
       this.asked.push(`discard oversized ${broker}`);
       return { done: true, messages: 1 };

@@ -154,6 +154,7 @@ export type { DeadLetterHome, ForwardingTarget, ForwardedMessage } from './links
 export type {
   ForwardPort,
   ForwardQueue,
+  LinkOverflow,
   RemoteBacklog,
   OversizedMessages,
   QueueOnLink,
@@ -171,6 +172,7 @@ export type { BoundCopy } from './state/links/replicated-link-state.ts';
 export type { InterestChange, LinkCommand, TopicBinding } from './links/link-command.ts';
 export { LinkFilter, passAll } from './links/link-filter.ts';
 export type { LinkFilterOptions } from './links/link-filter.ts';
+export type { Founding } from './links/founding.ts';
 export { LinkRoutes } from './links/link-routes.ts';
 export type { LinkExit, LinkRoute } from './links/link-routes.ts';
 export { BoundSeries } from './links/bound-series.ts';

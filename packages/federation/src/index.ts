@@ -32,6 +32,7 @@ export { faultTexts } from './link/link-fault.ts';
 export type {
   BrokerLink,
   BrokerLinksOptions,
+  FurtherLink,
   LinkRefusal,
   OversizedMessages,
   ConnectionPort,
@@ -43,3 +44,4 @@ export { MasterLinks } from './master/master-links.ts';
 export { InterestSynchronizer } from './routing/interest-synchronizer.ts';
 export { MessageRouter } from './routing/message-router.ts';
 export type { LinkCapacity } from './routing/message-router.ts';
+export type { EndedSubscriptions } from './routing/replaced-brokers.ts';

@@ -93,22 +93,22 @@ t.test('a static link gets messages without demand, except those that came from 
 
 t.test('a topic message takes the link that leads to its broker', (t) => {
   const star = routes([link('x', 'b', 0), link('y', 'c', 0)], { x: { path: ['b'] }, y: { path: ['c', 'd'] } });
-  const linkTo = (broker: string): unknown => star.linkTo({ ...message, destination: '/topic/t' }, broker, 1000)?.name;
+  const linkTo = (broker: string): unknown => star.linkTo({ ...message, destination: '/topic/t' }, broker)?.name;
   t.same(['b', 'd', 'far away'].map(linkTo), ['x', 'y', undefined]);
   t.end();
 });
 
 t.test('forwardableFor counts the credit of other brokers, and not that of the asking one', (t) => {
   const both = routes([link('x', 'b', 3), link('y', 'c', 4)], { x: { path: ['b'] }, y: { path: ['c', 'b'] } });
-  t.equal(both.forwardableFor('/queue/q', 'e', 0), 3, 'only the best route to each broker counts');
-  t.equal(both.forwardableFor('/queue/q', 'b', 0), 0);
+  t.equal(both.forwardableFor('/queue/q', 'e'), 3, 'only the best route to each broker counts');
+  t.equal(both.forwardableFor('/queue/q', 'b'), 0);
   t.end();
 });
 
 t.test('a topic message without demand takes another link to the same neighbour if the first excludes it', (t) => {
   const links = [link('queues', 'b', 1, { passes: () => false }), link('topics', 'b', 1)];
   const router = routes(links, { queues: { path: ['b'] } });
-  t.equal(router.linkTo({ ...message, destination: '/topic/ended' }, 'b', 1000)?.name, 'topics');
+  t.equal(router.linkTo({ ...message, destination: '/topic/ended' }, 'b')?.name, 'topics');
   t.end();
 });
 
@@ -124,7 +124,7 @@ t.test('no topic goes to a broker whose routes are known only in part, because i
   const links = ['/topic/t', ''].map((destination) => {
     const route = { destination, want: { credit: null, durable: true, selectors: null }, since, path: ['b', 'c'] };
     demand.applyAnnouncement('x', { isComplete: false, brokers: [{ broker: 'c', set: [route], unset: [] }] });
-    return router.linkTo({ ...message, destination: '/topic/t' }, 'c', 1000)?.name;
+    return router.linkTo({ ...message, destination: '/topic/t' }, 'c')?.name;
   });
   t.same(links, [undefined, 'x']);
   t.end();

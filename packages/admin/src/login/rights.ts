@@ -67,6 +67,7 @@ export const rights: Readonly<Record<string, Right>> = {
   'POST /api/v1/links/:name/pause': 'administer',
   'POST /api/v1/links/:name/resume': 'administer',
   'POST /api/v1/links/:name/release': 'administer',
+  'POST /api/v1/backlogs/:broker/hand-over': 'administer',
   'DELETE /api/v1/backlogs/:broker': 'administer',
   'DELETE /api/v1/backlogs/:broker/oversized': 'administer',
   'POST /api/v1/members': 'administer',

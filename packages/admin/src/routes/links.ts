@@ -20,6 +20,10 @@ const linkView: z.ZodType<LinkView> = z
     uri: z.string().nullable().describe('URI of the remote broker; null: the remote broker connects'),
     duplex: z.boolean().nullable().describe('Whether messages pass in both directions'),
     localHost: z.string().exactOptional().describe('Its virtual host here; absent: the default one'),
+    further: z
+      .array(z.object({ from: z.string().describe('The nearer broker'), to: z.string().describe('The other broker') }))
+      .exactOptional()
+      .describe('Links between other brokers behind this link, whether they are up or not'),
     drained: z
       .array(
         z.object({
@@ -75,6 +79,14 @@ const discard = {
   answers: { 200: queueAdminDone },
 };
 
+const handOver = {
+  summary: 'Give a broker that has lost its data the kept messages of the topics that it durably wants now',
+  params: inputOf({ broker: z.string().describe('Id of the broker in the list') }),
+  answers: {
+    200: z.object({ done: z.literal(true), topics: countSchema('Topics and patterns that the broker durably wants') }),
+  },
+};
+
 const discardOversized = {
   summary: 'Delete the messages of topics that are too large to reach a linked broker',
   params: inputOf({ broker: z.string().describe('Id of the broker in the alarm link-refused') }),
@@ -100,6 +112,9 @@ export function addLinkRoutes(server: TypedServer): void {
     return backlogs === null ? reply.code(503).send(noMaster('linked brokers')) : reply.send(backlogs);
   });
 
+  server.post('/api/v1/backlogs/:broker/hand-over', { schema: handOver }, async ({ params: { broker }, node }, reply) =>
+    sendOutcome(reply, await node.services.backlogs.handOver(broker), 409),
+  );
   server.delete('/api/v1/backlogs/:broker', { schema: discard }, async ({ params: { broker }, node }, reply) =>
     sendOutcome(reply, await node.services.backlogs.discard(broker), 409),
   );

@@ -59,6 +59,13 @@ function addLinkCommands(program: Command): void {
       (await import('./links.ts')).controlLink('release', link, command.optsWithGlobals<AdminFlags>()),
     );
   links
+    .command('hand-over')
+    .description('give a broker that has lost its data the kept messages of the topics that it durably wants now')
+    .argument('<broker>', 'id of the broker, as shown by `lockstep links`')
+    .action(async (broker: string, _flags: AdminFlags, command: Command) =>
+      (await import('./links.ts')).handOverBacklog(broker, command.optsWithGlobals<AdminFlags>()),
+    );
+  links
     .command('discard')
     .description('delete the messages of topics that wait for a permanently lost broker, and end its subscriptions')
     .argument('<broker>', 'id of the broker, as shown by `lockstep links`')

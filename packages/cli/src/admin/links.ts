@@ -1,6 +1,6 @@
 import { hasPrefix } from '@lockstep/kernel';
 import { describeReplaced, formatByteCount, formatDuration, formatQuantity, formatTimestamp } from '@lockstep/node';
-import type { DiscardOutcome, LinkOutcome, LinkView, RemoteBacklogView } from '@lockstep/node';
+import type { DiscardOutcome, HandOverOutcome, LinkOutcome, LinkView, RemoteBacklogView } from '@lockstep/node';
 import { CommandError, jsonText, printText, textTable } from '@lockstep/platform/program';
 
 import { adminUrlOf, askAdmin } from '../admin-client.ts';
@@ -88,6 +88,14 @@ export async function discardBacklog(
   const ended = flags.oversized === true ? '' : ', and its subscriptions here have ended';
   const deleted = `${formatQuantity(outcome.messages, 'message')} for broker ${broker} ${outcome.messages === 1 ? 'is' : 'are'} deleted${ended}`;
   printText(flags.json === true ? jsonText(outcome) : deleted);
+}
+
+/** @throws CommandError */
+export async function handOverBacklog(broker: string, flags: AdminFlags): Promise<void> {
+  const path = `/api/v1/backlogs/${encodeURIComponent(broker)}/hand-over`;
+  const outcome = (await askAdmin(adminUrlOf(flags), 'POST', path)) as Extract<HandOverOutcome, { done: true }>;
+  const text = `broker ${broker} durably wants ${formatQuantity(outcome.topics, 'topic')}, and now gets the messages that were kept of ${outcome.topics === 1 ? 'it' : 'them'}, behind newer ones. Other messages stay: \`lockstep links\` shows what is left. If the master changes meanwhile, repeat this command`;
+  printText(flags.json === true ? jsonText(outcome) : text);
 }
 
 const confirmations = {

@@ -15,6 +15,7 @@ import type { ChangeResult, Difference, FileOverride } from './answers.ts';
 import { editEntry, SettingsRefusal } from './edit-document.ts';
 import { describeExchangeChanges } from './exchange-changes.ts';
 import { describeEntries } from './file-overrides.ts';
+import { findLinkWarnings } from './link-warnings.ts';
 import { findEffect } from './find-effect.ts';
 import { explainOpenings, findOpenings } from './find-openings.ts';
 import { checkHostChanges, findHostChanges, finishRemovals } from './host-changes.ts';
@@ -142,6 +143,8 @@ async function planChange(
   );
   const { effect, missing, flows } = await findEffect(node, ports.clock, text, [before, after]);
   warnings.push(...findAccessWarnings(before.security, after.security), ...flows);
+  const isLinked = differences.length > 0 && ((await node.services.links.list()) ?? []).length > 0;
+  warnings.push(...findLinkWarnings(before, after, isLinked));
   for (const id of differences.length === 0 ? [] : missing.filter((one) => !review.missing.includes(one)))
     warnings.push(`the effect lacks the clients of node ${id}, which is too old or too busy to describe them`);
   return {

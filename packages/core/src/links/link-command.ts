@@ -32,6 +32,8 @@ export type LinkCommand<M = ForwardedMessage> =
       readonly number: number;
       readonly settled: number;
       readonly refusal: TransferRefusal | null;
+      /** It opens its lane again (`ClosedLanes`). Undefined: the sender marks no retries. Not part of the log. */
+      readonly isRetry?: boolean | undefined;
       readonly message: M;
     };
 

@@ -84,12 +84,14 @@ export interface RemoteDemandSource {
   isReachable(broker: string, host: string): boolean;
   /** True if the link towards the broker is in use or at its rate limit, and its messages are not refused. */
   isLineBusy(broker: string, host: string): boolean;
+  /** True if the link towards the broker has room, and that broker's other topics are refused, but not this one. */
+  passesRefused(topic: string, broker: string): boolean;
   /** True if the link can take a message of the queue. Otherwise `DispatchPort.handleNewCredit` follows when it can. */
   hasCredit(queue: string, link: string): boolean;
   /** Returns the link's credit for a message, or the time at which to ask again; null: the link does not take it. */
   choose(message: OfferedMessage, link: string): ChosenLinkCredit | number | null;
   /** Uses credit for a message that will be sent by the link. */
-  reserve(taken: ChosenLinkCredit, bytes: number): void;
+  reserve(taken: ChosenLinkCredit, destination: string, bytes: number): void;
   /** Returns the credit of a message that could not be sent. */
   returnCredit(taken: ChosenLinkCredit): void;
 }
@@ -141,6 +143,8 @@ export interface WaitingForward extends Omit<OfferedMessage, 'selects'> {
 export interface ForwardPort {
   /** False: members may run a version that knows no forward queues, so `drop` and `purge` must wait. */
   readonly mayRemove: boolean;
+  /** No queue has a message beyond this log position. */
+  readonly applied: number;
   queues(): readonly ForwardQueue[];
   /** Returns the first message at or after that position. */
   next(queue: string, from: number): WaitingForward | null;
@@ -246,8 +250,17 @@ export interface DispatchPort {
 /** A numbered message from another broker, with the link's decision whether to refuse it. */
 export type ReceivedTransfer = Extract<LinkCommand, { type: 'takeOver' }>;
 
+/** A full queue that has missed topic messages from links. `broker`: the neighbour that has sent the last one. */
+export interface LinkOverflow {
+  readonly queue: string;
+  readonly broker: string;
+  readonly messages: number;
+}
+
 /** Takes the messages that arrive over links. */
 export interface IncomingPort {
+  /** Those of the last ten minutes. */
+  readonly overflows: readonly LinkOverflow[];
   /** Returns the limit that a message for this broker alone would exceed now; null: none. */
   findLimit(message: { destination: string; size: number }): Refusal | null;
   /** Returns the reason for refusing a received message; null: it is accepted, unless `receiveMessage` refuses it. */
@@ -316,6 +329,8 @@ export interface LinkPort {
   propose(entry: LinkEntry): boolean;
   /** Whether an entry that opens the link's series, or binds messages to it, is proposed and not applied yet. */
   isSeriesChanging(link: string): boolean;
+  /** Counts the messages of such entries. */
+  countBinding(link: string): number;
 
   /** Connects the dispatcher to the links. `send` gets each non-stored topic message for other brokers, in order. */
   connect(remoteDemand: RemoteDemandSource, send: (unstored: UnstoredMessage) => void): void;

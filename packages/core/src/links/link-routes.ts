@@ -50,6 +50,8 @@ export const routeKeyOf = ({ kind, name, host }: Omit<LinkRoute, 'exits'>): stri
  * look like a filter.
  */
 export class LinkRoutes {
+  /** Rises with each change. */
+  version = 0;
   readonly #routes = new Map<string, LinkRoute>();
   /** By host, until the next change. */
   readonly #graphs = new Map<string, Graph>();
@@ -75,6 +77,7 @@ export class LinkRoutes {
     const known = this.#routes.get(routeKeyOf(route));
     const isGone = route.kind === 'own' && route.exits.length === 0;
     if (isGone ? known === undefined : JSON.stringify(known) === JSON.stringify(route)) return false;
+    this.version++;
     this.#graphs.clear();
     this.#routes.set(routeKeyOf(route), route);
     if (!isGone) return true;

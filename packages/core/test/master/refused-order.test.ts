@@ -1,7 +1,7 @@
 import t from 'tap';
 
 import type { ReceivedTransfer } from '../../src/links/link-port.ts';
-import { RefusedOrder } from '../../src/master/links/refused-order.ts';
+import { RefusedOrder } from '../../src/upgrade/refused-order.ts';
 
 const series = { broker: 'sender', incarnation: 1, link: 'up', opened: 1 };
 

@@ -2,7 +2,7 @@ import { DestinationPattern, hasWildcard } from '@lockstep/core';
 import { toActiveMqName } from '@lockstep/kernel';
 
 import { isTopicDemand } from '../demand/network-demand.ts';
-import { RefusedDestinations } from '../link/refused-destinations.ts';
+import { FailedSubscriptions } from './failed-subscriptions.ts';
 import type {
   BridgeAction,
   BridgedMessage,
@@ -23,7 +23,6 @@ const mebibyte = 1024 * 1024;
 /** A connection is not read while it holds more than this, or holds anything while all together hold more than that. */
 const heldBytesMax = { connection: 16 * mebibyte, all: 64 * mebibyte };
 /** The pause before a subscription that has failed is made again. */
-const failurePause = { ms: 1000, msMax: 30_000 };
 /** How often queues that are not fetched because they are full are checked for room. */
 const reviewEveryMs = 1000;
 /** A queue that has been full for this long leaves a subscription or connection that it shares with others. */
@@ -89,7 +88,7 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
   /** An estimate of what renewals have left at the remote broker, by connection. */
   readonly #returnedBytes = new Map<number, number>();
   #unread = new Set<number>();
-  readonly #failed = new RefusedDestinations(failurePause);
+  readonly #failed = new FailedSubscriptions();
   readonly #failureReasons = new Map<string, string>();
   #wanted: ReadonlyMap<string, WantedSubscription> = new Map();
   #isStale = false;
@@ -116,7 +115,7 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
       if (refusal !== null && [...this.#wanted.keys()].some((name) => covers(name, destination)))
         found.push({ destination, kind: 'full', cause: refusal.message });
     }
-    for (const { destination } of this.#failed.list(nowMs))
+    for (const destination of this.#failed.list(nowMs))
       found.push({ destination, kind: 'not-subscribed', cause: this.#failureReasons.get(destination)! });
     return found;
   }
@@ -174,7 +173,7 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
     const { held, copies, destination, state } = this.#byId.get(delivery.subscription)!;
     if (refusal === 'message') copies?.noteTooLarge(delivery);
     if (held.handleReply(delivery, refusal === 'gone' ? null : refusal, nowMs)) this.acknowledge(delivery, out);
-    if (refusal === null && state === 'open') this.#failed.resume(destination);
+    if (refusal === null && state === 'open') this.#failed.noteSuccess(destination);
   }
 
   handleRefused(id: string, reason: string, nowMs: number): void {
@@ -220,8 +219,7 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
   #review(nowMs: number): void {
     const { memory, store } = this.#options;
     for (const [queue, bytes] of memory.full) if (store.refusalOf(queue, bytes) === null) memory.full.delete(queue);
-    this.#failed.takeEnded(nowMs);
-    this.#reviewMs = Math.min(this.#failed.dueMs, memory.full.size > 0 ? nowMs + reviewEveryMs : Infinity);
+    this.#reviewMs = Math.min(this.#failed.review(nowMs), memory.full.size > 0 ? nowMs + reviewEveryMs : Infinity);
     this.#isStale = true;
   }
 
@@ -308,9 +306,9 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
   }
 
   #fail({ destination }: Subscription<M>, reason: string, nowMs: number): void {
-    this.#failed.suspend(destination, nowMs);
+    this.#failed.noteFailure(destination, nowMs);
     this.#failureReasons.set(destination, reason);
-    this.#reviewMs = Math.min(this.#reviewMs, this.#failed.dueMs);
+    this.#reviewMs = Math.min(this.#reviewMs, this.#failed.review(nowMs));
   }
 
   /** Notes what the messages that go back require of the next subscription. */
@@ -351,7 +349,7 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
     this.#isStale = false;
     for (const [destination, wanted] of this.#wanted) {
       // The previous subscription must end first.
-      if (this.#byDestination.has(destination) || this.#failed.isSuspended(destination, nowMs)) continue;
+      if (this.#byDestination.has(destination) || this.#failed.isPaused(destination, nowMs)) continue;
       if (memory.full.has(destination) || memory.stopped.has(destination)) continue;
       if (isTopicDemand(destination) || store.refusalOf(destination, 1) === null)
         this.#subscribe(destination, wanted, out);

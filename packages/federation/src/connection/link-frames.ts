@@ -86,6 +86,7 @@ export function writeLinkMessage(
     writer.header(names.series, seriesText(message.series));
     writer.number(names.number, message.number);
     writer.number(names.settled, message.settled);
+    if (message.isRetry === true) writer.header('lockstep-retry', 'true');
   }
   if (creditKey !== null) writer.header(names.account, creditKey);
   writeCarried(writer, carried);
@@ -136,7 +137,8 @@ export function readLinkMessage(frame: Frame): LinkMessage<ForwardedMessage> | n
   const number = frame.naturalNumber('lockstep-number');
   const settled = frame.naturalNumber('lockstep-settled');
   if (series === null || number === null || settled === null) return null;
-  return { type: 'handOver', series, number, settled, creditKey, message };
+  const transfer = { type: 'handOver', series, number, settled, creditKey, message } as const;
+  return frame.header('lockstep-retry') === 'true' ? { ...transfer, isRetry: true } : transfer;
 }
 
 /**

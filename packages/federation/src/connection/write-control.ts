@@ -213,6 +213,7 @@ function readMessage(fields: Fields): ControlMessage | null {
         ...(fields['closesAccounts'] === true ? { closesCredit: true } : {}),
         ...(fields['takesParts'] === true ? { takesParts: true } : {}),
         ...(fields['knowsCollectors'] === true ? { knowsCollectors: true } : {}),
+        ...(fields['holdsLanes'] === true ? { holdsLanes: true } : {}),
         ...(fields['formerClaims'] === undefined ? {} : { formerClaims: readFormerClaims(fields['formerClaims']) }),
         ...(fields['filter'] === undefined ? {} : { filter: readFilter(fields['filter']) }),
         ...(bytesPerSecondMax === undefined ? {} : { bytesPerSecondMax: readPositive(bytesPerSecondMax) }),

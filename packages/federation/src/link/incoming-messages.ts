@@ -70,9 +70,10 @@ export class IncomingMessages<M> {
     this.pump(nowMs, out);
   }
 
-  /** Returns false if the remote broker has not begun this series. */
+  /** Returns false if the remote broker has not begun this series. `holdsLanes`: see `LinkHello`. */
   receiveTransfer(
-    { series, number, settled, creditKey, message }: HandOver<M>,
+    { series, number, settled, creditKey, isRetry: isMarked = false, message }: HandOver<M>,
+    holdsLanes: boolean,
     nowMs: number,
     out: LinkAction<M>[],
   ): boolean {
@@ -81,7 +82,8 @@ export class IncomingMessages<M> {
     if (!this.#isWaiting) this.#lastProgressMs = nowMs;
     this.#proposedUpTo = Math.max(this.#proposedUpTo, number);
     const refusal = this.#store.refusalFor(message);
-    out.push({ type: 'propose', command: { type: 'takeOver', series, number, settled, refusal, message } });
+    const isRetry = holdsLanes ? isMarked : undefined;
+    out.push({ type: 'propose', command: { type: 'takeOver', series, number, settled, refusal, isRetry, message } });
     return true;
   }
 

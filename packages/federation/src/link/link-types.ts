@@ -29,7 +29,7 @@ export interface LinkOptions {
   /** Bytes of stored messages that may be in flight however slow the line is. Absent: see `SendWindow`. */
   readonly windowBytesMin?: number;
   readonly reconnect: ReconnectDelay;
-  /** How long the link sends nothing for a destination after the remote broker has refused it. */
+  /** How long the link sends nothing of a lane after the remote broker has refused it. */
   readonly refusalPause: ReconnectDelay;
   /** Time between the parts of an announcement, and the shortest between two for which no message waits. */
   readonly announceEveryMs: number;
@@ -48,6 +48,8 @@ export interface LinkStore<M> extends SendingStore, ReceivingStore<M> {
    * them; otherwise at least for those whose capacity has changed since the last call.
    */
   availableCredit(all: boolean): Iterable<AvailableCredit>;
+  /** Counts the messages whose binding to the link is proposed, and not applied yet. */
+  countBinding(): number;
   /** Whether topic messages are bound to the link that have not taken another route yet, and there is one. */
   canReroute(): boolean;
   /** Whether the broker has the memory for this announcement of the remote broker. */

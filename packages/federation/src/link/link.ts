@@ -9,15 +9,15 @@ import type { NetworkDemand } from '../demand/network-demand.ts';
 import type { LinkCapacity } from '../routing/message-router.ts';
 import type { LinkAction, LinkHello, LinkMessage } from './messages.ts';
 import { checkAction } from './check-action.ts';
+import { HeldLanes, unaddressed } from './held-lanes.ts';
+import type { Lane } from './held-lanes.ts';
 import { IncomingMessages } from './incoming-messages.ts';
 import { checkIncarnation, faultTexts } from './link-fault.ts';
 import type { LinkFault } from './link-fault.ts';
 import type { LinkDetails, LinkInput, LinkOptions, LinkPhase, LinkStore } from './link-types.ts';
-import { OutgoingMessages } from './outgoing-messages.ts';
+import { addresseesOf, OutgoingMessages } from './outgoing-messages.ts';
 import { RateLimit } from './send-window.ts';
 import { ReconnectTimer } from './reconnect-timer.ts';
-import { RefusedDestinations } from './refused-destinations.ts';
-import type { RefusedDestination } from './refused-destinations.ts';
 import type { SendWindow } from './send-window.ts';
 
 /**
@@ -26,6 +26,7 @@ import type { SendWindow } from './send-window.ts';
  * sides have committed.
  */
 export class Link<M> implements LinkCapacity {
+  readonly lanes: HeldLanes;
   readonly #options: LinkOptions;
   readonly #demand: NetworkDemand;
   readonly #store: LinkStore<M>;
@@ -33,7 +34,6 @@ export class Link<M> implements LinkCapacity {
   #incoming: IncomingMessages<M>;
   readonly #reconnect: ReconnectTimer;
   readonly #statics: LinkFilter | null;
-  readonly #refusedDestinations: RefusedDestinations;
   readonly #rateLimit: RateLimit;
   /** When the rate limit allows the next message. */
   #rateLimitedUntilMs = 0;
@@ -53,6 +53,7 @@ export class Link<M> implements LinkCapacity {
   #hasRemoteDemand = false;
   #isRerouting = false;
   #resumed: string[] = [];
+  #released: Lane[] = [];
   #lastError: LinkDetails['lastError'] = null;
 
   constructor(options: LinkOptions, demand: NetworkDemand, store: LinkStore<M>, random: Random, nowMs: number) {
@@ -60,11 +61,12 @@ export class Link<M> implements LinkCapacity {
     this.#downSinceMs = this.#nowMs = nowMs;
     const { statics: include } = options;
     this.#statics = include.length === 0 ? null : new LinkFilter({ include, exclude: [] }, options.filter.host);
-    this.#refusedDestinations = new RefusedDestinations(options.refusalPause);
+    // A bridge decides with `admits` how many messages follow a refusal.
+    this.lanes = new HeldLanes(options.refusalPause, options.admits === undefined ? options.inFlightMax : 0);
     this.#rateLimit = new RateLimit(options.bytesPerSecondMax);
     this.#demand = demand;
     this.#store = store;
-    this.#outgoing = new OutgoingMessages(options.self, options.name, store, options.windowBytesMin);
+    this.#outgoing = new OutgoingMessages(options.self, options.name, store, this.lanes, options.windowBytesMin);
     this.#incoming = new IncomingMessages(store);
     this.#reconnect = new ReconnectTimer(options.reconnect, random);
   }
@@ -112,7 +114,7 @@ export class Link<M> implements LinkCapacity {
     return Math.min(
       this.#incoming.nextMs,
       rateMs,
-      this.#refusedDestinations.dueMs,
+      this.isSending ? this.lanes.dueMs : Infinity,
       this.#hasPendingDemand ? this.#nextAnnouncementMs : Infinity,
     );
   }
@@ -120,11 +122,6 @@ export class Link<M> implements LinkCapacity {
   /** Whether messages may be bound to the link now. */
   get isSending(): boolean {
     return this.#state === 'open' && this.#outgoing.isOpen;
-  }
-
-  /** Whether refused messages are returning to their queues. A message that is bound now could overtake them. */
-  get isTakingBack(): boolean {
-    return this.#outgoing.isTakingBack;
   }
 
   get messageBytesMax(): number {
@@ -145,9 +142,13 @@ export class Link<M> implements LinkCapacity {
     return this.#resumed.length === 0 ? this.#resumed : this.#resumed.splice(0);
   }
 
-  passes(destination: string, bytes: number, nowMs: number): boolean {
-    if (bytes > this.#options.messageBytesMax || this.#refusedDestinations.isSuspended(destination, nowMs))
-      return false;
+  /** Returns the lanes of topics and replies that are no longer held since the last call. */
+  takeReleased(): readonly Lane[] {
+    return this.#released.length === 0 ? this.#released : this.#released.splice(0);
+  }
+
+  passes(destination: string, bytes: number): boolean {
+    if (bytes > this.#options.messageBytesMax || this.lanes.isHeld(destination, unaddressed)) return false;
     return this.#options.filter.passes(destination) && this.#options.admits?.(destination, bytes) !== false;
   }
 
@@ -171,7 +172,7 @@ export class Link<M> implements LinkCapacity {
 
   /** Whether the link has messages in transfer or cannot send, while the remote broker refuses nothing. */
   isBusy(nowMs: number): boolean {
-    return this.windowAvailable(nowMs) < this.#options.inFlightMax && this.refusals(nowMs).length === 0;
+    return this.windowAvailable(nowMs) < this.#options.inFlightMax && this.lanes.list(nowMs).length === 0;
   }
 
   /** Whether the link takes messages now, as far as its window has room for the stored ones. */
@@ -179,13 +180,8 @@ export class Link<M> implements LinkCapacity {
     return this.isSending && this.#store.bound() !== null && this.#rateLimitedUntilMs <= nowMs;
   }
 
-  hasRefusedLately(destination: string, nowMs: number): boolean {
-    return this.#refusedDestinations.hasRefusedLately(destination, nowMs);
-  }
-
-  /** Destinations whose messages the remote broker refuses now. */
-  refusals(nowMs: number): readonly RefusedDestination[] {
-    return this.#refusedDestinations.list(nowMs);
+  hasRefusedLately(queue: string): boolean {
+    return this.lanes.hasRefusedLately(queue, unaddressed);
   }
 
   isStatic(destination: string): boolean {
@@ -270,7 +266,7 @@ export class Link<M> implements LinkCapacity {
     assert(this.#peer === null, 'the previous connection ends before the next one begins');
     this.#state = 'greeting';
     const { self, name, sends, takes } = this.#options;
-    const abilities = { locates: true, closesCredit: true, takesParts: true, knowsCollectors: true };
+    const abilities = { locates: true, closesCredit: true, takesParts: true, knowsCollectors: true, holdsLanes: true };
     const hello = { type: 'hello', ...self, link: name, sends, takes, ...abilities } as const;
     const formerClaims = this.#formerClaims;
     out.push({ type: 'send', message: formerClaims === null ? hello : { ...hello, formerClaims } });
@@ -309,10 +305,21 @@ export class Link<M> implements LinkCapacity {
       this.#reroute(nowMs, out);
       return;
     }
-    for (const destination of this.#refusedDestinations.takeEnded(nowMs)) this.#resumed.push(destination);
     this.#announceDemand(nowMs, out);
     this.#incoming.pump(nowMs, out);
     this.#outgoing.pump(out);
+    if (this.isSending && !this.lanes.isEmpty) this.#advanceLanes(nowMs);
+  }
+
+  #advanceLanes(nowMs: number): void {
+    const series = this.#store.bound();
+    if (series === null) return;
+    // The reservations lack the bindings of an earlier connection, and the log lacks those that it has not accepted.
+    const last = series.last + Math.max(this.#outgoing.credit.reservedCount, this.#store.countBinding());
+    for (const lane of this.lanes.advance({ series, settled: series.settled, last }, nowMs)) {
+      if (lane.addressee === unaddressed) this.#resumed.push(lane.destination);
+      else this.#released.push(lane);
+    }
   }
 
   /** Sends topic messages over another route as well. Receivers detect duplicates by number, so no reply is needed. */
@@ -387,19 +394,11 @@ export class Link<M> implements LinkCapacity {
     this.#fail(fault ?? this.#handleMessage(message, this.#peer, nowMs, out), nowMs, out);
   }
 
-  #noteRefusals(upTo: number, refused: readonly RefusedNumber[]): void {
-    const series = this.#store.bound();
-    const last = series?.at(upTo)?.destination;
-    if (last !== undefined && refused.at(-1)?.number !== upTo) this.#refusedDestinations.resume(last);
-    if (refused.length === 0 || series === null) return;
-    const reasons = new Map(refused.map(({ number, reason }) => [number, reason]));
-    const first = Math.max(this.#outgoing.takenUpTo, series.settled) + 1;
-    for (let number = first; number <= Math.min(upTo, series.last); number++) {
-      const destination = series.at(number)?.destination;
-      if (destination === undefined) continue;
-      if (reasons.get(number) === 'destination') this.#refusedDestinations.suspend(destination, this.#nowMs);
-      // Credit does not show every limit, so the pause of a destination must not grow while it accepts messages.
-      else if (!reasons.has(number)) this.#refusedDestinations.resume(destination);
+  #noteRefusals(refused: readonly RefusedNumber[], nowMs: number): void {
+    for (const { number, reason } of refused) {
+      const message = this.#store.bound()?.at(number);
+      if (reason === 'destination' && message !== undefined && number > this.#outgoing.takenUpTo)
+        this.lanes.noteRefusal(message.destination, addresseesOf(message), nowMs);
     }
   }
 
@@ -431,7 +430,7 @@ export class Link<M> implements LinkCapacity {
       case 'progress':
         return this.#outgoing.handleSeriesProgress(message.progress, out);
       case 'taken':
-        this.#noteRefusals(message.upTo, message.refused);
+        this.#noteRefusals(message.refused, nowMs);
         this.window.confirm(message.upTo, nowMs);
         this.#outgoing.handleTaken(message.upTo, message.refused, out);
         return null;
@@ -452,7 +451,7 @@ export class Link<M> implements LinkCapacity {
       case 'located':
         return null;
       case 'handOver':
-        return this.#incoming.receiveTransfer(message, nowMs, out) ? null : 'protocol';
+        return this.#incoming.receiveTransfer(message, peer.holdsLanes === true, nowMs, out) ? null : 'protocol';
     }
   }
 }

@@ -21,6 +21,8 @@ export interface LinkHello {
   readonly takesParts?: boolean;
   /** This side understands `LocalDemand.collects`. Absent: the same, so it would send a second copy of each message. */
   readonly knowsCollectors?: boolean;
+  /** This side pauses only the lanes that are refused, and marks their retries. Absent: see `locates`. */
+  readonly holdsLanes?: boolean;
   /** Those of the other side, which a new master there does not know. */
   readonly formerClaims?: FormerClaims;
   /** The filter of a duplex link, from the connecting side. Absent: everything passes, or it runs an older program. */
@@ -66,6 +68,8 @@ export type LinkMessage<M> =
       readonly settled: number;
       /** The destination or pattern whose credit the message uses; null: none. */
       readonly creditKey: string | null;
+      /** It is the oldest message of a refused lane, which the receiver opens again. */
+      readonly isRetry?: boolean;
       readonly message: M;
     }
   /** A transient message: it arrives at most once, and is lost with the connection. */
@@ -103,6 +107,7 @@ export type LinkAction<M> =
       readonly number: number;
       readonly settled: number;
       readonly creditKey: string | null;
+      readonly isRetry: boolean;
     }
   /** A transient message has arrived, for consumers here and for the remote brokers that it is addressed to. */
   | { readonly type: 'passOn'; readonly message: M }

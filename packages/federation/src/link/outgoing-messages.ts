@@ -1,7 +1,16 @@
 import { compareSeries } from '@lockstep/core';
-import type { BoundSeries, LinkedBroker, RefusedNumber, SeriesId, SeriesProgress } from '@lockstep/core';
+import type {
+  BoundSeries,
+  ForwardingTarget,
+  LinkedBroker,
+  RefusedNumber,
+  SeriesId,
+  SeriesProgress,
+} from '@lockstep/core';
 import { assert } from '@lockstep/kernel';
 
+import { unaddressed } from './held-lanes.ts';
+import type { HeldLanes } from './held-lanes.ts';
 import { isOtherProduct } from './messages.ts';
 import type { LinkAction } from './messages.ts';
 import { LinkCredit } from './link-credit.ts';
@@ -16,6 +25,13 @@ export interface BoundMessage {
   readonly creditKey: string | null;
   /** Size of header block and body. */
   readonly size?: number;
+  /** Absent or null: it is a queue's message. */
+  readonly forward?: { readonly to: readonly ForwardingTarget[] } | null;
+}
+
+/** Returns the addressee of each lane that the message is in. */
+export function addresseesOf({ forward }: BoundMessage): readonly string[] {
+  return forward?.to.map(([broker]) => broker) ?? [unaddressed];
 }
 
 /** The committed state that the sending side of a link reads. */
@@ -45,13 +61,12 @@ export class OutgoingMessages<M> {
   readonly #self: LinkedBroker;
   readonly #link: string;
   readonly #store: SendingStore;
+  readonly #lanes: HeldLanes;
   #peer: LinkedBroker | null = null;
   #phase: Phase = 'closed';
   #sentUpTo = 0;
   /** The log has a proposal to settle the series up to this number. */
   #settlingUpTo = 0;
-  /** The last number of the open series that the receiver has refused; 0: none. */
-  #lastRefused = 0;
   #credit = new LinkCredit();
   readonly window: SendWindow;
   /** The series whose messages `#confirmedCount` counts, and the last number counted. */
@@ -60,11 +75,12 @@ export class OutgoingMessages<M> {
   /** The last message that has ended a connection. Its position identifies it in the next series too. */
   readonly #failures = { position: 0, number: 0, times: 0 };
 
-  constructor(self: LinkedBroker, link: string, store: SendingStore, windowBytesMin?: number) {
+  constructor(self: LinkedBroker, link: string, store: SendingStore, lanes: HeldLanes, windowBytesMin?: number) {
     this.window = new SendWindow(windowBytesMin);
     this.#self = self;
     this.#link = link;
     this.#store = store;
+    this.#lanes = lanes;
   }
 
   get credit(): LinkCredit {
@@ -79,11 +95,6 @@ export class OutgoingMessages<M> {
   /** Whether messages may be bound to the link. */
   get isOpen(): boolean {
     return this.#phase === 'open';
-  }
-
-  /** Whether the receiver has refused messages that are not back in their queues yet. */
-  get isTakingBack(): boolean {
-    return this.#lastRefused > (this.#store.bound()?.settled ?? 0);
   }
 
   /** Begins to send, once the remote broker and the first part of its demand are known. */
@@ -156,7 +167,6 @@ export class OutgoingMessages<M> {
     this.#phase = 'open';
     this.#sentUpTo = progress.received;
     this.#settlingUpTo = series.settled;
-    this.#lastRefused = 0;
     this.handleTaken(progress.received, progress.refused, out);
     this.pump(out);
     return null;
@@ -172,7 +182,6 @@ export class OutgoingMessages<M> {
     const series = this.#store.bound();
     if (this.#phase !== 'open' || series === null || upTo <= this.#settlingUpTo || upTo > series.last) return;
     this.#settlingUpTo = upTo;
-    this.#lastRefused = refused.at(-1)?.number ?? this.#lastRefused;
     this.#countConfirmed(upTo, refused);
     out.push({ type: 'propose', command: { type: 'settleSeries', series: series.id, upTo, refused } });
   }
@@ -244,8 +253,14 @@ export class OutgoingMessages<M> {
       const { creditKey, size = 0 } = message;
       this.window.noteSent(number, size);
       this.#credit.spend(creditKey);
-      out.push({ type: 'sendBound', series: series.id, number, settled: series.settledFor(number), creditKey });
+      const settled = series.settledFor(number);
+      out.push({ type: 'sendBound', series: series.id, number, settled, creditKey, isRetry: this.#isRetry(message) });
     }
+  }
+
+  #isRetry(message: BoundMessage): boolean {
+    if (this.#lanes.isEmpty) return false;
+    return addresseesOf(message).every((addressee) => this.#lanes.isRetrying(message.destination, addressee));
   }
 }
 

@@ -43,7 +43,7 @@ export function canReroute(port: LinkPort, router: MessageRouter, link: string):
     for (const [broker] of to) {
       if (checked.has(`${destination} ${broker}`)) continue;
       checked.add(`${destination} ${broker}`);
-      const other = router.linkTo({ destination, path, arrivedMs: -Infinity, bytes }, broker, nowMs);
+      const other = router.linkTo({ destination, path, arrivedMs: -Infinity, bytes }, broker);
       if (other !== undefined && other.windowAvailable(nowMs) > 0) return true;
     }
   return false;

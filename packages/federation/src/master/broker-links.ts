@@ -2,7 +2,7 @@ import type { ForwardedMessage } from '@lockstep/core';
 import type { Random } from '@lockstep/kernel';
 
 import type { LinkOptions } from '../link/link-types.ts';
-import type { RefusedDestination } from '../link/refused-destinations.ts';
+import type { RefusedLane } from '../link/held-lanes.ts';
 import type { LinkMessage } from '../link/messages.ts';
 import type { ReplayDelay } from '../routing/message-router.ts';
 
@@ -95,10 +95,16 @@ export interface RemoteCapacity {
   readonly refusedForMs: number | null;
 }
 
-/** A destination whose messages a linked broker refuses. */
-export interface LinkRefusal extends RefusedDestination {
+/** A lane whose messages a linked broker refuses. */
+export interface LinkRefusal extends RefusedLane {
   readonly link: string;
   readonly broker: string;
+}
+
+/** A link between two other brokers, in either direction. `from` is at most as far away as `to`. */
+export interface FurtherLink {
+  readonly from: string;
+  readonly to: string;
 }
 
 export type { OversizedMessages } from '@lockstep/core';

@@ -9,7 +9,7 @@ import type { AvailableCredit } from '../link/link-credit.ts';
 import type { MessageRouter } from '../routing/message-router.ts';
 import type { RemoteDemandPort } from './remote-demand-port.ts';
 
-type Port = Pick<LinkPort, 'localDemand' | 'now'>;
+type Port = Pick<LinkPort, 'localDemand'>;
 
 /** Credit keys that are examined for a link in one turn. */
 const examinedPerTurnMax = 500;
@@ -91,7 +91,7 @@ export class CreditWatch {
       const { waiting, transitSpace, ...capacity } = this.#port.localDemand.capacityFor(creditKey);
       const { freeCapacity, totalCapacity, arriving, queueSpace } = capacity;
       let hasBacklog = false;
-      const forwardable = this.#router.forwardableFor(creditKey, peer, this.#port.now(), (next) => {
+      const forwardable = this.#router.forwardableFor(creditKey, peer, (next) => {
         if (!this.#blocked.waitsForLink(creditKey, next)) return null;
         hasBacklog = true;
         return waiting;

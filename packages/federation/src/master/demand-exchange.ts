@@ -7,6 +7,7 @@ import { isTopicDemand } from '../demand/network-demand.ts';
 import type { LinkMessage } from '../link/messages.ts';
 import { noteRoutes } from '../routing/route-notes.ts';
 import type { BrokerLink } from './broker-links.ts';
+import type { ForwardReader } from './forward-reader.ts';
 import type { LinkContext } from './link-context.ts';
 
 /**
@@ -20,9 +21,11 @@ export class DemandExchange {
   /** The dispatcher may have messages for links, so another turn is due. Each turn begins by clearing it. */
   isFlushDue = false;
   readonly #context: LinkContext;
+  readonly #forwards: ForwardReader;
 
-  constructor(context: LinkContext) {
+  constructor(context: LinkContext, forwards: ForwardReader) {
     this.#context = context;
+    this.#forwards = forwards;
   }
 
   /** Sets all known local demand, before the first link announces any. */
@@ -119,7 +122,8 @@ export class DemandExchange {
     const demanded = demand.takeChanges();
     if (port.checksInvariants) for (const change of demanded) demand.checkRoute(change);
 
-    const released = replaced.update(demanded);
+    this.#forwards.handleDemandChanges(demanded);
+    const released = replaced.update(demanded, port.now());
     const changes = interests.applyChanges(port.now(), released.length === 0 ? demanded : [...demanded, ...released]);
     if (changes.length > 0) proposals.add(() => port.propose({ type: 'interests', changes }));
 

@@ -1,68 +1,66 @@
+import { hasWildcard } from '@lockstep/core';
 import type { ForwardedMessage, ForwardPort, ForwardQueue, TopicBinding, WaitingForward } from '@lockstep/core';
-import { isTemporary } from '@lockstep/kernel';
+import { assert, hostOf, isNamedTopic } from '@lockstep/kernel';
 
-import type { NetworkDemand } from '../demand/network-demand.ts';
+import { isPresence } from '../demand/demand-route.ts';
+import { isTopicDemand } from '../demand/network-demand.ts';
+import type { DemandChange } from '../demand/network-demand.ts';
 import type { Link } from '../link/link.ts';
-import type { MessageRouter } from '../routing/message-router.ts';
+import { forwardQueueIn } from '../routing/replaced-brokers.ts';
+import { ForwardCursor } from './forward-cursor.ts';
+import type { LinkContext } from './link-context.ts';
 import { OversizedForwards } from './oversized-forwards.ts';
-import type { RemoteDemandPort } from './remote-demand-port.ts';
 
 /** Messages that one link examines in a turn. */
 const examinedPerTurnMax = 2500;
+/** While a broker catches up with a backlog, one of this many steps is for the other brokers behind its link. */
+const stepsPerCurrent = 4;
 /** Interval in milliseconds between attempts while the log accepts no proposals. */
 export const retryMs = 100;
 
-/** A link's place in a forward queue. */
-interface Cursor {
-  /** The first position that it has not examined. */
-  from: number;
-  /** The messages up to this position are kept for a former cluster of the broker; 0: none are. */
-  readonly keptThrough: number;
-  /**
-   * What it has passed over, by `laneOf`. The messages of a lane take the same route, so the first one decides for all,
-   * and none overtakes another.
-   */
-  readonly skipped: Map<string, { first: WaitingForward; lastPosition: number }>;
+type AnyLink = Link<ForwardedMessage>;
+
+/** How a link shares its room. */
+interface Turns {
+  /** The link has come this far in the log. A queue whose next message is older has a backlog. */
+  frontier: number;
+  steps: number;
+  /** Its room has last gone to topics, so the other queues come next. */
+  hasServedTopics: boolean;
 }
 
 /** A queue that a link reads in this turn, and the message at its cursor; null: there is none. */
 interface Source {
   readonly queue: ForwardQueue;
-  readonly cursor: Cursor;
+  readonly cursor: ForwardCursor;
   message: WaitingForward | null;
   readonly excluded: number[];
 }
 
-/** `skip`: the message takes another link, or none at present. `excluded`: no link's filter admits it. */
-type Verdict = 'send' | 'skip' | 'oversized' | 'excluded';
-
-type AnyLink = Link<ForwardedMessage>;
-
-function laneOf({ destination, path }: WaitingForward): string {
-  return `${destination} ${path.join()}`;
-}
+/**
+ * `skip`: the message takes another link, its lane is held, or it is kept for a former cluster. An event tells when that
+ * ends. `wait`: no link takes it at present, and each turn asks again. `excluded`: no link's filter admits it.
+ */
+type Verdict = 'send' | 'skip' | 'wait' | 'oversized' | 'excluded';
 
 /** Lets each link read the forward queues of the brokers behind it, as far as its window has room. */
 export class ForwardReader {
   readonly oversized: OversizedForwards;
+  readonly #context: LinkContext;
   readonly #port: ForwardPort;
-  readonly #demand: NetworkDemand;
-  readonly #router: MessageRouter;
-  readonly #credit: RemoteDemandPort;
-  /** By queue, then link. */
-  #cursors = new Map<string, WeakMap<AnyLink, Cursor>>();
-  /** The links whose room has last gone to topics. The other queues come next. */
-  readonly #served = new WeakSet<AnyLink>();
+  /** By the name of a queue with messages, then by link. */
+  #cursors = new Map<string, Map<AnyLink, ForwardCursor>>();
+  readonly #turns = new WeakMap<AnyLink, Turns>();
+  /** What the routes of all topics depend on, as the last turn with messages has found it. */
+  #network = { sending: [] as readonly AnyLink[], routesVersion: 0 };
   #queues: readonly ForwardQueue[] = [];
   #nowMs = 0;
   #dueMs = Infinity;
 
-  constructor(port: ForwardPort, demand: NetworkDemand, router: MessageRouter, credit: RemoteDemandPort) {
-    this.#port = port;
-    this.#demand = demand;
-    this.#router = router;
-    this.#credit = credit;
-    this.oversized = new OversizedForwards(port);
+  constructor(context: LinkContext) {
+    this.#context = context;
+    this.#port = context.port.forwards;
+    this.oversized = new OversizedForwards(this.#port);
   }
 
   /** When a turn is due even if nothing happens; Infinity: never. */
@@ -70,140 +68,211 @@ export class ForwardReader {
     return Math.min(this.#dueMs, this.oversized.dueMs);
   }
 
-  /** Call it before the links `read`. */
-  beginTurn(links: ReadonlyMap<string, AnyLink>, nowMs: number): void {
-    [this.#queues, this.#nowMs, this.#dueMs] = [this.#port.queues(), nowMs, Infinity];
-    if (this.#queues.length > 0 || this.#cursors.size > 0)
-      this.#cursors = new Map(this.#queues.map(({ name }) => [name, this.#cursors.get(name) ?? new WeakMap()]));
-    const firsts = new Map<string, number>();
-    const note = (queue: string, position: number): unknown =>
-      firsts.set(queue, Math.min(position, firsts.get(queue) ?? Infinity));
-    for (const { queue, position } of this.oversized.takeDue(nowMs)) note(queue, position);
-    for (const { queue, position, isOversized } of this.#port.takeLate()) {
-      const message = isOversized ? this.#port.next(queue, position) : null;
-      if (message?.position !== position) note(queue, position);
-      else
-        this.oversized.add(
-          this.#queues.find(({ name }) => name === queue)!,
-          message,
-          nowMs,
-        );
+  /** The messages for these demands may take other links now. */
+  handleDemandChanges(changes: readonly DemandChange[]): void {
+    if (this.#cursors.size === 0) return;
+    for (const { broker, destination } of changes) {
+      if (!isTopicDemand(destination) && !isPresence(destination)) continue;
+      const topic = isNamedTopic(destination) && !hasWildcard(destination) ? destination : null;
+      this.reconsider(forwardQueueIn(hostOf(destination), broker), topic);
     }
-    for (const [queue, position] of firsts)
-      for (const link of links.values()) {
-        const cursor = this.#cursors.get(queue)?.get(link);
-        if (cursor !== undefined) cursor.from = Math.min(cursor.from, position);
-      }
+  }
+
+  /** Makes the links return to the messages of that topic that they have passed over; null: of all topics. */
+  reconsider(queue: string, topic: string | null): void {
+    for (const cursor of this.#cursors.get(queue)?.values() ?? []) cursor.noteChange(topic);
+  }
+
+  /** Call it before the links `read`. */
+  beginTurn(): void {
+    const { port, links } = this.#context;
+    [this.#queues, this.#nowMs, this.#dueMs] = [this.#port.queues(), port.now(), Infinity];
+    if (this.#queues.length > 0 || this.#cursors.size > 0) this.#updateCursors();
+    for (const link of links.values())
+      for (const { destination, addressee } of link.takeReleased())
+        this.#cursors
+          .get(forwardQueueIn(hostOf(destination), addressee))
+          ?.get(link)
+          ?.noteChange(destination);
+    for (const { queue, position } of this.oversized.takeDue(this.#nowMs)) this.#handleReturn(queue, position, false);
+    for (const { queue, position, isOversized } of this.#port.takeLate())
+      this.#handleReturn(queue, position, isOversized);
   }
 
   /**
-   * Binds messages to the link, in the order of the log, with one copy for all its brokers. Returns the position before
-   * which none waits for the link any more.
+   * Binds messages to the link, with one copy for all brokers that are at the same message. Each queue is read in the
+   * order of the log. Returns the position before which none waits for the link any more. `keepsLogOrder`: no broker's
+   * message may go before an older one of another broker.
    */
-  read(link: AnyLink): number {
+  read(link: AnyLink, keepsLogOrder: boolean): number {
     if (this.#queues.length === 0 || !link.isSending) return Infinity;
+    const { remoteDemand } = this.#context;
     const sources = this.#queues
       .filter((queue) => !queue.isPaused && queue.host === link.filter.host && this.#leadsTo(link.name, queue))
       .map((queue) => this.#open(queue, link));
-    const hasRoom = (): boolean => !link.isTakingBack && link.window.isOpen && link.windowAvailable(this.#nowMs) > 0;
-    const yields = hasRoom() && this.#served.delete(link) && this.#credit.isAwaited(link.name);
-    const taken = { link: link.name, creditKey: null };
-    const bindings: TopicBinding[] = [];
-    let position = firstPositionOf(sources);
-    for (let left = examinedPerTurnMax; position !== Infinity; position = firstPositionOf(sources)) {
-      if (left-- === 0) {
-        this.#dueMs = this.#nowMs;
-        break;
-      }
-      const at = sources.filter(({ message }) => message?.position === position);
-      const to = at.filter((source) => this.#takes(link, source)).map(({ queue }) => queue.broker);
-      if (to.length > 0) {
-        if (yields || !hasRoom()) break;
-        this.#credit.reserve(taken, at[0]!.message!.bytes);
-        bindings.push({ position, to });
-      }
-      for (const source of at) source.message = this.#port.next(source.queue.name, (source.cursor.from = position + 1));
-    }
-    if (bindings.length > 0) this.#served.add(link);
+    const bindings = this.#choose(link, sources, keepsLogOrder);
     if (bindings.length > 0 && !this.#port.bind(link.name, bindings)) {
-      for (let i = 0; i < bindings.length; i++) this.#credit.returnCredit(taken);
+      for (let i = 0; i < bindings.length; i++) remoteDemand.returnCredit({ link: link.name, creditKey: null });
       return this.#retry();
     }
     const isDropped = ({ queue, excluded }: Source): boolean =>
       excluded.length === 0 || this.#port.drop(queue.name, excluded, 'dropped');
-    return sources.every(isDropped) ? position : this.#retry();
+    return sources.every(isDropped) ? firstPositionAfter(0, sources) : this.#retry();
+  }
+
+  /** Moves the cursors on, and reserves the link's room for the copies that it returns. */
+  #choose(link: AnyLink, sources: readonly Source[], keepsLogOrder: boolean): readonly TopicBinding[] {
+    const { remoteDemand } = this.#context;
+    const turns = this.#turnsOf(link);
+    const hasRoom = (): boolean => link.window.isOpen && link.windowAvailable(this.#nowMs) > 0;
+    const yields = turns.hasServedTopics && hasRoom() && remoteDemand.isAwaited(link.name);
+    if (hasRoom()) turns.hasServedTopics = false;
+    const taken = { link: link.name, creditKey: null };
+    const bindings: TopicBinding[] = [];
+    for (let left = examinedPerTurnMax; left > 0; left--) {
+      const position = nextPositionOf(sources, turns, keepsLogOrder);
+      if (position === Infinity) {
+        turns.frontier = this.#port.applied;
+        return bindings;
+      }
+      const at = sourcesOfCopy(link, sources, position);
+      const to = at.filter((source) => this.#takes(link, source)).map(({ queue }) => queue.broker);
+      if (to.length > 0) {
+        if (yields || !hasRoom()) return bindings;
+        const { destination, bytes } = at[0]!.message!;
+        remoteDemand.reserve(taken, destination, bytes);
+        for (const broker of to) link.lanes.spend(destination, broker);
+        bindings.push({ position, to });
+        turns.hasServedTopics = true;
+      }
+      turns.steps++;
+      turns.frontier = Math.max(turns.frontier, position - 1);
+      for (const source of at) {
+        const { queue, cursor } = source;
+        cursor.from = Math.max(cursor.from, position + 1);
+        source.message = this.#port.next(queue.name, cursor.from);
+      }
+    }
+    this.#dueMs = this.#nowMs;
+    return bindings;
+  }
+
+  #turnsOf(link: AnyLink): Turns {
+    if (!this.#turns.has(link)) this.#turns.set(link, { frontier: 0, steps: 0, hasServedTopics: false });
+    return this.#turns.get(link)!;
+  }
+
+  /** Drops the cursors of empty queues and removed links, and tells the others if the network has changed. */
+  #updateCursors(): void {
+    const { links } = this.#context;
+    this.#cursors = new Map(this.#queues.map(({ name }) => [name, this.#cursors.get(name) ?? new Map()]));
+
+    const before = this.#network;
+    const sending = [...links.values()].filter((link) => link.isSending);
+    const routesVersion = this.#port.routes.version;
+    const hasSameLinks = sending.length === before.sending.length && sending.every((l, i) => l === before.sending[i]);
+    if (hasSameLinks && routesVersion === before.routesVersion) return;
+    this.#network = { sending, routesVersion };
+    for (const byLink of this.#cursors.values())
+      for (const [link, cursor] of byLink) {
+        if (links.get(link.name) === link) cursor.noteChange(null);
+        else byLink.delete(link);
+      }
+  }
+
+  /** A message is back in its queue, or is due for another attempt. */
+  #handleReturn(queue: string, position: number, isOversized: boolean): void {
+    const message = this.#port.next(queue, position);
+    if (message?.position !== position) return;
+    if (isOversized) {
+      const found = this.#queues.find(({ name }) => name === queue)!;
+      return this.oversized.add(found, message, this.#nowMs);
+    }
+    for (const cursor of this.#cursors.get(queue)!.values()) cursor.returnTo(message);
   }
 
   /** A neighbour announces no route that leads back here, although it may have a way around a filter. */
   #leadsTo(link: string, { broker, host }: ForwardQueue): boolean {
-    if (this.#demand.leadsTo(link, broker)) return true;
+    const { demand } = this.#context;
+    if (demand.leadsTo(link, broker)) return true;
     const { routes } = this.#port;
-    return (
-      routes.hasFilters(host) && this.#demand.isReached(host, broker) && routes.allLinksTo(broker, host).includes(link)
-    );
+    return routes.hasFilters(host) && demand.isReached(host, broker) && routes.allLinksTo(broker, host).includes(link);
   }
 
-  /** Moves the cursor back to the first lane that the link no longer has to pass over. */
   #open(queue: ForwardQueue, link: AnyLink): Source {
-    const ofQueue = this.#cursors.get(queue.name);
+    const { port, demand } = this.#context;
+    const byLink = this.#cursors.get(queue.name)!;
+    const known = byLink.get(link);
     const keptThrough = this.#port.kept.get(queue.name)?.through ?? 0;
-    const known = ofQueue?.get(link);
-    const cursor: Cursor = known?.keptThrough === keptThrough ? known : { from: 0, keptThrough, skipped: new Map() };
-    cursor.from = Math.max(cursor.from, keptThrough + 1);
-    ofQueue?.set(link, cursor);
-    for (const [lane, { first, lastPosition }] of cursor.skipped) {
-      const isGone = lastPosition < queue.firstPosition;
-      if (!isGone && this.#judge(link, queue, first) === 'skip') continue;
-      cursor.skipped.delete(lane);
-      if (!isGone) cursor.from = Math.min(cursor.from, first.position);
-    }
+    const cursor = known?.keptThrough === keptThrough ? known : new ForwardCursor(keptThrough);
+    byLink.set(link, cursor);
+    cursor.review(queue.firstPosition, (message) => {
+      const verdict = this.#judge(link, queue, message);
+      if (verdict === 'wait') cursor.noteChange(message.destination);
+      return verdict === 'skip' || verdict === 'wait';
+    });
+    if (port.checksInvariants && !demand.hasMoreChanges)
+      for (const message of cursor.unchanged(queue.firstPosition))
+        assert(this.#judge(link, queue, message) !== 'send', 'an event tells a link to return to a skipped topic');
     return { queue, cursor, message: this.#port.next(queue.name, cursor.from), excluded: [] };
   }
 
   /** Whether the link sends the source's message. Otherwise it notes why. */
-  #takes(link: AnyLink, { queue, cursor: { skipped }, message: found, excluded }: Source): boolean {
+  #takes(link: AnyLink, { queue, cursor, message: found, excluded }: Source): boolean {
     const message = found!;
-    if (message.isLeaving || this.oversized.has(queue.name, message)) return false;
-    const lane = skipped.size === 0 ? undefined : skipped.get(laneOf(message));
-    if (lane !== undefined) {
-      if (message.position < lane.first.position) lane.first = message;
-      lane.lastPosition = Math.max(lane.lastPosition, message.position);
-      return false;
-    }
+    if (message.isLeaving || this.oversized.has(queue.name, message) || cursor.joinsSkipped(message)) return false;
     const verdict = this.#judge(link, queue, message);
-    if (verdict === 'skip') skipped.set(laneOf(message), { first: message, lastPosition: message.position });
+    if (verdict === 'skip' || verdict === 'wait') cursor.skip(message);
+    if (verdict === 'wait') cursor.noteChange(message.destination);
     else if (verdict === 'oversized') this.oversized.add(queue, message, this.#nowMs);
     else if (verdict === 'excluded') excluded.push(message.position);
     return verdict === 'send';
   }
 
-  /** Whether the cluster that is connected as that broker has asked for the message. */
-  #isWanted({ destination }: WaitingForward, broker: string): boolean {
-    return isTemporary(destination) || this.#demand.routesFor(destination).some((found) => found.broker === broker);
-  }
-
-  #judge(link: AnyLink, { name, broker }: ForwardQueue, message: WaitingForward): Verdict {
-    if (this.#port.kept.has(name) && !this.#isWanted(message, broker)) return 'skip';
-    const chosen = this.#router.linkTo(message, broker, this.#nowMs);
+  #judge(link: AnyLink, queue: ForwardQueue, message: WaitingForward): Verdict {
+    const { router, replaced } = this.#context;
+    const { broker } = queue;
+    if (replaced.keepsBack(queue, message)) return 'skip';
+    const chosen = router.linkTo(message, broker);
     if (chosen === undefined) {
-      if (this.#router.linkTo({ ...message, bytes: 0 }, broker, this.#nowMs) !== undefined) return 'oversized';
-      return this.#port.isExcluded(message, broker) ? 'excluded' : 'skip';
+      if (router.linkTo({ ...message, bytes: 0 }, broker) !== undefined) return 'oversized';
+      return this.#port.isExcluded(message, broker) ? 'excluded' : 'wait';
     }
-    if (chosen !== link) return 'skip';
-    const allowedMs = this.#router.earliestReturnMs(message, link.peer);
+    if (chosen !== link || link.lanes.isHeld(message.destination, broker)) return 'skip';
+    const allowedMs = router.earliestReturnMs(message, link.peer);
     if (allowedMs <= this.#nowMs) return 'send';
     this.#dueMs = Math.min(this.#dueMs, allowedMs);
-    return 'skip';
+    return 'wait';
   }
 
   /** The log accepts nothing now. All links begin again with the first messages. */
   #retry(): number {
-    this.#cursors.clear();
+    for (const byLink of this.#cursors.values()) byLink.clear();
     this.#dueMs = Math.min(this.#dueMs, this.#nowMs + retryMs);
     return 0;
   }
 }
 
-function firstPositionOf(sources: readonly Source[]): number {
-  return sources.reduce((first, { message }) => Math.min(first, message?.position ?? Infinity), Infinity);
+/** Returns the lowest position above that one at which a source is; Infinity: there is none. */
+function firstPositionAfter(position: number, sources: readonly Source[]): number {
+  let first = Infinity;
+  for (const { message } of sources)
+    if (message !== null && message.position > position) first = Math.min(first, message.position);
+  return first;
+}
+
+/** The oldest message comes first, so that a broker with a backlog catches up, and then shares copies again. */
+function nextPositionOf(sources: readonly Source[], { steps, frontier }: Turns, keepsLogOrder: boolean): number {
+  const isForCurrent = !keepsLogOrder && steps % stepsPerCurrent === 0;
+  const current = isForCurrent ? firstPositionAfter(frontier, sources) : Infinity;
+  return current === Infinity ? firstPositionAfter(0, sources) : current;
+}
+
+/** Returns the sources that share the next copy of that message. A retry is for one broker alone. */
+function sourcesOfCopy({ lanes }: AnyLink, sources: readonly Source[], position: number): readonly Source[] {
+  const at = sources.filter(({ message }) => message?.position === position);
+  const retrying = lanes.isEmpty
+    ? undefined
+    : at.find(({ queue, message }) => lanes.isRetrying(message!.destination, queue.broker));
+  return retrying === undefined ? at : [retrying];
 }

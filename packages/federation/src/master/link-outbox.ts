@@ -44,6 +44,10 @@ export class LinkOutbox {
     return (this.#held.at(-1)?.batch ?? 0) > (this.#demand.progressOf(this.#link)?.sentBatch ?? 0);
   }
 
+  get hasUnstored(): boolean {
+    return !this.#unstored.isEmpty;
+  }
+
   /** Drops all messages, because the connection has ended. */
   clear(): void {
     this.#unstored.clear();
@@ -98,8 +102,9 @@ export class LinkOutbox {
           return null;
         }
         if (message !== null) {
-          const { series, number, settled, creditKey } = action;
-          this.#connections.send(this.#link, { type: 'handOver', series, number, settled, creditKey, message });
+          const { series, number, settled, creditKey, isRetry } = action;
+          const transfer = { type: 'handOver', series, number, settled, creditKey, isRetry, message } as const;
+          this.#connections.send(this.#link, transfer);
         }
       }
       this.#head++;

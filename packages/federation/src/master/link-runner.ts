@@ -134,6 +134,7 @@ export class LinkRunner {
         if (all) creditWatch.open(name, this.#hostOf(name));
         return creditWatch.availableFor(name, links.get(name)!.peer);
       },
+      countBinding: () => port.countBinding(name),
       canReroute: () => canReroute(port, router, name),
       hasRoomFor: (announcement) => {
         const ofRoutes = demand.measure(name, announcement);

@@ -1,5 +1,5 @@
 import { idInHost, isHostedId, seriesInHost, seriesWithoutHost } from '@lockstep/core';
-import type { ForwardedMessage, LinkedBroker, LinkPort, LinkRoute, SeriesId } from '@lockstep/core';
+import type { ForwardedMessage, LinkedBroker, LinkPort, LinkRoute, LinkRoutes, SeriesId } from '@lockstep/core';
 import { bareName, defaultHost, hostMarkOf, hostOf, isForwardQueue } from '@lockstep/kernel';
 
 import { isCollecting, isTaking } from '../demand/demand-route.ts';
@@ -7,7 +7,7 @@ import type { NetworkDemand } from '../demand/network-demand.ts';
 import type { LinkDetails, LinkStore } from '../link/link-types.ts';
 import type { Link } from '../link/link.ts';
 import { isOtherProduct } from '../link/messages.ts';
-import type { LinkRefusal, RemoteCapacity } from './broker-links.ts';
+import type { FurtherLink, LinkRefusal, RemoteCapacity } from './broker-links.ts';
 
 /** Part of the names of links that other brokers open: `<broker id>/<its name for the link>`. */
 const separator = '/';
@@ -104,6 +104,29 @@ export function absentLinks(
     });
 }
 
+/**
+ * Returns the links between other brokers, as these have last announced them. Each is listed once, under the name of the
+ * own link that begins the shortest way to it.
+ */
+export function findFurtherLinks(routes: LinkRoutes): ReadonlyMap<string, readonly FurtherLink[]> {
+  const found = new Map(routes.own.map(({ name }): [string, FurtherLink[]] => [name, []]));
+  for (const host of new Set(routes.own.map((one) => one.host))) {
+    // The own link towards each broker, the nearest brokers first.
+    const reached = new Map<string, string>();
+    for (const { name, exits } of routes.own.filter((one) => one.host === host))
+      for (const { peer } of exits) reached.set(peer, name);
+    const listed = new Set<string>();
+    for (const [from, link] of reached)
+      for (const { peer: to } of routes.ofBroker(from, host)?.exits ?? []) {
+        if (!reached.has(to)) reached.set(to, link);
+        const ends = [from, to].toSorted().join();
+        if (!listed.has(ends)) found.get(link)!.push({ from, to });
+        listed.add(ends);
+      }
+  }
+  return found;
+}
+
 type Links = ReadonlyMap<string, Link<ForwardedMessage>>;
 
 /** Lists the brokers that take messages of the queue, and how many each takes now. `isDeclared`: it is declared here. */
@@ -117,7 +140,7 @@ export function remoteCapacityFor(
   const capacityOver = (link: string, broker: string, room: number, isStatic: boolean): RemoteCapacity => {
     const refusal = links
       .get(link)
-      ?.refusals(nowMs)
+      ?.lanes.list(nowMs)
       .find(({ destination }) => destination === queue);
     const messageBytesMax = links.get(link)?.messageBytesMax ?? Infinity;
     const limit = messageBytesMax !== Infinity && { messageBytesMax };
@@ -142,10 +165,10 @@ export function remoteCapacityFor(
   return [...wanted, ...statics];
 }
 
-/** Lists the destinations whose messages linked brokers refuse. */
+/** Lists the lanes whose messages linked brokers refuse. */
 export function linkRefusals(links: Links, nowMs: number): readonly LinkRefusal[] {
   return [...links.values()].flatMap((link) =>
-    link.refusals(nowMs).map((refusal) => ({ ...refusal, link: link.name, broker: link.details.peer ?? '' })),
+    link.lanes.list(nowMs).map((refusal) => ({ ...refusal, link: link.name, broker: link.details.peer ?? '' })),
   );
 }
 

@@ -1,12 +1,21 @@
-import type { ForwardedMessage, InterestChange, LinkedBroker, LinkPort, RemoteBacklog } from '@lockstep/core';
+import type {
+  ForwardedMessage,
+  InterestChange,
+  LinkedBroker,
+  LinkOverflow,
+  LinkPort,
+  RemoteBacklog,
+} from '@lockstep/core';
 import { assert } from '@lockstep/kernel';
 
 import type { LinkDetails, LinkInput } from '../link/link-types.ts';
 import { forwardQueueIn } from '../routing/replaced-brokers.ts';
+import type { EndedSubscriptions } from '../routing/replaced-brokers.ts';
 import { awayBacklogs, purgeBacklog } from './backlogs.ts';
 import type {
   BrokerLink,
   ConnectionPort,
+  FurtherLink,
   LinkRefusal,
   LostDemand,
   MasterLinksOptions,
@@ -19,7 +28,7 @@ import { createLinkContext } from './link-context.ts';
 import type { LinkContext } from './link-context.ts';
 import { LinkReleases } from './link-releases.ts';
 import { LinkRunner } from './link-runner.ts';
-import { absentLinks, isIncomingLink, linkRefusals, remoteCapacityFor } from './link-status.ts';
+import { absentLinks, findFurtherLinks, isIncomingLink, linkRefusals, remoteCapacityFor } from './link-status.ts';
 import { UnstoredRouter } from './unstored-router.ts';
 
 /**
@@ -63,8 +72,8 @@ export class MasterLinks {
     this.#context = context;
     this.#startedMs = port.now();
     this.#runner = new LinkRunner(context, connections, unstored);
-    this.#exchange = new DemandExchange(context);
-    this.#forwards = new ForwardReader(port.forwards, context.demand, context.router, context.remoteDemand);
+    this.#forwards = new ForwardReader(context);
+    this.#exchange = new DemandExchange(context, this.#forwards);
     this.#releases = new LinkReleases(context, this.#exchange);
     this.#exchange.start();
     port.connect(context.remoteDemand, (message) => unstored.send(message));
@@ -129,12 +138,14 @@ export class MasterLinks {
 
   #forwardTopics(): void {
     const { port, links, outboxes } = this.#context;
-    this.#forwards.beginTurn(links, port.now());
+    this.#forwards.beginTurn();
     for (const [name, link] of links) {
-      const firstWaitingPosition = this.#forwards.read(link);
+      const outbox = outboxes.get(name)!;
+      // A message that is not stored has one place among the stored messages of all brokers.
+      const firstWaitingPosition = this.#forwards.read(link, outbox.hasUnstored);
       // Stored messages that are being bound are not in the outbox yet, and the non-stored ones must not overtake them.
       if (port.forwards.isBinding(name)) continue;
-      outboxes.get(name)!.releaseUnstored(firstWaitingPosition);
+      outbox.releaseUnstored(firstWaitingPosition);
     }
   }
 
@@ -204,6 +215,21 @@ export class MasterLinks {
     return awayBacklogs(port, demand);
   }
 
+  get endedSubscriptions(): readonly EndedSubscriptions[] {
+    const { port, replaced } = this.#context;
+    return replaced.listEnded(port.now());
+  }
+
+  /** See `IncomingPort.overflows`. */
+  get overflows(): readonly LinkOverflow[] {
+    return this.#context.port.incoming.overflows;
+  }
+
+  /** See `findFurtherLinks`. */
+  get furtherLinks(): ReadonlyMap<string, readonly FurtherLink[]> {
+    return findFurtherLinks(this.#context.port.forwards.routes);
+  }
+
   // What operators command.
 
   /**
@@ -223,6 +249,18 @@ export class MasterLinks {
     purgeBacklog(port, broker, isAwayIn, isOpen);
     for (const host of reachedHosts) replaced.discard(forwardQueueIn(host, broker));
     return true;
+  }
+
+  /** See `ReplacedBrokers.handOver`. It applies to all virtual hosts in which that broker is reached. */
+  handOverBacklog(broker: string): number {
+    const { demand, replaced } = this.#context;
+    let topics = 0;
+    for (const host of demand.reachedIn(broker)) {
+      const queue = forwardQueueIn(host, broker);
+      topics += replaced.handOver(queue);
+      this.#forwards.reconsider(queue, null);
+    }
+    return topics;
   }
 
   /** See `OversizedForwards.discard`. */

@@ -7,9 +7,11 @@ import type {
   RemoteConsumer,
   RemoteDemandSource,
 } from '@lockstep/core';
+import { hostOf } from '@lockstep/kernel';
 
 import { isCollecting, presenceIn } from '../demand/demand-route.ts';
 import type { NetworkDemand } from '../demand/network-demand.ts';
+import { unaddressed } from '../link/held-lanes.ts';
 import type { Link } from '../link/link.ts';
 import type { MessageRouter } from '../routing/message-router.ts';
 
@@ -84,13 +86,20 @@ export class RemoteDemandPort implements RemoteDemandSource {
     return links.get(demand.findAnyRoute(host, broker)?.link ?? '')?.isBusy(now()) === true;
   }
 
+  passesRefused(topic: string, broker: string): boolean {
+    const { demand, links, now } = this.#parts;
+    const link = links.get(demand.findAnyRoute(hostOf(topic), broker)?.link ?? '');
+    if (link === undefined || !link.lanes.hasLanesOf(broker)) return false;
+    return !link.lanes.hasRefusedLately(topic, broker) && hasRoom(link, wholeLink, now());
+  }
+
   hasCredit(queue: string, name: string): boolean {
     const { demand, router, links, now } = this.#parts;
     const [link, nowMs] = [links.get(name), now()];
     if (link === undefined) return false;
     if (!hasRoom(link, wholeLink, nowMs)) this.#block(name, wholeLink, queue);
     else if (router.hasCapacity(queue, link, nowMs)) return true;
-    else if (link.passes(queue, 0, nowMs))
+    else if (link.passes(queue, 0))
       for (const { link: via, route } of demand.routesFor(queue))
         if (via === name && hasWildcard(route.destination)) this.#block(name, route.destination, queue);
     return false;
@@ -135,10 +144,11 @@ export class RemoteDemandPort implements RemoteDemandSource {
     return this.#parts.router.routeQueueMessage(offered, link, nowMs);
   }
 
-  reserve({ link: name, creditKey }: ChosenLinkCredit, bytes: number): void {
+  reserve({ link: name, creditKey }: ChosenLinkCredit, destination: string, bytes: number): void {
     const [link, nowMs] = [this.#parts.links.get(name)!, this.#parts.now()];
     link.reserve(creditKey, bytes, nowMs);
     link.window.reserve(bytes, nowMs);
+    link.lanes.spend(destination, unaddressed);
   }
 
   returnCredit({ link: name, creditKey }: ChosenLinkCredit): void {

@@ -29,6 +29,10 @@ export class UnstoredBuffer {
     this.#bytesMax = bytesPerSecondMax;
   }
 
+  get isEmpty(): boolean {
+    return this.#messages.size === 0;
+  }
+
   /** False: the message is dropped. `unsentBytes`: see `ConnectionPort.countUnsentBytes`. */
   add(unstored: UnstoredMessage, unsentBytes: number): boolean {
     const memoryBytes = this.#bytes + this.#messages.size * overheadBytes + unsentBytes;

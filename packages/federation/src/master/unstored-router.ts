@@ -51,14 +51,15 @@ export class UnstoredRouter {
     const targetsByLink = new Map<Link<ForwardedMessage>, ForwardingTarget[]>();
     for (const target of message.to) {
       const broker = target[0];
-      const chosen = router.linkTo(routed, broker, nowMs);
+      const chosen = router.linkTo(routed, broker);
       const link = chosen && links.get(chosen.name);
+      const isRefused = link?.lanes.isPaused(destination, broker, nowMs) === true;
       // A message must wait before it returns to a broker that it has passed, and this one can't wait.
-      if (link?.isReady(nowMs) === true && !path.includes(link.peer)) {
+      if (link?.isReady(nowMs) === true && !isRefused && !path.includes(link.peer)) {
         const earlier = targetsByLink.get(link) ?? [];
         targetsByLink.set(link, [...earlier, target]);
       } else {
-        const cause = router.findDropCause(routed, broker, nowMs);
+        const cause = isRefused ? 'link-refused' : router.findDropCause(routed, broker);
         port.outgoing.countDropped({ destination, to: [target] }, cause);
       }
     }

@@ -23,10 +23,10 @@ export interface LinkCapacity {
   windowAvailable(nowMs: number): number;
   /** Whether the link takes messages of that queue without demand. */
   isStatic(queue: string): boolean;
-  /** Whether the remote broker has refused a message of that destination within the last minute. */
-  hasRefusedLately(destination: string, nowMs: number): boolean;
-  /** Whether a message may use the link at all, including one that is wanted by a pattern. */
-  passes(destination: string, bytes: number, nowMs: number): boolean;
+  /** Whether the remote broker has refused a message of that queue within the last minute. */
+  hasRefusedLately(queue: string): boolean;
+  /** Whether a message may use the link at all, even for a pattern. A queue's message may not while its lane is held. */
+  passes(destination: string, bytes: number): boolean;
 }
 
 type RoutedMessage = Omit<OfferedMessage, 'selects'>;
@@ -69,7 +69,7 @@ export class MessageRouter {
    */
   routeQueueMessage(message: OfferedMessage, link: LinkCapacity, nowMs: number): ChosenLinkCredit | number | null {
     const { destination, bytes, path, selects } = message;
-    if (!link.passes(destination, bytes, nowMs)) return null;
+    if (!link.passes(destination, bytes)) return null;
     let best: { readonly creditKey: string; readonly hops: number; readonly room: number } | null = null;
     for (const { link: name, route } of this.#demand.routesFor(destination)) {
       if (name !== link.name || !isTaking(route) || route.want?.selectors?.some(selects) === false) continue;
@@ -100,14 +100,14 @@ export class MessageRouter {
   hasCapacity(queue: string, link: LinkCapacity, nowMs: number): boolean {
     for (const { link: name, route } of this.#demand.routesFor(queue))
       if (name === link.name && isTaking(route) && link.availableFor(route.destination, nowMs) > 0)
-        return link.passes(queue, 0, nowMs);
+        return link.passes(queue, 0);
     return this.#takesStatic(link, queue, 0, nowMs);
   }
 
   /** Why a topic message that cannot wait does not reach that broker. */
-  findDropCause(message: RoutedMessage, broker: string, nowMs: number): LinkDropCause {
+  findDropCause(message: RoutedMessage, broker: string): LinkDropCause {
     if (this.#demand.findAnyRoute(hostOf(message.destination), broker) === undefined) return 'link-down';
-    const link = this.linkTo(message, broker, nowMs);
+    const link = this.linkTo(message, broker);
     if (link === undefined) return 'link-refused';
     // A route leads back only if a link further on has failed.
     return link.isSending && !message.path.includes(link.peer) ? 'link-full' : 'link-down';
@@ -118,18 +118,13 @@ export class MessageRouter {
    * demand for `destination`. Together with the capacity of local consumers, this is the credit for that broker.
    * `backlogAt`: see `LinkCapacity.creditFor`.
    */
-  forwardableFor(
-    destination: string,
-    from: string,
-    nowMs: number,
-    backlogAt: (link: string) => number | null = () => null,
-  ): number {
+  forwardableFor(destination: string, from: string, backlogAt: (link: string) => number | null = () => null): number {
     let room = 0;
     const counted = new Set<string>();
     for (const { link: name, route } of this.#demand.routesNamed(destination)) {
       const link = this.#links.get(name);
       if (link === undefined || counted.has(name) || !this.#demand.isRouteAround(route.path, from)) continue;
-      if (!isTaking(route) || !link.passes(destination, 0, nowMs)) continue;
+      if (!isTaking(route) || !link.passes(destination, 0)) continue;
       counted.add(name);
       room += link.creditFor(route.destination, backlogAt(name));
     }
@@ -147,16 +142,16 @@ export class MessageRouter {
   }
 
   #takesStatic(link: LinkCapacity, queue: string, bytes: number, nowMs: number): boolean {
-    if (!link.isStatic(queue) || link.windowAvailable(nowMs) <= 0 || !link.passes(queue, bytes, nowMs)) return false;
+    if (!link.isStatic(queue) || link.windowAvailable(nowMs) <= 0 || !link.passes(queue, bytes)) return false;
     // If the queue there was full, the credit of its consumers tells when it has room.
-    return !link.hasRefusedLately(queue, nowMs) || !this.#hasDemand(queue, link.name);
+    return !link.hasRefusedLately(queue) || !this.#hasDemand(queue, link.name);
   }
 
   /**
    * Returns the next link on the way of a topic's message to that broker; undefined: none takes it now. Prefers the route
    * of the topic's demand over the general route to the broker.
    */
-  linkTo({ destination, bytes, path }: RoutedMessage, broker: string, nowMs: number): LinkCapacity | undefined {
+  linkTo({ destination, bytes, path }: RoutedMessage, broker: string): LinkCapacity | undefined {
     const host = hostOf(destination);
     const general = this.#demand.findAnyRoute(host, broker);
     // Without it, only a part of the broker's routes may be known, and their topics would overtake the others.
@@ -169,20 +164,19 @@ export class MessageRouter {
       // Messages that took the detour meanwhile would lose their order.
       const isPartial = general.route.path.length > 1 || !isPresence(general.route.destination);
       const isPreferred = isPartial || routes.some((found) => found.broker === broker && found.link === direct.name);
-      if (isPreferred && direct.passes(destination, bytes, nowMs)) return direct;
+      if (isPreferred && direct.passes(destination, bytes)) return direct;
     }
     const wanted = routes.find((found) => found.broker === broker);
     const { link: name, route } = wanted ?? general;
     const link = this.#links.get(name);
     if (link === undefined) return undefined;
-    const takes = (other?: LinkCapacity): boolean =>
-      other?.isSending === true && other.passes(destination, bytes, nowMs);
+    const takes = (other?: LinkCapacity): boolean => other?.isSending === true && other.passes(destination, bytes);
     // General routes and those of patterns can pass a filter that stops this topic.
     if (!link.filter.passes(destination) || !this.#routes.admits(destination, route.path)) {
       const detours = this.#routes.linksTo(destination, broker, path);
       return detours.map((one) => this.#links.get(one)).find(takes);
     }
-    if (link.passes(destination, bytes, nowMs)) return link;
+    if (link.passes(destination, bytes)) return link;
     return wanted ? undefined : [...this.#links.values()].find((other) => other.peer === link.peer && takes(other));
   }
 }

@@ -1,6 +1,14 @@
 import { compareStamps } from '@lockstep/core';
-import type { ForwardPort, RemoteInterest } from '@lockstep/core';
-import { bareName, forwardQueueName, hostOf, inHost, plainName, temporaryDestinationDemand } from '@lockstep/kernel';
+import type { ForwardPort, Founding, RemoteInterest, WaitingForward } from '@lockstep/core';
+import {
+  bareName,
+  forwardQueueName,
+  hostOf,
+  inHost,
+  isTemporary,
+  plainName,
+  temporaryDestinationDemand,
+} from '@lockstep/kernel';
 
 import { isPresence, presenceIn } from '../demand/demand-route.ts';
 import type { DemandChange, NetworkDemand } from '../demand/network-demand.ts';
@@ -19,6 +27,16 @@ export function isKeptInterest(
   return kept.size > 0 && durable && since[0] < (kept.get(forwardQueueName(destination, broker))?.incarnation ?? 0);
 }
 
+/** The end of former subscriptions is reported for this long. */
+const reportedMs = 600_000;
+
+/** A broker that has started without its data while nothing waited for it, so its durable subscriptions have ended. */
+export interface EndedSubscriptions {
+  readonly broker: string;
+  /** The number of their topics and patterns. */
+  readonly topics: number;
+}
+
 /**
  * Keeps the backlog of a broker in whose place an unrelated cluster has connected (ADR 0055). For example:
  *
@@ -26,6 +44,8 @@ export function isKeptInterest(
  * 2. Lyon starts without its volume, and announces that it was founded as incarnation 150. It cannot know the interest
  *    of incarnation 100, so its silence ends nothing. The 200 messages stay, and it gets only later ones that it wants.
  * 3. Lyon starts with its volume, and announces that it was founded as incarnation 100. It gets the rest.
+ *
+ * If the volume is lost for good, an operator replaces step 3 by `handOver` or `discard`.
  */
 export class ReplacedBrokers {
   readonly #forwards: ForwardPort;
@@ -33,6 +53,10 @@ export class ReplacedBrokers {
   readonly #interests: InterestSynchronizer;
   /** The queues whose kept messages are being deleted. */
   readonly #discarded = new Set<string>();
+  /** The topics and patterns whose kept messages an operator has handed over to the new cluster. */
+  readonly #handedOver = new WeakMap<Founding, ReadonlySet<string>>();
+  /** By queue: the last new cluster of its broker, and what has ended with it. */
+  readonly #newClusters = new Map<string, { founded: number; ended: EndedSubscriptions | null; atMs: number }>();
 
   constructor(forwards: ForwardPort, demand: NetworkDemand, interests: InterestSynchronizer) {
     this.#forwards = forwards;
@@ -41,12 +65,12 @@ export class ReplacedBrokers {
   }
 
   /** Call it before the interests learn of these changes. Returns the interests that are no longer kept as they were. */
-  update(changes: readonly DemandChange[]): readonly DemandChange[] {
+  update(changes: readonly DemandChange[], nowMs: number): readonly DemandChange[] {
     const ended = new Set<string>();
     for (const { destination, broker } of changes) {
       if (!isPresence(destination) && plainName(destination) !== temporaryDestinationDemand) continue;
       const queue = forwardQueueIn(hostOf(destination), broker);
-      if (this.#examine(queue) === 'returned') ended.add(queue);
+      if (this.#examine(queue, nowMs) === 'returned') ended.add(queue);
     }
     for (const [queue, { through }] of this.#forwards.kept) if (this.#isGone(queue, through)) ended.add(queue);
     return [...ended].flatMap((queue) => {
@@ -55,6 +79,39 @@ export class ReplacedBrokers {
       this.#interests.recheck();
       return this.#interests.durableOf(bareName(queue), hostOf(queue));
     });
+  }
+
+  /** Whether the message stays in its queue, because the cluster that is connected as its broker must not get it. */
+  keepsBack({ name, broker }: { name: string; broker: string }, { destination, position }: WaitingForward): boolean {
+    const kept = this.#forwards.kept.get(name);
+    if (kept === undefined) return false;
+    const routes = this.#demand.routesFor(destination).filter((found) => found.broker === broker);
+    if (position > kept.through) return routes.length === 0 && !isTemporary(destination);
+    const handedOver = this.#handedOver.get(kept);
+    return !routes.some(({ route }) => route.want?.durable === true && handedOver?.has(route.destination) === true);
+  }
+
+  /**
+   * Lets the new cluster have the kept messages that it durably wants now. Returns the number of its topics and patterns.
+   * A new master keeps the messages that have not left yet.
+   */
+  handOver(queue: string): number {
+    const kept = this.#forwards.kept.get(queue);
+    if (kept === undefined) return 0;
+    const broker = bareName(queue);
+    const wanted = this.#interests
+      .durableOf(broker, hostOf(queue))
+      .map(({ destination }) => destination)
+      .filter((destination) => this.#demand.findRoute(destination, broker)?.route.want?.durable === true);
+    this.#handedOver.set(kept, new Set(wanted));
+    return wanted.length;
+  }
+
+  /** Those of the last ten minutes. */
+  listEnded(nowMs: number): readonly EndedSubscriptions[] {
+    return [...this.#newClusters.values()].flatMap(({ ended, atMs }) =>
+      ended !== null && nowMs - atMs < reportedMs ? [ended] : [],
+    );
   }
 
   /** Deletes the messages that the queue keeps for a former cluster. */
@@ -66,15 +123,19 @@ export class ReplacedBrokers {
   }
 
   /** Begins to keep the queue's messages if its broker has been replaced. `returned`: the former cluster is back. */
-  #examine(queue: string): 'returned' | null {
+  #examine(queue: string, nowMs: number): 'returned' | null {
     const broker = bareName(queue);
     const host = hostOf(queue);
     const founded = this.#findFounding(broker, host);
     const kept = this.#forwards.kept.get(queue);
     if (founded === null || founded === kept?.incarnation || !this.#forwards.mayRemove) return null;
-    if (!this.#forwards.holdsMessages(queue)) return null;
-    const isReplaced = founded > 0 && this.#interests.durableOf(broker, host).some(({ since }) => since[0] < founded);
-    if (!isReplaced) return kept === undefined ? null : 'returned';
+    const isKnown = this.#newClusters.get(queue)?.founded === founded;
+    const holdsMessages = this.#forwards.holdsMessages(queue);
+    if (!holdsMessages && (isKnown || founded === 0)) return null;
+    const topics = this.#interests.durableOf(broker, host).filter(({ since }) => since[0] < founded).length;
+    if (topics === 0) return kept === undefined ? null : 'returned';
+    this.#newClusters.set(queue, { founded, ended: holdsMessages ? null : { broker, topics }, atMs: nowMs });
+    if (!holdsMessages) return null;
     this.#forwards.keep(queue, founded);
     this.#discarded.delete(queue);
     return null;

@@ -59,6 +59,7 @@ export class Side {
             queueSpace: Infinity,
           },
         ],
+        countBinding: () => 0,
         canReroute: () => false,
         hasRoomFor: () => true,
         receiverOf: ({ broker, incarnation }) => ({ broker, incarnation }),

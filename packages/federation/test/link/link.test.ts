@@ -148,12 +148,12 @@ t.test('a refused destination is retried after increasing delays, and its messag
   paris.bind('a');
   talk(paris, lyon);
   t.same([paris.stored, lyon.stored], [['a'], []]);
-  t.notOk(paris.link.passes('/queue/q', 1, paris.nowMs));
-  t.ok(paris.link.passes('/queue/other', 1, paris.nowMs));
+  t.notOk(paris.link.passes('/queue/q', 1));
+  t.ok(paris.link.passes('/queue/other', 1));
   t.equal(paris.link.nextMs, 1000);
   paris.nowMs = 1000;
   paris.step({ type: 'tick' });
-  t.ok(paris.link.passes('/queue/q', 1, paris.nowMs), 'the destination is tried again');
+  t.ok(paris.link.passes('/queue/q', 1), 'the destination is tried again');
   paris.bind('b');
   talk(paris, lyon);
   t.equal(paris.link.nextMs, 3000);

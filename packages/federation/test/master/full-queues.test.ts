@@ -24,9 +24,9 @@ t.test('a queue gets no more messages over a link than its limit admits, and the
     b.subscribe('c', '/queue/q');
     net.run(60_000);
     t.same(
-      b.given.toSorted(),
+      b.given,
       bodies.map((body) => `c ${body}`),
-      'nothing is lost or duplicated',
+      'nothing is lost, duplicated or overtaken',
     );
     t.same(a.links!.refusals, []);
     t.equal(a.links!.remoteDemand('/queue/q')[0]?.refusedForMs, null);

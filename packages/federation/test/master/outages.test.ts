@@ -387,13 +387,45 @@ t.test('a discard ends what is kept for a former cluster, and nothing of the new
   t.end();
 });
 
-t.test('an empty broker for which nothing waits ends its former subscriptions', (t) => {
+t.test('a new cluster is handed the kept messages that it durably wants, and no others', (t) => {
+  const { net } = replacedBranch();
+  const [hub, b] = [net.at('h'), net.at('b')];
+  hub.publish('/topic/u', 'u0');
+  net.run();
+  // The messages up to here are kept from the next cluster.
+  startEmpty(b);
+  b.subscribe('watcher', '/topic/u');
+  net.run(5000);
+  t.equal(hub.links!.handOverBacklog('b'), 0);
+  b.subscribeDurably('new', '/topic/t', 'd');
+  net.run();
+  for (const topic of 'tu') hub.publish(`/topic/${topic}`, `${topic}1`);
+  net.run();
+  t.equal(hub.links!.handOverBacklog('b'), 1);
+  net.run();
+  hub.publish('/topic/u', 'u2');
+  net.run();
+  t.same(bodiesOf(b).toSorted(), ['h0', 't1', 'u1', 'u2']);
+  t.match(hub.links!.awayBacklogs, [{ broker: 'b', messages: 1, isReplaced: true }]);
+
+  const x = net.at('x');
+  x.links!.handOverBacklog('b');
+  net.run();
+  t.same([bodiesOf(b).at(-1), x.links!.awayBacklogs], ['x0', []], 'nothing is left at the other sender');
+  t.same([hub.links!.endedSubscriptions, x.links!.endedSubscriptions], [[], []]);
+  t.end();
+});
+
+t.test('an empty broker for which nothing waits ends its former subscriptions, and that is reported', (t) => {
   const net = network('bh');
   net.at('b').subscribeDurably('s', '/topic/t', 'd');
   net.run();
   startEmpty(net.at('b'));
   net.run(5000);
   t.same([net.at('h').links!.awayBacklogs, net.at('h').broker.replica.state.links.brokersFor('/topic/t')], [[], []]);
+  t.same(net.at('h').links!.endedSubscriptions, [{ broker: 'b', topics: 1 }]);
+  net.nowMs += 600_000;
+  t.same(net.at('h').links!.endedSubscriptions, []);
   t.end();
 });
 

@@ -1,11 +1,11 @@
-import type { RemoteBacklog } from '@lockstep/core';
-import type { LinkRefusal, OversizedMessages } from '@lockstep/federation';
-import { isTopic } from '@lockstep/kernel';
+import type { LinkOverflow, RemoteBacklog } from '@lockstep/core';
+import type { EndedSubscriptions, LinkRefusal, OversizedMessages } from '@lockstep/federation';
+import { isForwardQueue, isTopic } from '@lockstep/kernel';
 
 import { formatByteCount, formatQuantity } from '../explain/wording.ts';
 import { describeObstacle } from '../links/link-obstacle.ts';
 import type { LinkObstacle } from '../links/link-obstacle.ts';
-import { describeReplaced } from '../links/link-views.ts';
+import { describeRefusal, describeReplaced } from '../links/link-views.ts';
 import type { LinkView } from '../links/link-views.ts';
 import type { AlarmCondition } from './types.ts';
 
@@ -68,15 +68,36 @@ function awayAlarm({ broker, messages, bytes }: RemoteBacklog): AlarmCondition {
   };
 }
 
+/** Alarms for brokers whose durable subscriptions have ended because they have started without their data. */
+export function endedSubscriptionAlarms(ended: readonly EndedSubscriptions[]): readonly AlarmCondition[] {
+  return ended.map(({ broker, topics }) => ({
+    code: 'subscriptions-ended',
+    severity: 'warning',
+    about: broker,
+    reason: `broker ${broker} has connected without its former data, so its former durable subscriptions to ${formatQuantity(topics, 'topic')} have ended here: no messages are kept for them`,
+    remedy: `if that was not intended, start that broker with its former data directory, or restore its backup. Its subscribers miss what is sent until then. This alarm ends after ten minutes`,
+  }));
+}
+
+/** Alarms for full queues that have missed topic messages from links, which their producers cannot notice. */
+export function overflowAlarms(overflows: readonly LinkOverflow[]): readonly AlarmCondition[] {
+  return overflows.map(({ queue, broker, messages }) => ({
+    code: 'link-overflow',
+    severity: 'warning',
+    about: queue,
+    reason: `${queue} was full, and has missed ${formatQuantity(messages, 'message')} that links have brought, the last one from broker ${broker}`,
+    remedy: `${isForwardQueue(queue) ? 'find out why its broker takes nothing' : 'raise its limit to the largest backlog of a linked broker'}, or set \`whenFull: reject-publish\`: such messages then wait at their broker, and producers here get an ERROR while the queue is full. This alarm ends ten minutes after the last loss`,
+  }));
+}
+
 /** Alarms for messages that stay here because the other broker does not accept them. */
 export function refusalAlarms(refusals: readonly LinkRefusal[]): readonly AlarmCondition[] {
-  return refusals.map(({ link, broker, destination }) => ({
+  return refusals.map((refusal) => ({
     code: 'link-refused',
     severity: 'warning',
-    about: destination,
+    about: refusal.destination,
     afterMs: refusedMs,
-    reason: `broker ${broker} refuses messages of ${destination}, which link ${link} sends: they stay here`,
-    remedy: `the queue or the storage there is probably full: check it on that broker with \`lockstep explain ${destination}\`. The link tries again by itself`,
+    ...describeRefusal(refusal),
   }));
 }
 

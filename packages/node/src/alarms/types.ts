@@ -33,6 +33,8 @@ export type AlarmCode =
   | 'admin-full'
   | 'link-down'
   | 'broker-away'
+  | 'subscriptions-ended'
+  | 'link-overflow'
   | 'link-refused'
   | 'link-cannot-fetch'
   | 'link-stuck'

@@ -113,7 +113,7 @@ export interface OperatorServices {
   /** Links with other brokers. */
   readonly links: Pick<LinkService, 'list' | 'execute' | 'details' | 'reload'>;
   /** Messages that are kept for other brokers. */
-  readonly backlogs: Pick<BacklogService, 'list' | 'discard' | 'discardOversized'>;
+  readonly backlogs: Pick<BacklogService, 'list' | 'handOver' | 'discard' | 'discardOversized'>;
 }
 
 export interface BoundListener {

@@ -1,4 +1,4 @@
-import type { RemoteCapacity, LinkDetails, LostDemand, OversizedMessages } from '@lockstep/federation';
+import type { RemoteCapacity, LinkDetails, LinkRefusal, LostDemand, OversizedMessages } from '@lockstep/federation';
 import type { QueueDetails, ReachedBound, RemoteBacklog, SeriesId } from '@lockstep/core';
 import type { DiskState } from '@lockstep/raft-log';
 
@@ -48,6 +48,7 @@ export interface KnownLinks {
   hostOf?(link: string): string;
   readonly details: readonly LinkDetails[];
   readonly obstacles?: readonly LinkObstacle[];
+  readonly refusals?: readonly LinkRefusal[];
   readonly oversized?: readonly OversizedMessages[];
   readonly awayBacklogs?: readonly RemoteBacklog[];
   remoteDemand(queue: string): readonly RemoteCapacity[];

@@ -1,13 +1,15 @@
 import { bareName, defaultHost, hostOf } from '@lockstep/kernel';
 import type { DispatchDetails, Replica } from '@lockstep/core';
+import type { LinkRefusal } from '@lockstep/federation';
 
 import { describeObstacle } from '../links/link-obstacle.ts';
 import type { NodeRequests } from '../requests/node-requests.ts';
 import type { ExplainInput, AskableLinks, DepartedMessage } from './explain-input.ts';
-import { describeReplaced } from '../links/link-views.ts';
+import { describeRefusal, describeReplaced } from '../links/link-views.ts';
 import type { Reason } from './types.ts';
 import { formatByteCount, formatQuantity, formatList, formatDuration } from './wording.ts';
 
+const refusalsMax = 20;
 const beyondLink = '; consumers beyond it are unknown and get no messages';
 
 /** Messages are ready, and consumers of other brokers may want them. */
@@ -80,6 +82,16 @@ export function linkReasons(
   ];
 }
 
+/** Names the linked brokers that refuse messages, of those refusals that `isShown` selects. */
+export function refusalReasons({ links, nowMs }: ExplainInput, isShown: (one: LinkRefusal) => boolean): Reason[] {
+  const shown = (links.refusals ?? []).filter(isShown).slice(0, refusalsMax);
+  return shown.map((refusal) => {
+    const { reason, remedy } = describeRefusal(refusal);
+    const { link, broker, retryMs } = refusal;
+    return { code: 'link-refused', text: `${reason}; ${remedy}`, link, broker, retryMs: Math.max(0, retryMs - nowMs) };
+  });
+}
+
 /** Why the messages of a forward queue wait. */
 export function forwardReasons(queue: string, dispatch: DispatchDetails, input: ExplainInput): readonly Reason[] {
   const broker = bareName(queue);
@@ -91,8 +103,10 @@ export function forwardReasons(queue: string, dispatch: DispatchDetails, input: 
   }
   if (route !== undefined) {
     const { link, room } = route;
-    const text = `the messages are for subscribers of broker ${broker}, and leave as link ${link} has room. If some stay, look for the alarm link-refused`;
-    return [{ code: 'far-consumers', text, link, broker, room }];
+    const text = `the messages are for subscribers of broker ${broker}, and leave as link ${link} has room`;
+    const isOfQueue = (one: LinkRefusal): boolean =>
+      one.addressee === broker && hostOf(one.destination) === hostOf(queue);
+    return [...refusalReasons(input, isOfQueue), { code: 'far-consumers', text, link, broker, room }];
   }
   const text = `the messages are for subscribers of broker ${broker}, which can't be reached: start it, or repair the links to it. If it never returns, delete its messages and subscriptions with \`lockstep links discard ${broker}\``;
   const link = input.links.details.find(({ peer }) => peer === broker)?.name ?? null;

@@ -1,10 +1,10 @@
 import { readMessage } from '@lockstep/core';
-import type { RemoteBacklog } from '@lockstep/core';
-import type { OversizedMessages } from '@lockstep/federation';
+import type { LinkOverflow, RemoteBacklog } from '@lockstep/core';
+import type { EndedSubscriptions, OversizedMessages } from '@lockstep/federation';
 import { isTopic } from '@lockstep/kernel';
 
 import type { LinkedNode } from './link-listener.ts';
-import type { DiscardOutcome, RemoteBacklogView } from './link-views.ts';
+import type { DiscardOutcome, HandOverOutcome, RemoteBacklogView } from './link-views.ts';
 import type { NodeLinks } from './node-links.ts';
 import type { LogPosition } from '@lockstep/kernel';
 
@@ -29,6 +29,7 @@ export class BacklogService {
     this.#links = links;
     node.requests.listBacklogs.serve(() => this.#views());
     node.requests.discardBacklog.serve((broker) => this.#discard(broker));
+    node.requests.handOverBacklog.serve((broker) => this.#handOver(broker));
     node.requests.discardOversized.serve((broker) => this.#discardOversized(broker));
   }
 
@@ -42,6 +43,16 @@ export class BacklogService {
     return this.#links.oversized;
   }
 
+  /** Only the master knows any. */
+  get endedSubscriptions(): readonly EndedSubscriptions[] {
+    return this.#links.endedSubscriptions;
+  }
+
+  /** Only the master knows any. */
+  get overflows(): readonly LinkOverflow[] {
+    return this.#links.overflows;
+  }
+
   /** null: no master has answered. */
   async list(): Promise<readonly RemoteBacklogView[] | null> {
     return (await this.#node.requests.listBacklogs.ask()).reply ?? null;
@@ -50,6 +61,14 @@ export class BacklogService {
   /** Deletes the messages that are kept for a broker, and ends its subscriptions. */
   async discard(broker: string): Promise<DiscardOutcome> {
     return (await this.#node.requests.discardBacklog.ask(broker)).reply ?? noLeader;
+  }
+
+  /** Gives a broker that has lost its data the kept messages that it durably wants now. */
+  async handOver(broker: string): Promise<HandOverOutcome> {
+    const reason =
+      'no master that can hand messages over has answered: check the master and its version with `lockstep status`';
+    const { reply } = await this.#node.requests.handOverBacklog.ask(broker);
+    return reply ?? { done: false, why: 'no-leader', reason };
   }
 
   /** Deletes only the messages that are too large to reach the broker. */
@@ -71,6 +90,17 @@ export class BacklogService {
     const [record] = await log.readPayloads([position]);
     if (!(record instanceof Uint8Array)) return null;
     return readMessage(record, { position, destination: '', deadLetter: null }).timestampMs;
+  }
+
+  #handOver(broker: string): HandOverOutcome {
+    if (!this.local.some((backlog) => backlog.broker === broker && backlog.isReplaced === true)) {
+      const reason = `nothing is kept from a broker ${broker.slice(0, 200)} that has connected without its former data: \`lockstep links\` lists these brokers`;
+      return { done: false, why: 'not-found', reason };
+    }
+    const topics = this.#links.handOverBacklog(broker);
+    if (topics > 0) return { done: true, topics };
+    const reason = `broker ${broker} wants no topic durably, so it would drop the messages: create its durable subscriptions or collecting queues first`;
+    return { done: false, why: 'refused', reason };
   }
 
   #discardOversized(broker: string): DiscardOutcome {

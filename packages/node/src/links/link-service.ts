@@ -22,7 +22,7 @@ export class LinkService {
     this.#node = node;
     this.#links = links;
     this.#connector = connector;
-    node.requests.listLinks.serve(() => this.local);
+    node.requests.listLinks.serve(() => this.#withFurtherLinks());
     node.requests.commandLink.serve((order) => this.#executeAsMaster(order));
     node.requests.noteLinkCommand.serve((order) => this.#applyPause(order));
   }
@@ -86,6 +86,14 @@ export class LinkService {
     await Promise.all(others.map(({ id }) => requests.noteLinkCommand.ask(id, order)));
     this.#applyPause(order);
     return outcome;
+  }
+
+  #withFurtherLinks(): readonly LinkView[] {
+    const { furtherLinks } = this.#links;
+    return this.local.map((link) => {
+      const further = furtherLinks.get(link.name) ?? [];
+      return further.length === 0 ? link : { ...link, further };
+    });
   }
 
   #executeAsMaster(order: LinkCommandRequest): LinkOutcome {

@@ -1,5 +1,5 @@
 import type { RemoteBacklog } from '@lockstep/core';
-import type { DrainedQueue, LinkDetails } from '@lockstep/federation';
+import type { DrainedQueue, FurtherLink, LinkDetails, LinkRefusal } from '@lockstep/federation';
 
 import { formatByteCount, formatQuantity } from '../explain/wording.ts';
 
@@ -16,6 +16,8 @@ export interface LinkView extends LinkDetails {
   readonly duplex: boolean | null;
   /** The virtual host that it serves here; absent: the default one, or it is not known. */
   readonly localHost?: string;
+  /** Set if other brokers behind this link have links between them. It is not known whether these are up. */
+  readonly further?: readonly FurtherLink[];
   /** Set if the link drains queues of the other broker. */
   readonly drained?: readonly DrainedQueue[];
   /** Set if a link to another product leaves messages where they are. */
@@ -34,14 +36,31 @@ export interface RemoteBacklogView extends RemoteBacklog {
   readonly sinceMs: number | null;
 }
 
+/** Describes the messages that stay here because a linked broker refuses them. */
+export function describeRefusal({ link, broker, destination, addressee }: LinkRefusal): {
+  reason: string;
+  remedy: string;
+} {
+  const isInTransit = addressee !== '' && addressee !== broker;
+  const whose = isInTransit ? ` for broker ${addressee}` : '';
+  const full = isInTransit ? `/forward/${addressee}` : destination;
+  return {
+    reason: `broker ${broker} refuses messages of ${destination}${whose}, which link ${link} sends: they stay here`,
+    remedy: `the queue or the storage there is probably full: check it on that broker with \`lockstep explain ${full}\`. The link tries again by itself`,
+  };
+}
+
 /** Describes a backlog with `isReplaced`. */
 export function describeReplaced({ broker, messages, bytes }: RemoteBacklog): { reason: string; remedy: string } {
   return {
     reason: `broker ${broker} has connected as an unrelated cluster, without its former data. It gets new messages, and ${formatQuantity(messages, 'message')} (${formatByteCount(bytes)}) for its former subscribers ${messages === 1 ? 'is' : 'are'} kept`,
-    remedy: `start that broker with its former data directory, or restore its backup, and it gets them. If its data is lost for good, delete them with \`lockstep links discard ${broker}\``,
+    remedy: `start that broker with its former data directory, or restore its backup, and it gets them. If its data is lost for good, \`lockstep links hand-over ${broker}\` gives its new durable subscriptions and queues the messages of their topics. Delete the rest with \`lockstep links discard ${broker}\``,
   };
 }
 
 export type DiscardOutcome =
   | { readonly done: true; readonly messages: number }
   | { readonly done: false; readonly why: 'not-found' | 'refused' | 'no-leader'; readonly reason: string };
+
+/** `topics`: the number of topics and patterns whose kept messages are on their way. */
+export type HandOverOutcome = { readonly done: true; readonly topics: number } | Extract<LinkOutcome, { done: false }>;

@@ -1,4 +1,4 @@
-import type { AdvisoryEvent, ForwardedMessage, RemoteBacklog, SeriesId } from '@lockstep/core';
+import type { AdvisoryEvent, ForwardedMessage, LinkOverflow, RemoteBacklog, SeriesId } from '@lockstep/core';
 import { faultTexts } from '@lockstep/federation';
 import type {
   BrokerLink,
@@ -8,6 +8,8 @@ import type {
   LinkHello,
   LinkDetails,
   LinkMessage,
+  EndedSubscriptions,
+  FurtherLink,
   LinkRefusal,
   OversizedMessages,
   LostDemand,
@@ -162,6 +164,27 @@ export class NodeLinks implements ConnectionPort {
   /** See `MasterLinks.awayBacklogs`. */
   get awayBacklogs(): readonly RemoteBacklog[] {
     return this.#links?.awayBacklogs ?? [];
+  }
+
+  /** See `MasterLinks.endedSubscriptions`. */
+  get endedSubscriptions(): readonly EndedSubscriptions[] {
+    return this.#links?.endedSubscriptions ?? [];
+  }
+
+  /** See `IncomingPort.overflows`. */
+  get overflows(): readonly LinkOverflow[] {
+    return this.#links?.overflows ?? [];
+  }
+
+  /** See `MasterLinks.furtherLinks`. */
+  get furtherLinks(): ReadonlyMap<string, readonly FurtherLink[]> {
+    return this.#links?.furtherLinks ?? new Map();
+  }
+
+  /** See `MasterLinks.handOverBacklog`. */
+  handOverBacklog(broker: string): number {
+    this.#ports.wake();
+    return this.#links?.handOverBacklog(broker) ?? 0;
   }
 
   /** See `MasterLinks.discardBacklog`. */

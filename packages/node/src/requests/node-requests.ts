@@ -12,6 +12,7 @@ import type { SettingsCheck } from '../settings/applied-settings.ts';
 import type { Departures, Explanation, NodeClientsView } from '../explain/types.ts';
 import type {
   DiscardOutcome,
+  HandOverOutcome,
   LinkCommandRequest,
   LinkOutcome,
   LinkView,
@@ -193,6 +194,10 @@ export class NodeRequests extends RequestRouter {
   readonly discardBacklog: MasterRequest<[broker: string], DiscardOutcome> = this.toMaster(
     valueAt('backlogs.discard', isText),
     check.isDiscardOutcome,
+  );
+  readonly handOverBacklog: MasterRequest<[broker: string], HandOverOutcome> = this.toMaster(
+    valueAt('backlogs.handOver', isText),
+    check.isHandOverOutcome,
   );
   readonly discardOversized: MasterRequest<[broker: string], DiscardOutcome> = this.toMaster(
     valueAt('backlogs.discardOversized', isText),

@@ -48,6 +48,7 @@ import type {
 import type { ExportBlock } from '../export/export-blocks.ts';
 import type {
   DiscardOutcome,
+  HandOverOutcome,
   LinkCommandRequest,
   LinkOutcome,
   LinkView,
@@ -283,6 +284,7 @@ export const isLinkOutcome: JsonCheck<LinkOutcome> = outcomeWith();
 export const isLinkView: JsonCheck<LinkView> = withSomeFields<LinkView>({ name: isText });
 export const isBacklog: JsonCheck<RemoteBacklogView> = withSomeFields<RemoteBacklogView>({ broker: isText });
 export const isDiscardOutcome: JsonCheck<DiscardOutcome> = outcomeWith('messages');
+export const isHandOverOutcome: JsonCheck<HandOverOutcome> = outcomeWith('topics');
 
 // Monitoring
 

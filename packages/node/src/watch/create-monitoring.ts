@@ -10,7 +10,15 @@ import { createWaitingClientsCheck, SubscriberAlarms } from '../alarms/client-al
 import { LargestQueues } from '../alarms/largest-queues.ts';
 import { createMemoryCheck } from '../memory/memory-alarm.ts';
 import { diskAlarms, createClientLimitChecks, storeAlarms } from '../alarms/limit-alarms.ts';
-import { backlogAlarms, linkAlarms, obstacleAlarms, oversizeAlarms, refusalAlarms } from '../alarms/link-alarms.ts';
+import {
+  backlogAlarms,
+  endedSubscriptionAlarms,
+  overflowAlarms,
+  linkAlarms,
+  obstacleAlarms,
+  oversizeAlarms,
+  refusalAlarms,
+} from '../alarms/link-alarms.ts';
 import { memberAlarms } from '../alarms/member-alarms.ts';
 import { QueueAlarms } from '../alarms/queue-alarms.ts';
 import { UserAlarms } from '../alarms/user-alarms.ts';
@@ -124,6 +132,8 @@ function createAlarms(
       () => accounts.check(),
       () => linkAlarms(links.local),
       () => backlogAlarms(backlogs.local),
+      () => endedSubscriptionAlarms(backlogs.endedSubscriptions),
+      () => overflowAlarms(backlogs.overflows),
       () => oversizeAlarms(backlogs.oversized),
       () => refusalAlarms(links.refusals),
       () => obstacleAlarms(links.obstacles),

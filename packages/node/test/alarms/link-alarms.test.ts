@@ -53,7 +53,7 @@ t.test('messages for a broker that is away raise an alarm that names the command
 });
 
 t.test('messages that the other broker refuses raise an alarm about their destination', (t) => {
-  const refusal = { link: 'hub', broker: 'paris', destination: '/queue/q', retryMs: 1 };
+  const refusal = { link: 'hub', broker: 'paris', destination: '/queue/q', addressee: '', retryMs: 1 };
   t.match(refusalAlarms([refusal]), [
     {
       code: 'link-refused',

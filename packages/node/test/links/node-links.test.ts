@@ -84,6 +84,12 @@ class FakeLinks implements BrokerLinks {
   readonly awayBacklogs = [];
   readonly refusals = [];
   readonly oversized = [];
+  readonly endedSubscriptions = [];
+  readonly overflows = [];
+  readonly furtherLinks = new Map();
+  handOverBacklog(): number {
+    return 0;
+  }
   discardOversized(): number {
     return 0;
   }

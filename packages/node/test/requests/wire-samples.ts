@@ -188,6 +188,12 @@ export const wireSamples: { readonly [Name in keyof NodeRequests]: WireSample<Na
     request: '{"backlogs":{"discard":"lyon"}}',
     reply: '{"done":true,"messages":2}',
   },
+  handOverBacklog: {
+    to: 'master',
+    args: ['lyon'],
+    request: '{"backlogs":{"handOver":"lyon"}}',
+    reply: '{"done":true,"topics":2}',
+  },
   discardOversized: {
     to: 'master',
     args: ['lyon'],

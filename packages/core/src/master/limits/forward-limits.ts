@@ -91,12 +91,13 @@ export class ForwardLimits {
    * Whether a topic's message in transit stays at the previous broker, because the forward queue would miss it or remove
    * another one. `QueueLimits` decides for a queue with `rejectsTopics`.
    */
-  refusesTransit(queue: string, size: number): boolean {
+  refusesTransit(queue: string, topic: string, size: number): boolean {
     if (!this.#options.hasQueueLimits()) return false;
     const policy = this.#options.policyOf(queue);
     if (policy.rejectsTopics || (policy.messagesMax === Infinity && policy.bytesMax === Infinity)) return false;
     const held = this.countHeld(queue);
-    if (held.messages > 0 && exceeds(held, size, policy, transitShare)) return !this.#isStuck(queue);
+    if (held.messages > 0 && exceeds(held, size, policy, transitShare))
+      return !this.#passesRefused(queue, topic, exceeds(held, size, policy, 1)) && !this.#isStuck(queue);
     this.#standstills.delete(queue);
     return false;
   }
@@ -133,7 +134,17 @@ export class ForwardLimits {
     return sumOf(sumOf(waiting, this.#reserved.get(name)), this.#countInTransfer().get(name));
   }
 
-  /** A refusal stops the topic for all brokers behind this one. So it ends if the queue's own broker takes nothing. */
+  /** Messages that the next broker refuses make no room, so the topics that it takes may use the rest of the limit. */
+  #passesRefused(name: string, topic: string, isFull: boolean): boolean {
+    const queue = this.#state.queues.get(name);
+    if (queue === undefined || queue.paused || this.links?.passesRefused(topic, bareName(name)) !== true) return false;
+    if (!isFull) return true;
+    // This broker's own producers have filled it, and their next message would remove the same one.
+    const isOldestOwn = queue.list.findFrom(0) && queue.list.found.traits!.forward!.way.path.length === 0;
+    return isOldestOwn && removesOldest(this.#options.policyOf(name));
+  }
+
+  /** Whether the queue's broker takes nothing. Its `whenFull` then applies, or the senders would fill up instead. */
   #isStuck(queue: string): boolean {
     const { links } = this;
     const broker = bareName(queue);

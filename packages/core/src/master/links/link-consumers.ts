@@ -154,9 +154,10 @@ export class LinkConsumers implements ConsumerNode {
 
   deliver(key: ConsumerKey, position: number, size: number): void {
     const { consumer, chosen } = this.#byKey.get(key)!;
-    this.#remoteDemand.reserve(chosen!, size);
+    const queue = consumer.queue.queue.name;
+    this.#remoteDemand.reserve(chosen!, queue, size);
     const { link, creditKey } = chosen!;
-    this.#assigned.push({ consumer, queue: consumer.queue.queue.name, position, link, creditKey });
+    this.#assigned.push({ consumer, queue, position, link, creditKey });
   }
 
   #localFilter(selector: string): MessageFilter {

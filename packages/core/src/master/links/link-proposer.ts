@@ -47,6 +47,11 @@ export class LinkProposer {
     return (this.#lastChanges.get(link) ?? 0) > this.#ports.state.applied;
   }
 
+  countBinding(link: string): number {
+    const series = this.#ports.state.links.bound.get(link)?.series;
+    return series === undefined ? 0 : this.#proposalsFor(series).messages;
+  }
+
   #propose(entry: LinkEntry): boolean {
     if ('messages' in entry) return this.#proposeNoted(entry, entry.link);
     if (entry.type === 'endSeries' && !hasFeature(this.#ports.options, 'doubtfulTransfers'))
@@ -80,7 +85,7 @@ export class LinkProposer {
       lastRefused: proposed.lastRefused,
       topics,
     };
-    // The link's topics wait until refused messages are back in their queues.
+    // A lane waits until its refused messages are back in their queues.
     const mayWait = entry.type === 'settleSeries' && entry.refused.length === 0;
     const position = proposer.propose([linkCommand(entry, note)], mayWait ? settlementWaitMs : 0);
     if (position === null) return false;

@@ -47,6 +47,10 @@ export class MasterForwardPort implements ForwardPort {
     return this.#context.state.links.hasQueues;
   }
 
+  get applied(): number {
+    return this.#context.state.applied;
+  }
+
   queues(): readonly ForwardQueue[] {
     const found: ForwardQueue[] = [];
     for (const [broker, queues] of this.#context.state.messages.directory.forwardQueues)

@@ -1,25 +1,30 @@
-import { isNamedQueue, isTemporaryQueue, isTopic } from '@lockstep/kernel';
+import { forwardQueueName, isNamedQueue, isTemporaryQueue, isTopic } from '@lockstep/kernel';
 
 import { withoutOldExpiry } from '../../links/forwarded-message.ts';
 import type { ForwardedMessage } from '../../links/forwarded-message.ts';
-import type { IncomingPort, ReceivedTransfer } from '../../links/link-port.ts';
+import type { IncomingPort, LinkOverflow, ReceivedTransfer } from '../../links/link-port.ts';
 import type { TransferRefusal } from '../../links/received-series.ts';
 import { enqueueCommand } from '../../model/commands/encoder.ts';
 import { receiveMessageCommand } from '../../model/commands/links.ts';
 import { copyMessage } from '../../model/copy-bytes.ts';
 import { encodeNotedRoute } from '../../model/destinations/topic-route.ts';
 import { hasFeature } from '../../model/features.ts';
+import { RecentSet } from '../../model/recent-set.ts';
 import type { Refusal } from '../../model/requests.ts';
 import { toTopicDelivery } from '../../protocol/to-topic-delivery.ts';
 import { originOf } from '../../state/queues/dead-letter-origins.ts';
+import { OlderSenders } from '../../upgrade/refused-order.ts';
 import type { PricedMessage } from '../limits/net-cost.ts';
 import type { MasterContext } from '../master-context.ts';
 import { retainUnstored } from '../streams/retain-unstored.ts';
+import { ClosedLanes } from './closed-lanes.ts';
+import { LinkOverflows } from './link-overflows.ts';
 import type { LocalDemandTracker } from './local-demand-tracker.ts';
 import type { MasterOutgoingPort } from './master-outgoing-port.ts';
-import { RefusedTopicTransfers } from './refused-topic-transfers.ts';
 
 const onlyHere = { includesThisBroker: true, others: [] };
+/** A message that is forgotten causes another gap when it comes again. */
+const overtakenMax = 10_000;
 
 /**
  * Takes the messages that arrive over links. A stored message becomes an entry of the log, even if it is refused: the
@@ -39,7 +44,11 @@ export class MasterIncomingPort implements IncomingPort {
   readonly #localDemand: LocalDemandTracker;
   readonly #outgoing: MasterOutgoingPort;
   readonly #now: () => number;
-  readonly #refusedTopics: RefusedTopicTransfers;
+  readonly #closedLanes = new ClosedLanes();
+  readonly #olderSenders = new OlderSenders();
+  readonly #overflows: LinkOverflows;
+  /** The messages that are too large, by their topics, origins and numbers. */
+  readonly #overtaken = new RecentSet<string>(overtakenMax);
   /** The log position of the last received topic message that is stored. */
   #lastStoredPosition = 0;
   /** The number in the `TopicDistribution` of the last received topic message that is not stored. */
@@ -57,12 +66,16 @@ export class MasterIncomingPort implements IncomingPort {
     this.#localDemand = localDemand;
     this.#outgoing = outgoing;
     this.#now = now;
-    this.#refusedTopics = new RefusedTopicTransfers(context);
+    this.#overflows = new LinkOverflows(context.options.monotonicMs);
   }
 
   /** Later messages wait for the interest at that position, because the reply of a client here may depend on it. */
   noteInterest(position: number): void {
     this.#lastInterestPosition = position;
+  }
+
+  get overflows(): readonly LinkOverflow[] {
+    return this.#overflows.list();
   }
 
   findLimit({ destination, size }: { destination: string; size: number }): Refusal | null {
@@ -91,7 +104,7 @@ export class MasterIncomingPort implements IncomingPort {
       route = topicRoute;
     }
     const priced = this.#toPriced(message, route);
-    if (transfer.refusal === null && this.#lacksRoom(transfer, priced))
+    if (transfer.refusal === null && this.#staysAtSender(transfer, priced))
       transfer = { ...transfer, refusal: 'destination' };
 
     // See `RecordCopier.holdsBackMessages`.
@@ -113,11 +126,29 @@ export class MasterIncomingPort implements IncomingPort {
     };
   }
 
-  #lacksRoom(transfer: ReceivedTransfer, priced: PricedMessage): boolean {
+  #staysAtSender(transfer: ReceivedTransfer, priced: PricedMessage): boolean {
+    if (transfer.isRetry !== undefined)
+      return this.#closedLanes.holdsBack(transfer) || this.#lacksRoom(transfer, priced);
+    const isFull = this.#lacksRoom(transfer, priced);
+    return transfer.message.to.length === 0 ? isFull : this.#olderSenders.refuses(transfer, isFull);
+  }
+
+  #lacksRoom({ message: { destination, to } }: ReceivedTransfer, priced: PricedMessage): boolean {
     const { limits, options } = this.#context;
-    const { destination, to } = transfer.message;
-    if (to.length > 0) return this.#refusedTopics.refuses(transfer, priced);
-    return options.hasQueueLimits() && limits.forwards.refusesQueued(destination, priced.size);
+    const { forwards } = limits;
+    if (to.length === 0) return options.hasQueueLimits() && forwards.refusesQueued(destination, priced.size);
+    if (limits.refusalOfReceived(priced) !== null) return true;
+    return priced.addressees!.others.some((broker) =>
+      forwards.refusesTransit(forwardQueueName(destination, broker), destination, priced.size),
+    );
+  }
+
+  /** The message is refused for its size. Its sender repeats it, but does not hold back the later ones. */
+  #noteOvertaken({ destination, origin, to }: ForwardedMessage): void {
+    const { state, streams } = this.#context;
+    const mine = to.find(([broker]) => broker === state.links.self.broker);
+    if (mine !== undefined && this.#overtaken.add(`${destination} ${origin} ${mine[1]}`))
+      streams.noteMissed(destination, false);
   }
 
   /** Returns the route of a topic's message; null: the message must wait. */
@@ -152,10 +183,12 @@ export class MasterIncomingPort implements IncomingPort {
     const position = proposer.propose([command]);
     if (position === null) return false;
 
-    if (refusal === 'message') this.#refusedTopics.noteOvertaken(transfer);
+    if (transfer.isRetry !== undefined) this.#closedLanes.note(transfer);
+    if (refusal === 'message') this.#noteOvertaken(transfer.message);
     if (refusal !== null) return true;
     if (isTopic(destination)) {
       this.#lastStoredPosition = position;
+      for (const queue of router.missedQueues) this.#overflows.count(queue, transfer.series.broker);
       router.reportMissed();
     } else {
       this.#localDemand.noteArrival(destination, position);

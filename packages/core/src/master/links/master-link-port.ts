@@ -130,6 +130,10 @@ export class MasterLinkPort implements LinkPort {
     return this.#proposer.isSeriesChanging(link);
   }
 
+  countBinding(link: string): number {
+    return this.#proposer.countBinding(link);
+  }
+
   // The mastership calls the following methods. Links do not see them.
 
   handlePolicyChange(): void {

@@ -105,6 +105,11 @@ export class TopicRouter {
     return full.length === 0 ? route : encodeMissingRoute(route ?? encodeEmptyRoute(topic), full);
   }
 
+  /** The full queues that miss the messages of the last routing. */
+  get missedQueues(): readonly string[] {
+    return this.#missed.map(([, queue]) => queue);
+  }
+
   /** The messages of the last `route` or `routeParts` are accepted, and are not routed again. */
   reportMissed(): void {
     if (this.#missed.length === 0) return;

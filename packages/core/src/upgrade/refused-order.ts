@@ -1,5 +1,27 @@
-import type { ReceivedTransfer } from '../../links/link-port.ts';
-import type { SeriesId } from '../../links/series-id.ts';
+import type { ReceivedTransfer } from '../links/link-port.ts';
+import { compareSeries, seriesLane } from '../links/series-id.ts';
+import type { SeriesId } from '../links/series-id.ts';
+
+/** Keeps the order of the topics of brokers up to version 0.7.0, which mark no retries. */
+export class OlderSenders {
+  /** By sender, link and topic. */
+  readonly #refused = new Map<string, RefusedOrder>();
+
+  /** Whether a topic's message is refused: for lack of room (`isFull`), or because it would overtake a refused one. */
+  refuses(transfer: ReceivedTransfer, isFull: boolean): boolean {
+    if (!isFull && this.#refused.size === 0) return false;
+    const { series, message } = transfer;
+    const key = `${seriesLane(series)} ${message.destination}`;
+    const known = this.#refused.get(key);
+    const order = known !== undefined && compareSeries(known.series, series) === 0 ? known : new RefusedOrder(series);
+    const isRefused = order.holdsBack(transfer) || isFull;
+    if (isRefused) order.add(transfer);
+    else order.remove(transfer);
+    if (order.isEmpty) this.#refused.delete(key);
+    else this.#refused.set(key, order);
+    return isRefused;
+  }
+}
 
 interface RefusedCopy {
   /** The number that the origin has given the message for the addressed broker. */

@@ -1,0 +1,46 @@
+const pauseMs = 1000;
+const pauseMsMax = 30_000;
+/** If a subscription has not failed again this long after its pause, it is no longer wanted. */
+const staleMs = 5000;
+
+interface Failure {
+  readonly pauseMs: number;
+  readonly untilMs: number;
+  readonly failedMs: number;
+}
+
+/** The destinations to which a bridge could not subscribe. Each pauses for a time that doubles with each failure. */
+export class FailedSubscriptions {
+  readonly #failures = new Map<string, Failure>();
+
+  noteFailure(destination: string, nowMs: number): void {
+    const before = this.#failures.get(destination);
+    if (before !== undefined && before.untilMs > nowMs) return;
+    const ms = Math.max(pauseMs, Math.min((before?.pauseMs ?? 0) * 2, pauseMsMax));
+    this.#failures.set(destination, { pauseMs: ms, untilMs: nowMs + ms, failedMs: nowMs });
+  }
+
+  noteSuccess(destination: string): void {
+    this.#failures.delete(destination);
+  }
+
+  isPaused(destination: string, nowMs: number): boolean {
+    return (this.#failures.get(destination)?.untilMs ?? 0) > nowMs;
+  }
+
+  /** Forgets old failures. Returns when the next pause ends, or the next failure is old; Infinity: there is none. */
+  review(nowMs: number): number {
+    let nextMs = Infinity;
+    for (const [destination, { untilMs, failedMs }] of this.#failures) {
+      const forgetMs = Math.max(untilMs + staleMs, failedMs + pauseMsMax);
+      if (nowMs >= forgetMs) this.#failures.delete(destination);
+      else nextMs = Math.min(nextMs, nowMs < untilMs ? untilMs : forgetMs);
+    }
+    return nextMs;
+  }
+
+  /** Lists the destinations that still fail. */
+  list(nowMs: number): readonly string[] {
+    return [...this.#failures].filter(([, { untilMs }]) => untilMs + staleMs > nowMs).map(([name]) => name);
+  }
+}

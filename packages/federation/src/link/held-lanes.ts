@@ -1,0 +1,253 @@
+import type { ReconnectDelay } from './reconnect-timer.ts';
+
+/** The messages of one destination for one broker, on one link (ADR 0061). */
+export interface Lane {
+  readonly destination: string;
+  /** The broker to which a topic's messages or replies are addressed; `unaddressed` for a queue. */
+  readonly addressee: string;
+}
+
+export const unaddressed = '';
+
+/** A lane whose messages the remote broker refuses. */
+export interface RefusedLane extends Lane {
+  /** When the link sends one again, or has done so. */
+  readonly retryMs: number;
+}
+
+/** The transfers of the link that have no committed answer yet. */
+export interface OpenTransfers {
+  /** Identifies the series that the numbers belong to. */
+  readonly series: object;
+  readonly settled: number;
+  /** No message that the link has chosen gets a higher number. */
+  readonly last: number;
+}
+
+/** If nothing was sent this long after a pause, no messages wait any more. */
+const staleMs = 5000;
+/** Shortest time between two searches for pauses that have ended. */
+const searchEveryMs = 20;
+/** The retries for one broker within the shortest pause. Each that passes allows two more. */
+const retriesPerPause = 50;
+
+interface Hold extends Lane {
+  /** The number of messages in the present round. 0: the retry is still to come. 1: it is the retry. */
+  round: number;
+  /** How many of them the link has not chosen yet. */
+  left: number;
+  /** The size of the round after the retry. */
+  resumedRound: number;
+  /** The length of the last pause; 0: only copies for several brokers were refused. */
+  pauseMs: number;
+  retryMs: number;
+  refusedMs: number;
+}
+
+/**
+ * The lanes whose messages the remote broker has refused. Such a lane sends in rounds, and a round begins when all
+ * earlier transfers are settled. The refused messages are then back in their places, so the oldest goes first.
+ *
+ * For example, the remote broker has refused a message for Lyon, and then gets room for six:
+ *
+ *   round   messages   result
+ *   -       0          The lane pauses for a second.
+ *   1       1          The retry is stored.
+ *   2       2          Both are stored.
+ *   3       4          The last one is refused. The lane pauses for a second, and continues with rounds of 1, 2, 4.
+ */
+export class HeldLanes {
+  readonly #pause: ReconnectDelay;
+  readonly #roundMax: number;
+  /** By addressee, then destination. No inner map is empty. */
+  readonly #holds = new Map<string, Map<string, Hold>>();
+  /** A hold without messages left is in one of these three, and passes them in this order. */
+  readonly #stopped = new Set<Hold>();
+  readonly #settling = new Map<Hold, OpenTransfers>();
+  readonly #pausing = new Set<Hold>();
+  /** How many more paused lanes of each addressee may send a retry before `#allowedUntilMs`. */
+  readonly #allowedRetries = new Map<string, number>();
+  #allowedUntilMs = 0;
+  #searchedMs = -Infinity;
+  /** When `advance` is due even if no transfer is settled; Infinity: no lane is held. */
+  dueMs: number = Infinity;
+
+  /** `roundMax`: a round of more messages has no limit. */
+  constructor(pause: ReconnectDelay, roundMax: number) {
+    this.#pause = pause;
+    this.#roundMax = roundMax;
+  }
+
+  get isEmpty(): boolean {
+    return this.#holds.size === 0;
+  }
+
+  /** The remote broker has refused a transfer for these addressees. */
+  noteRefusal(destination: string, addressees: readonly string[], nowMs: number): void {
+    for (const addressee of addressees) {
+      const known = this.#find(destination, addressee);
+      const hold = known ?? this.#add(destination, addressee, nowMs);
+      hold.refusedMs = nowMs;
+      // Of several messages that were in flight together, only the first refusal counts.
+      if (known?.round === 0) continue;
+      const wasRetry = hold.round === 1 || this.#roundMax === 0;
+      // A copy for several brokers does not show which of them lacks room. Their retries do.
+      if (addressees.length === 1)
+        hold.pauseMs = Math.max(this.#pause.ms, Math.min(wasRetry ? hold.pauseMs * 2 : 0, this.#pause.msMax));
+      else hold.pauseMs = Math.min(hold.pauseMs, this.#pause.ms);
+      if (!wasRetry) hold.resumedRound = hold.round === Infinity ? 2 : Math.max(2, hold.round >> 1);
+      hold.retryMs = nowMs + hold.pauseMs;
+      hold.round = 0;
+      this.#stop(hold);
+    }
+  }
+
+  /** The link has chosen a message of the lane. */
+  spend(destination: string, addressee: string): void {
+    const hold = this.#find(destination, addressee);
+    if (hold !== undefined && --hold.left === 0) this.#stop(hold);
+  }
+
+  /** Whether the link must choose no message of the lane now. `advance` reports when that ends. */
+  isHeld(destination: string, addressee: string): boolean {
+    return this.#find(destination, addressee)?.left === 0;
+  }
+
+  /** Whether the lane's next message, or the one that is being sent, is its retry. */
+  isRetrying(destination: string, addressee: string): boolean {
+    return this.#find(destination, addressee)?.round === 1;
+  }
+
+  isPaused(destination: string, addressee: string, nowMs: number): boolean {
+    return (this.#find(destination, addressee)?.retryMs ?? 0) > nowMs;
+  }
+
+  /** Whether a message of the lane was refused within the longest pause, even if others have been stored since. */
+  hasRefusedLately(destination: string, addressee: string): boolean {
+    return this.#find(destination, addressee) !== undefined;
+  }
+
+  /** Like `hasRefusedLately`, for any lane of that broker. */
+  hasLanesOf(addressee: string): boolean {
+    return this.#holds.has(addressee);
+  }
+
+  /** Begins the rounds that are due. Returns the lanes for which `isHeld` or `hasRefusedLately` has become false. */
+  advance(transfers: OpenTransfers, nowMs: number): readonly Lane[] {
+    const released: Lane[] = [];
+    for (const hold of this.#stopped) this.#settling.set(hold, transfers);
+    this.#stopped.clear();
+    for (const [hold, awaited] of this.#settling) {
+      // A chosen message that was gone before its binding gets no number, so `last` can fall.
+      if (awaited.series === transfers.series && transfers.settled < Math.min(awaited.last, transfers.last)) break;
+      this.#settling.delete(hold);
+      if (hold.round > 0 || hold.pauseMs === 0) released.push(this.#beginRound(hold));
+      else {
+        this.#pausing.add(hold);
+        this.dueMs = Math.min(this.dueMs, hold.retryMs);
+      }
+    }
+    if (nowMs >= Math.max(this.dueMs, this.#searchedMs + searchEveryMs)) {
+      this.#searchedMs = nowMs;
+      this.dueMs = Math.min(this.#endPauses(nowMs, released), this.#forgetOld(nowMs, released));
+    }
+    this.dueMs = Math.max(this.dueMs, this.#searchedMs + searchEveryMs);
+    return released;
+  }
+
+  /** Lists the lanes whose retry has not passed yet. */
+  list(nowMs: number): readonly RefusedLane[] {
+    return [...this.#all()]
+      .filter(
+        ({ round, pauseMs, retryMs }) => pauseMs > 0 && (round === 0 || (round === 1 && retryMs + staleMs > nowMs)),
+      )
+      .map(({ destination, addressee, retryMs }) => ({ destination, addressee, retryMs }));
+  }
+
+  #beginRound(hold: Hold): Hold {
+    let round = Math.max(1, 2 * hold.round);
+    if (hold.round === 1 && hold.pauseMs === 0) {
+      // Its retry has passed at the first attempt, so it was another broker that lacked room.
+      this.#forget(hold);
+    } else if (hold.round === 1) {
+      round = hold.resumedRound;
+      this.#allowRetries(hold.addressee, 2);
+      if (this.#pausing.size > 0) this.dueMs = 0;
+    }
+    hold.round = round > this.#roundMax ? Infinity : round;
+    hold.left = hold.round;
+    return hold;
+  }
+
+  /**
+   * Ends the pauses that are over. A full broker refuses all its topics, and the retries of thousands of lanes would
+   * fill a slow line, so these take turns. Returns when the next pause can end.
+   */
+  #endPauses(nowMs: number, released: Lane[]): number {
+    if (nowMs >= this.#allowedUntilMs) {
+      this.#allowedRetries.clear();
+      this.#allowedUntilMs = nowMs + this.#pause.ms;
+    }
+    let nextMs = Infinity;
+    for (const hold of this.#pausing) {
+      if (hold.retryMs > nowMs) nextMs = Math.min(nextMs, hold.retryMs);
+      else if (this.#allowedRetries.get(hold.addressee) === 0) nextMs = Math.min(nextMs, this.#allowedUntilMs);
+      else {
+        this.#allowRetries(hold.addressee, -1);
+        this.#pausing.delete(hold);
+        hold.retryMs = nowMs;
+        released.push(this.#beginRound(hold));
+      }
+    }
+    return nextMs;
+  }
+
+  #allowRetries(addressee: string, more: number): void {
+    this.#allowedRetries.set(addressee, (this.#allowedRetries.get(addressee) ?? retriesPerPause) + more);
+  }
+
+  /** Forgets the lanes that have not been refused for a long time. Returns when the next one may follow. */
+  #forgetOld(nowMs: number, released: Lane[]): number {
+    let nextMs = Infinity;
+    for (const hold of this.#all()) {
+      const forgetMs = Math.max(hold.retryMs + staleMs, hold.refusedMs + this.#pause.msMax);
+      if (nowMs < forgetMs) nextMs = Math.min(nextMs, forgetMs);
+      else if (hold.left === 0) nextMs = Math.min(nextMs, nowMs + staleMs);
+      else {
+        this.#forget(hold);
+        released.push(hold);
+      }
+    }
+    return nextMs;
+  }
+
+  #stop(hold: Hold): void {
+    hold.left = 0;
+    this.#settling.delete(hold);
+    this.#pausing.delete(hold);
+    this.#stopped.add(hold);
+  }
+
+  #find(destination: string, addressee: string): Hold | undefined {
+    return this.isEmpty ? undefined : this.#holds.get(addressee)?.get(destination);
+  }
+
+  #add(destination: string, addressee: string, nowMs: number): Hold {
+    const rounds = { round: Infinity, left: Infinity, resumedRound: 2 };
+    const hold = { destination, addressee, ...rounds, pauseMs: 0, retryMs: nowMs, refusedMs: nowMs };
+    this.#holds.set(addressee, (this.#holds.get(addressee) ?? new Map<string, Hold>()).set(destination, hold));
+    this.dueMs = Math.min(this.dueMs, nowMs + this.#pause.msMax);
+    return hold;
+  }
+
+  #forget({ destination, addressee }: Hold): void {
+    const holds = this.#holds.get(addressee)!;
+    holds.delete(destination);
+    if (holds.size === 0) this.#holds.delete(addressee);
+    if (this.isEmpty) this.dueMs = Infinity;
+  }
+
+  *#all(): Iterable<Hold> {
+    for (const holds of this.#holds.values()) yield* holds.values();
+  }
+}

@@ -1,0 +1,190 @@
+// A refusal holds only the messages of one destination for one broker: ADR 0061.
+import t from 'tap';
+
+import { MessageRouter } from '../../src/routing/message-router.ts';
+import { Net } from './sites.ts';
+import type { Site } from './sites.ts';
+
+const numbered = (prefix: string, count: number): string[] => Array.from({ length: count }, (_, i) => `${prefix}${i}`);
+const refusing = { whenFull: 'reject', rejectsTopics: true } as const;
+
+function bodiesOf(site: Site, prefix = ''): string[] {
+  return site.given.map((line) => line.split(' ')[1]!).filter((body) => body.startsWith(prefix));
+}
+
+/** A hub with three branches. Nice has the pauses of the product. */
+function star(): Record<'hub' | 'nice' | 'metz' | 'lyon', Site> & { net: Net } {
+  const net = new Net('hub', 'nice', 'metz', 'lyon');
+  net.link('nice', 'hub', { refusalPause: { ms: 1000, msMax: 60_000 } });
+  for (const name of ['metz', 'lyon']) net.link(name, 'hub');
+  for (const site of net.sites.values()) site.featureLevel = 8;
+  return { net, hub: net.at('hub'), nice: net.at('nice'), metz: net.at('metz'), lyon: net.at('lyon') };
+}
+
+/** Counts the transfers that the site sends from now on. */
+function countTransfers(site: Site): () => number {
+  let transfers = 0;
+  site.net.tamper = (from, message) => {
+    if (from === site && message.type === 'handOver') transfers++;
+    return [message];
+  };
+  return () => transfers;
+}
+
+/** Gives the site a queue for these topics that has no consumer, and refuses more than that many messages. */
+function collect(site: Site, topic: string, messagesMax: number): void {
+  site.policies.set('/queue/full', { messagesMax, ...refusing });
+  site.collectors = [{ queue: '/queue/full', topic, selector: '' }];
+  site.net.run();
+  site.broker.master!.updateCollectors();
+  site.net.run();
+}
+
+for (const hubIs of ['new', 'older'])
+  t.test(`a slow branch behind a full queue of a hub holds up nobody else: the hub is ${hubIs}`, (t) => {
+    const { net, hub, nice, metz, lyon } = star();
+    if (hubIs === 'older') net.tamper = (_, said) => [said.type === 'hello' ? { ...said, holdsLanes: false } : said];
+    hub.policies.set('/forward/lyon', { messagesMax: 200, whenFull: 'drop-oldest' });
+    for (const site of [hub, metz]) site.subscribeDurably('s', '/topic/alerts', 'd');
+    lyon.subscribeDurably('s', '/topic/alerts,/topic/prices', 'd');
+    net.run();
+    net.lines.set('lyon-hub', { delayMs: 20, bytesPerSecond: 100_000 });
+    for (const body of numbered('p', 200)) hub.publish('/topic/prices', body.padEnd(2000));
+    net.run(50);
+    for (const body of numbered('a', 30)) {
+      nice.publish('/topic/alerts', body);
+      net.run(10);
+    }
+    t.same(
+      [hub, metz, lyon].map((site) => bodiesOf(site, 'a')),
+      [numbered('a', 30), numbered('a', 30), []],
+    );
+    t.match(nice.links!.refusals, { length: 1, 0: { destination: '/topic/alerts', broker: 'hub', addressee: 'lyon' } });
+    net.run(16_000);
+    t.same([bodiesOf(lyon, 'a'), bodiesOf(lyon, 'p').length, nice.links!.refusals], [numbered('a', 30), 200, []]);
+    t.end();
+  });
+
+t.test('a full subscription at the hub does not keep its topic from a branch', (t) => {
+  const { net, hub, nice, metz } = star();
+  metz.subscribeDurably('s', '/topic/t', 'd');
+  collect(hub, '/topic/t', 5);
+  for (const body of numbered('m', 50)) nice.publish('/topic/t', body);
+  net.run(100);
+  t.same(bodiesOf(metz), numbered('m', 50));
+  const transfers = countTransfers(nice);
+  net.run(4000);
+  t.equal(transfers(), 2, 'one message crosses the line after each pause');
+  hub.subscribe('c', '/queue/full');
+  net.run(30_000);
+  t.same(bodiesOf(hub), numbered('m', 50));
+  t.end();
+});
+
+for (const sender of ['nice', 'hub'] as const)
+  t.test(`a full subscription at a branch holds up only its own topic, which ${sender} sends`, (t) => {
+    const sites = star();
+    const { net, hub, nice, lyon } = sites;
+    hub.policies.set('/forward/lyon', { messagesMax: 20, whenFull: 'drop-oldest' });
+    lyon.subscribeDurably('s', '/topic/other', 'd');
+    collect(lyon, '/topic/t', 1);
+    for (const body of numbered('m', 40)) sites[sender].publish('/topic/t', body);
+    net.run(2000);
+    for (const body of numbered('o', 5)) nice.publish('/topic/other', body);
+    net.run(100);
+    t.same(bodiesOf(lyon), numbered('o', 5));
+    if (sender === 'nice') t.equal(hub.broker.status.accountOf('/forward/lyon')!.left.displaced, 0);
+    t.end();
+  });
+
+t.test('the retries of many topics take turns, and all follow at once when there is room', (t) => {
+  const { net, hub, nice } = star();
+  hub.subscribeDurably('s', '/topic/>', 'd');
+  net.run();
+  hub.full = 'the disk is full';
+  for (const body of numbered('m', 400)) nice.publish(`/topic/${body}`, body);
+  net.run(500);
+  const transfers = countTransfers(nice);
+  net.run(2000);
+  t.equal(transfers(), 100);
+  hub.full = null;
+  net.run(3000);
+  t.same(bodiesOf(hub).toSorted(), numbered('m', 400).toSorted());
+  t.end();
+});
+
+t.test('a lane opens again when its refused messages are gone, and for a new master of the sender', (t) => {
+  const { net, hub, nice } = star();
+  hub.subscribeDurably('s', '/topic/t', 'd');
+  net.run();
+  hub.full = 'the disk is full';
+  nice.publish('/topic/t', 'expires', { ttlMs: 100 });
+  net.run(500);
+  hub.full = null;
+  nice.replace();
+  net.run(500);
+  for (const body of numbered('m', 3)) nice.publish('/topic/t', body);
+  net.run(1500);
+  t.same([bodiesOf(hub), nice.links!.refusals], [numbered('m', 3), []]);
+  t.end();
+});
+
+t.test('the backlog of a returning branch leaves room for the others on its line', (t) => {
+  const { net, nice, metz, lyon } = star();
+  for (const site of [metz, lyon]) site.subscribeDurably('s', '/topic/t', 'd');
+  net.run();
+  net.down.add('lyon-hub');
+  net.break('lyon-hub', null);
+  net.run();
+  for (const body of numbered('b', 300)) nice.publish('/topic/t', body.padEnd(2000));
+  net.run();
+  net.lines.set('nice-hub', { delayMs: 20, bytesPerSecond: 200_000 });
+  net.down.clear();
+  while (lyon.given.length === 0) net.run(10);
+  nice.publish('/topic/t', 'new');
+  while (bodiesOf(metz, 'new').length === 0) net.run(10);
+  t.ok(lyon.given.length < 150, `it has followed ${lyon.given.length} messages of the backlog`);
+  net.run(8000);
+  t.same(bodiesOf(lyon), [...numbered('b', 300), 'new']);
+  t.end();
+});
+
+t.test('topics that take another link cost a turn nothing', (t) => {
+  const net = new Net('a', 'b', 'c');
+  net.link('a', 'b', { bytesPerSecondMax: 1 });
+  for (const name of 'ab') net.link(name, 'c');
+  const a = net.at('a');
+  Object.assign(a.options, { checksInvariants: false });
+  a.replace();
+  net.at('b').subscribeDurably('s', '/topic/>', 'd');
+  net.run(3000);
+  for (const body of numbered('m', 200)) a.publish(`/topic/${body}`, body);
+  net.run(50);
+  const routings = t.capture(MessageRouter.prototype, 'linkTo', MessageRouter.prototype.linkTo);
+  a.turn();
+  t.same([a.forwardCount > 190, routings().length], [true, 1], 'only the next message for the slow link is examined');
+  t.end();
+});
+
+t.test('a queue that misses messages of a link is reported for ten minutes', (t) => {
+  const { net, hub, nice } = star();
+  collect(hub, '/topic/t', 5);
+  hub.policies.set('/queue/full', { messagesMax: 5 });
+  for (const [i, body] of numbered('m', 10).entries()) {
+    (i < 8 ? nice : hub).publish('/topic/t', body);
+    net.run(20);
+  }
+  t.match(hub.links!.overflows, { length: 1, 0: { queue: '/queue/full', broker: 'nice', messages: 3 } });
+  net.nowMs += 600_000;
+  t.same(hub.links!.overflows, []);
+  t.end();
+});
+
+t.test('a broker lists each link between other brokers once', (t) => {
+  const net = new Net('a', 'b', 'c', 'd');
+  for (const [from, to] of ['ab', 'bc', 'ca', 'cd']) net.link(from!, to!);
+  net.run();
+  const further = [...net.at('a').links!.furtherLinks.values()].flat();
+  t.same(further.map(({ from, to }) => [from, to].toSorted().join('')).toSorted(), ['bc', 'cd']);
+  t.end();
+});
