@@ -6,6 +6,26 @@ import { RawClient } from '../../harness/raw-client.ts';
 import { OpenConsole, startBrowser } from './open-console.ts';
 import { send } from './sample-data.ts';
 
+t.test('the links page draws a ring, and the brokers beyond it', async (t) => {
+  const network = await Network.start([
+    { name: 'nice' },
+    { name: 'lyon', links: ['nice'] },
+    { name: 'hub', links: ['nice', 'lyon'] },
+    { name: 'metz', links: ['lyon'] },
+  ]);
+  const browser = await startBrowser();
+  t.teardown(async () => {
+    await browser.close();
+    await network.stop(!t.passing());
+  });
+  const opened = await OpenConsole.at(browser, network.broker('hub').nodes[0]!);
+  await opened.go('links');
+  const picture = opened.page.getByRole('img', { name: 'lyon is linked to metz' });
+  t.match(await picture.getAttribute('aria-label'), /nice is linked to lyon|lyon is linked to nice/);
+  t.equal(await picture.locator('.further').count(), 2);
+  t.match(await picture.locator('.far').textContent(), 'metz');
+});
+
 t.test('the links page shows the state of each link, traces a message, and can pause and resume a link', async (t) => {
   const network = await Network.start([{ name: 'nice' }, { name: 'lyon' }, { name: 'hub', links: ['nice', 'lyon'] }]);
   const browser = await startBrowser();

@@ -23,6 +23,18 @@ function askToDiscard({ broker, messages }: RemoteBacklogView): void {
   });
 }
 
+function askToHandOver({ broker }: RemoteBacklogView): void {
+  openDialog({
+    title: `Hand over what waits for broker ${broker}`,
+    text: 'Use this only if the broker’s former data is lost for good. Its new durable subscriptions and queues get the kept messages of their topics, behind newer ones. Other messages stay here.',
+    action: 'Hand over',
+    carryOut: async () => {
+      await ask('POST', `api/v1/backlogs/${encodeURIComponent(broker)}/hand-over`, {});
+      return `Broker ${broker} now gets the messages that it wants.`;
+    },
+  });
+}
+
 const columns: readonly Column<RemoteBacklogView>[] = [
   { key: 'broker', title: 'Broker', value: ({ broker }) => broker, cell: ({ broker }) => <b>{broker}</b> },
   { key: 'messages', title: 'Messages', isNumber: true, cell: ({ messages }) => numberText(messages) },
@@ -35,6 +47,11 @@ const columns: readonly Column<RemoteBacklogView>[] = [
     isNumber: true,
     cell: (backlog) => (
       <div class="actions">
+        {backlog.isReplaced === true && (
+          <button type="button" onClick={() => askToHandOver(backlog)}>
+            Hand over…
+          </button>
+        )}
         <button type="button" class="danger" onClick={() => askToDiscard(backlog)}>
           Delete…
         </button>

@@ -13,10 +13,12 @@ const nameLengthMax = 16;
 interface Measures {
   readonly width: number;
   readonly box: number;
+  /** The room for the links between other brokers, if there are any. */
+  readonly margin: number;
 }
 
-const wide: Measures = { width: 720, box: 150 };
-const narrow: Measures = { width: 350, box: 108 };
+const wide: Measures = { width: 720, box: 150, margin: 80 };
+const narrow: Measures = { width: 350, box: 108, margin: 28 };
 
 interface PictureProps {
   readonly broker: string;
@@ -25,27 +27,75 @@ interface PictureProps {
   readonly traced: readonly string[];
 }
 
-/** Draws this broker and its linked brokers. Moving lines show messages in transfer. */
+/** A link between two other brokers, with their rows. */
+interface Arc {
+  readonly title: string;
+  readonly rows: readonly [number, number];
+}
+
+/** Each link of this broker has a row. The brokers that are further away follow, the nearest first. */
+function layOutFurther(links: readonly LinkView[]): { brokers: readonly string[]; arcs: readonly Arc[] } {
+  const brokers: string[] = [];
+  const rows = new Map(links.map(({ localHost = '', peer }, row) => [`${localHost} ${peer}`, row]));
+  const rowOf = (host: string, broker: string): number => {
+    const key = `${host} ${broker}`;
+    if (!rows.has(key)) rows.set(key, links.length + brokers.push(broker) - 1);
+    return rows.get(key)!;
+  };
+  const arcs = links.flatMap(({ localHost = '', further = [] }) =>
+    further.map(({ from, to }): Arc => {
+      return { title: `${from} is linked to ${to}`, rows: [rowOf(localHost, from), rowOf(localHost, to)] };
+    }),
+  );
+  return { brokers, arcs };
+}
+
+/** Draws this broker and the brokers that it knows. Moving lines show messages in transfer. */
 export function Picture({ broker, links, traced }: PictureProps): JSX.Element {
-  const measures = innerWidth < 832 ? narrow : wide;
-  const { width, box } = measures;
-  const height = links.length * rowPixels;
-  const label = `Broker ${broker} and its links: ${links.map((link) => `${link.name} ${stateText(link)}`).join(', ')}`;
+  const whole = innerWidth < 832 ? narrow : wide;
+  const { brokers, arcs } = layOutFurther(links);
+  const measures = arcs.length === 0 ? whole : { ...whole, width: whole.width - whole.margin };
+  const { width, box, margin } = measures;
+  const height = (links.length + brokers.length) * rowPixels;
+  const ownY = (links.length * rowPixels) / 2;
+  const own = `Broker ${broker} and its links: ${links.map((link) => `${link.name} ${stateText(link)}`).join(', ')}`;
+  const label = [own, ...arcs.map(({ title }) => title)].join('; ');
   const rowOf = (i: number): number => (i + 0.5) * rowPixels;
+  const pathOf = ({ rows: [from, to] }: Arc): string => {
+    // A longer arc passes outside of the shorter ones.
+    const bendX = width + margin * (1.25 - 0.75 / Math.sqrt(Math.abs(to - from)));
+    return `M${width - 1} ${rowOf(from)}C${bendX} ${rowOf(from)} ${bendX} ${rowOf(to)} ${width - 1} ${rowOf(to)}`;
+  };
   return (
     <div class="network">
-      <svg width={width} height={height} viewBox={`0 0 ${width} ${height}`} role="img" aria-label={label}>
+      <svg width={whole.width} height={height} viewBox={`0 0 ${whole.width} ${height}`} role="img" aria-label={label}>
+        {arcs.map((arc) => (
+          <path key={arc.rows.join()} class="further" d={pathOf(arc)}>
+            <title>{arc.title}</title>
+          </path>
+        ))}
+        {brokers.map((name, i) => (
+          <Broker
+            key={i}
+            x={width - box - 1}
+            y={rowOf(links.length + i)}
+            width={box}
+            name={name}
+            note="no direct link"
+            kind="far"
+          />
+        ))}
         {links.map((link, i) => (
           <Line
             key={link.name}
             link={link}
             measures={measures}
-            from={height / 2}
+            from={ownY}
             to={rowOf(i)}
             isTraced={link.peer !== null && traced.includes(link.peer)}
           />
         ))}
-        <Broker x={1} y={height / 2} width={box} name={broker} note="this broker" kind="own" />
+        <Broker x={1} y={ownY} width={box} name={broker} note="this broker" kind="own" />
         {links.map((link, i) => (
           <Broker
             key={link.name}
