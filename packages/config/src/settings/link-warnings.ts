@@ -1,3 +1,4 @@
+import { isNamedTopic, virtualTopicOf } from '@lockstep/kernel';
 import type { DestinationRule } from '@lockstep/node';
 
 import type { NodeSettings } from '../load-config.ts';
@@ -35,6 +36,6 @@ function describeLossyLimits(rules: readonly DestinationRule[]): readonly string
 /** Names the queues of topics that the rule is for; null: it is for none in particular. */
 function describeTopicQueues({ match, topics = [] }: DestinationRule): string | null {
   if (topics.length > 0) return 'a collecting queue';
-  if (match.startsWith('/queue/Consumer.')) return 'the queues of virtual topics';
-  return match.startsWith('/topic/') || match === '>' ? 'durable subscriptions' : null;
+  if (virtualTopicOf(match) !== null) return 'the queues of virtual topics';
+  return isNamedTopic(match) || match === '>' ? 'durable subscriptions' : null;
 }

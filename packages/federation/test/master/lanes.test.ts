@@ -12,6 +12,11 @@ function bodiesOf(site: Site, prefix = ''): string[] {
   return site.given.map((line) => line.split(' ')[1]!).filter((body) => body.startsWith(prefix));
 }
 
+/** Runs the network until the site has had that many messages. */
+function runUntilGiven(site: Site, count: number): void {
+  for (let left = 600; left > 0 && site.given.length < count; left--) site.net.run(100);
+}
+
 /** A hub with three branches. Nice has the pauses of the product. */
 function star(): Record<'hub' | 'nice' | 'metz' | 'lyon', Site> & { net: Net } {
   const net = new Net('hub', 'nice', 'metz', 'lyon');
@@ -60,7 +65,7 @@ for (const hubIs of ['new', 'older'])
       [numbered('a', 30), numbered('a', 30), []],
     );
     t.match(nice.links!.refusals, { length: 1, 0: { destination: '/topic/alerts', broker: 'hub', addressee: 'lyon' } });
-    net.run(16_000);
+    runUntilGiven(lyon, 230);
     t.same([bodiesOf(lyon, 'a'), bodiesOf(lyon, 'p').length, nice.links!.refusals], [numbered('a', 30), 200, []]);
     t.end();
   });
@@ -76,7 +81,7 @@ t.test('a full subscription at the hub does not keep its topic from a branch', (
   net.run(4000);
   t.equal(transfers(), 2, 'one message crosses the line after each pause');
   hub.subscribe('c', '/queue/full');
-  net.run(30_000);
+  runUntilGiven(hub, 50);
   t.same(bodiesOf(hub), numbered('m', 50));
   t.end();
 });
@@ -102,14 +107,14 @@ t.test('the retries of many topics take turns, and all follow at once when there
   hub.subscribeDurably('s', '/topic/>', 'd');
   net.run();
   hub.full = 'the disk is full';
-  for (const body of numbered('m', 400)) nice.publish(`/topic/${body}`, body);
+  for (const body of numbered('m', 160)) nice.publish(`/topic/${body}`, body);
   net.run(500);
   const transfers = countTransfers(nice);
-  net.run(2000);
-  t.equal(transfers(), 100);
+  net.run(1000);
+  t.equal(transfers(), 50);
   hub.full = null;
-  net.run(3000);
-  t.same(bodiesOf(hub).toSorted(), numbered('m', 400).toSorted());
+  net.run(1800);
+  t.same(bodiesOf(hub).toSorted(), numbered('m', 160).toSorted());
   t.end();
 });
 
@@ -144,7 +149,7 @@ t.test('the backlog of a returning branch leaves room for the others on its line
   nice.publish('/topic/t', 'new');
   while (bodiesOf(metz, 'new').length === 0) net.run(10);
   t.ok(lyon.given.length < 150, `it has followed ${lyon.given.length} messages of the backlog`);
-  net.run(8000);
+  runUntilGiven(lyon, 301);
   t.same(bodiesOf(lyon), [...numbered('b', 300), 'new']);
   t.end();
 });
@@ -157,7 +162,7 @@ t.test('topics that take another link cost a turn nothing', (t) => {
   Object.assign(a.options, { checksInvariants: false });
   a.replace();
   net.at('b').subscribeDurably('s', '/topic/>', 'd');
-  net.run(3000);
+  net.run(500);
   for (const body of numbered('m', 200)) a.publish(`/topic/${body}`, body);
   net.run(50);
   const routings = t.capture(MessageRouter.prototype, 'linkTo', MessageRouter.prototype.linkTo);

@@ -1,5 +1,6 @@
 import type { RemoteBacklog } from '@lockstep/core';
 import type { DrainedQueue, FurtherLink, LinkDetails, LinkRefusal } from '@lockstep/federation';
+import { forwardQueueName, plainName } from '@lockstep/kernel';
 
 import { formatByteCount, formatQuantity } from '../explain/wording.ts';
 
@@ -43,7 +44,7 @@ export function describeRefusal({ link, broker, destination, addressee }: LinkRe
 } {
   const isInTransit = addressee !== '' && addressee !== broker;
   const whose = isInTransit ? ` for broker ${addressee}` : '';
-  const full = isInTransit ? `/forward/${addressee}` : destination;
+  const full = isInTransit ? plainName(forwardQueueName(destination, addressee)) : destination;
   return {
     reason: `broker ${broker} refuses messages of ${destination}${whose}, which link ${link} sends: they stay here`,
     remedy: `the queue or the storage there is probably full: check it on that broker with \`lockstep explain ${full}\`. The link tries again by itself`,
