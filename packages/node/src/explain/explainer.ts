@@ -25,7 +25,7 @@ import {
   summarizeQueue,
   unknownDestinationReason,
 } from './queue-reasons.ts';
-import { findDeparture, notLeft, findLocalDeparture } from './link-reasons.ts';
+import { findDeparture, notLeft, findLocalDeparture, refusalReasons } from './link-reasons.ts';
 import {
   readMessageTrace,
   departureReasons,
@@ -238,11 +238,13 @@ export class Explainer {
       const isStored = isRetained || (hasReceivers && !hasWildcard(name));
       const retained = isRetained ? broker.status.describeQueue(retainedQueueName(name)) : null;
       const { whenSlow } = policyOf(name);
+      const refused = refusalReasons(input, ({ destination }) => destination === name);
       const ofSubscribers = topicReasons(name, input, topicBacklogBytes, whenSlow, { isRetained, queues });
       const reasons = [
         ...nodeProblems,
+        ...refused,
         ...(isStored ? intakeReasons(input.intake, name, expectedMessageBytes) : []),
-        ...withOutputReasons(ofSubscribers, input),
+        ...withOutputReasons(ofSubscribers, input).filter(({ code }) => code !== 'moving' || refused.length === 0),
         ...(retained === null ? [] : streamReasons(name, retained, input)),
         ...readerReasons(input, retained?.inPerSecond),
         ...this.#refusingQueueReasons(name),
