@@ -117,6 +117,8 @@ export const featureLevels = {
   deliveryBounds: 9,
   /** The master has the replicas forget outdated duplicate ids. */
   outdatedIds: 9,
+  /** The removal of a key leaves its duplicate id also if it finds no message. */
+  removalIds: 9,
 } as const;
 
 export type Feature = keyof typeof featureLevels;

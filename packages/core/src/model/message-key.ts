@@ -16,6 +16,8 @@ export interface KeyNames {
 /** What a SEND says about its key. */
 export interface MessageKey extends KeyNames {
   readonly action: (typeof keyActions)[number];
+  /** Only with `remove`, in the log from feature level 9 on: it leaves its duplicate id also if it finds no message. */
+  readonly alwaysLeavesId?: true;
 }
 
 /** The key of a message in a queue. */

@@ -124,6 +124,10 @@ export class ProposalSequence {
     return this.#epoch;
   }
 
+  get lastNumber(): number {
+    return this.#lastNumber;
+  }
+
   /** Number of proposals in flight. */
   get size(): number {
     return this.#inFlight.size;
@@ -345,7 +349,9 @@ export class ProposalSequence {
   ): CommandProposal {
     const { terms, timestampMs } = this.#runOf(session, destination);
     const { name, timeToLiveMs } = terms;
-    const attributes = withTimestamp(message.attributes, timestampMs, timeToLiveMs);
+    let attributes = withTimestamp(message.attributes, timestampMs, timeToLiveMs);
+    if (attributes?.key?.action === 'remove' && hasFeature(this.#context.options, 'removalIds'))
+      attributes = { ...attributes, key: { ...attributes.key, alwaysLeavesId: true } };
     const { headerBlock, body } = message;
     const size = headerBlock.length + body.length;
     const isLarge = body.length >= headroomBodyBytesMin;

@@ -23,6 +23,8 @@ const field = {
   scheduleName: 64,
   key: 128,
 } as const;
+/** In place of the index of a key's action: `remove` with `alwaysLeavesId`. */
+const removalWithId = 190;
 /** Maximum size of all fields without their texts. */
 const fieldBytesMax = 80;
 /** Reused by `encodeAttributes`, because a new writer allocates far more than attributes need. */
@@ -78,14 +80,17 @@ function writeFields(out: ByteWriter, attributes: MessageAttributes): void {
   out.text(schedule.named.digest);
 }
 
-function writeKey(out: ByteWriter, { action, name, alias }: MessageKey): void {
-  out.byte(keyActions.indexOf(action));
+function writeKey(out: ByteWriter, { action, name, alias, alwaysLeavesId }: MessageKey): void {
+  out.byte(alwaysLeavesId === true ? removalWithId : keyActions.indexOf(action));
   out.text(name);
   out.text(alias);
 }
 
 function readKey(input: ByteReader): MessageKey {
-  const action = keyActions[input.byte()];
+  const code = input.byte();
+  if (code === removalWithId)
+    return { action: 'remove', name: input.text(), alias: input.text(), alwaysLeavesId: true };
+  const action = keyActions[code];
   assert(action !== undefined, 'the key of a message has an unknown action');
   return { action, name: input.text(), alias: input.text() };
 }

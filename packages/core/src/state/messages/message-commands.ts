@@ -75,7 +75,7 @@ export class MessageCommands {
   }
 
   /**
-   * Applies a SEND with a key, whose record is retained. `id`: the place of its duplicate id in `bytes`. Only a SEND that
+   * Applies a SEND with a key, whose record is retained. `id`: the place of its duplicate id in `bytes`. A SEND that
    * changes the queue leaves its id, so a duplicate knows the result of its original.
    */
   #applyKeyed(part: TransactionPart, key: MessageKey, bytes: Uint8Array, id: ByteRange): KeyResult {
@@ -83,7 +83,12 @@ export class MessageCommands {
     const { destination, position, timestampMs } = part;
     const queue = messages.queues.get(destination);
     const changed: KeyResult = { outcome: key.action === 'remove' ? 'removed' : 'stored' };
-    const unchanged = findUnchanged(messages.keys, queue, key);
+    let unchanged = findUnchanged(messages.keys, queue, key);
+    if (key.alwaysLeavesId === true && id.length > 0) {
+      const vain = { destination, id: vainRemovalId(bytes, id), timestampMs };
+      if (duplicateIds.isDuplicate(vain)) unchanged = { outcome: 'absent' };
+      else if (unchanged !== null) duplicateIds.admit(vain);
+    }
     if (unchanged !== null) {
       messages.release(position);
       this.#lost.addUnkept(position);
@@ -256,6 +261,14 @@ export class MessageCommands {
     committedTopicIds.delete(duplicateKey({ destination, id }));
     return true;
   }
+}
+
+/**
+ * The id that a `remove` leaves if it finds no message. It differs from the sender's id, so that a repetition gets the
+ * answer `absent` again. No header contains a NUL.
+ */
+function vainRemovalId(bytes: Uint8Array, { from, length }: ByteRange): string {
+  return `${decodeText(bytes.subarray(from, from + length))}\0`;
 }
 
 function partTraits({ attributes, timestampMs }: TransactionPart): MessageTraits | null {
