@@ -177,6 +177,7 @@ export class Broker {
    */
   apply(position: LogPosition, command: Uint8Array, records: LiveRecords, effects: BrokerEffect[]): void {
     this.#effects = effects;
+    this.edge.prepareFor(command);
     const isDone = this.#replica.apply(position, command, records, this.#listener);
     if (isDone && typesForSubscribers.has(command[1]!)) this.edge.publishLogged(position, command);
     if (this.#master?.handleApplied() === false) this.resign();

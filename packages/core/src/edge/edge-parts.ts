@@ -8,6 +8,7 @@ import { AdvisoryEvents } from './topics/advisory-events.ts';
 import { BareSubscriptions } from './queues/bare-subscriptions.ts';
 import { DurableUnsubscribes } from './declarations/durable-unsubscribes.ts';
 import type { EdgeContext, EdgeOptions } from './edge-context.ts';
+import { KeyQuestions } from './keys/key-questions.ts';
 import { LocalCopySubscriptions } from './queues/local-copy-subscriptions.ts';
 import { MultiQueueSubscriptions } from './queues/multi-queue-subscriptions.ts';
 import { NodeOutbox } from './nodes/node-outbox.ts';
@@ -45,6 +46,7 @@ export class EdgeParts implements EdgeContext {
   readonly multiQueue: MultiQueueSubscriptions = new MultiQueueSubscriptions(this, this.consumers, this.localCopies);
   readonly bare: BareSubscriptions = new BareSubscriptions(this);
   readonly cancellations: DelayCancellations = new DelayCancellations(this, this.sequence);
+  readonly keyQuestions: KeyQuestions = new KeyQuestions(this, this.sequence);
   readonly topics: TopicFanOut;
   readonly topicMessages: TopicMessages;
   readonly topicRequests: PendingTopicRequests = new PendingTopicRequests(this.outbox);

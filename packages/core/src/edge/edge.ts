@@ -324,6 +324,11 @@ export class Edge {
     return this.#parts.outbox.take();
   }
 
+  /** The node applies this command next. */
+  prepareFor(command: Uint8Array): void {
+    this.#parts.keyQuestions.answerBefore(command);
+  }
+
   /** The log has opened a sequence for a node and its process `run`. */
   handleSequenceOpened(node: string, run: string, epoch: number, effects: BrokerEffect[]): void {
     if (node === this.#options.node) this.#attachment.setEpoch(run === this.#options.run ? epoch : 0, effects);

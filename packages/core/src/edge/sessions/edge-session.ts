@@ -9,6 +9,7 @@ import { copyMessage } from '../../model/copy-bytes.ts';
 import { Fifo } from '../../model/fifo.ts';
 import { predecessorRefused } from '../../model/refusals.ts';
 import type { NewMessage, Refusal, Request } from '../../model/requests.ts';
+import type { KeyQuestion } from '../keys/key-questions.ts';
 import type { SessionKey } from '../../protocol/messages.ts';
 import { independentKeyBase } from '../../protocol/refused-sessions.ts';
 
@@ -38,7 +39,8 @@ export type UnloggedStep =
   | { readonly type: 'reply'; readonly token: number; readonly refusal: Refusal | null }
   /** Answered once the master has published the messages. */
   | { readonly type: 'publish'; readonly token: number; readonly sends: readonly PendingTopicSend[] }
-  | Extract<Request, { type: 'subscribe' | 'unsubscribe' | 'endDurable' | 'askKey' }>;
+  | { readonly type: 'answerKey'; readonly token: number; readonly question: KeyQuestion }
+  | Extract<Request, { type: 'subscribe' | 'unsubscribe' | 'endDurable' }>;
 
 /**
  * A non-persistent SEND to a queue. It is answered once the master has accepted it for its log, so that its producer

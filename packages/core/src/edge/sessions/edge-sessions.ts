@@ -23,7 +23,6 @@ import type { SessionSubscription } from './session-subscriptions.ts';
 import type { TopicSubscription } from '../topics/topic-subscription.ts';
 import { hasFeature } from '../../model/features.ts';
 import type { KeyResult } from '../../model/message-key.ts';
-import { askKey } from '../../state/keys/key-rules.ts';
 
 type SendRequest = Extract<Request, { type: 'send' }>;
 type SettleRequest = Extract<Request, { type: 'settle' }>;
@@ -163,12 +162,13 @@ export class EdgeSessions {
         return this.#parts.cancellations.start(session, request);
       case 'confirmClient':
         return this.#subscriptions.confirmClient(session);
+      case 'askKey':
+        return this.#askKey(session, request, effects);
       case 'beginIndependent':
       case 'drain':
         return;
       case 'subscribe':
       case 'unsubscribe':
-      case 'askKey':
       case 'endDurable':
         this.#runInTurn(session, request, effects);
     }
@@ -248,6 +248,7 @@ export class EdgeSessions {
   abandonAll(reason: string, effects: BrokerEffect[]): void {
     for (const session of this.#sessions.values()) this.abandon(session, reason, effects);
     this.#parts.settlements.clear();
+    this.#parts.keyQuestions.clear();
   }
 
   /** Closes the session of a topic subscription that is too slow. */
@@ -460,7 +461,7 @@ export class EdgeSessions {
           if (refusal !== null) session.reply(token, refusal, effects);
         }
         return;
-      case 'askKey':
+      case 'answerKey':
         return this.#answerKey(session, step);
       case 'endDurable':
         return this.#subscriptions.endDurable(session, step);
@@ -469,11 +470,19 @@ export class EdgeSessions {
     }
   }
 
-  #answerKey(session: EdgeSession, { token, destination, key }: Extract<Request, { type: 'askKey' }>): void {
-    this.#parts.localCopies.whenSynced((effects) => {
-      const queue = this.#parts.state.queues.get(destination);
-      session.reply(token, null, effects, { key: askKey(queue, key) });
-    });
+  #askKey(session: EdgeSession, request: Extract<Request, { type: 'askKey' }>, effects: BrokerEffect[]): void {
+    const { settlements, keyQuestions } = this.#parts;
+    if (session.hasBatchedSettlements) {
+      settlements.expedite();
+      settlements.flush();
+    }
+    const question = keyQuestions.add(request.destination, request.key);
+    this.#runInTurn(session, { type: 'answerKey', token: request.token, question }, effects);
+  }
+
+  #answerKey(session: EdgeSession, { token, question }: Extract<UnloggedStep, { type: 'answerKey' }>): void {
+    const { localCopies, keyQuestions } = this.#parts;
+    localCopies.whenSynced((effects) => session.reply(token, null, effects, { key: keyQuestions.answer(question) }));
   }
 
   /** Publishes the messages; the last one answers the request. */

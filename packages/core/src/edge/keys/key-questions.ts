@@ -1,0 +1,70 @@
+import { ByteReader } from '../../model/commands/byte-reader.ts';
+import { commandType } from '../../model/commands/format.ts';
+import type { KeyResult } from '../../model/message-key.ts';
+import { askKey } from '../../state/keys/key-rules.ts';
+import type { EdgeContext } from '../edge-context.ts';
+
+/** See `ProposalSequence`. */
+interface SequenceNumbers {
+  readonly epoch: number;
+  readonly lastNumber: number;
+}
+
+export interface KeyQuestion {
+  readonly destination: string;
+  readonly key: string;
+  /** The last number that the node had proposed when the question came. */
+  readonly after: number;
+  result: KeyResult | null;
+}
+
+/**
+ * The questions for keys that have no answer yet (ADR 0062). A question sees the earlier requests of its session and no
+ * later ones, although it is not in the log, and holds up none of them.
+ *
+ * For example, a client sends `keep`, `ask` and `remove` at once. The node proposes `keep` as number 7 and `remove` as 8,
+ * and may apply both before it knows that it has caught up with the master. So it reads the answer just before it applies
+ * 8. That state is recent enough: 8 was proposed after the question, and follows all that was confirmed by then.
+ */
+export class KeyQuestions {
+  readonly #context: EdgeContext;
+  readonly #sequence: SequenceNumbers;
+  readonly #input = new ByteReader();
+  /** In the order of their arrival. */
+  readonly #open = new Set<KeyQuestion>();
+
+  constructor(context: EdgeContext, sequence: SequenceNumbers) {
+    this.#context = context;
+    this.#sequence = sequence;
+  }
+
+  /** The earlier requests of the session must have their numbers. */
+  add(destination: string, key: string): KeyQuestion {
+    const question = { destination, key, after: this.#sequence.lastNumber, result: null };
+    this.#open.add(question);
+    return question;
+  }
+
+  /** Returns the answer from the present state, unless the question has one already. */
+  answer(question: KeyQuestion): KeyResult {
+    this.#open.delete(question);
+    return (question.result ??= askKey(this.#context.state.queues.get(question.destination), question.key));
+  }
+
+  /** The node applies this command next. */
+  answerBefore(command: Uint8Array): void {
+    if (this.#open.size === 0 || command[1] !== commandType.sequenced) return;
+    this.#input.start(command, 2);
+    if (this.#input.number() !== this.#sequence.epoch) return;
+    const number = this.#input.number();
+    for (const question of this.#open) {
+      if (question.after >= number) return;
+      this.answer(question);
+    }
+  }
+
+  /** The sequence is void, and its sessions are abandoned. */
+  clear(): void {
+    this.#open.clear();
+  }
+}
