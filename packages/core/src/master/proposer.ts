@@ -23,6 +23,8 @@ export class Proposer {
   position: number;
   /** Clients may have the RECEIPTs of messages up to this position before they are applied: see `EdgeSession.answerAccepted`. */
   answeredThrough = 0;
+  /** The position of the last removal of outdated messages. For the clients that replaced them, they are gone already. */
+  outdatedThrough = 0;
   /** Each proposal with the position of its last command, oldest first. */
   readonly #inFlight = new Fifo<{ readonly position: number; readonly bytes: number }>();
   #bytes = 0;

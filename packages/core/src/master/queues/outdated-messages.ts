@@ -30,8 +30,9 @@ export class OutdatedMessages {
 
   flush(): void {
     if (!this.hasWork) return;
-    const { settlements, timers, state } = this.#context;
-    for (const [{ name }, positions] of this.#takeBatch()) settlements.propose(name, positions, 'outdated');
+    const { settlements, proposer, timers, state } = this.#context;
+    for (const [{ name }, positions] of this.#takeBatch())
+      if (settlements.propose(name, positions, 'outdated')) proposer.outdatedThrough = proposer.position;
     if (this.hasWork) timers.after(1, () => {});
     else if (state.messages.keys.outdatedQueues.size > 0) this.#retryLater();
   }

@@ -116,9 +116,10 @@ export class QueueAdmin {
     return { messages: 0, through: this.#context.proposer.position as LogPosition };
   }
 
-  /** See `Proposer.answeredThrough`. */
+  /** Once this position is applied, the state agrees with all RECEIPTs so far. */
   get answeredThrough(): LogPosition {
-    return this.#context.proposer.answeredThrough as LogPosition;
+    const { answeredThrough, outdatedThrough } = this.#context.proposer;
+    return Math.max(answeredThrough, outdatedThrough) as LogPosition;
   }
 
   /** True if messages wait for a copy of their record. No operation finds them until then. */
