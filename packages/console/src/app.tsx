@@ -53,7 +53,12 @@ function Page({ page, name }: Route): JSX.Element {
   const kind = name === '' ? null : kindOf(destination);
   if (kind?.endsWith('topic') === true) return <TopicPage key={destination} topic={destination} />;
   if (kind !== null) return <QueuePage key={destination} queue={destination} />;
-  const Listed = !seesBroker() && ['', 'nodes', 'links'].includes(page) ? Queues : (pages[page] ?? Nowhere);
+  const Listed =
+    !seesBroker() && ['', 'nodes', 'links'].includes(page)
+      ? Queues
+      : Object.hasOwn(pages, page)
+        ? pages[page]!
+        : Nowhere;
   return <Listed />;
 }
 

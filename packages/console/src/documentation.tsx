@@ -37,7 +37,7 @@ const documentation: Readonly<Record<string, DocumentationPage>> = {
 
 /** Links to the documentation of the page. */
 export function DocumentationLink({ page }: { readonly page: string }): JSX.Element | null {
-  const found = documentation[page];
+  const found = Object.hasOwn(documentation, page) ? documentation[page] : undefined;
   if (found === undefined) return null;
   return (
     <p class="documentation">

@@ -32,7 +32,8 @@ t.test('boolean headers accept any letter case, and other values are answered wi
     t.match(optionsOf({ ...topic, 'activemq.noLocal': yes }), { noLocal: true });
     t.match(attributesOf({ 'activemq.exclusive': yes }), { exclusive: true });
   }
-  t.equal(optionsOf({ ...topic, durable: 'yes' }), 'SUBSCRIBE: bad durable: yes');
+  for (const word of ['yes', 'constructor', '__proto__'])
+    t.equal(optionsOf({ ...topic, durable: word }), `SUBSCRIBE: bad durable: ${word}`);
   t.equal(optionsOf({ ...topic, durable: '', 'auto-delete': '' }), null, 'an empty value counts as a missing header');
 });
 

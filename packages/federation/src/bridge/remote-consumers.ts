@@ -34,7 +34,10 @@ interface ConsumerId {
 /** Further consumers are ignored, so that a remote broker can't exhaust this one's memory. */
 const consumersMax = 100_000;
 
-const kinds: Readonly<Record<string, 'queue' | 'topic'>> = { ActiveMQQueue: 'queue', ActiveMQTopic: 'topic' };
+const kinds = new Map<string, 'queue' | 'topic'>([
+  ['ActiveMQQueue', 'queue'],
+  ['ActiveMQTopic', 'topic'],
+]);
 
 /** The consumers at an ActiveMQ, as its advisories report them. */
 export class RemoteConsumers {
@@ -66,7 +69,7 @@ export class RemoteConsumers {
       if (before !== undefined) this.#remove(id, before);
       return before?.destinations ?? [];
     }
-    const kind = kinds[added?.destination?.['@class'] ?? ''];
+    const kind = kinds.get(added?.destination?.['@class'] ?? '');
     const name = added?.destination?.string;
     // A browser takes no messages.
     if (kind === undefined || typeof name !== 'string' || added?.browser === true) return [];

@@ -15,10 +15,15 @@ export const TIME_MAX_MS = 999_999_999_999_999;
 /** The largest signed 32-bit integer, which JMS and AMQP use for counts and priorities. */
 export const INT_MAX: number = 2 ** 31 - 1;
 
+const booleans = new Map([
+  ['true', true],
+  ['false', false],
+]);
+
 /** Accepts any letter case: clients write `true` (Java), `True` (Python, .NET) and `TRUE`. */
 export const booleanType: HeaderType<boolean> = {
   allowed: 'true or false',
-  parse: (text) => ({ true: true, false: false })[text.trim().toLowerCase()],
+  parse: (text) => booleans.get(text.trim().toLowerCase()),
 };
 
 /** A whole number. With `isClamped`, values outside the range are replaced by the nearest allowed one. */
