@@ -81,7 +81,7 @@ export interface SendOptions extends KeyOptions {
    * A message with a `key` always has a receipt.
    */
   readonly receipt?: boolean;
-  /** Lockstep stores the message at once, and delivers it after this number of milliseconds. */
+  /** Lockstep stores the message at once, and delivers it after this number of milliseconds. A negative one counts as 0. */
   readonly delayMs?: number;
 }
 

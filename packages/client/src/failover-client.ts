@@ -235,7 +235,7 @@ export abstract class FailoverClient implements Omit<api.StompClient, keyof api.
   begin(): api.ClientTransaction {
     return new PendingTransaction({
       frameFor: (destination, body, options) => this.#messageFrame(destination, body, options),
-      commit: (steps) => this.#commit(steps),
+      commit: (steps) => this.commit(steps),
     });
   }
 
@@ -321,7 +321,7 @@ export abstract class FailoverClient implements Omit<api.StompClient, keyof api.
     return { result, alias: receipt.header(ALIAS_HEADER) };
   }
 
-  async #commit(steps: readonly TransactionStep[]): Promise<void> {
+  protected async commit(steps: readonly TransactionStep[]): Promise<void> {
     const transaction: HeaderList = [['transaction', this.#nextId('tx')]];
     const frames: OutgoingFrame[] = [{ command: 'BEGIN', headers: transaction }];
     let isRepeatable = true;

@@ -1,6 +1,6 @@
-import { checkMs, checkOptions } from './check-arguments.ts';
+import { checkOptions } from './check-arguments.ts';
 import { StompClientError } from './connection/client-error.ts';
-import { errorHeader, formatDelay, NO_HEADERS, toHeaderList } from './outgoing-message.ts';
+import { checkDelay, errorHeader, formatDelay, NO_HEADERS, toHeaderList } from './outgoing-message.ts';
 import type { BrokerAbilities } from './broker-abilities.ts';
 import type { HeaderList } from './connection/client-connection.ts';
 import type { ReceivedFrame } from './connection/client-parser.ts';
@@ -15,10 +15,8 @@ export interface MessageSettler {
   runOf(job: IncomingMessage): Pick<Job, 'signal' | 'progress'>;
 }
 
-/** An attempt at a job. One with a handle records what the handler does with the message. */
+/** An attempt at a job. */
 interface JobRun extends Pick<Job, 'signal' | 'progress'> {
-  noteAcknowledged?(): void;
-  notePostponed?(): void;
   noteRevoked?(): void;
 }
 
@@ -162,7 +160,6 @@ export class IncomingMessage implements Job {
   }
 
   ack(): Promise<boolean> {
-    if (this.#settled === null) this.jobRun?.noteAcknowledged?.();
     this.#settled ??= this.#settler.settle(this, 'ACK', NO_HEADERS);
     return this.#settled;
   }
@@ -175,16 +172,14 @@ export class IncomingMessage implements Job {
   }
 
   async postpone(delayMs: number): Promise<boolean> {
-    checkMs('postpone', 'delayMs', delayMs, 0);
+    checkDelay('postpone', delayMs);
     const { broker } = this.#settler;
     if (!broker.knowsKeys) throw broker.lacks('postpone', 'postpone a job', 'Use Lockstep 0.7 or newer, or nack.');
-    if (this.#settled === null) this.jobRun?.notePostponed?.();
     return this.nack({ delayMs, headers: { action: 'postpone' } });
   }
 
   /** A transaction has acknowledged or rejected the message. */
   markCommitted(command: 'ACK' | 'NACK'): void {
-    if (command === 'ACK') this.jobRun?.noteAcknowledged?.();
     this.#settled ??= Promise.resolve(true);
     this.isRejected ||= command === 'NACK';
   }

@@ -28,7 +28,7 @@ export function messageFrame(
   if (!hasHeader(given, 'persistent')) headers.push(PERSISTENT);
   const { duplicateId = ownId, delayMs = 0 } = options;
   if (duplicateId !== null && !hasHeader(given, 'duplicate-id')) headers.push(toHeader('duplicate-id', duplicateId));
-  if (delayMs !== 0) {
+  if (delayMs !== 0 && checkDelay('send', delayMs) > 0) {
     const advice = 'Send without delayMs. ActiveMQ with schedulerSupport obeys the header AMQ_SCHEDULED_DELAY.';
     headers.push(['AMQ_SCHEDULED_DELAY', formatDelay('send', delayMs, broker, advice)]);
   }
@@ -54,11 +54,18 @@ export function frameWithBody(own: HeaderList[number][], body: unknown, given: H
   return { command: 'SEND', headers: own, body: bytes };
 }
 
+/** Returns the delay, or 0 for a negative one: `at - Date.now()` gives that for a time just past. @throws StompClientError */
+export function checkDelay(call: string, delayMs: number): number {
+  if (Number.isFinite(delayMs) && delayMs < 0) return 0;
+  checkMs(call, 'delayMs', delayMs, 0);
+  return delayMs;
+}
+
 /** @throws StompClientError */
 export function formatDelay(call: string, delayMs: number, broker: BrokerAbilities, advice: string): string {
-  checkMs(call, 'delayMs', delayMs, 0);
+  const ms = checkDelay(call, delayMs);
   if (!broker.isLockstep) throw broker.lacks(call, 'delay a message', advice);
-  return String(Math.ceil(delayMs));
+  return String(Math.ceil(ms));
 }
 
 /** The text of anything that a handler has thrown. */

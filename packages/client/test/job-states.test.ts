@@ -73,3 +73,55 @@ t.test('a wait does not go on for a result that may have been in a gap', async (
   await bench.pass(1000);
   t.same(codes, ['unknown']);
 });
+
+t.test('a handler that goes on after its ACK renews its record until it ends', async (t) => {
+  const { bench, one, client } = await openClient();
+  let end = (): void => {};
+  await bench.run(() => client.work(QUEUE, (job) => job.ack().then(() => new Promise<void>((given) => (end = given)))));
+  one.session.deliver(one.frames[1]!.header('id')!, '1', 'job', { 'job-handle': ID, 'job-handle-queue': QUEUE });
+  await bench.pass(100);
+  deliverRecords(one, 1, [], { lockstepBatch: '1' });
+  await bench.until(() => one.said.includes('COMMIT'));
+  t.match(one.said.slice(-4), ['BEGIN', /^SEND .*resultDueMs/, 'ACK ack-1', 'COMMIT']);
+  one.forget();
+  await bench.pass(200_000);
+  const dueMs = Number(/"resultDueMs":(\d+)/.exec(one.said.at(-1)!)?.[1]);
+  t.ok(dueMs > bench.nowMs + 40_000);
+  end();
+  await bench.pass(200_000);
+  t.match(
+    one.said.findLast((frame) => frame.startsWith('SEND')),
+    /"state":"done"/,
+  );
+});
+
+t.test('a handler settles its job alone if the stream refuses the record', async (t) => {
+  const { bench, one, client } = await openClient();
+  const answers: boolean[] = [];
+  await bench.run(() => client.work(QUEUE, async (job) => answers.push(await job.nack({ requeue: false }))));
+  one.onFrame = (frame, session) => {
+    if (frame.command !== 'COMMIT') return false;
+    session.say('ERROR', { 'receipt-id': frame.header('receipt')!, refused: 'temporary', message: 'full' });
+    return true;
+  };
+  one.session.deliver(one.frames[1]!.header('id')!, '1', 'job', { 'job-handle': ID, 'job-handle-queue': QUEUE });
+  await bench.pass(100);
+  deliverRecords(one, 1, [], { lockstepBatch: '1' });
+  await bench.pass(1000);
+  t.same(answers, [true]);
+  t.match(one.said.slice(-3), ['COMMIT', 'NACK ack-1', /^SEND .*"state":"failed"/]);
+});
+
+t.test('an acknowledged job is done when its worker renews the record no longer', async (t) => {
+  const { bench, one, client } = await openClient();
+  const codes: string[] = [];
+  void codeOf(client.job(QUEUE, ID).result()).then((code) => codes.push(code));
+  await bench.pass(100);
+  for (const offset of [0, 1, 2]) {
+    deliverRecords(one, offset, [{ id: ID, state: 'running', attempt: 1, resultDueMs: bench.nowMs + 60_000 }]);
+    await bench.pass(59_000);
+  }
+  t.same(codes, []);
+  await bench.pass(2000);
+  t.same(codes, ['fine']);
+});

@@ -1,11 +1,13 @@
 import { encodeUtf8 } from '@lockstep/stomp-server/codec';
 
 import { isTemporaryError, StompClientError } from '../connection/client-error.ts';
-import { describeError, messageOfError, toHeaderList } from '../outgoing-message.ts';
+import { describeError, messageFrame, messageOfError, toHeaderList } from '../outgoing-message.ts';
 import { firstOffsetOf, isKeyedId } from './job-records.ts';
 import { BATCH_CHARACTERS_MAX } from './record-batches.ts';
 import type { NackOptions } from '../api.ts';
+import type { OutgoingFrame } from '../connection/client-connection.ts';
 import type { HandlerError } from '../connection/client-error.ts';
+import type { ClientTimer } from '../connection/streams.ts';
 import type { IncomingMessage } from '../incoming-message.ts';
 import type { MessageStream } from '../message-stream.ts';
 import type { JobRecord } from './job-records.ts';
@@ -47,6 +49,9 @@ export class HandlerRun {
   }
 
   progress(_value: unknown): void {}
+
+  /** The handler has ended, or the worker waits no longer for it. */
+  end(): void {}
 }
 
 export interface RecordedRunPorts {
@@ -56,7 +61,18 @@ export interface RecordedRunPorts {
   readonly report: (error: unknown, job: IncomingMessage) => void;
 }
 
+/** An ACK or NACK of the handler, which is on its way to the broker. */
+export interface OwnSettlement {
+  /** The SEND with its record. */
+  readonly frame: OutgoingFrame;
+  readonly end: (outcome: 'recorded' | 'settled-alone' | 'unconfirmed') => void;
+}
+
 const ERROR_CHARACTERS_MAX = 4000;
+const REJECTED = 'the handler has rejected the job';
+/** How long handles wait for the result of an acknowledged job, and how often a handler that still runs renews that. */
+const RESULT_WAIT_MS = 60_000;
+const RENEWAL_MS = 15_000;
 
 /** An attempt at a job with a handle. */
 export class RecordedRun extends HandlerRun {
@@ -68,8 +84,11 @@ export class RecordedRun extends HandlerRun {
   #isSendingProgress = false;
   #hasEnded = false;
   #lastProgress: string | null = null;
-  /** Its return is recorded already. */
-  #isPostponed = false;
+  /** Resolves when the broker has answered the handler's latest ACK or NACK. */
+  #ownSettlement: Promise<void> | null = null;
+  /** The handler's own NACK has made the job fail for good, with no error of its own. */
+  #lacksError = false;
+  #renewal: ClientTimer | null = null;
 
   constructor(job: IncomingMessage, id: string, ports: RecordedRunPorts) {
     super(job);
@@ -80,6 +99,11 @@ export class RecordedRun extends HandlerRun {
 
   get isCancelled(): boolean {
     return this.states.isCancelled(this.id);
+  }
+
+  /** The handler runs, and the broker would still take its records. */
+  get isOpen(): boolean {
+    return !this.#hasEnded && !this.isCancelled && !this.job.isStale;
   }
 
   /** Resolves to whether the handler may run. A full stream does not keep workers from draining their queue. */
@@ -98,10 +122,15 @@ export class RecordedRun extends HandlerRun {
   }
 
   override progress(value: unknown): void {
-    if (this.#hasEnded || this.#isPostponed || this.reason !== null) return;
+    if (this.#hasEnded || this.job.isRejected || this.reason !== null) return;
     this.#nextProgress = this.#record({ state: 'running', progress: value ?? null });
     this.#lastProgress = this.#nextProgress;
     if (!this.#isSendingProgress) this.#sendProgress();
+  }
+
+  override end(): void {
+    this.#hasEnded = true;
+    this.#renewal?.cancel();
   }
 
   /** The job returns to its queue, without a failed attempt. */
@@ -109,26 +138,37 @@ export class RecordedRun extends HandlerRun {
     this.states.attempts.add(this.#record({ state: 'waiting' })).stored.catch(() => {});
   }
 
-  /** The handler may go on for long after its message has left the queue. */
-  noteAcknowledged(): void {
-    if (this.#hasEnded || this.isCancelled || this.job.isStale || !isKeyedId(this.id)) return;
-    const last = JSON.parse(this.#lastProgress ?? this.#record({ state: 'running' })) as JobRecord;
-    this.states.attempts.add(JSON.stringify({ ...last, keyless: true })).stored.catch(() => {});
-  }
-
-  /** The record precedes the NACK, because the next run has the same number as this attempt. */
-  notePostponed(): void {
-    if (this.#hasEnded || this.job.isStale) return;
-    this.#isPostponed = true;
+  /** The handler settles its job. It may go on for long afterwards, or die, so the record cannot wait for its end. */
+  beginSettlement(command: 'ACK' | 'NACK'): OwnSettlement {
+    const { job, states } = this;
+    const nack = command === 'NACK' ? job.rejection! : null;
+    const isLast = nack !== null && this.#isLastFailure(nack);
+    let record: string;
+    if (nack === null) record = this.#acknowledgedRecord();
+    else if (actionOf(nack) === 'postpone') record = this.#record({ state: 'waiting' });
+    else record = this.#failureRecord(nack.error ?? REJECTED, isLast);
     this.#sendProgress();
-    this.noteReturned();
-    this.states.attempts.flush();
+    states.attempts.flush();
+    let resolve!: () => void;
+    this.#ownSettlement = new Promise((given) => (resolve = given));
+    const end: OwnSettlement['end'] = (outcome) => {
+      resolve();
+      if (outcome === 'unconfirmed') return;
+      this.#lacksError = isLast && nack.error === undefined;
+      if (nack === null) this.#planRenewal();
+      if (outcome === 'recorded') return;
+      if (isLast) void this.#store(record);
+      else if (!this.#hasEnded) states.attempts.add(record).stored.catch(() => {});
+    };
+    const { name, headers, client } = states.stream;
+    return { frame: messageFrame(name, `[${record}]`, { headers, duplicateId: null }, '', client.broker), end };
   }
 
   /** Records what the handler has returned. */
-  succeed(result: unknown): Promise<'done' | NackOptions> {
+  async succeed(result: unknown): Promise<'done' | NackOptions> {
     const { job } = this;
-    if (job.isRejected) return this.fail(job.rejection!.error ?? 'the handler has rejected the job', job.rejection!);
+    if (this.#mayBeRejecting) await this.#ownSettlement;
+    if (job.isRejected) return job.rejection!;
     try {
       const record = this.#record({ state: 'done', result });
       const body = record.length > BATCH_CHARACTERS_MAX ? encodeUtf8(`[${record}]`) : undefined;
@@ -144,31 +184,60 @@ export class RecordedRun extends HandlerRun {
   }
 
   /** Records an error. `wanted` is the NACK, unless the handler has settled the job itself. */
-  fail(error: unknown, wanted: NackOptions): Promise<'done' | NackOptions> {
+  async fail(error: unknown, wanted: NackOptions): Promise<'done' | NackOptions> {
     const { job } = this;
-    if (this.#isPostponed && job.isRejected) return Promise.resolve(wanted);
-    const nack = job.isRejected ? job.rejection! : wanted;
-    const action = toHeaderList(nack.headers).find(([name]) => name === 'action')?.[1];
+    if (this.#mayBeRejecting) await this.#ownSettlement;
+    if (!job.isRejected)
+      return this.#settle(this.#failureRecord(error, job.isSettled || this.#isLastFailure(wanted)), wanted);
+    if (this.#lacksError) void this.#store(this.#failureRecord(error, true));
+    return job.rejection!;
+  }
+
+  /** The handler need not have awaited its NACK or its transaction, which the broker can still refuse. */
+  get #mayBeRejecting(): boolean {
+    return this.#ownSettlement !== null && (this.job.isRejected || !this.job.isSettled);
+  }
+
+  #isLastFailure(nack: NackOptions): boolean {
+    const { job } = this;
+    const action = actionOf(nack);
     const isGivenUp = nack.requeue === false || action === 'discard' || action === 'dead-letter';
     const isAtLimit = job.header('lockstep-last-delivery') === 'true' || job.attempt >= this.#ports.attempts;
-    const isExhausted = action !== 'release' && action !== 'postpone' && isAtLimit;
-    const isLast = isGivenUp || isExhausted || (job.isSettled && !job.isRejected);
+    return isGivenUp || (action !== 'release' && action !== 'postpone' && isAtLimit);
+  }
+
+  #failureRecord(error: unknown, isLast: boolean): string {
     const described = describeError(error);
     const shortened = { ...described, message: described.message.slice(0, ERROR_CHARACTERS_MAX) };
-    const record = this.#record({ state: isLast ? 'failed' : 'waiting', error: shortened });
-    return this.#settle(record, nack);
+    return this.#record({ state: isLast ? 'failed' : 'waiting', error: shortened });
+  }
+
+  #acknowledgedRecord(): string {
+    const { progress } = JSON.parse(this.#lastProgress ?? '{}') as Partial<JobRecord>;
+    const resultDueMs = Math.ceil(this.states.stream.runtime.wallMs() + RESULT_WAIT_MS);
+    return this.#record({ state: 'running', progress, keyless: true, resultDueMs });
+  }
+
+  /** An acknowledged job does not depend on its connection, so these records are repeated after a fail-over. */
+  #planRenewal(): void {
+    if (this.#hasEnded || this.reason !== null) return;
+    this.#renewal = this.states.stream.runtime.clock.setTimer(RENEWAL_MS, () => {
+      this.states.store(this.#acknowledgedRecord(), 1).catch(() => {});
+      this.#planRenewal();
+    });
   }
 
   /** Stores the record and settles the job in one transaction, so that a worker that dies leaves both or neither. */
   async #settle(record: string, outcome: 'done' | NackOptions): Promise<'done' | NackOptions> {
     const { job, states } = this;
-    const isSettled = job.isSettled || job.isInTransaction;
-    this.#hasEnded = true;
-    if (!job.isStale) this.#sendProgress();
-    if (!isSettled && !job.isStale) {
-      (job.source as MessageStream).dropCopiesOf(job);
+    const { isSettled } = job;
+    if (!job.isStale) {
+      this.#sendProgress();
       const { settlements, stored } = states.attempts.add(record);
-      settlements.push((transaction) => (outcome === 'done' ? transaction.ack(job) : transaction.nack(job, outcome)));
+      if (!isSettled) {
+        (job.source as MessageStream).dropCopiesOf(job);
+        settlements.push((transaction) => (outcome === 'done' ? transaction.ack(job) : transaction.nack(job, outcome)));
+      }
       try {
         await stored;
         return outcome;
@@ -180,10 +249,14 @@ export class RecordedRun extends HandlerRun {
     // The broker has not counted this failure, and delivers the job again.
     if (outcome !== 'done' && job.isStale && !isSettled) return outcome;
     states.attempts.flush();
-    const storing = states.store(record).catch((error: unknown) => this.#ports.report(error, job));
+    const storing = this.#store(record);
     // The worker must learn of a lost acknowledgement before the job comes again.
     if (!job.isStale) await storing;
     return outcome;
+  }
+
+  #store(record: string): Promise<void> {
+    return this.states.store(record).catch((error: unknown) => this.#ports.report(error, this.job));
   }
 
   #sendProgress(): void {
@@ -200,4 +273,8 @@ export class RecordedRun extends HandlerRun {
   #record(fields: Omit<JobRecord, 'id' | 'attempt'>): string {
     return JSON.stringify({ id: this.id, attempt: this.job.attempt, ...fields });
   }
+}
+
+function actionOf(nack: NackOptions): string | undefined {
+  return toHeaderList(nack.headers).find(([name]) => name === 'action')?.[1];
 }

@@ -100,6 +100,7 @@ export class HandlerRuns {
   #end(job: IncomingMessage): HandlerRun | undefined {
     const run = (job.jobRun ??= undefined) as HandlerRun | undefined;
     if (run !== undefined) this.#running.delete(run);
+    run?.end();
     return run;
   }
 

@@ -9,6 +9,7 @@ import { firstOffsetOf, JOB_ID_HEADER, JOB_QUEUE_HEADER, KEYED_MARK } from './jo
 import { HandlerRuns } from './handler-runs.ts';
 import { JobKeys } from './job-keys.ts';
 import { JobStates } from './job-states.ts';
+import { isOwnSettlement, settleWithRecords } from './own-settlements.ts';
 import { isLastingRefusal, StateStream } from './state-stream.ts';
 import { SubmittedJob } from './submitted-job.ts';
 import { WakeCheck } from './wake-check.ts';
@@ -19,6 +20,8 @@ import type { ClientRuntime } from '../connection-options.ts';
 import type { IncomingMessage } from '../incoming-message.ts';
 import type { JobRunner } from '../job-worker.ts';
 import type { KeyReceipt } from '../message-keys.ts';
+import type { MessageStream } from '../message-stream.ts';
+import type { TransactionStep } from '../transaction.ts';
 import type { HandlerRun } from './handler-run.ts';
 
 const SUBMIT_OPTIONS: Record<keyof api.SubmitOptions, true> = {
@@ -89,12 +92,12 @@ export class JobClient extends FailoverClient implements api.StompClient {
 
   /** Resolves to the id of the job that the queue has. `idAs`: the header that makes the id a key; null: it is none. */
   async #addJob(queue: string, body: unknown, options: api.SubmitOptions, idAs: string | null): Promise<string> {
-    const { signal, delayMs } = options;
+    const { signal, delayMs = 0 } = options;
     const random = (idAs === null ? '' : KEYED_MARK) + this.#runtime.createId();
     const frame = messageFrame(queue, body, options, random, this.broker);
     checkNotAborted(signal);
     const id = await abortable(
-      this.#addRecord(queue, delayMs ? `${random}-${Math.ceil(this.#runtime.wallMs() + delayMs)}` : random),
+      this.#addRecord(queue, delayMs > 0 ? `${random}-${Math.ceil(this.#runtime.wallMs() + delayMs)}` : random),
       signal,
       (reason) => new StompClientError('aborted', 'the call was aborted', reason),
     );
@@ -167,6 +170,23 @@ export class JobClient extends FailoverClient implements api.StompClient {
 
   runOf(job: IncomingMessage): HandlerRun {
     return this.#runs.runOf(job);
+  }
+
+  override settle(message: IncomingMessage, command: 'ACK' | 'NACK', headers: HeaderList): Promise<boolean> {
+    const step = message.jobRun ? { message, command, headers } : null;
+    if (step === null || !isOwnSettlement(step)) return super.settle(message, command, headers);
+    (message.source as MessageStream).dropCopiesOf(message);
+    const alone = (): Promise<boolean> => super.settle(message, command, headers);
+    return settleWithRecords([step], (all) => super.commit(all), alone).catch((error: StompClientError) => {
+      if (error.code === 'refused') throw error;
+      return false;
+    });
+  }
+
+  protected override async commit(steps: readonly TransactionStep[]): Promise<void> {
+    if (!steps.some(isOwnSettlement)) return super.commit(steps);
+    const alone = (): Promise<boolean> => super.commit(steps).then(() => true);
+    await settleWithRecords(steps, (all) => super.commit(all), alone);
   }
 
   protected attemptOf(handler: JobHandler, options: api.WorkOptions, report: JobRunner['report']): JobAttempt {

@@ -35,22 +35,22 @@ export class JobKeys {
     this.#clock = clock;
   }
 
-  /** False: the job is in its queue, or that is not known. */
-  async hasLeft(id: string): Promise<boolean> {
+  /** Resolves to the result of `ask`; null: it is not known. */
+  async ask(id: string): Promise<string | null> {
     const asking = new AbortController();
     const timer = this.#clock.setTimer(PATIENCE_MS, () => asking.abort());
     const result = await this.#request('hasKey', id, { signal: asking.signal });
     timer.cancel();
-    return result === 'absent';
+    return result;
   }
 
-  /** Removes the job's message if that is possible. */
-  remove(id: string): Promise<void> {
+  /** Removes the job's message if that is possible. Resolves to true if no worker will get it any more. */
+  remove(id: string): Promise<boolean> {
     return new Promise((resolve) => {
-      const timer = this.#clock.setTimer(PATIENCE_MS, resolve);
-      void this.#request('removeKey', id).finally(() => {
+      const timer = this.#clock.setTimer(PATIENCE_MS, () => resolve(false));
+      void this.#request('removeKey', id).then((result) => {
         timer.cancel();
-        resolve();
+        resolve(result !== null);
       });
     });
   }

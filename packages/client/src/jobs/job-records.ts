@@ -7,6 +7,11 @@ export interface JobRecord extends Omit<JobStatus, 'state'> {
   readonly state: Exclude<JobStatus['state'], 'unknown'> | 'cancelled';
   /** The job goes on without its key, so a missing key no longer means that the broker has removed it. */
   readonly keyless?: true;
+  /**
+   * The handler has acknowledged the job, and still runs. Without a further record by this time, in milliseconds since
+   * 1970, its worker has ended, and the job is done without a result.
+   */
+  readonly resultDueMs?: number;
 }
 
 /** The headers of a job with a handle. In any other queue, such as that of dead letters, it is a plain job. */
@@ -14,6 +19,8 @@ export const JOB_ID_HEADER = 'job-handle';
 export const JOB_QUEUE_HEADER = 'job-handle-queue';
 
 export const UNKNOWN_JOB: JobStatus = Object.freeze({ state: 'unknown', attempt: 0 });
+/** The status of a job that has its key, but no records any more. */
+export const WAITING_JOB: JobStatus = Object.freeze({ state: 'waiting', attempt: 0 });
 export const CANCELLATION: NonNullable<JobStatus['error']> = Object.freeze({
   message: 'the job was cancelled',
   code: 'cancelled',
@@ -35,9 +42,12 @@ export function firstOffsetOf(id: string): number | null {
   return Number.isSafeInteger(offset) ? offset : null;
 }
 
-/** In milliseconds since 1970. 0: the job has no delay. */
-export function dueTimeOf(id: string): number {
-  return Number(JOB_ID.exec(id)?.[2] ?? 0);
+/** The clocks of clients and broker may differ by less than this. */
+const CLOCK_MARGIN_MS = 60_000;
+
+/** No worker gets the job before this time, in milliseconds since 1970. It is in the past if the job has no delay. */
+export function earliestStartOf(id: string): number {
+  return Number(JOB_ID.exec(id)?.[2] ?? 0) - CLOCK_MARGIN_MS;
 }
 
 export function isFirstRecord({ state, attempt }: JobRecord): boolean {

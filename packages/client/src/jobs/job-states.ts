@@ -1,6 +1,6 @@
 import { checkNotAborted } from '../abort.ts';
 import { isTemporaryError, REFUSAL_PAUSE_MS } from '../connection/client-error.ts';
-import { dueTimeOf, parseJobRecords } from './job-records.ts';
+import { earliestStartOf, firstOffsetOf, parseJobRecords } from './job-records.ts';
 import { StatusView } from './status-view.ts';
 import { RecordBatches } from './record-batches.ts';
 import type { ReceivedMessage } from '../api.ts';
@@ -25,8 +25,8 @@ const IDLE_MS = 30_000;
 const ECHO_MS = 5000;
 /** How often a result is offered to a stream that is full. */
 const OFFERS_MAX = 60;
-/** A cancellation is repeated this long before its job is due. The clocks of producer and broker may differ by less. */
-const REMINDER_LEAD_MS = 60_000;
+/** Readers skip it. */
+const NO_RECORD = 'null';
 
 /** What one client does with the state stream of one queue. */
 export class JobStates {
@@ -93,16 +93,31 @@ export class JobStates {
     return this.#cancelled.has(id);
   }
 
-  /** The delay of a job can outlast the records of the stream, so the broker adds this one again before the job is due. */
-  async cancel(id: string): Promise<void> {
-    const { client, name, headers, runtime } = this.stream;
+  /** Whether the job's delay is far from over. Its only records are then the first one, and perhaps a cancellation. */
+  isDelayed(id: string): boolean {
+    return earliestStartOf(id) > this.stream.runtime.wallMs();
+  }
+
+  /** Like `isCancelled`, for all cancellations that are confirmed now. It reads no other records, as a worker does. */
+  async findCancellation(id: string): Promise<boolean> {
+    await this.start(NO_RECORD, firstOffsetOf(id)!, () => !this.isCancelled(id));
+    return this.isCancelled(id);
+  }
+
+  /**
+   * The delay of a job can outlast the records of the stream. Unless its message `isRemoved`, the broker therefore adds
+   * this record again before the job is due.
+   */
+  async cancel(id: string, isRemoved: boolean): Promise<void> {
+    const { client, name, headers } = this.stream;
     const record = JSON.stringify({ id, state: 'cancelled' });
-    const againMs = dueTimeOf(id) - REMINDER_LEAD_MS;
-    if (againMs <= runtime.wallMs()) return this.#cancellations.add(record).stored;
+    if (isRemoved || !this.isDelayed(id)) return this.#cancellations.add(record).stored;
     const marked: HeaderList = [...headers, [CANCELS, 'true']];
     const transaction = client.begin();
     transaction.send(name, `[${record}]`, { headers: marked });
-    transaction.send(name, `[${record}]`, { headers: [...marked, ['AMQ_SCHEDULED_TIME', String(againMs)]] });
+    transaction.send(name, `[${record}]`, {
+      headers: [...marked, ['AMQ_SCHEDULED_TIME', String(earliestStartOf(id))]],
+    });
     return transaction.commit();
   }
 

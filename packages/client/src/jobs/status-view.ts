@@ -24,6 +24,8 @@ export interface KnownJob {
   isRecent: boolean;
   /** See `JobRecord.keyless`. */
   isKeyless: boolean;
+  /** See `JobRecord.resultDueMs`; 0: its handler has not acknowledged it. */
+  resultDueMs: number;
   /** The calls that use it. Each is told of changes, and of the end of the view. */
   readonly holders: (() => void)[];
 }
@@ -130,9 +132,9 @@ export class StatusView {
       reader?.close();
       this.#meanwhile = null;
     }
-    for (const { id, status, position, bytes, isKeyless } of search.finish(meanwhile)) {
+    for (const { id, status, position, bytes, isKeyless, resultDueMs } of search.finish(meanwhile)) {
       const job = this.#jobs.get(id) ?? newJob(id, null);
-      if (job.status === null) this.#remember(Object.assign(job, { status, position, bytes, isKeyless }));
+      if (job.status === null) this.#remember(Object.assign(job, { status, position, bytes, isKeyless, resultDueMs }));
     }
     this.#forgetOldest();
   }
@@ -216,7 +218,7 @@ class JobSearch {
 }
 
 function newJob(id: string, status: JobStatus | null = UNKNOWN_JOB): KnownJob {
-  return { id, status, position: 0, bytes: JOB_BYTES, isRecent: false, isKeyless: false, holders: [] };
+  return { id, status, position: 0, bytes: JOB_BYTES, isRecent: false, isKeyless: false, resultDueMs: 0, holders: [] };
 }
 
 function parseMessage(message: ReceivedMessage, offset: number): StateMessage {
@@ -229,4 +231,5 @@ function apply(job: KnownJob, record: JobRecord, { bytesEach }: StateMessage): v
   if (status !== job.status) job.bytes = Math.max(job.bytes, JOB_BYTES + bytesEach);
   job.status = status;
   job.isKeyless ||= record.keyless === true;
+  if (record.resultDueMs !== undefined || record.progress === undefined) job.resultDueMs = record.resultDueMs ?? 0;
 }

@@ -2,7 +2,7 @@ import { abortable, checkNotAborted, onAbort } from '../abort.ts';
 import { checkKnownOptions } from '../check-arguments.ts';
 import { HandlerError, StompClientError } from '../connection/client-error.ts';
 import { JobDeparture } from './job-departure.ts';
-import { CANCELLATION, firstOffsetOf, isFinalStatus, UNKNOWN_JOB } from './job-records.ts';
+import { CANCELLATION, firstOffsetOf, isFinalStatus, UNKNOWN_JOB, WAITING_JOB } from './job-records.ts';
 import type { JobHandle, JobStatus } from '../api.ts';
 import type { JobStates } from './job-states.ts';
 
@@ -50,12 +50,18 @@ export class SubmittedJob<Result> implements JobHandle<Result> {
   }
 
   async cancel(): Promise<boolean> {
-    const { state, error } = await firstOf(this.#follow(undefined, 'recorded'));
-    if (state === 'done' || state === 'failed' || firstOffsetOf(this.id) === null) return error === CANCELLATION;
     const states = this.#holdStates();
     try {
-      await states.cancel(this.id);
-      await states.keys.remove(this.id);
+      // A delayed job cannot have ended otherwise, and the search for its status would read the records of all later jobs.
+      const isDelayed = states.isDelayed(this.id);
+      if (isDelayed && (await states.keys.remove(this.id))) {
+        await states.cancel(this.id, true);
+        return true;
+      }
+      const { state, error } = await firstOf(this.#follow(undefined, 'recorded'));
+      if (state === 'done' || state === 'failed' || firstOffsetOf(this.id) === null) return error === CANCELLATION;
+      await states.cancel(this.id, false);
+      if (!isDelayed) await states.keys.remove(this.id);
     } finally {
       states.release();
     }
@@ -65,42 +71,62 @@ export class SubmittedJob<Result> implements JobHandle<Result> {
 
   /** Resolves to whether the job is done or cancelled. Its message is then removed, if the user may do that. */
   async removeIfEnded(signal: AbortSignal | undefined): Promise<boolean> {
-    const status = await firstOf(this.#follow(signal, 'recorded'));
-    checkNotAborted(signal);
-    if (!isFinalStatus(status)) return false;
     const states = this.#holdStates();
-    await states.keys.remove(this.id).finally(() => states.release());
-    return true;
+    try {
+      // The cheaper search fails if the connection breaks.
+      const cheaply = states.isDelayed(this.id) ? states.findCancellation(this.id).catch(() => null) : null;
+      const isCancelled = cheaply && (await abortable(cheaply, signal, abortedWait));
+      const status = isCancelled === null ? await firstOf(this.#follow(signal, 'recorded')) : null;
+      checkNotAborted(signal);
+      if (!(isCancelled ?? isFinalStatus(status!))) return false;
+      await states.keys.remove(this.id);
+      return true;
+    } finally {
+      states.release();
+    }
   }
 
   async *#follow(signal: AbortSignal | undefined, wanted: Wanted): AsyncGenerator<JobStatus, void> {
     if (firstOffsetOf(this.id) === null) return yield UNKNOWN_JOB;
     const states = this.#holdStates();
+    const { runtime } = states.stream;
     let seen: JobStatus | null = null;
     let wake = (): void => {};
     const onChange = (): void => wake();
     const stopListening = onAbort(signal, onChange);
     const isAborted = (): boolean => signal?.aborted === true;
-    const departure = new JobDeparture(this.id, states.keys, states.stream.runtime.clock, onChange);
+    const departure = new JobDeparture(this.id, states.keys, runtime.clock, onChange);
     try {
       while (!isAborted()) {
         const { view } = states;
         const job = view.hold(this.id, onChange);
         try {
-          // The update then includes all records from the time of grace.
+          // The update then includes all records from the time of grace, or from before the result was due.
           const { isOverdue } = departure;
-          if (wanted !== 'end' || isOverdue || job.status === null || !isUnderWay(job.status))
-            await abortable(view.update(job), signal, abortedWait);
-          const needsQuestion = wanted === 'all' && !departure.hasLeft && !view.hasEnded && isUnderWay(job.status!);
-          if (needsQuestion && (await states.keys.hasLeft(this.id))) departure.noteLeft();
+          const isUrgent = isOverdue || job.resultDueMs > 0;
+          const needsUpdate = wanted !== 'end' || isUrgent || job.status === null || !isUnderWay(job.status);
+          const updatedMs = needsUpdate ? runtime.wallMs() : 0;
+          if (needsUpdate) await abortable(view.update(job), signal, abortedWait);
+          const hasNoRecords = job.status === UNKNOWN_JOB;
+          const needsQuestion = hasNoRecords || (wanted === 'all' && !view.hasEnded && isUnderWay(job.status!));
+          const answer = needsQuestion && !departure.hasLeft ? await states.keys.ask(this.id) : null;
+          if (answer === 'absent') departure.noteLeft();
+          // The job may have ended between the update and the question.
+          if (hasNoRecords && answer === 'absent') await abortable(view.update(job), signal, abortedWait);
           while (!view.hasEnded && !isAborted() && isOverdue === departure.isOverdue) {
-            const status = job.status!;
+            const status = job.status === UNKNOWN_JOB && answer === 'present' ? WAITING_JOB : job.status!;
             if (!isUnderWay(status)) return yield status;
+            const resultDueMs = job.resultDueMs || Infinity;
+            if (resultDueMs < updatedMs) return yield { ...status, state: 'done' };
+            const leftMs = resultDueMs - runtime.wallMs();
+            if (leftMs < 0) break;
             const isMissing = departure.hasLeft && !job.isKeyless && wanted !== 'recorded';
             if (isMissing && isOverdue) return yield { state: 'unknown', attempt: status.attempt };
-            if (wanted === 'end' || isMissing || status === seen)
+            if (wanted === 'end' || isMissing || status === seen) {
+              const timer = leftMs === Infinity ? null : runtime.clock.setTimer(leftMs + 1, onChange);
               await new Promise<void>((resolve) => (wake = resolve));
-            else yield (seen = status);
+              timer?.cancel();
+            } else yield (seen = status);
           }
         } finally {
           view.release(job, onChange);

@@ -66,7 +66,7 @@ t.test('another client follows a job from its id, also in a virtual host', async
   t.same(await broker.messages('/queue/cities'), []);
 });
 
-t.test('a wrong id is unknown, and so is a job whose records have been removed until it runs', async (t) => {
+t.test('a wrong id is unknown, and a job whose records have been removed still waits', async (t) => {
   const client = await open(t);
   for (const id of ['', '../x', '0-none', '999999999999-none']) {
     t.same(await client.job('/queue/empty', id).status(), { state: 'unknown', attempt: 0 }, id);
@@ -77,7 +77,7 @@ t.test('a wrong id is unknown, and so is a job whose records have been removed u
   // The broker removes a message after its successor has been confirmed.
   do await client.send('/queue/short.job-states', 'no record');
   while ((await broker.messages('/queue/short.job-states')).some((message) => message.text().includes(id)));
-  t.equal((await handle.status()).state, 'unknown');
+  t.equal((await handle.status()).state, 'waiting');
   const worker = await new Promise<{ stop(): Promise<void> }>((resolve) => {
     const starting: Promise<{ stop(): Promise<void> }> = client.work('/queue/short', () => (resolve(starting), 7));
   });
@@ -168,18 +168,6 @@ t.test('a cancelled job does not start, however old it is, and a running one is 
   t.same(seen, ['running', 'cancelled', 'last']);
   t.match(await old.status(), { state: 'failed', attempt: 0, error: { code: 'cancelled' } });
   t.same([await broker.messages('/queue/stop'), await broker.messages('/queue/DLQ.stop')], [[], []]);
-});
-
-t.test('the cancellation of a delayed job is added again a minute before the job is due', async (t) => {
-  const [client, other] = [await open(t), await open(t)];
-  const [delayMs, startMs] = [30 * 86_400_000, Date.now()];
-  const { id } = await client.submit('/queue/reminders', '', { delayMs });
-  const endMs = Date.now();
-  t.equal(await other.job('/queue/reminders', id).cancel(), true);
-  const schedules = (await (await fetch(`${broker.adminUrl}/api/v1/jobs`)).json()) as { nextMs: number }[];
-  t.match(schedules, [{ destination: '/queue/reminders.job-states' }]);
-  const submittedMs = schedules[0]!.nextMs + 60_000 - delayMs;
-  t.ok(startMs <= submittedMs && submittedMs <= endMs);
 });
 
 t.test('a handle learns of a time limit, and of a worker that closes', async (t) => {

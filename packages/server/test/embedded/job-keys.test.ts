@@ -36,10 +36,11 @@ async function open(t: Test, login = 'app'): Promise<StompClient> {
   return client;
 }
 
-async function administer(method: string, path: string): Promise<void> {
+async function administer(method: string, path: string): Promise<string> {
   const headers = { authorization: `Basic ${btoa('app:secret')}` };
-  const response = await fetch(`${broker.adminUrl}/api/v1/queues/${path}`, { method, headers });
+  const response = await fetch(`${broker.adminUrl}/api/v1/${path}`, { method, headers });
   if (!response.ok) throw new Error(await response.text());
+  return response.text();
 }
 
 t.test('a key gives the handle of the existing job, and is free when that has ended', async (t) => {
@@ -85,6 +86,46 @@ t.test('a cancellation removes its own submission, also from a full queue', asyn
   await t.resolves(client.send('/queue/full', 'has room'));
 });
 
+t.test('a delayed job is cancelled or kept without a search of the states, and leaves no schedule', async (t) => {
+  const queue = '/queue/reminders';
+  const options = { key: 'k', delayMs: 3_600_000 };
+  const { id } = await (await open(t)).submit(queue, '', options);
+  // Only a search would find this record, which no job with such a delay can have.
+  await (await open(t)).send(`${queue}.job-states`, [{ id, attempt: 1, state: 'done' }]);
+  const client = await open(t);
+  t.equal((await client.submit(queue, '', options)).id, id);
+  t.equal(await client.job(queue, id).cancel(), true);
+  t.equal(await client.hasKey(queue, 'k'), false);
+  t.notMatch(await administer('GET', 'jobs'), queue);
+});
+
+t.test(
+  'the cancellation of a delayed job that stays in its queue is renewed, and keeps no successor out',
+  async (t) => {
+    const queue = '/queue/guarded';
+    const options = { key: 'delayed', delayMs: 3_600_000 };
+    const client = await open(t);
+    const startMs = Date.now();
+    const { id } = await client.submit(queue, '', options);
+    const endMs = Date.now();
+    t.equal(await (await open(t, 'producer')).job(queue, id).cancel(), true);
+    const schedules = JSON.parse(await administer('GET', 'jobs')) as { nextMs: number }[];
+    t.match(schedules, [{ destination: `${queue}.job-states` }]);
+    const submittedMs = schedules[0]!.nextMs + 60_000 - options.delayMs;
+    t.ok(startMs <= submittedMs && submittedMs <= endMs, 'a minute before the job is due');
+    t.not((await client.submit(queue, '', options)).id, id);
+  },
+);
+
+t.test('a negative delay counts as none', async (t) => {
+  const client = await open(t);
+  let runs = 0;
+  const handle = await client.submit('/queue/past', '', { delayMs: -5 });
+  await client.work('/queue/past', (job) => (++runs === 1 ? job.postpone(-5) : runs));
+  t.equal(await handle.result(), 2);
+  await t.rejects(client.send('/queue/past', '', { delayMs: NaN }), { code: 'misuse' });
+});
+
 t.test('a job that the broker removes is unknown, but not one that runs without its key', async (t) => {
   const client = await open(t);
   const events = new EventEmitter();
@@ -100,7 +141,7 @@ t.test('a job that the broker removes is unknown, but not one that runs without 
   await client.work('/queue/retried', retry, { attempts: 1 });
   const retried = await client.submit('/queue/retried', '');
   await t.rejects(retried.result(), { message: 'first' });
-  await Promise.all([once(events, 'held'), administer('POST', 'DLQ.retried/retry')]);
+  await Promise.all([once(events, 'held'), administer('POST', 'queues/DLQ.retried/retry')]);
   t.match([await early.status(), await retried.status()], [{ state: 'running' }, { state: 'running' }]);
   const results = Promise.all([early.result(), retried.result()]);
 
@@ -111,7 +152,7 @@ t.test('a job that the broker removes is unknown, but not one that runs without 
     await client.submit('/queue/last', ''),
     await client.submit('/queue/replaced', '', { key: 'k' }),
   ];
-  await administer('DELETE', 'purged/messages');
+  await administer('DELETE', 'queues/purged/messages');
   await client.send('/queue/last', '');
   await client.send('/queue/replaced', '', { key: 'k', ifExists: 'replace' });
   const codes = removed.map((handle) => handle.result().catch(({ code }: { code: string }) => code));
