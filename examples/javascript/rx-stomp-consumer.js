@@ -14,6 +14,7 @@ stomp.stompErrors$.subscribe(({ headers }) => console.error(headers.message));
 
 // `watch` subscribes again after each reconnect.
 stomp.watch({ destination: '/queue/orders', subHeaders: { ack: 'client-individual' } }).subscribe((message) => {
+  if (message.headers['message-id'] === 'revoked') return; // a notice for lockstep-worker:true, not a job
   console.log(message.body); // process the message, then acknowledge it
   message.ack();
 });

@@ -14,6 +14,7 @@ const client = new Client({
 // Called again for each new connection.
 client.onConnect = () => {
   const onMessage = (message) => {
+    if (message.headers['message-id'] === 'revoked') return; // a notice for lockstep-worker:true, not a job
     console.log(message.body); // process the message, then acknowledge it
     message.ack();
   };

@@ -9,8 +9,9 @@ $stomp->connect({ login => 'shop', passcode => 'secret', 'accept-version' => '1.
 $stomp->subscribe({ destination => '/queue/orders', id => 'orders', ack => 'client-individual' });
 while (1) {
     my $frame = $stomp->receive_frame or next;    # undef: it has connected to another node
-    die $frame->headers->{message} if $frame->command eq 'ERROR';
+    warn $frame->headers->{message}, "\n" if $frame->command eq 'ERROR';    # it connects again
     next if $frame->command ne 'MESSAGE';
+    next if $frame->headers->{'message-id'} eq 'revoked';    # a notice for lockstep-worker:true, not a job
     print $frame->body, "\n";                     # process the message, then acknowledge it
     $stomp->ack({ frame => $frame, subscription => 'orders' });
 }

@@ -1,8 +1,9 @@
 <?php
 require __DIR__ . '/connect.php';
 
-while (true) {
-    $stomp = connect_to_broker();
+/** Returns when the node has gone. */
+function consume(Stomp $stomp): void
+{
     $stomp->subscribe('/queue/orders', ['id' => 'orders', 'ack' => 'client-individual']);
     while (true) {
         if (!$stomp->hasFrame()) {
@@ -10,9 +11,20 @@ while (true) {
         }
         $frame = @$stomp->readFrame();
         if ($frame === false) {
-            break; // the node has gone: connect to another one
+            return;
+        }
+        if ($frame->headers['message-id'] === 'revoked') {
+            continue; // a notice for lockstep-worker:true, not a job
         }
         echo $frame->body, "\n"; // process the message, then acknowledge it
         $stomp->ack($frame->headers['message-id'], ['subscription' => 'orders']);
+    }
+}
+
+while (true) {
+    try {
+        consume(connect_to_broker());
+    } catch (StompException $error) {
+        error_log($error->getMessage()); // an ERROR: connect again
     }
 }

@@ -1,4 +1,5 @@
 import queue
+import sys
 import stomp
 
 nodes = [("127.0.0.1", 61613), ("127.0.0.1", 61623), ("127.0.0.1", 61633)]
@@ -11,10 +12,11 @@ class Inbox(stomp.ConnectionListener):
         self.frames = queue.Queue()
 
     def on_message(self, frame):
-        self.frames.put(frame)
+        if frame.headers["message-id"] != "revoked":  # a notice for lockstep-worker:true, not a job
+            self.frames.put(frame)
 
     def on_error(self, frame):
-        print(frame.headers["message"], flush=True)
+        print(frame.headers["message"], file=sys.stderr)
 
     def on_disconnected(self):
         self.frames.put(None)

@@ -11,6 +11,7 @@ import type { Test } from 'tap';
 import { PrivateHosts } from '../harness/private-hosts.ts';
 import { Terminal } from '../harness/terminal.ts';
 import { until } from '../harness/until.ts';
+import { asWorker } from './example-workers.ts';
 
 // The suite's runner limits the time of this file.
 t.setTimeout(0);
@@ -107,6 +108,13 @@ class LocalCluster {
     }
   }
 
+  /** Stops node a cleanly, as a deployment does. */
+  async stop(): Promise<void> {
+    const pid = /pid=(\d+)/.exec(await this.#shell.run("ss -Hltnp 'sport = :61613'"))![1]!;
+    await this.#shell.run(`kill ${pid}`);
+    await this.#cluster.shows(/a ended with exit code/);
+  }
+
   async revive(): Promise<void> {
     this.#cluster.type('r');
     await this.#cluster.shows(/[abc] was restarted[^]*is a slave/);
@@ -135,6 +143,11 @@ class LocalCluster {
 
   async isDrained(queue: string): Promise<boolean> {
     return (await this.#ask(8162, 'GET', '/api/v1/queues')).includes(`"name":"/queue/${queue}","depth":0,`);
+  }
+
+  /** The messages of a queue, as JSON. */
+  async messages(queue: string): Promise<string> {
+    return this.#ask(8162, 'GET', `/api/v1/queues/${queue}/messages`);
   }
 
   /** Sends an HTTP request from the shell, because only programs on the host reach its ports. */
@@ -229,5 +242,45 @@ t.test('the consumers of all libraries run a long job once', async (t) => {
     await consumer.prints('long');
     await until(`${name} to end or repeat its job`, async () => consumer.lines.length > 1 || cluster.isDrained(queue));
     t.same(consumer.lines, ['long'], name);
+  }
+});
+
+t.test('as workers with transactions, they survive restarts and timeouts with one result for each job', async (t) => {
+  const cluster = await LocalCluster.start(t);
+  const copy = await cluster.copyExamples();
+  for (const trouble of ['kill', 'stop', 'timeout'] as const) {
+    const gate = `${copy}/${trouble}`;
+    const trials = [];
+    for (const [i, { name, command, end }] of libraries.entries()) {
+      const queue = `${trouble}-${i}`;
+      const start = command.at(-1)!.replace(examples, copy);
+      const source = readFileSync(`${start}consumer${end}`, 'utf8');
+      const file = `${start}${trouble}${end}`;
+      writeFileSync(file, asWorker(name, source, { queue, gate, ackTimeoutMs: trouble === 'timeout' ? 2000 : 0 }));
+      await cluster.send('first', queue);
+      trials.push({ name, queue, worker: new Program(cluster.hosts.spawn('host', [...command.slice(0, -1), file])) });
+    }
+    for (const { queue, worker } of trials) {
+      await worker.prints('first');
+      if (trouble === 'timeout')
+        await until(`a timeout in ${queue}`, async () =>
+          (await cluster.messages(queue)).includes('"redelivered":"true"'),
+        );
+    }
+    if (trouble !== 'timeout') {
+      await cluster[trouble]();
+      await cluster.revive();
+    }
+    writeFileSync(gate, '');
+    for (const { queue } of trials) await cluster.send('second', queue);
+    for (const { name, queue, worker } of trials) {
+      const hasEnded = (): boolean => worker.child.exitCode !== null;
+      await until(`${name} to finish its jobs`, async () => hasEnded() || cluster.isDrained(queue));
+      t.notOk(hasEnded(), `${name} survives a ${trouble}`, { errors: worker.errors });
+      t.same([...new Set(worker.lines)].sort(), ['first', 'second'], 'it runs only jobs');
+      const results = (await cluster.messages(`${queue}-results`)).match(/(?<="body":")\w*/g) ?? [];
+      t.same([...results].sort(), ['first', 'second'], 'each has one result');
+      worker.child.kill('SIGKILL');
+    }
   }
 });

@@ -18,6 +18,9 @@ func main() {
 			if message.Err != nil {
 				break // the node has gone: connect to another one
 			}
+			if message.Header.Get("message-id") == "revoked" {
+				continue // a notice for lockstep-worker:true, not a job
+			}
 			fmt.Println(string(message.Body)) // process the message, then acknowledge it
 			if connection.Ack(message) != nil {
 				break

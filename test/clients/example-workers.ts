@@ -1,0 +1,105 @@
+/** Adds to an example consumer what docs/clients/queues.md advises for workers. */
+
+export interface WorkerOptions {
+  readonly queue: string;
+  /** Each job waits until this file exists. */
+  readonly gate: string;
+  /** 0: none. */
+  readonly ackTimeoutMs: number;
+}
+
+interface Additions {
+  /** The header `ack` of the SUBSCRIBE, and how the language writes further ones. */
+  readonly ackHeader: string;
+  readonly header: (name: string, value: string) => string;
+  /** The statement that acknowledges, and the job with a transaction that takes its place. */
+  readonly ack: string;
+  readonly job: string;
+}
+
+const awaitGate = `while (!(await import('node:fs')).existsSync('GATE')) await new Promise((on) => setTimeout(on, 50));`;
+const inJavaScript = {
+  ackHeader: "ack: 'client-individual'",
+  header: (name: string, value: string) => `'${name}': '${value}'`,
+};
+const withArrow = (name: string, value: string): string => `'${name}' => '${value}'`;
+
+/** As in docs/clients/stompjs.md. */
+const stompjsJob = (client: string): string => `
+  const socket = ${client}.webSocket;
+  ${awaitGate}
+  if (!${client}.connected || ${client}.webSocket !== socket) return;
+  const transaction = ${client}.begin();
+  ${client}.publish({ destination: 'RESULTS', body: message.body, headers: { transaction: transaction.id } });
+  message.ack({ transaction: transaction.id });
+  transaction.commit();`;
+
+const additions: Readonly<Record<string, Additions>> = {
+  'stomp.py': {
+    ackHeader: 'ack="client-individual"',
+    header: (name, value) => `**{"${name}": "${value}"}`,
+    ack: 'connection.ack(frame.headers["ack"])',
+    job: [
+      'import os, time',
+      'while not os.path.exists("GATE"): time.sleep(0.05)',
+      'transaction = connection.begin()',
+      'connection.send("RESULTS", frame.body, transaction=transaction)',
+      'connection.ack(frame.headers["ack"], transaction=transaction)',
+      'connection.commit(transaction)',
+    ].join(`\n${' '.repeat(12)}`),
+  },
+  ruby: {
+    ackHeader: "'ack' => 'client-individual'",
+    header: withArrow,
+    ack: 'client.acknowledge(message)',
+    job: `sleep 0.05 until File.exist?('GATE')
+      client.begin('job')
+      client.publish('RESULTS', message.body, transaction: 'job')
+      client.acknowledge(message, transaction: 'job')
+      client.commit('job')`,
+  },
+  'Net::Stomp': {
+    ackHeader: "ack => 'client-individual'",
+    header: withArrow,
+    ack: "$stomp->ack({ frame => $frame, subscription => 'orders' });",
+    job: `select(undef, undef, undef, 0.05) until -e 'GATE';
+      $stomp->send_frame(Net::Stomp::Frame->new({ command => 'BEGIN', headers => { transaction => 'job' } }));
+      $stomp->send({ destination => 'RESULTS', body => $frame->body, transaction => 'job' });
+      $stomp->ack({ frame => $frame, subscription => 'orders', transaction => 'job' });
+      $stomp->send_frame(Net::Stomp::Frame->new({ command => 'COMMIT', headers => { transaction => 'job' } }));`,
+  },
+  'php-stomp': {
+    ackHeader: "'ack' => 'client-individual'",
+    header: withArrow,
+    ack: "$stomp->ack($frame->headers['message-id'], ['subscription' => 'orders']);",
+    job: `while (!file_exists('GATE')) usleep(50_000);
+      @$stomp->begin('job');
+      @$stomp->send('RESULTS', $frame->body, ['transaction' => 'job']);
+      @$stomp->ack($frame->headers['message-id'], ['subscription' => 'orders', 'transaction' => 'job']);
+      @$stomp->commit('job');`,
+  },
+  stompit: {
+    ...inJavaScript,
+    ack: 'client.ack(message);',
+    job: `${awaitGate}
+      const transaction = client.begin();
+      transaction.send({ destination: 'RESULTS' }).end(body);
+      client.ack(message, { transaction: transaction.id });
+      transaction.commit();`,
+  },
+  stompjs: { ...inJavaScript, ack: 'message.ack();', job: stompjsJob('client') },
+  'rx-stomp': { ...inJavaScript, ack: 'message.ack();', job: stompjsJob('stomp.stompClient') },
+};
+
+/** Returns the program with `lockstep-worker:true`, and with a transaction that sends each job's body as its result. */
+export function asWorker(library: string, source: string, { queue, gate, ackTimeoutMs }: WorkerOptions): string {
+  const { ackHeader, header, ack, job } = additions[library]!;
+  const headers = [ackHeader, header('lockstep-worker', 'true'), header('max-deliveries', '0')];
+  if (ackTimeoutMs > 0) headers.push(header('ack-timeout', String(ackTimeoutMs)));
+  if (!source.includes(ackHeader) || !source.includes(ack)) throw new Error(`the example of ${library} has changed`);
+  return source
+    .replace('/queue/orders', `/queue/${queue}`)
+    .replace(/\((?:message|readError, body)\) =>/, 'async $&')
+    .replace(ackHeader, headers.join(', '))
+    .replace(ack, () => job.replace('GATE', gate).replace('RESULTS', `/queue/${queue}-results`));
+}
