@@ -2,12 +2,13 @@
 import { spawn } from 'node:child_process';
 import type { ChildProcessByStdio } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
 
+import { connect } from '@lockstep/client';
 import t from 'tap';
 import type { Test } from 'tap';
 
@@ -87,4 +88,18 @@ t.test('three processes of member.js form a cluster', async (t) => {
   const lines = await Promise.all(members.map((member) => member.nextLine()));
   t.match(lines, [/^a serves clients at tcp:/, /^b serves clients at tcp:/, /^c serves clients at tcp:/]);
   t.same(await Promise.all(members.map((member) => member.stop())), [0, 0, 0]);
+});
+
+t.test('workers.js makes a dead letter of a job that crashes its worker, and runs the others', async (t) => {
+  const source = readFileSync(join(examples, 'workers.js'), 'utf8');
+  const crash = "if (job.text() === 'fatal') process.kill(process.pid, 'SIGKILL');\n}, { attempts: 2 });";
+  writeFileSync(join(folder, 'crashing.js'), source.replace(/\/\/ the work\s*\}\);/, crash));
+  const example = new Example(t, ['crashing.js']);
+  const client = await connect(await example.nextLine(), { connectTimeoutMs: Infinity });
+  await client.sendAll('/queue/orders', ['fatal', 'sound']);
+  const lines = [await example.nextLine(), await example.nextLine(), await example.nextLine()];
+  t.same(lines.sort(), ['fatal, attempt 1', 'fatal, attempt 2', 'sound, attempt 1']);
+  t.equal((await (await client.subscribe('/queue/ActiveMQ.DLQ')).next()).value!.text(), 'fatal');
+  await client.close();
+  t.equal(await example.stop(), 0);
 });
