@@ -18,6 +18,7 @@ t.teardown(async () => cluster.stop(!t.passing()));
 const outputs = [
   'ready\norder 1\nSyntaxError\norder 2\n',
   '12 done\n',
+  'full sync of ann\n',
   '{"short":true}\n',
   '6\n',
   'ann\n',
