@@ -1,11 +1,10 @@
 import { encodeUtf8 } from '@lockstep/stomp-server/codec';
 
 import { isTemporaryError, StompClientError } from '../connection/client-error.ts';
-import { describeError, messageFrame, messageOfError, toHeaderList } from '../outgoing-message.ts';
+import { describeError, messageOfError, toHeaderList } from '../outgoing-message.ts';
 import { firstOffsetOf, isKeyedId } from './job-records.ts';
 import { BATCH_CHARACTERS_MAX } from './record-batches.ts';
 import type { NackOptions } from '../api.ts';
-import type { OutgoingFrame } from '../connection/client-connection.ts';
 import type { HandlerError } from '../connection/client-error.ts';
 import type { ClientTimer } from '../connection/streams.ts';
 import type { IncomingMessage } from '../incoming-message.ts';
@@ -63,8 +62,8 @@ export interface RecordedRunPorts {
 
 /** An ACK or NACK of the handler, which is on its way to the broker. */
 export interface OwnSettlement {
-  /** The SEND with its record. */
-  readonly frame: OutgoingFrame;
+  /** In JSON. */
+  readonly record: string;
   readonly end: (outcome: 'recorded' | 'settled-alone' | 'unconfirmed') => void;
 }
 
@@ -148,7 +147,6 @@ export class RecordedRun extends HandlerRun {
     else if (actionOf(nack) === 'postpone') record = this.#record({ state: 'waiting' });
     else record = this.#failureRecord(nack.error ?? REJECTED, isLast);
     this.#sendProgress();
-    states.attempts.flush();
     let resolve!: () => void;
     this.#ownSettlement = new Promise((given) => (resolve = given));
     const end: OwnSettlement['end'] = (outcome) => {
@@ -160,8 +158,7 @@ export class RecordedRun extends HandlerRun {
       if (isLast) void this.#store(record);
       else if (!this.#hasEnded) states.attempts.add(record).stored.catch(() => {});
     };
-    const { name, headers, client } = states.stream;
-    return { frame: messageFrame(name, `[${record}]`, { headers, duplicateId: null }, '', client.broker), end };
+    return { record, end };
   }
 
   /** Records what the handler has returned. */

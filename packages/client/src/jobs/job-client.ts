@@ -9,7 +9,7 @@ import { firstOffsetOf, JOB_ID_HEADER, JOB_QUEUE_HEADER, KEYED_MARK } from './jo
 import { HandlerRuns } from './handler-runs.ts';
 import { JobKeys } from './job-keys.ts';
 import { JobStates } from './job-states.ts';
-import { isOwnSettlement, settleWithRecords } from './own-settlements.ts';
+import { commitWithRecords, findOpenRun, settleInBatch } from './own-settlements.ts';
 import { isLastingRefusal, StateStream } from './state-stream.ts';
 import { SubmittedJob } from './submitted-job.ts';
 import { WakeCheck } from './wake-check.ts';
@@ -20,7 +20,7 @@ import type { ClientRuntime } from '../connection-options.ts';
 import type { IncomingMessage } from '../incoming-message.ts';
 import type { JobRunner } from '../job-worker.ts';
 import type { KeyReceipt } from '../message-keys.ts';
-import type { MessageStream } from '../message-stream.ts';
+import type { ClientRequest } from '../request-queue.ts';
 import type { TransactionStep } from '../transaction.ts';
 import type { HandlerRun } from './handler-run.ts';
 
@@ -56,6 +56,8 @@ export class JobClient extends FailoverClient implements api.StompClient {
   /** Withdraw the calls for schedules that have no receipt. */
   readonly #scheduling = new Set<AbortController>();
   #wakeCheck: WakeCheck | null = null;
+  /** A handler's own ACK or NACK may wait in a batch. The program's next request must not overtake it. */
+  #hasBatchedSettlements = false;
 
   constructor(uri: string, options: api.ConnectOptions, runtime: ClientRuntime) {
     super(uri, options, runtime);
@@ -173,20 +175,23 @@ export class JobClient extends FailoverClient implements api.StompClient {
   }
 
   override settle(message: IncomingMessage, command: 'ACK' | 'NACK', headers: HeaderList): Promise<boolean> {
-    const step = message.jobRun ? { message, command, headers } : null;
-    if (step === null || !isOwnSettlement(step)) return super.settle(message, command, headers);
-    (message.source as MessageStream).dropCopiesOf(message);
-    const alone = (): Promise<boolean> => super.settle(message, command, headers);
-    return settleWithRecords([step], (all) => super.commit(all), alone).catch((error: StompClientError) => {
-      if (error.code === 'refused') throw error;
-      return false;
-    });
+    const run = findOpenRun(message);
+    if (run === null) return super.settle(message, command, headers);
+    const settled = settleInBatch(run, command, () => super.settle(message, command, headers));
+    this.#hasBatchedSettlements = true;
+    return settled;
   }
 
-  protected override async commit(steps: readonly TransactionStep[]): Promise<void> {
-    if (!steps.some(isOwnSettlement)) return super.commit(steps);
-    const alone = (): Promise<boolean> => super.commit(steps).then(() => true);
-    await settleWithRecords(steps, (all) => super.commit(all), alone);
+  override enqueue(request: ClientRequest, signal?: AbortSignal): Promise<void> {
+    if (this.#hasBatchedSettlements) {
+      this.#hasBatchedSettlements = false;
+      for (const states of this.#states.values()) states.attempts.flush();
+    }
+    return super.enqueue(request, signal);
+  }
+
+  protected override commit(steps: readonly TransactionStep[]): Promise<void> {
+    return commitWithRecords(steps, (all) => super.commit(all));
   }
 
   protected attemptOf(handler: JobHandler, options: api.WorkOptions, report: JobRunner['report']): JobAttempt {

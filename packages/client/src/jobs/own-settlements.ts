@@ -1,31 +1,71 @@
-/** The ACKs and NACKs that handlers send themselves, alone or in their transactions (ADR 0062). */
+/**
+ * The ACKs and NACKs that handlers send themselves get the records of their jobs (ADR 0062). After a refusal they are
+ * sent again without these, because a full stream must not keep workers from draining their queue.
+ */
+import { messageFrame } from '../outgoing-message.ts';
 import { RecordedRun } from './handler-run.ts';
 import type { StompClientError } from '../connection/client-error.ts';
+import type { IncomingMessage } from '../incoming-message.ts';
+import type { MessageStream } from '../message-stream.ts';
 import type { TransactionStep } from '../transaction.ts';
 import type { OwnSettlement } from './handler-run.ts';
 
-/** Whether the step settles a job with a handle while its handler runs. */
-export function isOwnSettlement(step: TransactionStep): boolean {
-  return 'message' in step && step.message.jobRun instanceof RecordedRun && step.message.jobRun.isOpen;
+/** Null unless the message is a job with a handle, whose handler runs and has not settled it. */
+export function findOpenRun({ jobRun, isSettled }: IncomingMessage): RecordedRun | null {
+  return jobRun instanceof RecordedRun && !isSettled && jobRun.isOpen ? jobRun : null;
 }
 
-/**
- * Commits the steps together with the records of the jobs that they settle. After a refusal it calls `settleAlone`,
- * because a full stream must not keep workers from draining their queue. Resolves to whether the jobs are settled.
- */
-export async function settleWithRecords(
-  steps: readonly TransactionStep[],
-  commit: (steps: readonly TransactionStep[]) => Promise<void>,
+/** Adds the handler's `ack` or `nack` to the worker's batch of this turn. Resolves like `ack`. */
+export async function settleInBatch(
+  run: RecordedRun,
+  command: 'ACK' | 'NACK',
   settleAlone: () => Promise<boolean>,
 ): Promise<boolean> {
-  const settlements = steps.flatMap((step) =>
-    'message' in step && isOwnSettlement(step)
-      ? (step.message.jobRun as RecordedRun).beginSettlement(step.command)
-      : [],
-  );
+  const { job, states } = run;
+  const settlement = run.beginSettlement(command);
+  (job.source as MessageStream).dropCopiesOf(job);
+  const { settlements, stored } = states.attempts.add(settlement.record);
+  settlements.push((transaction) => (command === 'ACK' ? transaction.ack(job) : transaction.nack(job, job.rejection)));
+  try {
+    return await complete([settlement], stored, settleAlone);
+  } catch (error) {
+    if ((error as StompClientError).code === 'refused') throw error;
+    return false;
+  } finally {
+    job.isInTransaction = false;
+  }
+}
+
+/** Commits a program's transaction together with the records of the jobs that it settles. */
+export async function commitWithRecords(
+  steps: readonly TransactionStep[],
+  commit: (steps: readonly TransactionStep[]) => Promise<void>,
+): Promise<void> {
+  const settlements: OwnSettlement[] = [];
+  const records: TransactionStep[] = [];
+  for (const step of steps) {
+    const run = 'message' in step ? findOpenRun(step.message) : null;
+    if (run === null) continue;
+    const settlement = run.beginSettlement(step.command as 'ACK' | 'NACK');
+    // The job's progress comes first.
+    run.states.attempts.flush();
+    const { name, headers, client } = run.states.stream;
+    settlements.push(settlement);
+    records.push(messageFrame(name, `[${settlement.record}]`, { headers, duplicateId: null }, '', client.broker));
+  }
+  if (settlements.length === 0) return commit(steps);
+  await complete(settlements, commit([...records, ...steps]), () => commit(steps).then(() => true));
+}
+
+/** Resolves to whether the jobs are settled. */
+async function complete(
+  settlements: readonly OwnSettlement[],
+  committed: Promise<void>,
+  settleAlone: () => Promise<boolean>,
+): Promise<boolean> {
   let outcome: Parameters<OwnSettlement['end']>[0] = 'unconfirmed';
   try {
-    await commit([...settlements.map(({ frame }) => frame), ...steps]);
+    await committed;
     outcome = 'recorded';
   } catch (error) {
     if ((error as StompClientError).code !== 'refused') throw error;

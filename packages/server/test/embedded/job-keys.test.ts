@@ -117,6 +117,13 @@ t.test(
   },
 );
 
+t.test("a handler's next call sees its ACK, also if the handler has not awaited that", async (t) => {
+  const client = await open(t);
+  const queue = '/queue/ordered';
+  await client.work(queue, (job) => Promise.all([client.hasKey(queue, 'k'), job.ack(), client.hasKey(queue, 'k')]));
+  t.same(await (await client.submit(queue, '', { key: 'k' })).result(), [true, true, false]);
+});
+
 t.test('a negative delay counts as none', async (t) => {
   const client = await open(t);
   let runs = 0;
