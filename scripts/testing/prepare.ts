@@ -19,6 +19,12 @@ async function buildReleases(): Promise<void> {
   await Promise.all(testedReleases.map(buildReleased));
 }
 
+/** Returns the path of a Node.js with that major version. It comes from the npm registry, unless the machine has it. */
+async function fetchNode(root: string, major: string): Promise<string> {
+  if (process.versions.node.startsWith(`${major}.`)) return process.execPath;
+  return outputOf(root, 'npx', '--yes', `node@${major}`, '-p', 'process.execPath');
+}
+
 /** Builds and fetches what the files need, each thing once. No file may do so, because it would replace what others are using. */
 export async function prepare(root: string, choices: readonly Choice[]): Promise<RunOptions> {
   const needs = new Set(choices.flatMap(({ suite }) => suite.needs ?? []));
@@ -35,6 +41,6 @@ export async function prepare(root: string, choices: readonly Choice[]): Promise
   await Promise.all([buildOwn(), needs.has('releases') ? buildReleases() : null]);
   const nodes = new Map<string, string>();
   for (const major of new Set(choices.flatMap(({ suite }) => suite.node ?? [])))
-    nodes.set(major, await outputOf(root, 'npx', '--yes', `node@${major}`, '-p', 'process.execPath'));
+    nodes.set(major, await fetchNode(root, major));
   return { root, env: needs.has('tarball') ? { TEST_TARBALL: tarball } : {}, nodes };
 }

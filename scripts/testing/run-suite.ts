@@ -76,7 +76,9 @@ class SuiteResults {
     const seconds = Math.max(0, Math.round((this.#endedMs - this.#startedMs) / 1000));
     const times = `${seconds} s, ${Math.round(this.#cpuSeconds)} s of CPU time`;
     const results = `${counts.passed} passed, ${counts.failed} failed`;
-    print(`# ${suite.name}: ${files.length} files on Node ${process.version}, ${times}, ${results}`);
+    print(
+      `# ${suite.name}: ${files.length} files on Node ${suite.node ?? process.versions.node}, ${times}, ${results}`,
+    );
     for (const slow of this.#report.slowest(slowestCount)) print(`# ${slow.seconds.toFixed(1)} s ${slow.file}`);
     const seed = suite.env['PROPERTY_SEED'];
     for (const source of this.#report.filesFailed) {

@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import t from 'tap';
@@ -64,5 +65,15 @@ t.test('the files listed as slowest or nightly exist', (t) => {
     const missing = [...slowest, ...nightly].filter((start) => !files(name).some((file) => file.startsWith(start)));
     t.same(missing, [], name);
   }
+  t.end();
+});
+
+t.test('real brokers run on the Node.js of the image, except in the unit tests and in those of the package', (t) => {
+  const image = /^FROM node:(\d+)/m.exec(readFileSync(join(root, 'deploy/container/Dockerfile'), 'utf8'))![1];
+  const withBrokers = suites.filter(({ startsProgram }) => startsProgram !== undefined);
+  t.same(
+    withBrokers.filter(({ node }) => node !== image).map(({ name, node }) => [name, node]),
+    ['unit', 'package', 'platforms'].map((name) => [name, undefined]),
+  );
   t.end();
 });

@@ -30,9 +30,12 @@ export interface Suite {
   /** The most processes of this suite that run at the same time. Default: as many as the runner starts. */
   readonly jobsMax?: number;
   /** The major version of Node.js that runs the files. Default: that of the runner. */
-  readonly node?: string;
+  readonly node?: string | undefined;
   readonly env: Readonly<Record<string, string>>;
 }
+
+/** The major version of Node.js in the image and in the manual. Real brokers run on it, whichever version the machine has. */
+const recommendedNode = '24';
 
 /** Tests that start the program. */
 const commands = ['packages/cli/build/test', 'packages/broker/build/test'];
@@ -82,7 +85,7 @@ const inProcess = {
 
 /** Tests that start brokers and clients as processes. They often wait for elections and alarms; then further files run. */
 function processSuite(name: string, folders: readonly string[], more: Partial<Suite> = {}): Suite {
-  return { name, folders, startsProgram: ['test/build'], fileSecondsMax: 900, env: {}, ...more };
+  return { name, folders, startsProgram: ['test/build'], fileSecondsMax: 900, node: recommendedNode, env: {}, ...more };
 }
 
 /** Returns the beginnings of the paths of these test files in a folder of `test`. */
@@ -126,6 +129,7 @@ export const suites: readonly [Suite, ...Suite[]] = [
     only: longPrograms,
     startsProgram: commands,
     fileSecondsMax: 900,
+    node: recommendedNode,
     env: { SHORT_RUN: '1' },
   },
   // Nightly, for other versions of Node.js.
@@ -201,6 +205,8 @@ export const suites: readonly [Suite, ...Suite[]] = [
   processSuite('package', ['test/build/package'], {
     files: ['test/build/deploy/image.test.js'],
     needs: ['tarball'],
+    // It installs the package with the machine's Node.js and npm, and then tries the other versions itself.
+    node: undefined,
     slowest: [...named('package', 'applications', 'install', 'year'), ...named('deploy', 'image')],
     // Each of them installs from the registry. The gate keeps `install`.
     nightly: [...named('package', 'applications', 'fresh-clone'), ...named('deploy', 'image')],
@@ -209,7 +215,7 @@ export const suites: readonly [Suite, ...Suite[]] = [
   }),
   processSuite('embedded', ['test/build/embedded'], { needs: ['tarball'] }),
   // Nightly.
-  processSuite('platforms', ['test/build/platforms'], { needs: ['tarball'], fileSecondsMax: 1800 }),
+  processSuite('platforms', ['test/build/platforms'], { needs: ['tarball'], fileSecondsMax: 1800, node: undefined }),
   processSuite('logins', ['test/build/logins']),
   processSuite('federation', ['test/build/federation'], {
     slowest: named('federation', 'activemq', 'client-with-peers', 'drains', 'move', 'rabbitmq', 'rabbitmq-limits'),
@@ -252,7 +258,15 @@ export const suites: readonly [Suite, ...Suite[]] = [
     env: { TEST_CLIENT_THREADS: '2' },
   }),
   // Nightly. It judges CPU times and memory, which other tests hardly affect.
-  { name: 'growth', folders: [], files: growth, startsProgram: growth, fileSecondsMax: 3600, env: {} },
+  {
+    name: 'growth',
+    folders: [],
+    files: growth,
+    startsProgram: growth,
+    fileSecondsMax: 3600,
+    node: recommendedNode,
+    env: {},
+  },
   {
     name: 'chaos',
     folders: [],
@@ -261,6 +275,7 @@ export const suites: readonly [Suite, ...Suite[]] = [
     nightly: chaos.slice(1),
     startsProgram: chaos,
     fileSecondsMax: 1200,
+    node: recommendedNode,
     env: {},
   },
 ];
