@@ -20,6 +20,7 @@ const program = commandOf(
   .option('--steady', 'constant load and machines without any variation instead of faults', false)
   .option('--standby', 'clusters with a standby site, takeovers and returns', false)
   .option('--laws', 'all features combined at random, with users and settings, against the laws', false)
+  .option('--neighbours', 'small teams, each calm and with one trouble, whose neighbours must keep their pace', false)
   .option('--log', 'with --seed: print the logs of all nodes', false)
   .option('--mutant <name>', 'with --seed: insert this bug into the code')
   .option('--mutants [part]', 'insert one bug after the other, and print the seed that detects each')
@@ -61,7 +62,8 @@ async function runOne(seed: number, options: Options): Promise<number> {
   const mutation = mutant?.mutation?.();
   const mutated = mutation === undefined ? {} : { mutation };
   const runCluster = options.steady || mutant?.isSteady === true ? runSteadySeed : runSeed;
-  const simulation = options.federation ? runNetwork : options.standby ? runStandbySeed : runCluster;
+  const runWithFaults = options.federation ? runNetwork : options.standby ? runStandbySeed : runCluster;
+  const simulation = options.neighbours ? (await import('@lockstep/test/neighbours')).runPair : runWithFaults;
   const report = await simulation({ seed, ...mutated, ...(options.log ? { log: logOf } : {}) });
   describe(report);
   return report.violation === null ? 0 : 1;
@@ -69,7 +71,7 @@ async function runOne(seed: number, options: Options): Promise<number> {
 
 /** Returns how many seeds failed, or how many mutants no seed found. */
 async function run(options: Options): Promise<number> {
-  const { seed, seeds, from, jobs, federation, steady, standby } = options;
+  const { seed, seeds, from, jobs, federation, steady, standby, neighbours } = options;
   if (options.mutants !== undefined) {
     const part = options.mutants === true ? '' : options.mutants;
     const hunted = mutants.filter(({ name, network }) => name.includes(part) && (!federation || network !== undefined));
@@ -81,7 +83,7 @@ async function run(options: Options): Promise<number> {
     return seed === undefined ? tryLaws(from, seeds ?? 100, jobs) : tryLawsOnce(seed, options.log);
   }
   return seed === undefined
-    ? campaign(from, seeds ?? 100, jobs, { steady, standby, federation })
+    ? campaign(from, seeds ?? 100, jobs, { steady, standby, federation, neighbours })
     : runOne(seed, options);
 }
 

@@ -10,9 +10,11 @@ export async function campaign(
   from: number,
   count: number,
   jobs: number,
-  kind: { readonly steady: boolean; readonly standby: boolean; readonly federation: boolean },
+  kind: Readonly<Record<'federation' | 'steady' | 'standby' | 'neighbours', boolean>>,
 ): Promise<number> {
-  const flag = kind.federation ? '--federation ' : kind.steady ? '--steady ' : kind.standby ? '--standby ' : '';
+  const flag = Object.entries(kind)
+    .map(([name, isChosen]) => (isChosen ? `--${name} ` : ''))
+    .join('');
   let failed = 0;
   let simulatedMs = 0;
   let events = 0;

@@ -18,6 +18,8 @@ export interface SeedJob {
   readonly federation?: boolean;
   /** Wild clients and the checks of the laws instead of faults. The report is a `LawReport`. */
   readonly laws?: boolean;
+  /** A team's messages in a calm run and in one with a trouble, instead of faults. */
+  readonly neighbours?: boolean;
 }
 
 /** A seed that takes this long hangs. It needs less than a hundredth of it, but a busy machine may give it little CPU time. */

@@ -14,10 +14,12 @@ function violationOfAssertion(error: unknown): SeedReport['violation'] {
   return { invariant: error.message, detail: error.stack ?? '' };
 }
 
-async function run({ seed, nodes, steady, standby, federation, laws }: SeedJob, mutant?: Mutant): Promise<SeedReport> {
+async function run(job: SeedJob, mutant?: Mutant): Promise<SeedReport> {
+  const { seed, nodes, steady, standby, federation, laws, neighbours } = job;
   const { trial, network, mutation: mutationOf, isSteady = steady === true } = mutant ?? {};
   if (trial !== undefined) return reportOf(seed, await trial.run(seed).catch(violationOfAssertion));
   if (laws === true) return (await import('../simulation/laws/run-law-seed.ts')).runLawSeed({ seed });
+  if (neighbours === true) return (await import('../simulation/neighbours/run-pair.ts')).runPair({ seed });
   // Loading whole brokers takes longer than most trials.
   const { runNetwork, runSeed, runStandbySeed, runSteadySeed } = await import('../simulation/index.ts');
   if (standby === true) return runStandbySeed({ seed });

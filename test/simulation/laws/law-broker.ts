@@ -7,7 +7,7 @@ import type { SimWorld } from '@lockstep/testkit';
 import type { Queues, QueueState } from './law-check.ts';
 import { LawNode } from './law-node.ts';
 import { nodeNames } from './run.ts';
-import type { BrokerName, Run, Settings } from './run.ts';
+import type { Run, Settings } from './run.ts';
 
 /** The nodes of a broker, and what the checks remember of it. */
 export class LawBroker {
@@ -19,7 +19,7 @@ export class LawBroker {
   /** `step`: the one in which it came into force. */
   readonly #revisions: { readonly revision: number; readonly step: number; readonly settings: Settings }[] = [];
 
-  constructor(world: SimWorld, run: Run, name: BrokerName, log: ((node: string) => Logger) | null) {
+  constructor(world: SimWorld, run: Run, name: string, log: ((node: string) => Logger) | null) {
     this.#start = (node) =>
       new LawNode(run, name, world.host(node), log?.(node) ?? null, (error) => (this.failure ??= error));
     this.members = nodeNames(run, name).map(this.#start);
@@ -38,9 +38,13 @@ export class LawBroker {
   }
 
   restart(index: number, how: 'kill' | 'crash'): void {
-    const { host } = this.member(index).process;
-    host[how]();
-    this.members[index % this.members.length] = this.#start(host.name);
+    this.member(index).process.host[how]();
+    this.startAgain(index);
+  }
+
+  /** Starts a member whose process has ended. */
+  startAgain(index: number): void {
+    this.members[index % this.members.length] = this.#start(this.member(index).process.host.name);
   }
 
   noteSettings(step: number): void {

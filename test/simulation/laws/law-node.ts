@@ -10,7 +10,7 @@ import { SimMemory } from '@lockstep/testkit';
 import type { SimHost, SimProcess } from '@lockstep/testkit';
 
 import { nodeNames, operator, passcode, userEntry } from './run.ts';
-import type { BrokerName, Run } from './run.ts';
+import type { Run } from './run.ts';
 
 export const stompPort = 61_613;
 
@@ -21,7 +21,7 @@ function noService(): never {
 }
 
 /** Reads the file of a node. @throws ConfigError */
-function readFile(run: Run, broker: BrokerName, node: string): NodeSettings {
+function readFile(run: Run, broker: string, node: string): NodeSettings {
   const members = nodeNames(run, broker).map((name) => [name, `${name}:61619`] as const);
   const values = {
     broker,
@@ -58,7 +58,7 @@ export class LawNode {
   node: BrokerNode | null = null;
   readonly #reloader = new Reloader([]);
 
-  constructor(run: Run, broker: BrokerName, host: SimHost, log: Logger | null, onFailure: (error: unknown) => void) {
+  constructor(run: Run, broker: string, host: SimHost, log: Logger | null, onFailure: (error: unknown) => void) {
     if (run.repetition !== undefined) host.device.capacityBytes = run.repetition.machine.diskBytes;
     this.process = host.start();
     const { clock, random } = this.process;
@@ -71,7 +71,7 @@ export class LawNode {
     };
     this.security = new NodeSecurity(this.file.security, hasher, clock, { ldap: noService, oidc: noService });
     this.security.follow(() => progressOf(this.node, false, false));
-    this.policies = new DestinationPolicies([]);
+    this.policies = new DestinationPolicies(this.file.destinations);
     const port = { port: 'admin', cookie: 'session', isForOperators: this.file.adminIsForOperators } as const;
     this.gate = new AdminAuthenticator({ ...port, security: this.security, clock, random });
     this.#start(log ?? silentLogger, onFailure).catch(onFailure);
@@ -96,7 +96,7 @@ export class LawNode {
       destinations,
       exchangeNames: this.exchanges,
       alarms: { finders: [], adviseAlarmAfter: (name, ms) => this.#reloader.adviseAlarmAfter(destinations, name, ms) },
-      links: { settings: [] },
+      links: { settings: file.links },
       access: security,
       cluster: { ...file.cluster, secret: null },
     });

@@ -140,7 +140,7 @@ export function userEntry(name: string): Entry {
   return { name, password: passwordHash, groups: [groupOf(name)], ...(name === linkUser && { link: true }) };
 }
 
-export function nodeNames({ nodes }: Pick<Run, 'nodes'>, broker: BrokerName): readonly string[] {
+export function nodeNames({ nodes }: Pick<Run, 'nodes'>, broker: string): readonly string[] {
   return Array.from({ length: broker === 'paris' ? nodes : 1 }, (_, i) => `${broker}${i + 1}`);
 }
 

@@ -14,6 +14,9 @@ export class SimLink {
   retransmissionMaxMs = 40;
   /** The probability that a connection breaks when data arrives. */
   breakChance = 0;
+  /** The bandwidth, which all connections on this path share. */
+  bytesPerSecond: number = Infinity;
+  #busyUntilMs = 0;
 
   constructor(from: string, to: string, random: SimRandom) {
     this.from = from;
@@ -24,6 +27,13 @@ export class SimLink {
       this.latencyMaxMs = 0.1;
       this.retransmissionChance = 0;
     }
+  }
+
+  /** Puts bytes on the line behind those that wait for it. Returns the time from now until the last one has left. */
+  transmit(bytes: number, nowMs: number): number {
+    if (this.bytesPerSecond === Infinity) return 0;
+    this.#busyUntilMs = Math.max(this.#busyUntilMs, nowMs) + (1000 * bytes) / this.bytesPerSecond;
+    return this.#busyUntilMs - nowMs;
   }
 
   latencyMs(): number {

@@ -4,6 +4,8 @@ import type { SimLink } from './sim-link.ts';
 
 /** Data that both systems buffer, sent and not yet read, before the rest stays with the sender. */
 const WINDOW_BYTES = 64 * 1024;
+/** On a line with a limited bandwidth, data arrives in packets of this size. */
+const PACKET_BYTES = 1460;
 
 interface Packet {
   at: number;
@@ -114,7 +116,7 @@ export class SimStream {
       this.#queuedBytes -= bytes.length;
       this.#windowBytes += bytes.length;
       this.sentBytes += bytes.length;
-      this.#send('data', bytes);
+      this.#sendData(bytes);
     }
     if (this.#queuedBytes > 0) return;
     this.#sender.handleEmptyQueue();
@@ -166,9 +168,16 @@ export class SimStream {
     if (this.#inTransit.length > 0) this.#deliverIn(this.#path.link.random.between(0.1, 250));
   }
 
+  #sendData(bytes: Uint8Array): void {
+    if (this.#path.link.bytesPerSecond === Infinity) return this.#send('data', bytes);
+    for (let from = 0; from < bytes.length; from += PACKET_BYTES)
+      this.#send('data', bytes.slice(from, from + PACKET_BYTES));
+  }
+
   #send(type: Packet['type'], bytes: Uint8Array | null): void {
     // A packet never overtakes an earlier one, as in TCP.
-    const latencyMs = this.#path.link.latencyMs();
+    const { link } = this.#path;
+    const latencyMs = link.transmit(bytes?.length ?? 0, this.#simulation.nowMs) + link.latencyMs();
     this.#inTransit.push({ at: this.#simulation.nowMs + latencyMs, type, bytes });
     this.#deliverIn(latencyMs);
   }

@@ -1,0 +1,309 @@
+import type { ReasonCode } from '@lockstep/node';
+import type { SimLink } from '@lockstep/testkit';
+
+import { storingRecipes } from './team-builder.ts';
+import type { TeamBuilder } from './team-builder.ts';
+import type { TeamRun } from './team-run.ts';
+import { hub, isLocal, needsBroker, troubledBranch } from './team.ts';
+import type { Flow, Receiver, Route } from './team.ts';
+
+/** A trouble lasts for two periods, in each of which the check compares the paces. */
+export const periodMs = 15_000;
+
+/** Released, intended behaviour that slows a neighbour. `explain` must give its reason. */
+export interface Exception {
+  readonly name: string;
+  readonly appliesTo: (route: Route) => boolean;
+  /** The question to `explain`, and the code in its answer. */
+  readonly broker: string;
+  readonly subject: string;
+  readonly reason: ReasonCode;
+}
+
+export interface Trouble {
+  /** Its drawn details, for the report of a failure. */
+  readonly details?: Readonly<Record<string, unknown>>;
+  /** Starts it, and returns the function that ends it. */
+  begin(run: TeamRun): () => void;
+  /** Whether the route is the trouble's own, which need not keep any pace. */
+  isOwn(route: Route): boolean;
+  /** Whether the route needs the same line or consumer as the team's first route, and so can only ask for its share. */
+  competes?(route: Route): boolean;
+  /** Whether the manual lets the route lose confirmed messages in this trouble. */
+  mayLose?(route: Route): boolean;
+  readonly exceptions?: readonly Exception[];
+}
+
+export interface TroubleKind {
+  readonly name: string;
+  readonly needs?: 'network' | 'cluster';
+  /** Adds the flow that the trouble hits to an empty team, with the neighbours that it needs. */
+  draw(team: TeamBuilder): Trouble;
+}
+
+const nothingToEnd = (): void => {};
+
+/** A subscriber without a queue misses the messages that are sent while it is not connected. */
+const isPlainSubscriber = ({ receiver }: Route): boolean =>
+  receiver.queue === null && (receiver.destination.startsWith('/topic/') || receiver.name.startsWith('reader'));
+
+function limitLines(lines: readonly SimLink[], bytesPerSecond: number): () => void {
+  for (const line of lines) line.bytesPerSecond = bytesPerSecond;
+  return () => void limitLines(lines, Infinity);
+}
+
+/** Lets the first program of the receiver need that time for each message. If it hangs, it is killed at the end. */
+function slowDown(run: TeamRun, slow: Receiver, workMs: number): () => void {
+  const { startWork } = run;
+  const [culprit] = slow.programs;
+  run.startWork = (program, route) => (route.receiver === slow && program === culprit ? workMs : route.flow.workMs);
+  return () => {
+    run.startWork = startWork;
+    if (workMs === Infinity) run.kill(culprit!);
+  };
+}
+
+/** A deploy kills the workers of a queue once or twice. Each has had a job that outlasts the run. */
+function drawDeploys(team: TeamBuilder, deploys: number): Trouble {
+  const broker = team.anyBroker();
+  const workers = team.workers({ count: 1 + team.random.below(2), broker, isLockstep: true });
+  const long = workers.programs.map(() => team.addJobs(workers, { intervalMs: Infinity, workMs: Infinity }));
+  team.addJobs(workers);
+  const attemptsLeft = Number(workers.headers['max-deliveries']) - deploys;
+  const runsAlone: Exception = {
+    name: 'a job runs alone after its second lost connection, or in its last attempt after one',
+    appliesTo: ({ receiver }) => receiver === workers,
+    broker,
+    subject: workers.destination,
+    reason: 'runs-alone' as ReasonCode,
+  };
+  return {
+    begin(run) {
+      for (let i = 0; i < deploys; i++)
+        run.after(3000 * i, () => workers.programs.forEach((program) => run.kill(program)));
+      // The long jobs end with the next deploy.
+      return () => {
+        run.startWork = (_program, { flow }) => (long.includes(flow) ? 0 : flow.workMs);
+        workers.programs.forEach((program) => run.kill(program));
+      };
+    },
+    isOwn: ({ flow }) => long.includes(flow),
+    mayLose: isPlainSubscriber,
+    exceptions: deploys > 1 || attemptsLeft === 1 ? [runsAlone] : [],
+  };
+}
+
+/** Some jobs kill the worker, while slower jobs of the same queue run beside them. */
+function drawDeadlyJobs(team: TeamBuilder): Trouble {
+  const workers = team.workers({ count: 1 + team.random.below(2), broker: team.anyBroker(), isLockstep: true });
+  const deadly = team.addJobs(workers, { intervalMs: 20_000 + team.random.below(500), workMs: 5 });
+  team.addJobs(workers, { workMs: team.random.pick([50, 1500]) });
+  return {
+    begin(run) {
+      const { startWork } = run;
+      run.startWork = (program, { flow }) => {
+        if (flow !== deadly) return flow.workMs;
+        run.after(20, () => run.kill(program));
+        return Infinity;
+      };
+      return () => (run.startWork = startWork);
+    },
+    isOwn: ({ flow }) => flow === deadly,
+    mayLose: isPlainSubscriber,
+  };
+}
+
+/** One of several workers of a queue becomes slow, or hangs. The others could do all the work. */
+function drawBadWorker(team: TeamBuilder, workMs: number): Trouble {
+  const { random } = team;
+  const hasGroups = random.chance(0.3);
+  // The manual asks to keep the consumers of a group at one broker.
+  const broker = hasGroups ? team.anyBroker() : undefined;
+  const workers = team.workers({ count: 2, ...(broker !== undefined && { broker }) });
+  const { destination } = team.addJobs(workers, { groups: hasGroups ? 4 : 0, intervalMs: 500 });
+  if (broker !== undefined) team.addPolicy(broker, { match: destination, strictGroupOrder: random.chance(0.5) });
+  return {
+    begin: (run) => slowDown(run, workers, workMs),
+    // The groups of the bad worker wait for it, and the check does not know which ones it has.
+    isOwn: ({ receiver }) => hasGroups && receiver === workers,
+    mayLose: isPlainSubscriber,
+  };
+}
+
+/** The jobs of one flow become so slow that they would take all places of the workers that another flow needs too. */
+function drawSlowJobs(team: TeamBuilder): Trouble {
+  const workers = team.workers({ count: 1, isPattern: team.random.chance(0.6) });
+  const slow = team.addJobs(workers);
+  team.addJobs(workers);
+  return {
+    begin(run) {
+      const { startWork } = run;
+      run.startWork = (_program, { flow }) => (flow === slow ? 2000 * workers.concurrency : flow.workMs);
+      return () => (run.startWork = startWork);
+    },
+    isOwn: ({ flow }) => flow === slow,
+    competes: ({ receiver }) => receiver === workers,
+  };
+}
+
+/** Adds a topic whose first receiver has a broker in common with the second one. */
+function addSharedTopic(team: TeamBuilder, choices: Partial<Flow>, isStored: boolean): Flow {
+  const broker = team.anyBroker();
+  const brokers = [broker, ...team.brokerNames.filter((name) => name === broker || team.random.chance(0.7))];
+  return team.addTopic(brokers, choices, isStored ? team.random.pick(storingRecipes) : undefined);
+}
+
+function drawHungSubscriber(team: TeamBuilder): Trouble {
+  const hung = addSharedTopic(team, { intervalMs: 500 }, false).receivers[0]!;
+  return {
+    begin: (run) => slowDown(run, hung, Infinity),
+    isOwn: ({ receiver }) => receiver === hung,
+    mayLose: isPlainSubscriber,
+  };
+}
+
+/** A sender or a subscriber of large messages gets a slow line. */
+function drawSlowClient(team: TeamBuilder, role: 'sender' | 'subscriber'): Trouble {
+  const remote = team.program(team.anyBroker(), 'laptop');
+  const large = { bytes: team.random.pick([8000, 40_000]), intervalMs: 2000 };
+  const flow =
+    role === 'sender'
+      ? addSharedTopic(team, { ...large, sender: remote }, false)
+      : team.addTopic([remote, remote.broker], large);
+  return {
+    begin: (run) => limitLines(run.linesOfProgram(remote), 1000),
+    isOwn: (route) => route.flow === flow && (role === 'sender' || route.receiver === flow.receivers[0]),
+  };
+}
+
+/** The only worker of a queue with a limit hangs. */
+function drawFullQueue(team: TeamBuilder): Trouble {
+  const broker = team.anyBroker();
+  const workers = team.workers({ count: 1, broker });
+  const full = team.addJobs(workers, { intervalMs: 500 });
+  const { sender, destination } = full;
+  const whenFull = team.random.pick(['wait', 'wait', 'reject', 'drop-oldest', 'dead-letter']);
+  team.addPolicy(broker, { match: destination, maxMessages: 12, whenFull });
+  team.addJobs(team.workers({ count: 1 }), { sender });
+  const sharesConnection = ({ flow }: Route): boolean => flow.sender === sender;
+  const blocksConnection: Exception = {
+    name: 'without on-refusal:continue, a SEND to a full queue holds up its connection, or ends it',
+    appliesTo: sharesConnection,
+    broker,
+    subject: destination,
+    reason: 'queue-full',
+  };
+  return {
+    begin: (run) => slowDown(run, workers, Infinity),
+    isOwn: ({ flow }) => flow === full,
+    mayLose: isPlainSubscriber,
+    exceptions: sender.continuesAfterRefusal || sender.broker !== broker ? [] : [blocksConnection],
+  };
+}
+
+/** The consumer of a durable subscription or of a collecting queue with a limit hangs. */
+function drawFullSubscription(team: TeamBuilder): Trouble {
+  const flow = addSharedTopic(team, { intervalMs: 500 }, true);
+  const full = flow.receivers[0]!;
+  const broker = full.collectedAt!;
+  const whenFull = team.random.pick(['wait', 'drop-oldest', 'reject-publish', 'reject-publish']);
+  team.addPolicy(broker, { match: full.destination, maxMessages: 12, whenFull });
+  team.addTopic([broker], { sender: team.program(flow.sender.broker) });
+  const isRefusedAtSender = flow.sender.broker === broker;
+  const question = { broker, subject: flow.destination, reason: 'queue-full' } as const;
+  const refusals: readonly Exception[] = [
+    {
+      name: 'with reject-publish, a full subscription stops its topic at that broker',
+      appliesTo: (route) => route.flow === flow && needsBroker(route, broker),
+      ...question,
+    },
+    {
+      name: 'without on-refusal:continue, a SEND to a full queue holds up its connection, or ends it',
+      appliesTo: (route) =>
+        isRefusedAtSender && !flow.sender.continuesAfterRefusal && route.flow.sender === flow.sender,
+      ...question,
+    },
+  ];
+  // The policy of a topic applies to all its durable subscriptions.
+  const hasSameLimit = ({ receiver }: Route): boolean =>
+    receiver.destination === full.destination && receiver.collectedAt === broker;
+  return {
+    begin: (run) => slowDown(run, full, Infinity),
+    isOwn: ({ receiver }) => receiver === full,
+    mayLose: (route) => isPlainSubscriber(route) || hasSameLimit(route),
+    exceptions: whenFull === 'reject-publish' ? refusals : [],
+  };
+}
+
+/** Adds the hub's prices, which the troubled branch collects, and a topic of another branch that all brokers want. */
+function addPrices(team: TeamBuilder): { readonly prices: Flow; readonly limit: string | null } {
+  const { random } = team;
+  const sender = team.program(hub);
+  const others = team.brokerNames.filter((name) => name !== troubledBranch);
+  const brokers = [troubledBranch, ...others.filter(() => random.chance(0.3))];
+  const prices = team.addTopic(brokers, { sender, intervalMs: 250, bytes: 4000 }, random.pick(storingRecipes));
+  team.addTopic([troubledBranch, ...others], { sender: team.program('nice') }, random.pick(storingRecipes));
+  const limit = random.pick([null, 'drop-oldest', 'drop-oldest', 'wait']);
+  if (limit !== null) team.addPolicy(hub, { match: `/forward/${troubledBranch}`, maxMessages: 40, whenFull: limit });
+  return { prices, limit };
+}
+
+/** The branch is away for that time, and then has a line with that bandwidth. */
+function drawBranchTrouble(team: TeamBuilder, awayMs: number, bytesPerSecond: number): Trouble {
+  const { prices, limit } = addPrices(team);
+  const absence = team.random.pick(['killed', 'cut off']);
+  const needsLine = (route: Route): boolean => needsBroker(route, troubledBranch) && !isLocal(route);
+  const isKilled = awayMs > 0 && absence === 'killed';
+  return {
+    details: { absence: awayMs > 0 ? absence : null },
+    begin(run) {
+      const lines = run.linesOfBroker(troubledBranch);
+      if (isKilled) run.killNode(troubledBranch, 'master', awayMs);
+      else if (awayMs > 0) {
+        for (const line of lines) line.isCut = true;
+        run.after(awayMs, () => run.world.wires.healAll());
+      }
+      return limitLines(lines, bytesPerSecond);
+    },
+    isOwn: (route) => route.receiver === prices.receivers[0] || (isKilled && needsBroker(route, troubledBranch)),
+    competes: needsLine,
+    mayLose: (route) => needsLine(route) && (limit !== null || (awayMs > 0 && isPlainSubscriber(route))),
+  };
+}
+
+function drawKilledNode(team: TeamBuilder): Trouble {
+  team.addJobs(team.workers({ count: 2, broker: hub }));
+  const role = team.random.pick(['master', 'slave'] as const);
+  return {
+    details: { role },
+    begin(run) {
+      run.killNode(hub, role, periodMs);
+      return nothingToEnd;
+    },
+    isOwn: () => false,
+    mayLose: isPlainSubscriber,
+  };
+}
+
+/** Consecutive seeds take these in turn. */
+export const troubleKinds: readonly TroubleKind[] = [
+  { name: 'a deploy during long jobs', draw: (team) => drawDeploys(team, 1) },
+  { name: 'two deploys during long jobs', draw: (team) => drawDeploys(team, 2) },
+  { name: 'jobs that kill their worker', draw: drawDeadlyJobs },
+  { name: 'a slow worker', draw: (team) => drawBadWorker(team, 8000) },
+  { name: 'a hung worker', draw: (team) => drawBadWorker(team, Infinity) },
+  { name: 'slow jobs', draw: drawSlowJobs },
+  { name: 'a hung subscriber', draw: drawHungSubscriber },
+  { name: 'a slow subscriber', draw: (team) => drawSlowClient(team, 'subscriber') },
+  { name: 'a slow sender', draw: (team) => drawSlowClient(team, 'sender') },
+  { name: 'a full queue', draw: drawFullQueue },
+  { name: 'a full subscription', draw: drawFullSubscription },
+  { name: 'a killed node', needs: 'cluster', draw: drawKilledNode },
+  { name: 'a slow line', needs: 'network', draw: (team) => drawBranchTrouble(team, 0, 6000) },
+  { name: 'an absent broker', needs: 'network', draw: (team) => drawBranchTrouble(team, 2 * periodMs, Infinity) },
+  {
+    name: 'a return over a slow line',
+    needs: 'network',
+    draw: (team) => drawBranchTrouble(team, periodMs - 3000, 6000),
+  },
+];
