@@ -74,6 +74,21 @@ async function stageConsumers(site: Site, slave: number, producer: SiteClient): 
   ];
 }
 
+/** A job is in its last attempt after a lost connection, and its new worker hangs. */
+async function stageJobAlone(site: Site, node: number, producer: SiteClient): Promise<Incident> {
+  const subject = '/queue/alone';
+  const subscription = subscribeFrame(subject, 'ack:client-individual\nlockstep-worker:true\nmax-deliveries:2\n');
+  await complete(site, producer, sendFrames(subject));
+  const [killed, successor] = [await connectTo(site, node), await connectTo(site, node)];
+  await complete(site, killed, subscription);
+  await site.until('the first attempt', () => messagesOf(killed, subject).length > 0);
+  killed.drop();
+  await complete(site, successor, subscription);
+  await site.until('the last attempt', () => messagesOf(successor, subject).length > 0);
+  await complete(site, producer, sendFrames(subject, 2));
+  return { subject, reasons: ['runs-alone'], alarm: 'consumer-stuck', text: /runs alone/ };
+}
+
 const clients: Scene = {
   name: 'clients',
   nodes: 3,
@@ -90,7 +105,7 @@ const clients: Scene = {
   async stage(site) {
     const node = ((await site.master()) + 1) % 3;
     const producer = await connectTo(site, node);
-    const incidents = await stageConsumers(site, node, producer);
+    const incidents = [...(await stageConsumers(site, node, producer)), await stageJobAlone(site, node, producer)];
     const worker = await connectTo(site, node);
     const busy = ['/queue/busy', '/queue/stream.busy', '/topic/busy'];
     const subscriptions = [...busy, '/queue/outpaced', '/queue/long-job', '/queue/dying'].map((name) =>

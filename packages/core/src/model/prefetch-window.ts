@@ -17,6 +17,7 @@ export class PrefetchWindow {
   #messages = 0;
   #bytes = 0;
   #pauses = 0;
+  #pausedFor = 0;
   readonly #freeze: Readonly<WindowFreeze>;
 
   constructor(messagesMax: number, bytesMax: number, freeze: Readonly<WindowFreeze> = noFreeze) {
@@ -58,9 +59,15 @@ export class PrefetchWindow {
     this.#bytes -= bytes;
   }
 
-  /** It has no capacity until each call has had its `resume`. */
-  pause(): void {
+  /** The position of the message for which it was paused last; null: it is not paused. */
+  get pausedFor(): number | null {
+    return this.#pauses > 0 ? this.#pausedFor : null;
+  }
+
+  /** It has no capacity until each call has had its `resume`. `position` is that of the message that runs alone. */
+  pause(position: number): void {
     this.#pauses++;
+    this.#pausedFor = position;
   }
 
   /** A `remove` must follow, which wakes the consumers that share the window. */

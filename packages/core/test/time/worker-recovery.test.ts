@@ -139,12 +139,15 @@ t.test('a subscription that hangs, or settles newer messages, keeps no other one
 
 t.test('only the job that kills its worker becomes a dead letter', async (t) => {
   const jobs = ['a', 'b', 'c', 'd', 'e', 'f'];
-  for (const destination of [q, `${q},${other}`]) {
+  const cases = [q, `${q},${other}`].flatMap((destination) =>
+    [2, 3, 6].map((maxDeliveries) => ({ destination, maxDeliveries })),
+  );
+  for (const { destination, maxDeliveries } of cases) {
     for (const culprit of jobs.slice(0, 4)) {
-      const bench = new Bench(everywhere({ maxDeliveries: 2 }));
+      const bench = new Bench(everywhere({ maxDeliveries }));
       for (const [i, job] of jobs.entries()) bench.do(...sends(destination === q || i % 2 === 0 ? q : other, job));
       const finished: string[] = [];
-      for (let life = 0; life < 10; life++) {
+      for (let life = 0; life < 14; life++) {
         const name = `worker${life}`;
         const take = (effects: Effect[]) => effects.filter((effect) => effect.type === 'deliver');
         const running = take(bench.do(consume(name, 1, destination, { prefetch: 4, ackTimeoutMs: 0, isWorker: true })));
@@ -159,10 +162,45 @@ t.test('only the job that kills its worker becomes a dead letter', async (t) => 
       t.same(
         finished.sort(),
         jobs.filter((job) => job !== culprit),
-        `${culprit} in ${destination}`,
+        `${culprit} in ${destination}, with ${maxDeliveries} attempts`,
       );
       t.equal(bench.broker.status.describeQueue(dead).depth, 1);
     }
+  }
+});
+
+t.test('a job runs alone from its second lost connection, or in its last attempt after one', async (t) => {
+  const cases = [
+    { losses: 1, policy: 6, isAlone: false },
+    { losses: 1, policy: 3, isAlone: false },
+    { losses: 2, policy: 6, isAlone: true },
+    { losses: 1, policy: 2, isAlone: true },
+    { losses: 0, policy: 1, isAlone: false },
+    { losses: 1, policy: 6, own: 2, isAlone: true },
+    { losses: 1, policy: 2, own: 6, isAlone: false },
+  ];
+  for (const { losses, policy, own = null, isAlone } of cases) {
+    const bench = new Bench(everywhere({ maxDeliveries: policy }));
+    const startWorker = (life: number): Effect[] => {
+      const request = subscribe(`worker${life}`, 1, `${q},${other}`, 10, 1e6, { maxDeliveries: own });
+      return bench.do({ ...request, acknowledges: true, isWorker: true } as UnsentRequest);
+    };
+    bench.do(...sends(q, 'long'));
+    for (let life = 0; life < losses; life++) {
+      startWorker(life);
+      bench.do(end(`worker${life}`, 'lost'));
+    }
+    const long = tags(startWorker(losses));
+    const beside = deliveries(bench.do(...sends(q, 'a'), ...sends(other, 'b'))).length;
+    const isNamed = [q, other].map(
+      (name) => 'runsAlone' in bench.broker.status.describeQueue(name).dispatch!.consumers[0]!,
+    );
+    const after = deliveries(bench.do(settle(`worker${losses}`, 1, 'ack', long))).length;
+    t.same(
+      { beside, isNamed, after },
+      { beside: isAlone ? 0 : 2, isNamed: [isAlone, isAlone], after: isAlone ? 2 : 0 },
+      `${losses} losses, and ${own ?? policy} attempts`,
+    );
   }
 });
 

@@ -33,6 +33,7 @@ export const reasonAlarms: Readonly<Record<ReasonCode, readonly AlarmCode[] | Ha
   'windows-full': ofConsumers,
   'all-held': ofConsumers,
   'group-held': ofConsumers,
+  'runs-alone': ofConsumers,
   exclusive: ofConsumers,
   held: ['consumer-stuck'],
   outpaced: ['consumers-slow'],

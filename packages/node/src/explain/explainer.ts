@@ -36,7 +36,7 @@ import {
 } from './message-reasons.ts';
 import { findSubscription } from './explain-input.ts';
 import type { AskableLinks, ExplainInput, IntakeUsage, QueueWithTrend } from './explain-input.ts';
-import { queueLimitReasons, intakeReasons } from './intake-reasons.ts';
+import { queueLimitReasons, intakeReasons, refusingQueueReasons } from './intake-reasons.ts';
 import { withOutputReasons } from './output-reasons.ts';
 import { scheduledReason } from './delay-reasons.ts';
 import type { JobPorts } from './delay-reasons.ts';
@@ -238,16 +238,18 @@ export class Explainer {
       const isStored = isRetained || (hasReceivers && !hasWildcard(name));
       const retained = isRetained ? broker.status.describeQueue(retainedQueueName(name)) : null;
       const { whenSlow } = policyOf(name);
-      const refused = refusalReasons(input, ({ destination }) => destination === name);
-      const ofSubscribers = topicReasons(name, input, topicBacklogBytes, whenSlow, { isRetained, queues });
+      const ofLinks = refusalReasons(input, ({ destination }) => destination === name);
+      const refusals = refusingQueueReasons(queues, broker.status, policyOf);
+      const isRefused = refusals.length > 0;
+      const ofSubscribers = topicReasons(name, input, topicBacklogBytes, whenSlow, { isRetained, queues, isRefused });
       const reasons = [
         ...nodeProblems,
-        ...refused,
+        ...ofLinks,
         ...(isStored ? intakeReasons(input.intake, name, expectedMessageBytes) : []),
-        ...withOutputReasons(ofSubscribers, input).filter(({ code }) => code !== 'moving' || refused.length === 0),
+        ...withOutputReasons(ofSubscribers, input).filter(({ code }) => code !== 'moving' || ofLinks.length === 0),
         ...(retained === null ? [] : streamReasons(name, retained, input)),
         ...readerReasons(input, retained?.inPerSecond),
-        ...this.#refusingQueueReasons(name),
+        ...refusals,
         ...storedReasons(queues),
         ...collected,
       ];
@@ -276,17 +278,6 @@ export class Explainer {
     ];
     const all = withOutputReasons(reasons, viewOfReceivers(message, input));
     return { subject: name, kind, summary: summarizeMessage(message), reasons: all };
-  }
-
-  /** Names the first collecting queue that refuses the messages of the topic. */
-  #refusingQueueReasons(topic: string): readonly Reason[] {
-    const { broker, policyOf } = this.#ports;
-    for (const { queue } of broker.replica.collectorsOf(topic)) {
-      const policy = policyOf(queue);
-      const reasons = policy.rejectsTopics ? queueLimitReasons(broker.status.describeQueue(queue), policy) : [];
-      if (reasons.length > 0) return reasons.map((reason) => ({ ...reason, queue }));
-    }
-    return [];
   }
 
   #describeQueue(name: string, input: ExplainInput, countsDeadLetters = true): ExaminedQueue {

@@ -1,4 +1,5 @@
-import type { DestinationPolicy, QueueDetails, ReachedBound } from '@lockstep/core';
+import { policyDestinationOf } from '@lockstep/core';
+import type { DestinationPolicy, QueueDetails, QueueStatus, ReachedBound } from '@lockstep/core';
 
 import type { IntakeUsage } from './explain-input.ts';
 import type { Reason } from './types.ts';
@@ -96,6 +97,24 @@ export function queueLimitReasons(
     : `it misses the messages of ${topic}`;
   const effect = topic === null ? `SENDs to it ${whenFull === 'wait' ? 'wait' : 'are refused'}` : ofTopic;
   const besides = countsUnacknowledged ? '' : ', besides those that consumers hold';
-  const text = `${effect}: it holds ${held}${besides}. Consume or purge messages, or raise the limit in its policy`;
+  const later =
+    whenFull === 'wait' && topic === null
+      ? ' Without on-refusal:continue, a waiting SEND holds up the later frames of its connection.'
+      : '';
+  const text = `${effect}: it holds ${held}${besides}.${later} Consume or purge messages, or raise the limit in its policy`;
   return [{ code: 'queue-full', text, depth, bytes, whenFull }];
+}
+
+/** Names the first of a topic's durable subscriptions and bound queues that refuses its messages. */
+export function refusingQueueReasons(
+  queues: readonly QueueStatus[],
+  status: { describeQueue(name: string): QueueDetails },
+  policyOf: (destination: string) => DestinationPolicy,
+): readonly Reason[] {
+  for (const { name, topic } of queues) {
+    const policy = policyOf(policyDestinationOf(name, topic));
+    const reasons = policy.rejectsTopics ? queueLimitReasons(status.describeQueue(name), policy) : [];
+    if (reasons.length > 0) return reasons.map((reason) => ({ ...reason, queue: name }));
+  }
+  return [];
 }

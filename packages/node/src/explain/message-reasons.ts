@@ -17,10 +17,27 @@ const deadLetterCauses: Readonly<Record<string, string>> = {
 export const lostConnectionsRemedy =
   'let consumers end with DISCONNECT, or set countLostConnections: false in the policy of the queue';
 
-function lostConnectionsReasons({ count, lostConnections = 0 }: MessageDetails): readonly Reason[] {
+/** Maximum number of reasons about jobs that run alone. */
+const aloneMax = 20;
+
+function lostConnectionsReasons({ position, count, lostConnections = 0, holder }: MessageDetails): readonly Reason[] {
   if (lostConnections === 0) return [];
-  const text = `${lostConnections} of its ${formatQuantity(count, 'counted delivery', 'counted deliveries')} ended with a lost connection, not with a NACK. If the message does not crash its consumers, ${lostConnectionsRemedy}`;
+  const alone = holder?.consumer?.runsAlone === position ? ', so it runs alone at its worker' : '';
+  const text = `${lostConnections} of its ${formatQuantity(count, 'counted delivery', 'counted deliveries')} ended with a lost connection, not with a NACK${alone}. If the message does not crash its consumers, ${lostConnectionsRemedy}`;
   return [{ code: 'lost-connections', text, lostConnections, deliveries: count }];
+}
+
+/** Names the workers that could take waiting messages, but for a job that may have killed other workers. */
+export function runsAloneReasons(dispatch: DispatchDetails, input: ExplainInput): readonly Reason[] {
+  const { ready, delayed, consumers } = dispatch;
+  if (ready <= delayed) return [];
+  const workers = consumers.filter(({ state, runsAlone }) => state === 'served' && runsAlone !== undefined);
+  return workers.slice(0, aloneMax).map((worker) => {
+    const consumer = describeConsumer(input, dispatch, worker);
+    const id = String(worker.runsAlone);
+    const text = `${formatClient(consumer)} gets no further job until message ${id} has ended. That job runs alone, because workers have lost their connection with it twice, or once and this is its last attempt. Wait for it, or start another worker. If deploys cause the losses, ${lostConnectionsRemedy}`;
+    return { code: 'runs-alone', text, ready, consumer, id };
+  });
 }
 
 export function summarizeMessage({ destination, size, count, holder }: MessageDetails): string {

@@ -37,20 +37,31 @@ const overflowConsequences: Readonly<Record<WhenSlow, string>> = {
   'drop-newest': 'the newest of them are dropped',
 };
 
+/** What stores the messages of a topic. */
+interface TopicStorage {
+  readonly isRetained?: boolean;
+  /** Its durable subscriptions and bound queues. */
+  readonly queues?: readonly QueueStatus[];
+  /** One of these is full, and refuses the topic's messages for all subscribers. */
+  readonly isRefused?: boolean;
+}
+
 /**
  * Why messages of the topic are delivered or not. `backlogBytesMax` limits the messages that wait for one subscriber;
- * `whenSlow` says what happens above it. `queues` are its durable subscriptions and bound queues.
+ * `whenSlow` says what happens above it.
  */
 export function topicReasons(
   name: string,
   input: ExplainInput,
   backlogBytesMax: number,
   whenSlow: WhenSlow,
-  { isRetained = false, queues = [] }: { readonly isRetained?: boolean; readonly queues?: readonly QueueStatus[] } = {},
+  { isRetained = false, isRefused = false, queues = [] }: TopicStorage = {},
 ): readonly Reason[] {
   const all = subscribersOf(input);
   const subscribers = all.filter(({ offset }) => offset === undefined);
   const missed = missedReasons(name, input);
+  const behind = subscriberReasons(input, backlogBytesMax, whenSlow);
+  if (behind.length > 0 || isRefused) return [...behind, ...missed];
   if (subscribers.length === 0 && (isRetained || all.length > 0)) return missed;
   if (subscribers.length === 0 && queues.some(({ consumers }) => consumers > 0)) {
     const text =
@@ -61,8 +72,6 @@ export function topicReasons(
     const text = `${name} has no connected subscriber: messages sent to it are stored for durable subscriptions, bound queues and linked brokers alone, and otherwise discarded`;
     return [{ code: 'no-subscriber', text }, ...missed];
   }
-  const behind = subscriberReasons(input, backlogBytesMax, whenSlow);
-  if (behind.length > 0) return [...behind, ...missed];
   const who = formatQuantity(subscribers.length, 'subscriber');
   const state =
     missed.length > 0

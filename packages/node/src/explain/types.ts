@@ -23,6 +23,7 @@ export const reasonCodes = [
   'link-down',
   'windows-full',
   'outpaced',
+  'runs-alone',
   'exclusive',
   'group-held',
   'group-order',

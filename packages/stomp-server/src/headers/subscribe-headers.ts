@@ -174,7 +174,7 @@ export const subscribeHeaders: HeaderTable<SubscribeHeaders> = {
     'lockstep-worker',
     booleanType,
     false,
-    'Asks for `lockstep-last-delivery`, and for a MESSAGE with `message-id:revoked` when an acknowledgement timeout returns messages. Its body has their `ack` values, one in each line. Release those that you have not started. The subscription keeps its own time for that timeout, and gets nothing further while it holds a message that was counted for a lost connection.',
+    'Asks for `lockstep-last-delivery`, and for a MESSAGE with `message-id:revoked` when an acknowledgement timeout returns messages. Its body has their `ack` values, one in each line. Release those that you have not started. The subscription keeps its own time for that timeout, and gets nothing further while it holds a message that was counted for two lost connections, or for one and is in its last attempt.',
   ),
   queueType: optionalHeader(
     'x-queue-type',

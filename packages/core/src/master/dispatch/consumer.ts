@@ -3,6 +3,7 @@ import type { MessageListView } from '../../state/messages/message-list.ts';
 import type { QueueMessages } from '../../state/queues/queue-messages.ts';
 import { noConsumerAttributes } from '../../model/consumer-attributes.ts';
 import type { ConsumerAttributes } from '../../model/consumer-attributes.ts';
+import type { BrokerOptions } from '../../model/options.ts';
 import type { ConsumerKey, ConsumerRequest, SessionKey } from '../../protocol/messages.ts';
 import type { AckTimeout } from './ack-timeout.ts';
 import type { ConnectionProgress } from './connection-progress.ts';
@@ -79,6 +80,7 @@ export class Consumer<Queue extends ConsumerQueue = ConsumerQueue> {
   lastSettled = 0;
   /** The position of the message for which its window is paused: see `#isolate`. */
   #isolated: number | null = null;
+  readonly #policies: Pick<BrokerOptions, 'policyOf'>;
   /** Deliveries in order. Settled ones stay until `#compact`, which recognizes them by their holder. */
   #positions: number[] = [];
   #deliveries: number[] = [];
@@ -90,7 +92,9 @@ export class Consumer<Queue extends ConsumerQueue = ConsumerQueue> {
     holderId: number,
     request: ConsumerRequest,
     windowOf: (consumer: Consumer<Queue>) => PrefetchWindow,
+    policies: Pick<BrokerOptions, 'policyOf'>,
   ) {
+    this.#policies = policies;
     this.key = request.consumer;
     this.receiver = receiver;
     this.queue = queue;
@@ -132,7 +136,7 @@ export class Consumer<Queue extends ConsumerQueue = ConsumerQueue> {
     assert(found.holder === noHolder || found.holder === this.holderId + 1, "a consumer takes another one's message");
     found.noteDelivery(this.holderId, delivery);
     this.window.add(found.size);
-    if (this.client === 'worker' && found.lostConnections > 0) this.#isolate(found.position);
+    if (this.client === 'worker' && this.#mustRunAlone(found)) this.#isolate(found.position);
     this.#positions.push(found.position);
     this.#deliveries.push(delivery);
     this.ackTimeout?.deliveries.set(delivery, this);
@@ -141,11 +145,19 @@ export class Consumer<Queue extends ConsumerQueue = ConsumerQueue> {
   }
 
   /**
-   * A lost connection counts for the oldest message of a worker, although another job may have killed it. Nothing follows
-   * such a message, so it is the oldest again only if it runs alone.
+   * A lost connection counts for the oldest job of a worker, although a deploy or another job may have killed it. One loss
+   * therefore says little, and the job runs beside others again. It runs alone after a second one, and whenever the next
+   * loss would make it a dead letter.
    */
+  #mustRunAlone({ lostConnections, count }: MessageListView): boolean {
+    if (lostConnections !== 1) return lostConnections > 1;
+    const attempts = this.attributes.maxDeliveries ?? this.#policies.policyOf(this.queue.queue.name).maxDeliveries;
+    return count + 1 >= attempts;
+  }
+
+  /** Nothing follows the message, so it becomes the oldest only when no other job could kill the worker. */
   #isolate(position: number): void {
-    if (this.#isolated === null) this.window.pause();
+    if (this.#isolated === null) this.window.pause(position);
     this.#isolated = position;
   }
 

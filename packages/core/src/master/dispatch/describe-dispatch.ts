@@ -35,6 +35,7 @@ function consumerDetails(consumer: DispatchConsumer, timeOf: TimeOf): ConsumerDe
     messagesMax: window.messagesMax,
     bytesMax: window.bytesMax,
     isFull: !window.hasCapacity || queue.isRationed(consumer),
+    ...(window.pausedFor !== null && { runsAlone: window.pausedFor }),
     longestSinceMs: oldestDelivery === 0 ? null : timeOf(oldestDelivery),
     oldestDelivery,
     ...(consumer.settledAtMs > 0 && { settledAtMs: consumer.settledAtMs }),

@@ -106,8 +106,12 @@ class WindowPart extends PrefetchWindow {
     if (!this.#isClosed) this.sharedWindow.remove(bytes, messages);
   }
 
-  override pause(): void {
-    this.sharedWindow.pause();
+  override get pausedFor(): number | null {
+    return this.sharedWindow.pausedFor;
+  }
+
+  override pause(position: number): void {
+    this.sharedWindow.pause(position);
   }
 
   override resume(): void {
