@@ -47,6 +47,7 @@ const simulations = [
   { flags: [], seeds: 5000, batch: 100 },
   { flags: ['--federation'], seeds: 1000, batch: 50 },
   { flags: ['--laws'], seeds: 2000, batch: 250 },
+  { flags: ['--neighbours'], seeds: 1000, batch: 250 },
   { flags: ['--standby'], seeds: 1000, batch: 250 },
   { flags: ['--steady'], seeds: 100, batch: 50 },
 ];

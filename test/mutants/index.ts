@@ -1,6 +1,7 @@
 import { diskMutants } from './disk-mutants.ts';
 import type { Mutant } from './mutant.ts';
 import { featureMutants } from './feature-mutants.ts';
+import { neighbourMutants } from './neighbour-mutants.ts';
 import { networkMutants } from './network-mutants.ts';
 import { rightsMutants } from './rights-mutants.ts';
 import { sourceMutants } from './source-mutants.ts';
@@ -14,4 +15,5 @@ export const mutants: readonly Mutant[] = [
   ...sourceMutants,
   ...networkMutants,
   ...rightsMutants,
+  ...neighbourMutants,
 ];

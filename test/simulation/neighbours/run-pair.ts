@@ -75,7 +75,7 @@ class Comparison {
     const { reasons } = await run.explain(broker, subject);
     const answer = `explain ${subject} at ${broker}: ${reasons.map(({ code, text }) => `[${code}] ${text}`).join(' ')}`;
     if (exception === undefined) throw new InvariantViolation('a neighbour keeps its pace', `${finding}; ${answer}`);
-    if (!reasons.some(({ code, isNormal }) => code === exception.reason && isNormal !== true))
+    if (!reasons.some(({ code, isNormal }) => exception.reasons.includes(code) && isNormal !== true))
       throw new InvariantViolation(
         'explain gives the reason of an exception',
         `${finding}, because ${exception.name}; ${answer}`,
@@ -110,7 +110,11 @@ export async function runPair({ seed, log }: SeedOptions): Promise<SeedReport> {
     await comparison.playTroubled(troubled, await comparison.playCalm(calm));
   } catch (error) {
     const { invariant, detail } = violationOf(error)!;
-    const lines = [detail, `trouble: ${kind.name} ${JSON.stringify(trouble.details ?? {})}`, ...describeTeam(team)];
+    const lines = [
+      detail.replace(`${invariant}: `, ''),
+      `trouble: ${kind.name} ${JSON.stringify(trouble.details ?? {})}`,
+      ...describeTeam(team),
+    ];
     violation = { invariant, detail: lines.join('\n  ') };
   }
   const [first, second] = [calm.world.simulation, troubled.world.simulation];

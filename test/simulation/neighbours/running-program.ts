@@ -8,6 +8,7 @@ import type { Flow, Program, Receiver, Route } from './team.ts';
 
 /** A sender leaves out the messages of a flow while this many of them have no answer. */
 const unansweredMax = 20;
+const replyQueue = '/temp-queue/replies';
 
 /** What a program asks its run, and tells it. */
 export interface ProgramPorts {
@@ -57,13 +58,15 @@ export class RunningProgram implements ClientScript {
     return this.#client !== null;
   }
 
-  send({ name, destination, bytes, groups }: Flow, number: number): void {
+  send({ name, destination, bytes, groups, wantsReplies }: Flow, number: number): void {
     const unanswered = this.#unanswered.get(name) ?? new Set();
     if (this.#client === null || unanswered.size >= unansweredMax) return;
     this.#unanswered.set(name, unanswered.add(number));
     const label = `${name} ${number}`;
     const group = groups === 0 ? {} : { JMSXGroupID: `${name}-${number % groups}` };
-    this.#client.send('SEND', Object.entries({ destination, label, receipt: label, ...group }), 'x'.repeat(bytes));
+    const reply = wantsReplies ? { 'reply-to': replyQueue } : {};
+    const headers = { destination, label, receipt: label, ...group, ...reply };
+    this.#client.send('SEND', Object.entries(headers), 'x'.repeat(bytes));
   }
 
   connected(client: SimClient): void {
@@ -84,8 +87,10 @@ export class RunningProgram implements ClientScript {
 
   frame(_client: SimClient, frame: Frame): void {
     if (frame.command !== 'MESSAGE') return this.#handleAnswer(frame);
-    // The notice of an acknowledgement timeout has no label.
-    if (frame.header('label') === undefined) return;
+    if (frame.header('subscription') === replyQueue) {
+      const { flow, number } = this.#readLabel(frame.header('label')!);
+      return this.#ports.noteDone({ flow, receiver: flow.receivers[0]! }, number);
+    }
     const subscription = this.#subscriptions.get(frame.header('subscription')!)!;
     subscription.waiting.push(frame.copy());
     this.#startWaiting(subscription);
@@ -112,7 +117,9 @@ export class RunningProgram implements ClientScript {
       const finish = (): void => {
         if (this.#subscriptions.get(receiver.name) !== subscription) return;
         subscription.running--;
-        this.#ports.noteDone({ flow, receiver }, number);
+        const destination = message.header('reply-to');
+        if (destination === undefined) this.#ports.noteDone({ flow, receiver }, number);
+        else this.#client!.send('SEND', Object.entries({ destination, label: message.header('label')! }));
         this.#client!.send('ACK', [['id', message.header('ack')!]]);
         this.#startWaiting(subscription);
       };

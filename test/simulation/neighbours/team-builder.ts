@@ -44,8 +44,9 @@ export class TeamBuilder {
 
   #addNeighbour(): void {
     const { random } = this;
-    const recipe = random.pick(['jobs', 'jobs', 'topic', 'topic', 'topic', 'stream']);
+    const recipe = random.pick(['jobs', 'jobs', 'requests', 'topic', 'topic', 'topic', 'stream']);
     if (recipe === 'jobs') this.addJobs(this.workers({ count: 1 + random.below(2) }));
+    else if (recipe === 'requests') this.addJobs(this.workers({ count: 1 }), { wantsReplies: true });
     else if (recipe === 'topic') this.addTopic(this.brokerNames.filter(() => random.chance(0.7)));
     else this.#addStream();
   }
@@ -87,7 +88,7 @@ export class TeamBuilder {
     };
     const headers = isLockstep ? ofLockstep : { 'prefetch-count': random.pick(['1', '3']) };
     const destination = `/queue/${name}${isPattern ? '.*' : ''}`;
-    return { name, destination, collectedAt: null, queue: null, programs, concurrency, headers };
+    return { name, destination, isDurable: true, collectedAt: null, programs, concurrency, headers };
   }
 
   /** Adds jobs for those workers. If they subscribe to a pattern, each flow has its own queue. */
@@ -115,16 +116,16 @@ export class TeamBuilder {
     const name = `${recipe.split(' ')[0]}${++this.#receivers}`;
     const { broker } = program;
     const headers = { 'prefetch-count': '10' };
-    const common = { name, collectedAt: broker, programs: [program], concurrency: 1, headers };
+    const common = { name, isDurable: true, collectedAt: broker, programs: [program], concurrency: 1, headers };
     const destination = `/topic/${topic}`;
-    if (recipe === 'subscriber') return { ...common, destination, collectedAt: null, queue: null };
+    if (recipe === 'subscriber') return { ...common, destination, isDurable: false, collectedAt: null };
     if (recipe === 'durable subscription') {
       const durable = { ...headers, 'activemq.subscriptionName': name };
-      return { ...common, destination, queue: `/dsub/${program.name}.${name}`, headers: durable };
+      return { ...common, destination, headers: durable };
     }
     const queue = recipe === 'virtual topic' ? `/queue/Consumer.${name}.${topic}` : `/queue/${name}`;
     if (recipe === 'collecting queue') this.addPolicy(broker, { match: queue, topics: [destination] });
-    return { ...common, destination: queue, queue };
+    return { ...common, destination: queue };
   }
 
   #addStream(): void {
@@ -135,7 +136,7 @@ export class TeamBuilder {
       name: `reader${++this.#receivers}`,
       destination,
       collectedAt: null,
-      queue: null,
+      isDurable: false,
       programs: [this.program(broker)],
       concurrency: 1,
       headers: { 'prefetch-count': '10' },
@@ -149,7 +150,15 @@ export class TeamBuilder {
 
   #addFlow(given: Partial<Flow> & Pick<Flow, 'name' | 'destination' | 'receivers'>): Flow {
     const sender = this.program(this.anyBroker());
-    const flow = { sender, intervalMs: 1000, bytes: this.random.pick([50, 300]), workMs: 0, groups: 0, ...given };
+    const flow = {
+      sender,
+      intervalMs: 1000,
+      bytes: this.random.pick([50, 300]),
+      workMs: 0,
+      groups: 0,
+      wantsReplies: false,
+      ...given,
+    };
     this.#flows.push(flow);
     return flow;
   }

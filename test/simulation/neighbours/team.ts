@@ -25,12 +25,12 @@ export interface Program {
 /** Consumers that get each message once among them: the workers of a queue, or one subscriber of a topic. */
 export interface Receiver {
   readonly name: string;
+  /** False: they miss what is sent while they are not connected. */
+  readonly isDurable: boolean;
   /** What they subscribe to. */
   readonly destination: string;
   /** The broker whose policy or declaration collects a topic for them; null: they need none. */
   readonly collectedAt: string | null;
-  /** The name of the queue in which their messages wait, for a receiver of a topic; null: there is none. */
-  readonly queue: string | null;
   readonly programs: readonly Program[];
   /** The messages that each program handles at a time. */
   readonly concurrency: number;
@@ -50,6 +50,8 @@ export interface Flow {
   readonly workMs: number;
   /** Its messages take turns among this number of groups; 0: they have none. */
   readonly groups: number;
+  /** Its messages are requests, which count as handled when the sender has the reply. */
+  readonly wantsReplies: boolean;
   readonly receivers: readonly Receiver[];
 }
 
@@ -97,12 +99,13 @@ export function describeTeam(team: Team): readonly string[] {
     const nodes = name === hub ? team.hubNodes : 1;
     return `broker ${name}: ${JSON.stringify({ nodes, linksTo, policies })}`;
   });
-  const flows = team.flows.flatMap(({ name, sender, destination, receivers, intervalMs, bytes, workMs, groups }) => [
-    `flow ${name}: ${sender.name} sends to ${destination} ${JSON.stringify({ intervalMs, bytes, workMs, groups })}`,
+  const flows = team.flows.flatMap(({ name, sender, destination, receivers, ...details }) => [
+    `flow ${name}: ${sender.name} sends to ${destination} ${JSON.stringify(details)}`,
     ...receivers.map(({ name, programs, destination, headers }) => {
       const names = programs.map((program) => program.name).join(', ');
       return `  receiver ${name}: ${destination} at ${names} ${JSON.stringify(headers)}`;
     }),
   ]);
-  return [...brokers, ...flows];
+  const continuing = programsOf(team).filter(({ continuesAfterRefusal }) => continuesAfterRefusal);
+  return [...brokers, ...flows, `with on-refusal:continue: ${continuing.map(({ name }) => name).join(', ')}`];
 }

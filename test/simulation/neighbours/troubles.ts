@@ -5,7 +5,7 @@ import { storingRecipes } from './team-builder.ts';
 import type { TeamBuilder } from './team-builder.ts';
 import type { TeamRun } from './team-run.ts';
 import { hub, isLocal, needsBroker, troubledBranch } from './team.ts';
-import type { Flow, Receiver, Route } from './team.ts';
+import type { Flow, Program, Receiver, Route } from './team.ts';
 
 /** A trouble lasts for two periods, in each of which the check compares the paces. */
 export const periodMs = 15_000;
@@ -14,10 +14,10 @@ export const periodMs = 15_000;
 export interface Exception {
   readonly name: string;
   readonly appliesTo: (route: Route) => boolean;
-  /** The question to `explain`, and the code in its answer. */
+  /** The question to `explain`, and the codes of which its answer must have one. */
   readonly broker: string;
   readonly subject: string;
-  readonly reason: ReasonCode;
+  readonly reasons: readonly ReasonCode[];
 }
 
 export interface Trouble {
@@ -41,11 +41,15 @@ export interface TroubleKind {
   draw(team: TeamBuilder): Trouble;
 }
 
+/** It carries about a third of the large messages. */
+const slowLineBytesPerSecond = 6000;
+
 const nothingToEnd = (): void => {};
 
-/** A subscriber without a queue misses the messages that are sent while it is not connected. */
-const isPlainSubscriber = ({ receiver }: Route): boolean =>
-  receiver.queue === null && (receiver.destination.startsWith('/topic/') || receiver.name.startsWith('reader'));
+/** Whether the route loses messages while its programs are not connected. A temporary queue ends with its connection. */
+const needsConnection = ({ flow, receiver }: Route): boolean => flow.wantsReplies || !receiver.isDurable;
+
+const needsLine = (route: Route): boolean => needsBroker(route, troubledBranch) && !isLocal(route);
 
 function limitLines(lines: readonly SimLink[], bytesPerSecond: number): () => void {
   for (const line of lines) line.bytesPerSecond = bytesPerSecond;
@@ -75,7 +79,7 @@ function drawDeploys(team: TeamBuilder, deploys: number): Trouble {
     appliesTo: ({ receiver }) => receiver === workers,
     broker,
     subject: workers.destination,
-    reason: 'runs-alone' as ReasonCode,
+    reasons: ['runs-alone'],
   };
   return {
     begin(run) {
@@ -88,7 +92,7 @@ function drawDeploys(team: TeamBuilder, deploys: number): Trouble {
       };
     },
     isOwn: ({ flow }) => long.includes(flow),
-    mayLose: isPlainSubscriber,
+    mayLose: needsConnection,
     exceptions: deploys > 1 || attemptsLeft === 1 ? [runsAlone] : [],
   };
 }
@@ -96,8 +100,8 @@ function drawDeploys(team: TeamBuilder, deploys: number): Trouble {
 /** Some jobs kill the worker, while slower jobs of the same queue run beside them. */
 function drawDeadlyJobs(team: TeamBuilder): Trouble {
   const workers = team.workers({ count: 1 + team.random.below(2), broker: team.anyBroker(), isLockstep: true });
-  const deadly = team.addJobs(workers, { intervalMs: 20_000 + team.random.below(500), workMs: 5 });
-  team.addJobs(workers, { workMs: team.random.pick([50, 1500]) });
+  const deadly = team.addJobs(workers, { intervalMs: 12_000 + team.random.below(1000), workMs: 5 });
+  team.addJobs(workers, { workMs: team.random.pick([50, 1500, 1500]) });
   return {
     begin(run) {
       const { startWork } = run;
@@ -109,7 +113,7 @@ function drawDeadlyJobs(team: TeamBuilder): Trouble {
       return () => (run.startWork = startWork);
     },
     isOwn: ({ flow }) => flow === deadly,
-    mayLose: isPlainSubscriber,
+    mayLose: needsConnection,
   };
 }
 
@@ -120,13 +124,23 @@ function drawBadWorker(team: TeamBuilder, workMs: number): Trouble {
   // The manual asks to keep the consumers of a group at one broker.
   const broker = hasGroups ? team.anyBroker() : undefined;
   const workers = team.workers({ count: 2, ...(broker !== undefined && { broker }) });
-  const { destination } = team.addJobs(workers, { groups: hasGroups ? 4 : 0, intervalMs: 500 });
-  if (broker !== undefined) team.addPolicy(broker, { match: destination, strictGroupOrder: random.chance(0.5) });
+  const { destination } = team.addJobs(workers, { groups: hasGroups ? 3 : 0, intervalMs: 500 });
+  const exceptions: Exception[] = [];
+  if (broker !== undefined) {
+    team.addPolicy(broker, { match: destination, strictGroupOrder: random.chance(0.5) });
+    exceptions.push({
+      name: 'the messages of a group wait for the consumer that has the group',
+      appliesTo: ({ receiver }) => receiver === workers,
+      broker,
+      subject: destination,
+      reasons: ['group-held', 'group-order', 'all-held'],
+    });
+  }
   return {
     begin: (run) => slowDown(run, workers, workMs),
-    // The groups of the bad worker wait for it, and the check does not know which ones it has.
-    isOwn: ({ receiver }) => hasGroups && receiver === workers,
-    mayLose: isPlainSubscriber,
+    isOwn: () => false,
+    exceptions,
+    mayLose: needsConnection,
   };
 }
 
@@ -158,7 +172,7 @@ function drawHungSubscriber(team: TeamBuilder): Trouble {
   return {
     begin: (run) => slowDown(run, hung, Infinity),
     isOwn: ({ receiver }) => receiver === hung,
-    mayLose: isPlainSubscriber,
+    mayLose: needsConnection,
   };
 }
 
@@ -176,6 +190,20 @@ function drawSlowClient(team: TeamBuilder, role: 'sender' | 'subscriber'): Troub
   };
 }
 
+/** The program sends to a destination that is full at that broker. `isRefused`: it gets an ERROR, and does not wait. */
+function blockedConnection(program: Program, isRefused: boolean, broker: string, subject: string): Exception {
+  // A connection that only waits still receives and acknowledges, but sends no reply.
+  const isAffected = ({ flow, receiver }: Route): boolean =>
+    flow.sender === program || ((isRefused || flow.wantsReplies) && receiver.programs.includes(program));
+  return {
+    name: 'without on-refusal:continue, a SEND to a full queue holds up its connection, or ends it',
+    appliesTo: (route) => program.broker === broker && !program.continuesAfterRefusal && isAffected(route),
+    broker,
+    subject,
+    reasons: ['queue-full'],
+  };
+}
+
 /** The only worker of a queue with a limit hangs. */
 function drawFullQueue(team: TeamBuilder): Trouble {
   const broker = team.anyBroker();
@@ -185,19 +213,12 @@ function drawFullQueue(team: TeamBuilder): Trouble {
   const whenFull = team.random.pick(['wait', 'wait', 'reject', 'drop-oldest', 'dead-letter']);
   team.addPolicy(broker, { match: destination, maxMessages: 12, whenFull });
   team.addJobs(team.workers({ count: 1 }), { sender });
-  const sharesConnection = ({ flow }: Route): boolean => flow.sender === sender;
-  const blocksConnection: Exception = {
-    name: 'without on-refusal:continue, a SEND to a full queue holds up its connection, or ends it',
-    appliesTo: sharesConnection,
-    broker,
-    subject: destination,
-    reason: 'queue-full',
-  };
+  const blocksConnection = blockedConnection(sender, whenFull === 'reject', broker, destination);
   return {
     begin: (run) => slowDown(run, workers, Infinity),
     isOwn: ({ flow }) => flow === full,
-    mayLose: isPlainSubscriber,
-    exceptions: sender.continuesAfterRefusal || sender.broker !== broker ? [] : [blocksConnection],
+    mayLose: needsConnection,
+    exceptions: whenFull === 'wait' || whenFull === 'reject' ? [blocksConnection] : [],
   };
 }
 
@@ -209,28 +230,21 @@ function drawFullSubscription(team: TeamBuilder): Trouble {
   const whenFull = team.random.pick(['wait', 'drop-oldest', 'reject-publish', 'reject-publish']);
   team.addPolicy(broker, { match: full.destination, maxMessages: 12, whenFull });
   team.addTopic([broker], { sender: team.program(flow.sender.broker) });
-  const isRefusedAtSender = flow.sender.broker === broker;
-  const question = { broker, subject: flow.destination, reason: 'queue-full' } as const;
-  const refusals: readonly Exception[] = [
-    {
-      name: 'with reject-publish, a full subscription stops its topic at that broker',
-      appliesTo: (route) => route.flow === flow && needsBroker(route, broker),
-      ...question,
-    },
-    {
-      name: 'without on-refusal:continue, a SEND to a full queue holds up its connection, or ends it',
-      appliesTo: (route) =>
-        isRefusedAtSender && !flow.sender.continuesAfterRefusal && route.flow.sender === flow.sender,
-      ...question,
-    },
-  ];
+  const stopsTopic: Exception = {
+    name: 'with reject-publish, a full subscription stops its topic at that broker',
+    appliesTo: (route) => route.flow === flow && needsBroker(route, broker),
+    broker,
+    subject: flow.destination,
+    reasons: ['queue-full'],
+  };
+  const refusals = [stopsTopic, blockedConnection(flow.sender, true, broker, flow.destination)];
   // The policy of a topic applies to all its durable subscriptions.
   const hasSameLimit = ({ receiver }: Route): boolean =>
     receiver.destination === full.destination && receiver.collectedAt === broker;
   return {
     begin: (run) => slowDown(run, full, Infinity),
     isOwn: ({ receiver }) => receiver === full,
-    mayLose: (route) => isPlainSubscriber(route) || hasSameLimit(route),
+    mayLose: (route) => needsConnection(route) || hasSameLimit(route),
     exceptions: whenFull === 'reject-publish' ? refusals : [],
   };
 }
@@ -252,7 +266,6 @@ function addPrices(team: TeamBuilder): { readonly prices: Flow; readonly limit: 
 function drawBranchTrouble(team: TeamBuilder, awayMs: number, bytesPerSecond: number): Trouble {
   const { prices, limit } = addPrices(team);
   const absence = team.random.pick(['killed', 'cut off']);
-  const needsLine = (route: Route): boolean => needsBroker(route, troubledBranch) && !isLocal(route);
   const isKilled = awayMs > 0 && absence === 'killed';
   return {
     details: { absence: awayMs > 0 ? absence : null },
@@ -267,7 +280,23 @@ function drawBranchTrouble(team: TeamBuilder, awayMs: number, bytesPerSecond: nu
     },
     isOwn: (route) => route.receiver === prices.receivers[0] || (isKilled && needsBroker(route, troubledBranch)),
     competes: needsLine,
-    mayLose: (route) => needsLine(route) && (limit !== null || (awayMs > 0 && isPlainSubscriber(route))),
+    mayLose: (route) => needsLine(route) && (limit !== null || (awayMs > 0 && needsConnection(route))),
+  };
+}
+
+/** Large jobs for the branch's workers exceed its line, which other flows need too. */
+function drawJobsOverSlowLine(team: TeamBuilder): Trouble {
+  const workers = team.workers({ count: 1, broker: troubledBranch });
+  const large = team.addJobs(workers, {
+    sender: team.program(team.random.pick([hub, 'nice'])),
+    intervalMs: 250,
+    bytes: 4000,
+  });
+  team.addTopic(team.brokerNames, { sender: team.program('nice') });
+  return {
+    begin: (run) => limitLines(run.linesOfBroker(troubledBranch), slowLineBytesPerSecond),
+    isOwn: ({ flow }) => flow === large,
+    competes: needsLine,
   };
 }
 
@@ -281,7 +310,7 @@ function drawKilledNode(team: TeamBuilder): Trouble {
       return nothingToEnd;
     },
     isOwn: () => false,
-    mayLose: isPlainSubscriber,
+    mayLose: needsConnection,
   };
 }
 
@@ -299,11 +328,16 @@ export const troubleKinds: readonly TroubleKind[] = [
   { name: 'a full queue', draw: drawFullQueue },
   { name: 'a full subscription', draw: drawFullSubscription },
   { name: 'a killed node', needs: 'cluster', draw: drawKilledNode },
-  { name: 'a slow line', needs: 'network', draw: (team) => drawBranchTrouble(team, 0, 6000) },
+  {
+    name: 'topics over a slow line',
+    needs: 'network',
+    draw: (team) => drawBranchTrouble(team, 0, slowLineBytesPerSecond),
+  },
   { name: 'an absent broker', needs: 'network', draw: (team) => drawBranchTrouble(team, 2 * periodMs, Infinity) },
   {
     name: 'a return over a slow line',
     needs: 'network',
-    draw: (team) => drawBranchTrouble(team, periodMs - 3000, 6000),
+    draw: (team) => drawBranchTrouble(team, periodMs - 3000, slowLineBytesPerSecond),
   },
+  { name: 'jobs over a slow line', needs: 'network', draw: drawJobsOverSlowLine },
 ];

@@ -62,6 +62,18 @@ t.test('an isolated host cannot be reached, and the other hosts stay connected',
   );
 });
 
+t.test('a line with a bandwidth delivers data gradually, and slows only its own direction', async (t) => {
+  const { world, endOfA, endOfB } = await connectHosts(1);
+  const { simulation } = world;
+  const startMs = simulation.nowMs;
+  world.wires.link('a', 'b').bytesPerSecond = 14_600;
+  for (const { connection } of [endOfA, endOfB]) connection.write(patternBytes(146_000));
+  await simulation.runUntil(startMs + 2050);
+  t.same([endOfB.recorder.receivedBytes, endOfA.recorder.receivedBytes], [29_200, 146_000]);
+  await simulation.runUntil(startMs + 10_100);
+  t.equal(endOfB.recorder.receivedBytes, 146_000);
+});
+
 t.test('a sender on a cut link times out, and its peer gets a reset after the repair', async (t) => {
   const { world, endOfA, endOfB } = await connectHosts(1);
   world.wires.giveUpMs = 15_000;

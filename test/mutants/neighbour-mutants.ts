@@ -1,0 +1,34 @@
+import type { Mutant } from './mutant.ts';
+
+const consumer = 'core/build/src/master/dispatch/consumer.js';
+
+/** The trial is imported when it runs, after the edits apply. */
+const trial: NonNullable<Mutant['trial']> = {
+  of: 'a team with a trouble',
+  run: async (seed) => (await (await import('../simulation/neighbours/run-pair.ts')).runPair({ seed })).violation,
+};
+
+/** Bugs that make the neighbours of a trouble pay for it. This module must not load the edited code. */
+export const neighbourMutants: readonly Mutant[] = [
+  {
+    name: 'a job runs alone after one lost connection',
+    edits: [{ file: consumer, from: 'return count + 1 >= attempts', to: 'return true' }],
+    trial,
+  },
+  {
+    name: 'a job runs beside others in its last attempt after a lost connection',
+    edits: [{ file: consumer, from: 'return count + 1 >= attempts', to: 'return false' }],
+    trial,
+  },
+  {
+    name: 'explain does not name the job that runs alone',
+    edits: [
+      {
+        file: 'node/build/src/explain/message-reasons.js',
+        from: 'return workers.slice(0, aloneMax)',
+        to: 'return workers.slice(0, 0)',
+      },
+    ],
+    trial,
+  },
+];
