@@ -5,12 +5,18 @@
 import { register } from 'node:module';
 
 import { featureMutants } from '../mutants/feature-mutants.ts';
+import { neighbourMutants } from '../mutants/neighbour-mutants.ts';
 import { networkMutants } from '../mutants/network-mutants.ts';
 import { rightsMutants } from '../mutants/rights-mutants.ts';
 import { sourceMutants } from '../mutants/source-mutants.ts';
 import { sequenceMutants } from '../mutants/sequence-mutants.ts';
 
-const mutant = [...sourceMutants, ...featureMutants, ...sequenceMutants, ...networkMutants, ...rightsMutants].find(
-  ({ name }) => name === process.env['LOCKSTEP_MUTANT'],
-);
+const mutant = [
+  ...sourceMutants,
+  ...featureMutants,
+  ...sequenceMutants,
+  ...networkMutants,
+  ...rightsMutants,
+  ...neighbourMutants,
+].find(({ name }) => name === process.env['LOCKSTEP_MUTANT']);
 if (mutant?.edits !== undefined) register(new URL('mutant-hooks.js', import.meta.url), { data: mutant.edits });

@@ -82,4 +82,7 @@ export const firstSeeds: Readonly<Record<string, number>> = {
   'a user of another virtual host enters the default one': 64,
   'temporary names have no secret': 13,
   'operatorsOnly admits every user': 30,
+  'a job runs alone after one lost connection': 32,
+  'a job runs beside others in its last attempt after a lost connection': 34,
+  'explain does not name the job that runs alone': 16,
 };

@@ -187,6 +187,8 @@ export interface ConsumerDetails {
   readonly messagesMax: number;
   readonly bytesMax: number;
   readonly isFull: boolean;
+  /** The position of a job that must run alone, for which its subscription gets nothing further. */
+  readonly runsAlone?: number;
   /**
    * Approximate delivery time of the message that it has held longest, not before the mastership began. Null: it holds
    * none.

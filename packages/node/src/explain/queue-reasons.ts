@@ -16,7 +16,7 @@ import type { ConsumerDescription, QueueFlow } from './consumer-text.ts';
 import { delayedReason } from './delay-reasons.ts';
 import type { ExplainInput, QueueWithTrend } from './explain-input.ts';
 import { forwardReasons, linkReasons } from './link-reasons.ts';
-import { boundReason, lostConnectionsRemedy } from './message-reasons.ts';
+import { boundReason, lostConnectionsRemedy, runsAloneReasons } from './message-reasons.ts';
 import { retryText } from './retry-obstacles.ts';
 import type { Reason } from './types.ts';
 import { formatByteCount, formatCommand, formatDuration, formatList, formatQuantity } from './wording.ts';
@@ -48,6 +48,7 @@ export function queueReasons(queue: QueueWithTrend, input: ExplainInput, nearest
     ...slowReasons(dispatch, input),
     ...linkReasons(queue.name, dispatch, input, queue.paused),
     ...deliveryLimitReason(dispatch),
+    ...runsAloneReasons(dispatch, input),
     ...waitingReasons(queue, dispatch, input, nearest),
     ...groupReasons(dispatch, input),
     ...groupOrderReason(dispatch),
@@ -61,7 +62,7 @@ export function queueReasons(queue: QueueWithTrend, input: ExplainInput, nearest
   ];
   const all = reasons.length > 0 ? reasons : [idleReason(queue, dispatch)];
   if (!keepsUp(queue, dispatch, input)) {
-    const namesHolder = all.some(({ code }) => code === 'windows-full' || code === 'all-held' || code === 'group-held');
+    const namesHolder = all.some(({ code }) => holderCodes.has(code));
     if (!namesHolder) all.unshift(...hangingReason(dispatch, input));
   } else markNormal(all, workingCodes);
   if (dispatch.delayed > 0 && dispatch.delayed >= Math.min(dispatch.ready, delayedCountMax))
@@ -88,6 +89,9 @@ function hangingReason(dispatch: DispatchDetails, input: ExplainInput): readonly
   const text = `${formatClient(consumer)} holds ${formatHeldMessages(consumer)}. If it hangs, stop it: its messages are then redelivered to others`;
   return [{ code: 'held', text, forMs: consumer.longestMs, consumer }];
 }
+
+/** Reasons that name a consumer that holds messages. */
+const holderCodes: ReadonlySet<Reason['code']> = new Set(['windows-full', 'all-held', 'group-held', 'runs-alone']);
 
 /** Reasons that do not matter while no message is due. */
 const demandCodes: ReadonlySet<Reason['code']> = new Set(['no-consumer', 'far-consumers', 'far-consumers-lost']);
@@ -219,7 +223,7 @@ function waitingReasons(
   const served = consumersInState(dispatch, 'served');
   // The advice to start more consumers would be wrong.
   if (dispatch.reachedLimit !== undefined) return [];
-  if (served.length === 0 || served.some(({ isFull }) => !isFull)) return [];
+  if (served.every(({ runsAlone }) => runsAlone !== undefined) || served.some(({ isFull }) => !isFull)) return [];
   const named = describeConsumers(input, dispatch, served);
   const subject = consumers.length === 1 ? 'its only consumer' : 'the only consumer that may get them';
   const holding =

@@ -196,7 +196,7 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
   ): DispatchConsumer {
     const queue = this.#getOrCreateQueue(request.destination);
     this.#lastHolderId = nextHolderId(this.#lastHolderId, this.#consumers);
-    const consumer = new Consumer(receiver, queue, this.#lastHolderId, request, windowOf);
+    const consumer = new Consumer(receiver, queue, this.#lastHolderId, request, windowOf, this.#options);
     this.#consumers.set(consumer.holderId, consumer);
     queue.add(consumer);
     this.#state.messages.changes.note(queue.queue);
