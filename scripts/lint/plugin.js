@@ -157,6 +157,7 @@ const testEntries = [
   'test/fuzz',
   'test/harness',
   'test/laws',
+  'test/neighbours',
   'test/simulation',
 ].map((entry) => `@lockstep/${entry}`);
 
