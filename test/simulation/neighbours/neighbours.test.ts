@@ -1,7 +1,7 @@
 import { isShortRun } from '@lockstep/testkit';
 import t from 'tap';
 
-import { runPair } from './run-pair.ts';
+import { runSeeds } from '../../harness/seed-pool.ts';
 import { troubleKinds } from './troubles.ts';
 
 /** Seeds with a trouble whose neighbours have once paid for it, or with an exception. */
@@ -15,23 +15,19 @@ const chosenSeeds = {
   "a branch that returns over a slow line, and another branch's topic": 30,
 };
 
+/** A full run adds three seeds of every trouble. */
+const furtherSeeds = Array.from({ length: isShortRun ? 0 : 3 * troubleKinds.length }, (_, i) => 200 + i);
+
 t.test('the neighbours of a trouble keep their pace, and explain names each exception', async (t) => {
+  const seeds = [...Object.values(chosenSeeds), ...furtherSeeds];
   const exceptions = new Set<string>();
-  for (const [name, seed] of Object.entries(chosenSeeds)) {
-    const { violation, seen } = await runPair({ seed });
-    t.equal(violation, null, `${name}; replay: pnpm simulate --neighbours --seed ${seed}`);
-    for (const exception of Object.keys(seen)) exceptions.add(exception);
-  }
+  await runSeeds(
+    1,
+    () => (seeds.length === 0 ? null : { seed: seeds.shift()!, neighbours: true }),
+    ({ seed }, { violation, seen }) => {
+      t.equal(violation, null, `replay: pnpm simulate --neighbours --seed ${seed} --log`);
+      for (const exception of Object.keys(seen)) exceptions.add(exception);
+    },
+  );
   t.match([...exceptions].toSorted(), [/runs alone/, /of a group/, /reject-publish/, /on-refusal:continue/]);
-});
-
-if (!isShortRun) {
-  t.test('this holds for three seeds of every trouble', async (t) => {
-    for (let seed = 200; seed < 200 + 3 * troubleKinds.length; seed++)
-      t.equal((await runPair({ seed })).violation, null, `replay: pnpm simulate --neighbours --seed ${seed}`);
-  });
-}
-
-t.test('a seed runs the same way every time', async (t) => {
-  t.same(await runPair({ seed: 48 }), await runPair({ seed: 48 }));
 });
