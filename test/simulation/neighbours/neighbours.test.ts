@@ -10,9 +10,10 @@ const chosenSeeds = {
   'a job that runs alone': 33,
   'a job that kills its worker': 34,
   'the groups of a slow worker': 35,
-  'a full durable subscription with reject-publish': 10,
+  'a full collecting queue with reject-publish': 10,
   "a full subscription at the hub, and a branch's receiver of its topic": 106,
   "a branch that returns over a slow line, and another branch's topic": 30,
+  "a slow line that the hub's own messages fill": 100_028,
 };
 
 /** A full run adds three seeds of every trouble. */
@@ -29,5 +30,11 @@ t.test('the neighbours of a trouble keep their pace, and explain names each exce
       for (const exception of Object.keys(seen)) exceptions.add(exception);
     },
   );
-  t.match([...exceptions].toSorted(), [/runs alone/, /of a group/, /reject-publish/, /on-refusal:continue/]);
+  t.match([...exceptions].toSorted(), [
+    /runs alone/,
+    /of a group/,
+    /^transit/,
+    /reject-publish/,
+    /on-refusal:continue/,
+  ]);
 });

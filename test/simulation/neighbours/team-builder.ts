@@ -1,7 +1,7 @@
 import type { SimRandom } from '@lockstep/testkit';
 
 import type { Entry } from '../laws/run.ts';
-import { hub, troubledBranch } from './team.ts';
+import { hub, otherBranches, troubledBranch } from './team.ts';
 import type { Flow, Program, Receiver, Team, TeamBroker } from './team.ts';
 
 export type TopicRecipe = 'subscriber' | 'durable subscription' | 'collecting queue' | 'virtual topic';
@@ -25,7 +25,7 @@ export class TeamBuilder {
     this.#hubNodes = needs === 'cluster' || random.chance(0.1) ? 3 : 1;
     const branchCount = random.pick(needs === 'network' ? [2, 2, 3] : [0, 0, 1, 2]);
     const hasDetour = random.chance(0.2);
-    const branches = [troubledBranch, 'nice', 'metz'].slice(0, branchCount).map((name) => {
+    const branches = [troubledBranch, ...otherBranches].slice(0, branchCount).map((name) => {
       const linksTo = name === 'nice' && hasDetour ? [hub, troubledBranch] : [hub];
       return { name, linksTo, policies: [] };
     });

@@ -5,6 +5,7 @@ import type { Entry, Headers } from '../laws/run.ts';
 export const hub = 'paris';
 /** The branch that the troubles of networks hit. */
 export const troubledBranch = 'lyon';
+export const otherBranches: readonly string[] = ['nice', 'metz'];
 
 export interface TeamBroker {
   readonly name: string;

@@ -4,7 +4,7 @@ import type { SimLink } from '@lockstep/testkit';
 import { storingRecipes } from './team-builder.ts';
 import type { TeamBuilder } from './team-builder.ts';
 import type { TeamRun } from './team-run.ts';
-import { hub, isLocal, needsBroker, troubledBranch } from './team.ts';
+import { hub, isLocal, needsBroker, otherBranches, troubledBranch } from './team.ts';
 import type { Flow, Program, Receiver, Route } from './team.ts';
 
 /** A trouble lasts for two periods, in each of which the check compares the paces. */
@@ -14,9 +14,10 @@ export const periodMs = 15_000;
 export interface Exception {
   readonly name: string;
   readonly appliesTo: (route: Route) => boolean;
-  /** The question to `explain`, and the codes of which its answer must have one. */
-  readonly broker: string;
-  readonly subject: string;
+  /** The question to `explain`. Default: the route's destination, at its sender's broker. */
+  readonly broker?: string;
+  readonly subject?: string;
+  /** The answer must have one of these codes. */
   readonly reasons: readonly ReasonCode[];
 }
 
@@ -262,6 +263,27 @@ function addPrices(team: TeamBuilder): { readonly prices: Flow; readonly limit: 
   return { prices, limit };
 }
 
+const transitRule = "transit waits while the hub's own messages fill half of the limit for a branch";
+/** The hub destroys none of its own messages to make room for those of other branches. */
+const transitWaits: readonly Exception[] = [
+  {
+    name: transitRule,
+    appliesTo: ({ flow, receiver }) =>
+      flow.destination.startsWith('/topic/') &&
+      otherBranches.includes(flow.sender.broker) &&
+      receiver.programs[0]!.broker === troubledBranch,
+    reasons: ['link-refused'],
+  },
+  ...otherBranches.map((broker): Exception => ({
+    name: transitRule,
+    appliesTo: ({ flow, receiver }) =>
+      flow.wantsReplies && flow.sender.broker === troubledBranch && receiver.programs[0]!.broker === broker,
+    broker,
+    subject: `/forward/${troubledBranch}`,
+    reasons: ['link-refused'],
+  })),
+];
+
 /** The branch is away for that time, and then has a line with that bandwidth. */
 function drawBranchTrouble(team: TeamBuilder, awayMs: number, bytesPerSecond: number): Trouble {
   const { prices, limit } = addPrices(team);
@@ -280,6 +302,7 @@ function drawBranchTrouble(team: TeamBuilder, awayMs: number, bytesPerSecond: nu
     },
     isOwn: (route) => route.receiver === prices.receivers[0] || (isKilled && needsBroker(route, troubledBranch)),
     competes: needsLine,
+    exceptions: limit === null ? [] : transitWaits,
     mayLose: (route) => needsLine(route) && (limit !== null || (awayMs > 0 && needsConnection(route))),
   };
 }
