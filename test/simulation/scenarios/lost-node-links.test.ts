@@ -17,6 +17,8 @@ t.setTimeout(600_000);
 
 type Headers = Readonly<Record<string, string>>;
 
+/** It is longer than the time for which a broker waits for a link that is down. */
+const leaseMs = 14_000;
 const queue = { destination: '/queue/jobs' };
 
 /** A hub of three nodes, and a branch whose link reaches it through a slave. The branch has the producer. */
@@ -50,7 +52,7 @@ class HubAndBranch {
   }
 
   #startBroker(id: string, nodesOfHub: readonly string[]): SimBroker {
-    const patience = { leaseMs: 10_000, masterWaitMs: 20_000 };
+    const patience = { leaseMs, masterWaitMs: 60_000 };
     const brokers = new Map([
       ['hub', { ...scripted, nodes: nodesOfHub, patience }],
       ['branch', { ...scripted, nodes: ['b1'], patience }],
@@ -119,9 +121,9 @@ for (const [name, ofSlave] of [
     network.cutMaster();
     await network.pass(3000);
     network.send(grouped, '2');
-    await network.pass(4000);
+    await network.pass(leaseMs - 4000);
     t.same([owner.bodies, others.flatMap(({ bodies }) => bodies)], [['1'], []]);
-    await network.pass(8000);
+    await network.pass(5000);
     t.same(
       others.flatMap(({ bodies }) => bodies),
       ['2'],

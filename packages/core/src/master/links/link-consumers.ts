@@ -222,11 +222,15 @@ export class LinkConsumers implements ConsumerNode {
     if (!losesMessages || remote.brokers.every((broker) => this.#remoteDemand.isReachable(broker, host))) return false;
     if (known.lostAtMs !== null) return known.lostAtMs !== -Infinity;
     const lostAtMs = (known.lostAtMs = this.#ports.dispatcher.now());
-    this.#ports.timers.after(linkPatienceMs, () => {
+    const endWait = (): void => {
       if (known.lostAtMs !== lostAtMs || consumer.isGone) return;
+      // That broker waits for a silent node, whose lease may be longer than this wait.
+      if (remote.brokers.some((broker) => this.#remoteDemand.isAnnouncing(broker, host)))
+        return void this.#ports.timers.after(retryMs, endWait);
       known.lostAtMs = -Infinity;
       this.updateDemand(consumer.queue.queue.name);
-    });
+    };
+    this.#ports.timers.after(linkPatienceMs, endWait);
     return true;
   }
 
