@@ -36,6 +36,7 @@ const fullSuites = [
   'threads',
   'turns',
   'growth',
+  'models',
 ];
 const nodeVersions = ['20', '22', '24', '26'];
 const propertySeeds = 10;

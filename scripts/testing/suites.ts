@@ -161,6 +161,8 @@ export const suites: readonly [Suite, ...Suite[]] = [
     fileSecondsMax: 4 * 3600,
     env: {},
   },
+  // Nightly. One search takes more than a gigabyte.
+  { name: 'models', folders: ['test/build/models'], fileSecondsMax: 3600, jobsMax: 1, env: {} },
   // To add a suite of processes: a line here, and its name in `.ci/run`.
   processSuite('clients', ['test/build/clients', 'test/build/compatibility'], {
     slowest: slowClients,
