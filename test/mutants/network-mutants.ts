@@ -38,7 +38,7 @@ export const networkMutants: readonly NetworkMutant[] = [
   broken(
     'a full forward queue takes messages in transit',
     { shape: 'star', outage: { limit: 'drop-oldest', event: 'none' } },
-    after('core/build/src/master/limits/forward-limits.js', 'refusesTransit(queue, size) {', 'return false;'),
+    after('core/build/src/master/limits/forward-limits.js', 'refusesTransit(queue, topic, size) {', 'return false;'),
   ),
   broken(
     'an empty broker passes for its former cluster',

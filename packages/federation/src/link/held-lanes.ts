@@ -28,7 +28,7 @@ export interface OpenTransfers {
 const staleMs = 5000;
 /** Shortest time between two searches for pauses that have ended. */
 const searchEveryMs = 20;
-/** The retries for one broker within the shortest pause. Each that passes allows two more. */
+/** The repeated retries for one broker within the shortest pause. Each that passes allows two more. */
 const retriesPerPause = 50;
 
 interface Hold extends Lane {
@@ -181,7 +181,8 @@ export class HeldLanes {
 
   /**
    * Ends the pauses that are over. A full broker refuses all its topics, and the retries of thousands of lanes would
-   * fill a slow line, so these take turns. Returns when the next pause can end.
+   * fill a slow line, so these take turns. A lane's first retry does not wait for them, because its refusal may have had
+   * a brief cause. Returns when the next pause can end.
    */
   #endPauses(nowMs: number, released: Lane[]): number {
     if (nowMs >= this.#allowedUntilMs) {
@@ -190,10 +191,12 @@ export class HeldLanes {
     }
     let nextMs = Infinity;
     for (const hold of this.#pausing) {
+      const takesTurns = hold.pauseMs > this.#pause.ms;
       if (hold.retryMs > nowMs) nextMs = Math.min(nextMs, hold.retryMs);
-      else if (this.#allowedRetries.get(hold.addressee) === 0) nextMs = Math.min(nextMs, this.#allowedUntilMs);
+      else if (takesTurns && this.#allowedRetries.get(hold.addressee) === 0)
+        nextMs = Math.min(nextMs, this.#allowedUntilMs);
       else {
-        this.#allowRetries(hold.addressee, -1);
+        if (takesTurns) this.#allowRetries(hold.addressee, -1);
         this.#pausing.delete(hold);
         hold.retryMs = nowMs;
         released.push(this.#beginRound(hold));

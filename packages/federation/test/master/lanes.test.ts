@@ -86,34 +86,65 @@ t.test('a full subscription at the hub does not keep its topic from a branch', (
   t.end();
 });
 
-for (const sender of ['nice', 'hub'] as const)
-  t.test(`a full subscription at a branch holds up only its own topic, which ${sender} sends`, (t) => {
-    const sites = star();
-    const { net, hub, nice, lyon } = sites;
+t.test('a full subscription at a branch holds up only its own topic', (t) => {
+  const { net, hub, nice, lyon } = star();
+  hub.policies.set('/forward/lyon', { messagesMax: 20, whenFull: 'drop-oldest' });
+  lyon.subscribeDurably('s', '/topic/other', 'd');
+  collect(lyon, '/topic/t', 1);
+  for (const body of numbered('m', 40)) nice.publish('/topic/t', body);
+  net.run(2000);
+  for (const body of numbered('o', 5)) nice.publish('/topic/other', body);
+  net.run(100);
+  t.same(bodiesOf(lyon), numbered('o', 5));
+  t.equal(hub.broker.status.accountOf('/forward/lyon')!.left.displaced, 0);
+  t.end();
+});
+
+for (const own of [0, 20])
+  t.test(`topics that pass refused ones displace no message, beside ${own} of the hub's own`, (t) => {
+    const { net, hub, nice, lyon } = star();
     hub.policies.set('/forward/lyon', { messagesMax: 20, whenFull: 'drop-oldest' });
-    lyon.subscribeDurably('s', '/topic/other', 'd');
-    collect(lyon, '/topic/t', 1);
-    for (const body of numbered('m', 40)) sites[sender].publish('/topic/t', body);
-    net.run(2000);
-    for (const body of numbered('o', 5)) nice.publish('/topic/other', body);
-    net.run(100);
-    t.same(bodiesOf(lyon), numbered('o', 5));
-    if (sender === 'nice') t.equal(hub.broker.status.accountOf('/forward/lyon')!.left.displaced, 0);
+    collect(lyon, '/topic/>', 1);
+    for (const body of numbered('h', own)) hub.publish('/topic/own', body);
+    for (const body of numbered('n', 30)) {
+      nice.publish(`/topic/${body}`, body);
+      net.run(10);
+    }
+    if (own === 0) for (const body of numbered('h', 5)) hub.publish('/topic/own', body);
+    net.run(10);
+    t.equal(hub.broker.status.accountOf('/forward/lyon')!.left.displaced, 0);
     t.end();
   });
 
-t.test('the retries of many topics take turns, and all follow at once when there is room', (t) => {
+t.test('a topic that was refused once does not wait behind the retries of many others', (t) => {
+  const { net, hub, nice } = star();
+  hub.subscribeDurably('s', '/topic/other', 'd');
+  collect(hub, '/topic/d.>', 1);
+  for (const body of numbered('m', 160)) nice.publish(`/topic/d.${body}`, body);
+  net.run(100);
+  hub.full = 'the disk is full';
+  nice.publish('/topic/other', 'o');
+  net.run(20);
+  hub.full = null;
+  net.run(1200);
+  t.same(bodiesOf(hub), ['o']);
+  t.end();
+});
+
+t.test('the repeated retries of many topics take turns, and all follow at once when there is room', (t) => {
   const { net, hub, nice } = star();
   hub.subscribeDurably('s', '/topic/>', 'd');
   net.run();
   hub.full = 'the disk is full';
   for (const body of numbered('m', 160)) nice.publish(`/topic/${body}`, body);
-  net.run(500);
+  net.run(2500);
   const transfers = countTransfers(nice);
   net.run(1000);
   t.equal(transfers(), 50);
   hub.full = null;
-  net.run(1800);
+  net.run(1000);
+  t.equal(bodiesOf(hub).length, 110, 'all whose pause is over');
+  net.run(3000);
   t.same(bodiesOf(hub).toSorted(), numbered('m', 160).toSorted());
   t.end();
 });

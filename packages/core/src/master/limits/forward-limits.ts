@@ -24,6 +24,8 @@ const window: MessageTotals = { messages: 4000, bytes: 4 * 1024 * 1024 };
 const windowShare = 0.1;
 /** Messages in transit fill only this part of a forward queue's limit. The rest is for this broker's producers. */
 const transitShare = 0.5;
+/** While the next broker refuses some topics, the others may fill this part. Any of them may be refused next. */
+const passingShare = 0.75;
 /** A broker that has stored nothing for this long takes no messages. A sender's fifth retry comes a little later. */
 const stuckMs = 25_000;
 /** A sender that still has messages repeats them within this time. */
@@ -96,8 +98,10 @@ export class ForwardLimits {
     const policy = this.#options.policyOf(queue);
     if (policy.rejectsTopics || (policy.messagesMax === Infinity && policy.bytesMax === Infinity)) return false;
     const held = this.countHeld(queue);
-    if (held.messages > 0 && exceeds(held, size, policy, transitShare))
-      return !this.#passesRefused(queue, topic, exceeds(held, size, policy, 1)) && !this.#isStuck(queue);
+    if (held.messages > 0 && exceeds(held, size, policy, transitShare)) {
+      const passes = !exceeds(held, size, policy, passingShare) && this.#passesRefused(queue, topic);
+      return !passes && !this.#isStuck(queue);
+    }
     this.#standstills.delete(queue);
     return false;
   }
@@ -134,14 +138,9 @@ export class ForwardLimits {
     return sumOf(sumOf(waiting, this.#reserved.get(name)), this.#countInTransfer().get(name));
   }
 
-  /** Messages that the next broker refuses make no room, so the topics that it takes may use the rest of the limit. */
-  #passesRefused(name: string, topic: string, isFull: boolean): boolean {
-    const queue = this.#state.queues.get(name);
-    if (queue === undefined || queue.paused || this.links?.passesRefused(topic, bareName(name)) !== true) return false;
-    if (!isFull) return true;
-    // This broker's own producers have filled it, and their next message would remove the same one.
-    const isOldestOwn = queue.list.findFrom(0) && queue.list.found.traits!.forward!.way.path.length === 0;
-    return isOldestOwn && removesOldest(this.#options.policyOf(name));
+  /** Messages that the next broker refuses make no room, so its other topics would wait behind them. */
+  #passesRefused(name: string, topic: string): boolean {
+    return this.#state.queues.get(name)?.paused === false && this.links?.passesRefused(topic, bareName(name)) === true;
   }
 
   /** Whether the queue's broker takes nothing. Its `whenFull` then applies, or the senders would fill up instead. */
