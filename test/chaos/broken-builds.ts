@@ -59,8 +59,8 @@ export const brokenBuilds: Readonly<Record<BrokenBuildName, BrokenBuild>> = {
       // Otherwise the successor marks everything that the old master can have dispatched.
       {
         file: 'core/build/src/master/nodes/attachments.js',
-        from: 'if (this.#awaited.size === 0)',
-        to: 'if (true)',
+        from: 'return !this.awaited.hasMark(queue);',
+        to: 'return true;',
       },
     ],
     nemeses: ['isolate'],

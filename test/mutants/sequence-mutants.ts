@@ -74,7 +74,7 @@ export const sequenceMutants: readonly Mutant[] = [
   },
   {
     name: 'a queue starts before all nodes that may hold its messages have attached',
-    edits: [{ file: attachments, from: 'if (this.#awaited.size === 0)', to: 'if (true)' }],
+    edits: [{ file: attachments, from: 'return !this.awaited.hasMark(queue);', to: 'return true;' }],
   },
   {
     name: 'a lease is ignored',

@@ -87,8 +87,8 @@ export const delayFaults: readonly Fault[] = [
   {
     name: 'all delayed messages are passed in one turn',
     file: `${dispatch}/message-picker.js`,
-    from: 'this.#ports.inspection.mayStep(this.#queue) ? cursorDecision.pass',
-    to: 'true ? cursorDecision.pass',
+    from: '!this.#ports.isDeliverable(found))',
+    to: '!this.#ports.isDeliverable(found)) return cursorDecision.pass; if (false)',
     shownBy: ['a consumer finds only delayed messages'],
   },
   {

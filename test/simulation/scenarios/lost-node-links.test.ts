@@ -108,6 +108,7 @@ t.test('queues and topics cross the link within three seconds', async (t) => {
 for (const [name, ofSlave] of [
   ['no other consumer', null],
   ['a consumer of other messages', { ...queue, selector: "kind = 'other'" }],
+  ['a pattern for other messages', { destination: '/queue/>', selector: "kind = 'other'" }],
   ['a consumer like it', queue],
 ] as const) {
   t.test(`a group stays with the lost node's consumer, beside ${name} at the hub`, async (t) => {
@@ -140,12 +141,23 @@ t.test("the lost node's exclusive consumer keeps its queue and its rank", async 
   network.cutMaster();
   await network.pass(3000);
   network.send(queue, '1');
-  await network.pass(3000);
+  await network.pass(leaseMs - 5000);
   network.heal();
   await network.pass(3000);
   network.send(queue, '2');
   await network.pass(1000);
   t.same([owner.bodies, others.flatMap(({ bodies }) => bodies)], [['1', '2'], []]);
+});
+
+t.test("a healthy node's exclusive consumer keeps its queue through the lease", async (t) => {
+  const network = await HubAndBranch.start();
+  const owner = await network.addWorker(network.slave, { ...queue, 'activemq.exclusive': 'true' });
+  const others = [await network.addWorker(null, queue), await network.addWorker(network.master, queue)];
+  network.cutMaster();
+  await network.pass(3000);
+  network.send(queue, '1');
+  await network.pass(leaseMs);
+  t.same([owner.bodies, others.flatMap(({ bodies }) => bodies)], [['1'], []]);
 });
 
 t.test("the lost node's subscription does not end with the last other one", async (t) => {

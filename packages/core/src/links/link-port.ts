@@ -33,6 +33,8 @@ export interface LocalDemand {
   readonly collects?: boolean;
   /** The highest priority of its exclusive consumers, and whether one holds messages. Absent: there are none. */
   readonly exclusive?: { readonly priority: number; readonly holdsMessages: boolean };
+  /** The demand stands for the consumers of a node that has not attached to this master, which may have had a claim. */
+  readonly waitsForNode?: boolean;
 }
 
 /** A queue's message that a link may forward. */
@@ -82,8 +84,6 @@ export interface RemoteDemandSource {
   consumersFor(queue: string): readonly RemoteConsumer[];
   /** True if the links of that virtual host lead to the broker. */
   isReachable(broker: string, host: string): boolean;
-  /** True if the first part of the broker's demand has arrived, and the last one has not. */
-  isAnnouncing(broker: string, host: string): boolean;
   /** True if the link towards the broker is in use or at its rate limit, and its messages are not refused. */
   isLineBusy(broker: string, host: string): boolean;
   /** True if the link towards the broker has room, and that broker's other topics are refused, but not this one. */

@@ -352,6 +352,9 @@ export class Mastership {
 
   /** Returns false if the log does not accept commands at present. */
   #proposeStart(): boolean {
-    return this.#context.starts.propose(this.#context.now()) !== null;
+    const { starts, attachments, bounds, now } = this.#context;
+    if (starts.propose(now()) === null) return false;
+    if (attachments.awaited.mayLackAcknowledgements) bounds.coverAllMessages();
+    return true;
   }
 }

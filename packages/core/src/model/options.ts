@@ -108,6 +108,8 @@ export interface BrokerOptions {
   readonly deliveriesMax: number;
   /** The `DeliveryBound.messages` with which a master enables the bounds; at least 2. Simulations use small ones. */
   readonly boundedMessages: number;
+  /** False: a power failure can undo committed entries of this node's log. */
+  readonly syncsEveryWrite: boolean;
   /** How full this node's memory is: see `memorySteps`. */
   readonly memoryShare: () => number;
   /** Returns a new object after each measurement of the disk. */
@@ -176,6 +178,7 @@ export const defaultBrokerOptions: BrokerOptions = {
   heapBytesMax: Infinity,
   deliveriesMax: Infinity,
   boundedMessages: 4096,
+  syncsEveryWrite: true,
   memoryShare: () => 0,
   diskRoom: () => unknownDiskRoom,
   sendsRefused: () => null,

@@ -226,6 +226,29 @@ t.test('the restart of a node marks the messages within the bound', async (t) =>
   t.equal(team.deliveredTo('b'), '1! 2! 3! 4! 5! 6! 7! 8! 9 10');
 });
 
+t.test('after a start without a sync for each write, all messages may have been delivered', async (t) => {
+  for (const end of ['restart', 'lease'] as const) {
+    const team = new Team(10, { syncsEveryWrite: false });
+    team.subscribe(team.a, 1);
+    team.bench.rest();
+    team.bench.changeMaster();
+    team.b.attach([], 1);
+    if (end === 'restart') new TestNode(team.bench, 'a').open('r2');
+    else team.expire('a');
+    team.subscribe(team.b, 100);
+    t.match(team.deliveredTo('b'), /8! 9! 10!$/);
+  }
+});
+
+t.test('a message that enters beyond the bound does not move it', async (t) => {
+  const team = new Team(12);
+  team.send(1, '/queue/other');
+  team.send(1);
+  team.bench.mastership.proposer.propose([move('/queue/other', queue, ...team.positionsOf(13))]);
+  team.loseA();
+  t.equal(team.beginEarly(), '9 10 11 12 13 14');
+});
+
 t.test('a master stops at the bound while its acknowledgements are not committed', async (t) => {
   const team = new Team(20);
   team.subscribe(team.a, 2);

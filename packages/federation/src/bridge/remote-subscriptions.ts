@@ -22,7 +22,6 @@ import { QueueCopies } from './queue-copies.ts';
 const mebibyte = 1024 * 1024;
 /** A connection is not read while it holds more than this, or holds anything while all together hold more than that. */
 const heldBytesMax = { connection: 16 * mebibyte, all: 64 * mebibyte };
-/** The pause before a subscription that has failed is made again. */
 /** How often queues that are not fetched because they are full are checked for room. */
 const reviewEveryMs = 1000;
 /** A queue that has been full for this long leaves a subscription or connection that it shares with others. */

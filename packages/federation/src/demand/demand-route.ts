@@ -16,7 +16,7 @@ export function isPresence(destination: string): boolean {
 }
 
 /** A broker's demand for a destination, as it is announced. Versions up to 0.5.0 do not pass `except` on. */
-export interface BrokerDemand extends Omit<LocalDemand, 'exclusive'> {
+export interface BrokerDemand extends Omit<LocalDemand, 'exclusive' | 'waitsForNode'> {
   /**
    * Only in a general route: the filters of the links that it has passed. The broker's durable demand that they admit
    * has been announced before, and is not older than this route. Absent: a broker of version 0.5.0 or older is on the way.

@@ -70,8 +70,9 @@ export class NetworkDemand {
   /** Topics without local demand that had some, the earliest end first, and whether it was durable. */
   readonly #ended = new Map<string, boolean>();
   #changeCount = 0;
-  /** The claims that neighbours have reported while the local demand is incomplete; null: it is complete. */
-  #earlyClaims: FormerClaims[] | null = null;
+  /** The queues that wait for a silent node, each with this broker's claim under its previous master, if that is known. */
+  readonly #waiting = new Map<string, ExclusiveClaim | null>();
+  #isComplete = true;
   /** What the first and the last route of each virtual host say about this broker. */
   readonly #founded: Pick<BrokerDemand, 'founded'>;
   /** The stamp of this broker's general routes. None of its durable demand is older. */
@@ -105,7 +106,7 @@ export class NetworkDemand {
 
   /** False between `beginIncomplete` and `complete`. */
   get isComplete(): boolean {
-    return this.#earlyClaims === null;
+    return this.#isComplete;
   }
 
   /**
@@ -113,17 +114,14 @@ export class NetworkDemand {
    * lack their last part and this broker's general route, so other brokers take no missing demand for ended.
    */
   beginIncomplete(): void {
-    this.#earlyClaims = [];
+    this.#isComplete = false;
   }
 
-  /** All local demand is set. Returns the queues whose exclusive consumers may have regained their former rank. */
-  complete(): readonly string[] {
-    const claims = this.#earlyClaims ?? [];
-    this.#earlyClaims = null;
-    for (const former of claims) this.restoreClaims(former);
+  /** All local demand is set. */
+  complete(): void {
+    this.#isComplete = true;
     for (const route of this.#localRoutes.values())
       if (isPresence(route.destination)) this.#markChanged(this.options.broker, route.destination);
-    return claims.flatMap(({ queues }) => queues.map(([queue]) => queue));
   }
 
   /** Sets the demand of this broker's own consumers for the destination; null: there is none. */
@@ -328,8 +326,12 @@ export class NetworkDemand {
    * whatever the clocks say. One that already holds messages comes first: it was exclusive under the previous master.
    */
   withClaim(local: LocalDemand | null, queue: string, nowMs: number): BrokerDemand | null {
+    const former = this.#waiting.get(queue) ?? null;
+    this.#waiting.delete(queue);
     if (local === null) return null;
-    const { exclusive, ...want } = local;
+    const { exclusive, waitsForNode = false, ...want } = local;
+    if (waitsForNode) this.#waiting.set(queue, former);
+    if (waitsForNode && former !== null) return { ...want, exclusive: former };
     if (exclusive === undefined) return want;
     const before = this.localDemand(queue)?.exclusive;
     if (before?.priority === exclusive.priority) return { ...want, exclusive: before };
@@ -373,13 +375,15 @@ export class NetworkDemand {
   }
 
   /** Gives this broker's exclusive consumers the rank that they had under its previous master. */
-  restoreClaims(claims: FormerClaims): void {
-    const { broker, queues } = claims;
+  restoreClaims({ broker, queues }: FormerClaims): void {
     if (broker !== this.options.broker) return;
-    this.#earlyClaims?.push(claims);
     for (const [queue, exclusive] of queues) {
       const want = this.localDemand(queue);
-      if (want?.exclusive?.priority === exclusive.priority && exclusive.sinceMs < want.exclusive.sinceMs)
+      if (want === null) continue;
+      // The consumer may be at a silent node.
+      const isAwaited = this.#waiting.has(queue);
+      if (isAwaited) this.#waiting.set(queue, exclusive);
+      if (isAwaited || (want.exclusive?.priority === exclusive.priority && exclusive.sinceMs < want.exclusive.sinceMs))
         this.setDemand(queue, { ...want, exclusive });
     }
   }

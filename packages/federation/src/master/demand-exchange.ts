@@ -43,7 +43,7 @@ export class DemandExchange {
     for (const topic of port.state.endedTopics()) {
       if (port.localDemand.demandFor(topic) === null) demand.endDemand(topic);
     }
-    port.dispatch.handleDemandChange(demand.complete());
+    demand.complete();
   }
 
   handleLinkAdded(link: BrokerLink): void {

@@ -7,7 +7,7 @@ import type {
   RemoteConsumer,
   RemoteDemandSource,
 } from '@lockstep/core';
-import { defaultHost, hostOf } from '@lockstep/kernel';
+import { hostOf } from '@lockstep/kernel';
 
 import { isCollecting, presenceIn } from '../demand/demand-route.ts';
 import type { NetworkDemand } from '../demand/network-demand.ts';
@@ -79,13 +79,6 @@ export class RemoteDemandPort implements RemoteDemandSource {
 
   isReachable(broker: string, host: string): boolean {
     return this.#parts.demand.findRoute(presenceIn(host), broker) !== undefined;
-  }
-
-  isAnnouncing(broker: string, host: string): boolean {
-    const route = this.#parts.demand.findAnyRoute(host, broker)?.route;
-    if (route === undefined || this.isReachable(broker, host)) return false;
-    // A broker of version 0.4.0 on the way may never pass on the general route of a virtual host.
-    return host === defaultHost || route.path.length === 1;
   }
 
   isLineBusy(broker: string, host: string): boolean {

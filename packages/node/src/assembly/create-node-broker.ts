@@ -61,6 +61,7 @@ export function createNodeBroker(options: BrokerNodeOptions, ports: NodeBrokerPo
     featureLevel: () => openedLog()?.level ?? 1,
     checksInvariants: options.checksInvariants ?? false,
     boundedMessages: options.boundedMessages ?? defaultBrokerOptions.boundedMessages,
+    syncsEveryWrite: options.journal.fsync === 'always',
     filterOf: messageFilter,
     jobsEndedBy: jobsDeletedBy,
     onFirstDestroyed: createDestructionLog(clock, options.log),

@@ -66,6 +66,11 @@ export class BoundKeeper {
     return this.#requested.size > 0;
   }
 
+  /** Moves the bound of each marked queue to its end. Call it before any entry that ends a lease or opens a sequence. */
+  coverAllMessages(): void {
+    if (this.#bound.isEnabled) this.#propose([]);
+  }
+
   /** Nothing reports a new feature level, so this part stays listed until the bounds are enabled. */
   get hasWork(): boolean {
     return this.hasRequests || this.#mustEnable;

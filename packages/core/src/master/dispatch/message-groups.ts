@@ -159,6 +159,13 @@ export class MessageGroups {
     }
   }
 
+  /** The owner selects other messages now, so the other views examine again what they have kept for it. */
+  offerAgain(owner: Consumer): void {
+    for (const group of this.#shares.of(owner)?.groups ?? []) {
+      if (group.owner === owner) this.#returnToAll(group, owner.view);
+    }
+  }
+
   /** Gives the consumer a group that it had under the previous master, unless another consumer has it by now. */
   restore(consumer: Consumer, key: number): void {
     if (!this.#groups.has(key)) this.#shares.assign(this.#add(key), consumer);

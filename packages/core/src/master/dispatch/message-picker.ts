@@ -169,6 +169,11 @@ export class MessagePicker<T extends InspectionClient> {
     this.#groups?.addConsumer(consumer);
   }
 
+  /** See `MessageGroups.offerAgain`. */
+  offerGroupsAgain(owner: Consumer): void {
+    this.#groups?.offerAgain(owner);
+  }
+
   /** See `MessageGroups.restore`. */
   restoreGroup(consumer: Consumer, key: number): void {
     this.#getOrCreateGroups.restore(consumer, key);

@@ -194,6 +194,7 @@ export class LinkConsumers implements ConsumerNode {
   #update(known: LinkConsumer, remote: RemoteConsumer): void {
     const { consumer } = known;
     const isSame = JSON.stringify(remote) === JSON.stringify(known.remote);
+    if (String(remote.selectors) !== String(known.remote.selectors)) consumer.queue.picker.offerGroupsAgain(consumer);
     known.remote = remote;
     known.lostAtMs = null;
     if (isSame) consumer.queue.setServed(consumer, true);
@@ -222,15 +223,11 @@ export class LinkConsumers implements ConsumerNode {
     if (!losesMessages || remote.brokers.every((broker) => this.#remoteDemand.isReachable(broker, host))) return false;
     if (known.lostAtMs !== null) return known.lostAtMs !== -Infinity;
     const lostAtMs = (known.lostAtMs = this.#ports.dispatcher.now());
-    const endWait = (): void => {
+    this.#ports.timers.after(linkPatienceMs, () => {
       if (known.lostAtMs !== lostAtMs || consumer.isGone) return;
-      // That broker waits for a silent node, whose lease may be longer than this wait.
-      if (remote.brokers.some((broker) => this.#remoteDemand.isAnnouncing(broker, host)))
-        return void this.#ports.timers.after(retryMs, endWait);
       known.lostAtMs = -Infinity;
       this.updateDemand(consumer.queue.queue.name);
-    };
-    this.#ports.timers.after(linkPatienceMs, endWait);
+    });
     return true;
   }
 

@@ -29,6 +29,7 @@ export class LocalDemandTracker implements LocalDemandPort {
     for (const one of state.declarations.all())
       if (isTopicSource(one)) for (const topic of splitComposite(one.topic)) this.#changed.add(topic);
     for (const destination of dispatcher.consumedQueues()) this.#changed.add(destination);
+    for (const mark of context.attachments.awaited.marks()) this.#changed.add(mark);
     this.updateRetained();
     this.#noteChanges();
   }
@@ -101,18 +102,18 @@ export class LocalDemandTracker implements LocalDemandPort {
     // queue has workers at other brokers, and must get back the messages that they leave.
     const collects = this.#context.state.declarations.onlyCollects(destination);
     if (this.isDeclared(destination) && !collects) return null;
-    if (hasWildcard(destination)) return this.patterns.demandFor(destination);
+    if (hasWildcard(destination)) return this.#demandForPattern(destination);
     const active = this.#consumersOf(destination);
     const consumers = [...active, ...[...this.#context.dispatcher.consumersOf(destination)].filter(isFinishingInOrder)];
-    if (consumers.length === 0) return null;
     const isPaused = this.#context.state.queues.get(destination)?.paused === true;
     const credit = isPaused ? 0 : active.reduce((sum, { window }) => sum + window.messagesMax, 0);
     const selectors = new Set(consumers.map(({ attributes }) => attributes.selector));
-    if (this.#waitsForNode(destination, !selectors.has(''))) {
-      this.#provisional.add(destination);
-      return null;
-    }
-    const demand = { credit, durable: false, selectors: selectors.has('') ? null : [...selectors].toSorted() };
+    const waitsForNode = this.#waitsForNode(destination, !selectors.has(''));
+    if (waitsForNode) this.#provisional.add(destination);
+    else if (consumers.length === 0) return null;
+    const demand: LocalDemand = waitsForNode
+      ? { credit: 0, durable: false, selectors: null, waitsForNode }
+      : { credit, durable: false, selectors: selectors.has('') ? null : [...selectors].toSorted() };
     // Its claim would stop the workers at another broker that collects its own copies.
     if (collects) return { ...demand, collects };
     const exclusive = consumers.filter(({ attributes }) => attributes.exclusive);
@@ -121,9 +122,17 @@ export class LocalDemandTracker implements LocalDemandPort {
     return { ...demand, exclusive: { priority, holdsMessages: exclusive.some(({ window }) => window.messages > 0) } };
   }
 
+  /** A link with credit only for other messages loses a group, so a pattern with selectors waits for the awaited nodes. */
+  #demandForPattern(pattern: string): LocalDemand | null {
+    const demand = this.patterns.demandFor(pattern);
+    if (this.isComplete || demand === null || demand.selectors === null) return demand;
+    this.#provisional.add(pattern);
+    return null;
+  }
+
   /**
-   * True if other brokers must not learn the demand for the queue while a node is awaited. They would send messages that
-   * only wait here. And they would give the groups of that node to others if the remaining selectors exclude them.
+   * True if the queue's demand must stand for the consumers of an awaited node: any message is wanted, but none now.
+   * Other brokers would otherwise give the groups of that node to others, unless a remaining consumer takes all messages.
    */
   #waitsForNode(queue: string, hasOnlySelectors: boolean): boolean {
     const { dispatcher } = this.#context;

@@ -263,9 +263,9 @@ export class Attachments {
   #serveIfMarked(attachedNode: AttachedNode, consumer: DispatchConsumer): void {
     const missing = this.#marksOf(consumer).filter((mark) => !this.#marks.isSet(attachedNode, mark));
     if (missing.length === 0) return consumer.queue.setServed(consumer, true);
-    // The next master would take the mark for that of a survivor, and deliver the queue out of order.
+    // With the mark, the next master would think that this consumer had shared the queue, and would deliver it out of order.
     const { name } = consumer.queue.queue;
-    if (this.awaited.hasAllConsumers(name)) return void this.#unmarked.add(name);
+    if (this.awaited.hadAllConsumersOf(name)) return void this.#unmarked.add(name);
     for (const mark of missing) this.#marks.scheduleCheck(attachedNode, mark);
   }
 

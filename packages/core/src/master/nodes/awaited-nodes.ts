@@ -17,10 +17,15 @@ export class AwaitedNodes {
   areSilent = false;
   /** The position of this master's first entry. No earlier master has delivered a message from there on. */
   readonly ownFrom: number;
+  /**
+   * True if this node has started again, and does not sync every write. A power failure of all nodes may then have undone
+   * acknowledgements, so that the delivery bounds lie before delivered messages.
+   */
+  readonly mayLackAcknowledgements: boolean;
   /** By epoch. Taken from the state when the mastership began. */
   readonly #byEpoch = new Map<number, AwaitedNode>();
   readonly #bound: DeliveryBound;
-  /** The queues that wait, and that had a consumer at a node that has attached since. */
+  /** The queues that wait and have a *survivor*: a consumer from before the change of master, at a node that has attached. */
   readonly #withSurvivors = new Set<string>();
   /** By queue, its delivery bound before this master has moved it. */
   readonly #formerBounds = new Map<string, number>();
@@ -28,6 +33,7 @@ export class AwaitedNodes {
   constructor({ state, options }: MasterPorts) {
     const servingNodes = options.servingNodes();
     this.ownFrom = state.applied + 1;
+    this.mayLackAcknowledgements = !options.syncsEveryWrite && state.sequences.get(options.node)?.run !== options.run;
     this.#bound = state.messages.deliveryBound;
     for (const { node, epoch, marks, owners } of state.sequences.values()) {
       const mayHaveDemand = state.links.hasLinked && servingNodes.includes(node);
@@ -41,6 +47,11 @@ export class AwaitedNodes {
 
   get names(): readonly string[] {
     return [...this.#byEpoch.values()].map(({ node }) => node);
+  }
+
+  /** The marks of all awaited nodes, some of them more than once. */
+  *marks(): Iterable<string> {
+    for (const { marks } of this.#byEpoch.values()) yield* marks;
   }
 
   /** The queues that can deliver early. */
@@ -71,7 +82,7 @@ export class AwaitedNodes {
   }
 
   /** True if the queue waits, and all its known consumers under the previous master were at awaited nodes. */
-  hasAllConsumers(queue: string): boolean {
+  hadAllConsumersOf(queue: string): boolean {
     return this.hasMark(queue) && !this.#withSurvivors.has(queue);
   }
 
@@ -86,7 +97,7 @@ export class AwaitedNodes {
   heldBelow(queue: Queue): number {
     const known = this.#formerBounds.get(queue.name);
     if (known !== undefined) return known;
-    const bound = Math.min(this.ownFrom, this.#bound.of(queue));
+    const bound = Math.min(this.ownFrom, this.mayLackAcknowledgements ? Infinity : this.#bound.of(queue));
     this.#formerBounds.set(queue.name, bound);
     return bound;
   }

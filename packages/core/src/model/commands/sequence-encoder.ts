@@ -103,7 +103,10 @@ export function writeLeaseExpiry(
   writeQueuePositions(out, heldBelow.inQueues);
 }
 
-/** Raises the `Queue.boundStart` of queues. The first such entry sets `DeliveryBound.messages` to `boundedMessages`. */
+/**
+ * Raises the `Queue.boundStart` of queues; without `starts`, that of each marked queue to its end. The first such entry
+ * sets `DeliveryBound.messages` to `boundedMessages`.
+ */
 export function writeBoundStarts(out: ByteWriter, boundedMessages: number, starts: readonly QueuePosition[]): void {
   out.byte(commandVersion);
   out.byte(commandType.boundStarts);

@@ -104,7 +104,9 @@ export class SequenceCommands {
 
   raiseBoundStarts(position: number, input: ByteReader): void {
     const boundedMessages = input.number();
-    if (!this.#state.messages.deliveryBound.isEnabled) this.#enableBounds(position, boundedMessages);
+    const { deliveryBound } = this.#state.messages;
+    if (input.at === input.end || !deliveryBound.isEnabled) this.#coverAllMessages(position);
+    deliveryBound.messages ||= boundedMessages;
     for (const [name, start] of this.#readQueuePositions(input)) {
       const queue = this.#state.queues.get(name);
       if (queue === undefined) continue;
@@ -113,9 +115,8 @@ export class SequenceCommands {
     }
   }
 
-  /** Masters have kept to no bound so far, so a node with a mark may hold any message of that queue. */
-  #enableBounds(position: number, boundedMessages: number): void {
-    this.#state.messages.deliveryBound.messages = boundedMessages;
+  /** The bounds are new or in doubt, so a node with a mark may hold any message of that queue. */
+  #coverAllMessages(position: number): void {
     for (const { marks } of this.#sequences.byNode.values()) {
       for (const name of marks) {
         const queue = this.#state.queues.get(name);

@@ -18,15 +18,15 @@ export class DeliveryBound {
   }
 
   /**
-   * Call it before a message enters the queue with an older position. If the message comes before others, it could push
-   * a delivered one beyond the bound, so the count starts behind it.
+   * Call it before a message enters the queue with an older position. If the message comes before the bound, it could
+   * push a delivered one beyond the bound, so the count starts behind it.
    *
    * For example, a queue has the positions 10,001 to 20,000, so its bound is 14,097. An operator moves a message with the
    * position 500 into it. Counted from 0, the bound would fall to 14,096. Counted from 501, it stays.
    */
   keepBeforeInsertion(queue: Queue, position: number): void {
     const { list } = queue;
-    if (this.isEnabled && list.length >= this.messages && position >= queue.boundStart && list.findFrom(position))
-      queue.boundStart = position + 1;
+    if (!this.isEnabled || list.length < this.messages || position < queue.boundStart) return;
+    if (list.findFrom(position) && position < this.of(queue)) queue.boundStart = position + 1;
   }
 }
