@@ -23,9 +23,11 @@ for (const version of testedReleases.filter((one) => one >= '0.5.0'))
       await send(network.port('branch'), '/topic/to-hub', numbered('b', 1000), 20_000),
       await send(network.port('hub'), '/topic/to-branch', numbered('h', 1000), 20_000),
     ].map(({ confirmed }) => confirmed);
+    // Forward queues have had a share of the store since 0.7.0. Before, they could fill all of it.
+    const [least, most] = version < '0.7.0' ? [300, 999] : [100, 300];
     t.ok(
-      sent.every(({ length }) => length > 300),
-      'the backlogs exceed the share',
+      sent.every(({ length }) => length > least && length <= most),
+      `the backlogs are full, with ${sent.map(({ length }) => length).join(' and ')} messages`,
     );
 
     for (const broker of names.map((name) => network.broker(name))) {

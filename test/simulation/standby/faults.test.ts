@@ -217,7 +217,9 @@ t.test('a single node continues after a lost end, wherever its start is interrup
     // A write ends at the next multiple of 32 bytes.
     const from = Math.ceil((offsetOf(device, firstSegment, '</39>') + 5) / 32) * 32;
     if (fault.includes('copy')) device.remove('committed');
-    await overwrite(device, from, fault.includes('copy') ? from + 1000 : device.contentOf(firstSegment).length);
+    // From the start of a sector, zeros must exceed a block, or they look like the damage of a disk.
+    const zeros = from % 512 === 0 ? 4096 + 512 : 1000;
+    await overwrite(device, from, fault.includes('copy') ? from + zeros : device.contentOf(firstSegment).length);
     t.match((await surveyData(new SimDisk(device), () => {})).damages, [{ kind: /record|frame/ }], fault);
     const disks: SimDevice[] = [];
     device.onOperation = (operation) => void (operation.startsWith('sync') && disks.push(device.crashClone(0.5)));
