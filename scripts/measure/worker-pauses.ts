@@ -128,9 +128,8 @@ async function playRound(load: Load, stage: Stage): Promise<{ readonly pauseMs: 
     'all jobs',
     () => new Set(workers.flatMap((worker) => worker.deliveries.map(({ body }) => body))).size === sent,
   );
-  // The jobs of the lost worker may be the last ones.
-  if (survivors.length < workers.length)
-    await until('a marked job', () => deliveries().some(({ isMarked }) => isMarked));
+  // With a backlog, the lost worker holds jobs, and these may be the last ones.
+  if (hasBacklog) await until('a marked job', () => deliveries().some(({ isMarked }) => isMarked));
   for (const client of [...workers, producer]) client.drop();
   return { pauseMs, marked: deliveries().filter(({ isMarked }) => isMarked).length };
 }
