@@ -2,6 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { get as getHttp } from 'node:http';
 import type { IncomingMessage, RequestOptions } from 'node:http';
 import { get as getHttps } from 'node:https';
+import { Duplex } from 'node:stream';
 import { connect } from 'node:tls';
 
 import { createLocalJWKSet } from 'jose';
@@ -80,7 +81,9 @@ class KeysFetch {
     const proxy = findProxy(url, environment);
     if (proxy === null) return { ...(await connectionOptions(url, this.#settings, lookups)), agent: false };
     const tls = await tlsOptions(hostOfUrl(url), this.#settings.ca);
-    const socket = await openTunnel(proxy, url, this.#settings, lookups, this.#keep);
+    const tunnel = await openTunnel(proxy, url, this.#settings, lookups, this.#keep);
+    // Node.js 24 sends no request on a TCP socket with unread bytes, and a nearby issuer may have answered the TLS hello.
+    const socket = this.#keep(Duplex.from({ readable: tunnel, writable: tunnel }).on('error', () => {}));
     return { createConnection: () => this.#keep(connect({ ...tls, socket })), defaultPort: 443 };
   }
 
