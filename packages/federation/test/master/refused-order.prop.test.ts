@@ -74,7 +74,7 @@ t.test('the messages of a destination keep their order although the next broker 
     }
   });
   t.doesNotThrow(() =>
-    fc.assert(property, { numRuns: isShortRun ? 6 : 100, endOnFailure: true, includeErrorInReport: true }),
+    fc.assert(property, { numRuns: isShortRun ? 15 : 200, endOnFailure: true, includeErrorInReport: true }),
   );
   t.end();
 });
