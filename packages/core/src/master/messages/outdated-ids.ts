@@ -74,7 +74,8 @@ export class OutdatedIds {
  */
 function findExcess(counts: ReadonlyMap<string, number>, totalMax: number): ReadonlyMap<string, number> {
   const excess = new Map<string, number>();
-  let [room, hosts] = [totalMax, counts.size];
+  let room = totalMax;
+  let hosts = counts.size;
   for (const [host, count] of [...counts].sort(([, one], [, other]) => one - other)) {
     const kept = Math.min(count, Math.floor(room / hosts--));
     room -= kept;

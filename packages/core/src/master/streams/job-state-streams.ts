@@ -103,7 +103,8 @@ export class JobStateStreams {
     const { name, list } = queue;
     const policy = { ...options.policyOf(name), retainedMs: keptMs };
     const firstKept = findFirstNewer(state.messages.streams, queue, policy, now());
-    const [taken, overheadBytes] = [new Cost(), overheadBytesOf(name)];
+    const taken = new Cost();
+    const overheadBytes = overheadBytesOf(name);
     let through = 0;
     while (taken[resource] < amount && this.#found < foundAtOnceMax && list.findFrom(through + 1)) {
       if (list.position >= firstKept) break;

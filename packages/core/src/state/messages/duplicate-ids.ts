@@ -144,7 +144,8 @@ export class DuplicateIds {
     const counts = new Map<string, number>();
     for (const [host, ids] of this.#byHost) {
       if (ids.length === 0 || !this.#isOutdated(ids.oldestTimestampMs, atMs)) continue;
-      let [outdated, end] = [1, ids.length];
+      let outdated = 1;
+      let end = ids.length;
       while (outdated < end) {
         const middle = Math.floor((outdated + end) / 2);
         if (this.#isOutdated(ids.timestampAt(middle), atMs)) outdated = middle + 1;
