@@ -115,9 +115,15 @@ class LocalCluster {
     await this.#cluster.shows(/a ended with exit code/);
   }
 
+  /** Restarts the node that is down, and waits until all nodes accept clients. */
   async revive(): Promise<void> {
     this.#cluster.type('r');
-    await this.#cluster.shows(/[abc] was restarted[^]*is a slave/);
+    await this.#cluster.shows(/[abc] was restarted/);
+    for (const port of [8161, 8162, 8163]) {
+      await until(`the node with the admin port ${port} to be ready`, async () =>
+        (await this.#ask(port, 'GET', '/readyz')).startsWith('HTTP/1.1 200'),
+      );
+    }
   }
 
   async send(body: string, queue = 'orders'): Promise<void> {

@@ -54,7 +54,7 @@ t.test('the commands of docs/start/quickstart.md work', async (t) => {
   await third.run(producer);
   t.match(await second.shows(/^5$/m), /1\s+2\s+3\s+4\s+5/, 'the consumer gets messages from the next master');
   first.type('r');
-  await first.shows(/is a slave/);
+  await first.shows(/([abc]) was restarted[^]*\1 is a slave/);
   await third.run('kill -9 $(head -n 1 .lockstep/cluster/a/lock)');
   await first.shows(/a was ended by SIGKILL/);
   const status = await third.run('node packages/broker/bin/lockstep.js status');
