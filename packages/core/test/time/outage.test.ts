@@ -52,6 +52,29 @@ t.test('a duplicate is detected after an outage of three hours', async (t) => {
   t.equal(bench.broker.status.describeQueue(q).depth, 2, 'the id is forgotten later');
 });
 
+const secondTroubles: Readonly<Record<string, (clocks: ClockBench) => void>> = {
+  'a change of master': ({ bench }) => void bench.changeMaster(),
+  'a short restart': (clocks) => clocks.restart(5000),
+  'a second outage': (clocks) => clocks.restart(hour),
+};
+
+for (const [name, trouble] of Object.entries(secondTroubles)) {
+  t.test(`a duplicate is detected after an outage that ${name} follows`, async (t) => {
+    const clocks = new ClockBench();
+    const { bench } = clocks;
+    const message: UnsentRequest = send('p', q, 'm', { duplicateId: 'one' });
+    bench.do(message);
+    clocks.restart(3 * hour);
+    bench.pass(60_000);
+    trouble(clocks);
+    bench.do(message);
+    t.equal(bench.broker.status.describeQueue(q).depth, 1);
+    bench.pass(hour);
+    bench.do(message);
+    t.equal(bench.broker.status.describeQueue(q).depth, 2, 'the id is forgotten later');
+  });
+}
+
 t.test('a duplicate is detected after the clock was set back', async (t) => {
   const clocks = new ClockBench(30 * day);
   const { bench } = clocks;

@@ -1,5 +1,6 @@
 import type { LogPosition } from '@lockstep/kernel';
 import type { MastershipGap } from '../../time/broker-time.ts';
+import type { Cancel } from '../../time/timers.ts';
 import { Expiry } from '../queues/expiry.ts';
 import { JobCorrection } from '../jobs/job-correction.ts';
 import { OutdatedIds } from '../messages/outdated-ids.ts';
@@ -26,6 +27,8 @@ export class Timekeeping {
   #idleFromMs = 0;
   /** The log has yet to store the changed time. */
   #mustLogStart = false;
+  /** Cancels the timer that ends the longer window for duplicates. */
+  #cancelWindowEnd: Cancel | null = null;
 
   /** `gap`: the time between the previous mastership and this one. */
   constructor(context: MasterContext, { wentBackMs, outageMs }: MastershipGap) {
@@ -37,6 +40,7 @@ export class Timekeeping {
     this.#correction = new TimeCorrection(context, this.#jobs);
     this.#outdatedIds = new OutdatedIds(context, () => !this.isAdjusting);
     this.#outdatedIds.setTimer();
+    this.#inheritDuplicateWindow(outageMs);
     if (wentBackMs + outageMs > 0) this.#handleGap(wentBackMs + outageMs);
     if (wentBackMs > 0) this.#correction.start(this.#context.now() + wentBackMs, -wentBackMs);
   }
@@ -86,8 +90,25 @@ export class Timekeeping {
    */
   #handleGap(ms: number): void {
     this.#idleFromMs = this.#context.now();
-    this.#context.starts.extraAgeMs = ms;
-    this.#context.timers.after(this.#context.options.duplicateAgeMs, () => {
+    this.#extendDuplicateWindow(ms);
+  }
+
+  /**
+   * The master often changes again soon after an outage, while the other nodes return. If the previous master had
+   * extended the window for duplicates and could not end the extension, this master continues it.
+   */
+  #inheritDuplicateWindow(outageMs: number): void {
+    const { state, options, now } = this.#context;
+    const extensionMs = state.duplicateIds.limits.ageMs - options.duplicateAgeMs;
+    const inForceMs = now() - outageMs - state.mastershipStart.wallMs;
+    if (extensionMs > 0 && inForceMs < options.duplicateAgeMs) this.#extendDuplicateWindow(extensionMs);
+  }
+
+  /** For the next `duplicates.age`, ids count as used although they are this much older. */
+  #extendDuplicateWindow(ms: number): void {
+    this.#context.starts.extraAgeMs += ms;
+    this.#cancelWindowEnd?.();
+    this.#cancelWindowEnd = this.#context.timers.after(this.#context.options.duplicateAgeMs, () => {
       this.#context.starts.extraAgeMs = 0;
       this.#mustLogStart = true;
       this.#context.turns.add(this);
