@@ -75,16 +75,30 @@ const requestingNames = new HeaderNameSet([
   'x-queue-type',
 ]);
 
+/** The result of `scanSendHeaders` for a SEND that asks for more than persistence and a duplicate id. */
+export class FurtherHeaders {
+  /**
+   * - `key`: the only further headers are those of a key or a handle.
+   * - `stream`: the only further header is `x-queue-type:stream`.
+   * - `any`: the frame may have any header. The scan has stopped, and `readSendAttributes` must parse the frame.
+   */
+  readonly kind: 'key' | 'stream' | 'any';
+  /** The persistence and the duplicate id; null: the frame has neither, or the kind is `any`. */
+  readonly attributes: MessageAttributes | null;
+
+  constructor(kind: FurtherHeaders['kind'], attributes: MessageAttributes | null) {
+    this.kind = kind;
+    this.attributes = attributes;
+  }
+}
+
+const anyHeaders = new FurtherHeaders('any', null);
+
 /**
- * The attributes that a SEND requests, or the reason to refuse it. Needs only one pass over the bytes if it asks
- * for no more than persistence and a duplicate id. `declare` is called if the frame may declare a stream or have queue arguments.
- * Otherwise `noteKey` is called if it has a key or a handle, which the result leaves out.
+ * Most SENDs ask for no more than persistence and a duplicate id. For such a frame, this returns the attributes after
+ * one pass over its bytes; null: it asks for neither. For any other frame, it says what remains to be read.
  */
-export function readSendHeaders(
-  frame: Frame,
-  declare: (frame: Frame, hasArguments: boolean) => FrameError | null,
-  noteKey: (frame: Frame) => FrameError | null,
-): MessageAttributes | null | FrameError {
+export function scanSendHeaders(frame: Frame): MessageAttributes | null | FurtherHeaders {
   const { bytes, base, lines, hasBackslash, isAscii } = frame.head;
   let hasRequests = hasBackslash;
   let declares = false;
@@ -104,11 +118,11 @@ export function readSendHeaders(
       else hasRequests = !isOrdinaryType(bytes, start, length);
     }
   }
-  if (hasRequests || (hasKey && declares)) return declare(frame, true) ?? readSendAttributes(frame);
-  const keyFault = hasKey ? noteKey(frame) : null;
-  if (keyFault !== null) return keyFault;
+  if (hasRequests || (hasKey && declares)) return anyHeaders;
   const id = hasId ? frame.header('duplicate-id') : undefined;
-  return (declares ? declare(frame, false) : null) ?? (id ? withDuplicateId(attributes, id) : attributes);
+  if (id) attributes = withDuplicateId(attributes, id);
+  if (hasKey) return new FurtherHeaders('key', attributes);
+  return declares ? new FurtherHeaders('stream', attributes) : attributes;
 }
 
 function isOrdinaryType(bytes: Buffer, start: number, length: number): boolean {

@@ -11,7 +11,7 @@ import { completeNamedSchedule } from '../jobs/named-schedule.ts';
 import { mayHaveKey, planKey, planKeyRequest, readKey, withKey } from '../keys/send-key.ts';
 import { toSendDestination } from '../names/destination.ts';
 import { unresolvedTemporaryNames } from '../names/temporary-destinations.ts';
-import { NOT_STORED, NOT_STORED_WITH_ATTRIBUTES, readSendHeaders } from './attributes.ts';
+import { FurtherHeaders, NOT_STORED, NOT_STORED_WITH_ATTRIBUTES, readSendAttributes, scanSendHeaders } from './attributes.ts';
 import { findBrokerRequest, isRequested } from './broker-requests.ts';
 import { refuseAnonymousDuplicateKey } from './duplicate-id.ts';
 import { resolveOwnReplyTo } from './reply-to.ts';
@@ -19,7 +19,7 @@ import { planDeclarations, planSend } from './send-plan.ts';
 import { resolveSendDestinations, SendTarget } from './send-target.ts';
 import { forgedSender, withOriginalSender, withSender } from './sender.ts';
 
-import type { NewMessage, StreamLimits } from '@lockstep/core';
+import type { MessageAttributes, NewMessage, StreamLimits } from '@lockstep/core';
 
 import type { Frame } from '../../codec/index.ts';
 import type { SendPlan } from '../../plan.ts';
@@ -35,6 +35,15 @@ const EXPIRY_BYTES = 4096;
 
 const REPLY_TO = new HeaderSearch('reply-to');
 const unlimitedStream: StreamLimits = { ageMs: 0, bytesMax: 0 };
+
+/** What a SEND with `FurtherHeaders` asks for. */
+interface SendOptions {
+  readonly attributes: MessageAttributes | null;
+  /** The stream and the expiries that the frame declares; null: it declares nothing. */
+  readonly declared: DeclarationPlan | null;
+  /** The frame may have a key, a handle or a named schedule, which `#submitWithKey` then reads. */
+  readonly mayHaveKey: boolean;
+}
 
 /**
  * Handles SEND (STOMP 1.2, SEND) in three steps. Each can refuse the frame, and then no message is sent.
@@ -53,13 +62,6 @@ export class SendHandler {
   readonly #parts: RequestParts;
   /** The target of the latest message, because producers usually repeat it. Null: there was none. */
   #target: SendTarget | null = null;
-  /**
-   * What the current frame declares; null: nothing. It is the second result of `#readMessage`, and is passed here so that
-   * an ordinary SEND allocates no pair.
-   */
-  #declared: DeclarationPlan | null = null;
-  /** Its third result: the current frame may have a key or a handle. */
-  #mayHaveKey = false;
 
   constructor(context: SessionContext, subscribing: SubscribeHandler, statistics: StatisticsHandler | null) {
     this.#context = context;
@@ -91,15 +93,49 @@ export class SendHandler {
     }
 
     // 2. Check.
-    this.#mayHaveKey = false;
-    const message = this.#readMessage(frame, target);
-    const declared = this.#declared;
-    this.#declared = null;
+    const refused = target.isJobCommand ? refuseJobCommand(frame, target.plan.destination) : null;
+    if (refused !== null) return refused;
+    const scanned = scanSendHeaders(frame);
+    if (scanned !== null && scanned instanceof FurtherHeaders) return this.#sendWithOptions(frame, target, scanned);
+    const message = this.#readMessage(frame, target, scanned);
     if (message instanceof FrameError) return message;
 
     // 3. Submit.
-    if (this.#mayHaveKey) return this.#submitWithKey(frame, target, message, declared);
-    return this.#submit(frame, target, message, declared);
+    return this.#submit(frame, target, message, null);
+  }
+
+  /** Completes steps 2 and 3 for a frame that asks for more than persistence and a duplicate id. */
+  #sendWithOptions(frame: Frame, target: SendTarget, headers: FurtherHeaders): FrameError | null {
+    const options = this.#readOptions(frame, target.plan.destination, headers);
+    if (options instanceof FrameError) return options;
+    const message = this.#readMessage(frame, target, options.attributes);
+    if (message instanceof FrameError) return message;
+    if (options.mayHaveKey) return this.#submitWithKey(frame, target, message, options.declared);
+    return this.#submit(frame, target, message, options.declared);
+  }
+
+  #readOptions(frame: Frame, destination: string, headers: FurtherHeaders): SendOptions | FrameError {
+    const context = this.#context;
+    if (headers.kind === 'key') {
+      const refusal = refuseKeyHeaders(frame, destination, context.broker);
+      return refusal ?? { attributes: headers.attributes, declared: null, mayHaveKey: true };
+    }
+
+    // RabbitMQ's clients can declare a queue with each SEND.
+    const stream = headers.kind === 'stream' ? unlimitedStream : readStreamDeclaration(frame);
+    if (stream instanceof FrameError) return stream;
+    const declared = planDeclarations(frame, destination, stream, context);
+    const denial = context.check('SEND', declared.lines);
+    if (denial !== null) return denial;
+    if (headers.kind === 'stream') return { attributes: headers.attributes, declared, mayHaveKey: false };
+
+    const hasKeyHeaders = mayHaveKey(frame);
+    const refusal = refuseSendHeaders(frame, destination, stream !== null, context.broker, hasKeyHeaders);
+    if (refusal !== null) return refusal;
+    const attributes = readSendAttributes(frame);
+    if (attributes instanceof FrameError) return attributes;
+    // The digest of a named schedule includes the key, so the two are completed together.
+    return { attributes, declared, mayHaveKey: hasKeyHeaders || attributes?.schedule?.named !== undefined };
   }
 
   /** Completes step 2 for the headers of keys, handles and named schedules. Their permissions differ from frame to frame. */
@@ -164,12 +200,7 @@ export class SendHandler {
   }
 
   /** Reads the message of a SEND, as views of the frame's bytes, or returns the reason to refuse it. */
-  #readMessage(frame: Frame, target: SendTarget): NewMessage | FrameError {
-    const { plan } = target;
-    const refused = target.isJobCommand ? refuseJobCommand(frame, plan.destination) : null;
-    if (refused !== null) return refused;
-    const attributes = readSendHeaders(frame, this.#declareQueue, this.#noteKey);
-    if (attributes !== null && attributes instanceof FrameError) return attributes;
+  #readMessage(frame: Frame, target: SendTarget, attributes: MessageAttributes | null): NewMessage | FrameError {
     let headerBlock = stripHeaders(frame, attributes === null ? NOT_STORED : NOT_STORED_WITH_ATTRIBUTES);
     const { access } = this.#context;
     if (this.#context.restricted !== null && access.user === null) {
@@ -188,36 +219,15 @@ export class SendHandler {
       if (name instanceof FrameError) return name;
       headerBlock = REPLY_TO.replaceIn(headerBlock, frame.version, name);
     }
-    if (plan.isWithheld) headerBlock = markWithheld(headerBlock);
+    if (target.plan.isWithheld) headerBlock = markWithheld(headerBlock);
     const message = {
       envelope: envelopeOfSend(frame, target.hasDeclaredAddress),
       headerBlock,
       body: frame.body,
       attributes,
     };
-    // Its digest includes the key.
-    if (attributes?.schedule?.named !== undefined) this.#mayHaveKey = true;
     return this.#context.restricted === null ? message : withSender(message, frame, access.user);
   }
-
-  /** `readSendHeaders` calls this for a frame with a key or a handle that declares nothing. */
-  readonly #noteKey = (frame: Frame): FrameError | null => {
-    this.#mayHaveKey = true;
-    return refuseKeyHeaders(frame, this.#target!.plan.destination, this.#context.broker);
-  };
-
-  /** RabbitMQ's clients can declare a queue with each SEND. `readSendHeaders` calls this for such a frame. */
-  readonly #declareQueue = (frame: Frame, hasArguments: boolean): FrameError | null => {
-    const stream = hasArguments ? readStreamDeclaration(frame) : unlimitedStream;
-    if (stream instanceof FrameError) return stream;
-    const context = this.#context;
-    const { destination } = this.#target!.plan;
-    this.#declared = planDeclarations(frame, destination, stream, context);
-    const fault = context.check('SEND', this.#declared.lines);
-    if (fault !== null || !hasArguments) return fault;
-    this.#mayHaveKey = mayHaveKey(frame);
-    return refuseSendHeaders(frame, destination, stream !== null, context.broker, this.#mayHaveKey);
-  };
 
   #submit(
     frame: Frame,
