@@ -72,13 +72,13 @@ export class DelayCancellations {
   /** Returns true once the request is answered or void. */
   #advance(cancellation: Cancellation, completed: number, effects: BrokerEffect[]): boolean {
     const { session, request, epoch, number, search, published } = cancellation;
-    if (session.isRefused) {
+    if (session.acceptance === 'refused') {
       session.reply(request.token, predecessorRefused(), effects);
       return true;
     }
     // The sessions of a void sequence are abandoned.
     if (epoch !== this.#sequence.epoch) return true;
-    if (search === null || number > completed || session.isRefusalPending) return false;
+    if (search === null || number > completed || session.acceptance === 'refusalWaits') return false;
     const { turnBudget } = this.#context;
     const groups: PendingSettlements[] = [];
     let isOver = false;

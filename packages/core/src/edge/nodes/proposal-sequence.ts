@@ -288,7 +288,7 @@ export class ProposalSequence {
     }
     for (const session of sessions) {
       if (session === null) continue;
-      if (session.hasGap) outbox.send({ type: 'refusedSession', session: session.key });
+      if (session.continuity === 'gap') outbox.send({ type: 'refusedSession', session: session.key });
       if (session.lastReceipted >= from && hasFeature(options, 'receiptedSends'))
         outbox.send({ type: 'receipted', session: session.key, number: session.lastReceipted });
     }

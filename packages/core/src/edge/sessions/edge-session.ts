@@ -12,9 +12,11 @@ import type { NewMessage, Refusal, Request } from '../../model/requests.ts';
 import type { KeyQuestion } from '../keys/key-questions.ts';
 import type { SessionKey } from '../../protocol/messages.ts';
 import { independentKeyBase } from '../../protocol/refused-sessions.ts';
+import { clearOrder } from './session-states.ts';
+import type { Acceptance, Continuity, GateState, TopicOrder } from './session-states.ts';
 
 export type SessionSubscribeRequest = Extract<Request, { type: 'subscribe' }>;
-/** The part of that request that says what the subscription reads. */
+/** The part of a `subscribe` request that says what the subscription reads. */
 export type SubscribedSource = Pick<SessionSubscribeRequest, 'destination' | 'attributes' | 'options' | 'stream'>;
 
 type Reply = Extract<BrokerEffect, { type: 'reply' }>;
@@ -55,21 +57,12 @@ interface EarlySend {
   readonly canWait: boolean;
 }
 
-/**
- * The topic messages of a session that wait outside the log, because the log had no reason to store them. The state says
- * who could have asked for them since:
- *
- * - `local`: only this broker, and `storedTopicsVersion` has then changed.
- * - `linked`: also a linked broker. The node assumes that one has, whatever the version.
- */
-type UnloggedTopics = 'local' | 'linked';
-
-/** A number is the token of a request that is answered when this node applies its command. */
+/** A plain number stands for a logged request, and is its token. It is answered when this node applies its command. */
 type PendingRequest = number | EarlySend | UnloggedStep;
 
 /**
- * A session on this node, with the ledger of its requests in flight. Those that go through the log complete in their
- * order, and each unlogged step runs when it has become the first.
+ * A session on this node, with the list of its requests in flight. Logged requests complete in the order of this list,
+ * and an unlogged step runs when it has become the first entry. `session-states.ts` has the diagrams of the states.
  */
 export class EdgeSession {
   readonly id: SessionId;
@@ -79,16 +72,14 @@ export class EdgeSession {
   client = '';
   /** True after `endSession` or after the broker has closed the session, which then gets no more replies. */
   hasEnded = false;
-  /** A refusal has no effect on its later requests, so `isRefused` and `isRefusalPending` stay false. */
+  /** The client has asked that a refusal leaves its later requests alone. */
   readonly isIndependent: boolean;
-  /** The token of its last `subscribe` request, until that is answered. */
+  /** The outcome of the session's last `subscribe` request, or the request's token while it has no answer. */
   lastSubscribe: number | 'accepted' | 'refused' = 'accepted';
-  /** True once one of the session's messages or transactions was refused in its turn. */
-  isRefused = false;
-  /** True if a refusal waits until all earlier requests are complete. */
-  isRefusalPending = false;
-  /** True once a topic message was refused, or a snapshot has skipped a request. No later message may follow. */
-  hasGap = false;
+  #acceptance: Acceptance = 'accepting';
+  continuity: Continuity = 'complete';
+  topicOrder: TopicOrder = clearOrder;
+  gate: GateState = 'open';
   /** Names the session's temporary queues; empty: it has none. Set by `setOwner`. */
   owner = '';
   /** See `ownerEntry`. */
@@ -99,21 +90,13 @@ export class EdgeSession {
   declared: Map<string, Declaration<'exclusive' | 'auto-delete'>> | null = null;
   /** True if this turn's `SettlementBatch` includes requests of this session. */
   hasBatchedSettlements = false;
-  /** Number of its last message in the node's series of topic messages; 0: none. */
+  /** Number of the session's last message in the node's series of topic messages; 0: none. */
   lastPublished = 0;
-  /** Number in the node's sequence of its last SEND that was answered before the log had it; 0: none. */
+  /** Number in the node's sequence of the session's last `EarlySend` that got its RECEIPT early; 0: none. */
   lastReceipted = 0;
-  /** The refusal of messages behind its first refused one, with the cause; null: the node knows none yet. */
+  /** The refusal for all messages that follow a refused message. It names the cause; null: no cause is known yet. */
   #behindRefusal: Refusal | null = null;
-  /** Set when a topic message starts to wait outside the log. Null again once all requests are complete. */
-  unloggedTopics: UnloggedTopics | null = null;
-  /** While `unloggedTopics` is `local`: the `storedTopicsVersion` when the first of these messages started to wait. */
-  unloggedAtVersion = 0;
-  /** Requests that are handled only when all earlier ones are complete, in order. Usually null: there are none. */
-  held: Request[] | null = null;
-  /** True while the `RequestGate` holds its requests. */
-  isGated = false;
-  /** Sees each reply first; false: it is not for the session. */
+  /** Lets the `RequestGate` see each reply first. If it returns false, the client does not get the reply. */
   onReply: ((token: number, refusal: Refusal | null) => boolean) | null = null;
   readonly #requests = new Fifo<PendingRequest>();
   /** This many of the first requests are early SENDs that the master has accepted. */
@@ -128,13 +111,27 @@ export class EdgeSession {
     this.isIndependent = isIndependent;
   }
 
+  get acceptance(): Acceptance {
+    return this.#acceptance;
+  }
+
+  /** This node has refused a request, whose answer must wait until the earlier requests are complete. */
+  expectRefusal(): void {
+    if (!this.isIndependent && this.#acceptance === 'accepting') this.#acceptance = 'refusalWaits';
+  }
+
+  /** A refused request gets its answer now. */
+  markRefused(): void {
+    if (!this.isIndependent) this.#acceptance = 'refused';
+  }
+
   get hasNoPendingRequests(): boolean {
     return this.#requests.size === 0;
   }
 
   /**
-   * Whether the step is due: all earlier requests are complete. An exclusive queue is declared right after its owner,
-   * before the session sends a request whose reply goes to that queue.
+   * Whether the step is due, because all earlier requests are complete. A SUBSCRIBE that declares a queue does not wait
+   * for the registration of the queue's owner: the client's next SEND may already name that queue for a reply.
    */
   mayRun(step: UnloggedStep): boolean {
     if (this.hasNoPendingRequests) return true;
@@ -167,7 +164,7 @@ export class EdgeSession {
     this.#requests.push(token);
   }
 
-  /** Like `addLogged`, for a SEND that `answerAccepted` may answer, unless a step waits before it. */
+  /** Adds an `EarlySend`. Behind a waiting step, it becomes an ordinary logged request. */
   addEarly(token: number, number: number, canWait: boolean): void {
     this.#requests.push(this.#waitingSteps > 0 ? token : { type: 'early', token, number, canWait });
   }
@@ -178,9 +175,25 @@ export class EdgeSession {
     this.#waitingBytes += stepBytes(step);
   }
 
-  /** Adds a copy of the request to `held`. */
+  /** Keeps a copy of the request until all requests in flight are complete. */
   hold(request: Request): void {
-    (this.held ??= []).push(copyRequest(request));
+    if (this.topicOrder.state === 'holding') this.topicOrder.requests.push(copyRequest(request));
+    else this.topicOrder = { state: 'holding', requests: [copyRequest(request)] };
+  }
+
+  /** Returns to the state `clear`, and returns the held requests. */
+  takeHeld(): readonly Request[] {
+    const order = this.topicOrder;
+    this.topicOrder = clearOrder;
+    return order.state === 'holding' ? order.requests : [];
+  }
+
+  /** Marks the session as ended. Of the held requests, only the messages still take effect. */
+  end(): void {
+    this.hasEnded = true;
+    if (this.topicOrder.state !== 'holding') return;
+    const requests = this.topicOrder.requests.filter(({ type }) => type === 'send' || type === 'commit');
+    this.topicOrder = { state: 'holding', requests };
   }
 
   /** Removes the first request, which the log has completed. Returns its token; null: it has its reply already. */
@@ -202,8 +215,9 @@ export class EdgeSession {
     return first;
   }
 
+  /** Forgets the held requests and the waiting steps, which then never take effect. */
   dropSteps(): void {
-    this.held = null;
+    this.topicOrder = clearOrder;
     if (this.#waitingSteps === 0) return;
     for (let left = this.#requests.size; left > 0; left--) {
       const request = this.#requests.shift()!;
@@ -214,7 +228,7 @@ export class EdgeSession {
 
   /** Answers the early SENDs up to that number of the sequence, as far as no other request is before them. */
   answerAccepted(number: number, effects: BrokerEffect[]): void {
-    for (; !this.isRefused && this.#accepted < this.#requests.size; this.#accepted++) {
+    for (; this.#acceptance !== 'refused' && this.#accepted < this.#requests.size; this.#accepted++) {
       const next = this.#requests.at(this.#accepted);
       if (typeof next !== 'object' || next.type !== 'early' || next.number > number) return;
       if (next.canWait) continue;
@@ -237,10 +251,10 @@ export class EdgeSession {
     effects.push(details === undefined ? reply : { ...reply, ...details });
   }
 
-  /** The first refused message may have no reply of its own, so the refusals of later ones name its cause. */
+  /** A refused SEND without a receipt may get no ERROR of its own, so the refusals of later messages repeat its cause. */
   #explain(refusal: Refusal): Refusal {
     if (refusal.code !== 'behind-refused') {
-      if (this.isRefused || this.hasGap) this.#behindRefusal ??= predecessorRefused(refusal);
+      if (this.#acceptance === 'refused' || this.continuity === 'gap') this.#behindRefusal ??= predecessorRefused(refusal);
       return refusal;
     }
     if (refusal.message !== predecessorRefused().message) this.#behindRefusal ??= refusal;

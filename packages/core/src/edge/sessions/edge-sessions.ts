@@ -18,6 +18,7 @@ import { RequestGate } from './request-gate.ts';
 import { RequestLimits } from '../limits/request-limits.ts';
 import { isStoredTopic, needsNoDisk, splitSends, storedTopicsVersion } from './send-routing.ts';
 import type { Sent, TopicPublication } from './send-routing.ts';
+import { clearOrder, linkedOrder } from './session-states.ts';
 import { SessionSubscriptions } from './session-subscriptions.ts';
 import type { SessionSubscription } from './session-subscriptions.ts';
 import type { TopicSubscription } from '../topics/topic-subscription.ts';
@@ -37,8 +38,9 @@ const closedMax = 1000;
  *
  * ## The order
  *
- * A client sends requests without waiting for answers. Its messages must reach each destination in that order, and no
- * message may take effect behind a refused request, unless the session `isIndependent`. ACK and NACK still do. A request takes one of two ways:
+ * A client sends requests without waiting for answers. Its messages must reach each destination in that order. If a
+ * request is refused, no later message may take effect, unless the session `isIndependent`. A later ACK or NACK always
+ * takes effect. A request takes one of two ways:
  *
  * - A *logged* request, such as a SEND to a queue, an ACK or a COMMIT, is proposed at once. The log keeps the order of
  *   these, and `completeNumbers` reports their outcomes in that order.
@@ -68,6 +70,8 @@ const closedMax = 1000;
  *
  * Before all this, `RequestGate` keeps a session's requests back while the master needs several steps for one of them,
  * such as the declaration of a stream.
+ *
+ * `session-states.ts` names the states through which a session passes, with a diagram for each rule.
  */
 export class EdgeSessions {
   readonly #parts: EdgeParts;
@@ -104,13 +108,13 @@ export class EdgeSessions {
     if (request.type === 'drain') return this.#subscriptions.drain(session, request);
     // The frequent requests never close the gate, so they skip it while it is open.
     const isPlainSend = request.type === 'send' && !request.stream && !request.message.attributes?.schedule;
-    if (!session.isGated && (isPlainSend || request.type === 'settle')) this.#handle(session, request, effects);
+    if (session.gate === 'open' && (isPlainSend || request.type === 'settle')) this.#handle(session, request, effects);
     else this.gate.pass(session, request, effects);
   }
 
   /** Handles a request that has passed the gate, or that is no longer held. */
   #handle(session: EdgeSession, request: Request, effects: BrokerEffect[]): void {
-    if (session.unloggedTopics !== null && this.#mustHold(session, request)) {
+    if (session.topicOrder !== clearOrder && this.#mustHold(session, request)) {
       session.hold(request);
       this.#expedite(session);
     } else if (request.type === 'send') this.#send(session, request, effects);
@@ -123,14 +127,14 @@ export class EdgeSessions {
   }
 
   /**
-   * True if the request would take a topic message into the log, while earlier ones for the same subscriber may wait
-   * outside. It would overtake them, so it and all later requests wait until they are published.
+   * Topic messages of the session wait outside the log. If the request took another topic message into the log now, a
+   * subscriber could get that message before the waiting ones. Returns true in this case, and for all later requests.
    */
   #mustHold(session: EdgeSession, request: Request): boolean {
-    if (session.held !== null) return request.type !== 'endSession' && request.type !== 'confirmClient';
-    const { state } = this.#parts;
-    // Nobody has asked for the waiting messages since, so the log will not store them.
-    if (session.unloggedTopics === 'local' && session.unloggedAtVersion === storedTopicsVersion(state)) return false;
+    const order = session.topicOrder;
+    if (order.state === 'holding') return request.type !== 'endSession' && request.type !== 'confirmClient';
+    // No storing subscription has begun while the messages waited, so the log will not store them.
+    if (order.state === 'local' && order.version === storedTopicsVersion(this.#parts.state)) return false;
     if (request.type === 'send' && !isComposite(request.destination))
       return this.#mustFollowThroughLog(session, request);
     const sends = request.type === 'commit' ? request.sends : request.type === 'send' ? [request] : [];
@@ -185,7 +189,10 @@ export class EdgeSessions {
     if (session !== undefined) this.#subscriptions.recheckAccess(session);
   }
 
-  /** Completes all numbers up to `through`. `refusal` null: they took effect. `parts` belong to a transaction, and `key` to a SEND. */
+  /**
+   * Completes the node's proposals up to the number `through`. `refusal` null: they took effect. `parts` are the results
+   * of a transaction, and `key` is the result of a SEND with a key.
+   */
   completeNumbers(
     through: number,
     refusal: Refusal | null,
@@ -207,7 +214,7 @@ export class EdgeSessions {
     }
   }
 
-  /** Completes all numbers up to `through` whose outcome is unknown. The sessions that asked are abandoned. */
+  /** A snapshot hides the outcome of the node's proposals up to the number `through`. Abandons their sessions. */
   abandonSkipped(through: number, effects: BrokerEffect[]): void {
     const asked: EdgeSession[] = [];
     for (let proposal = this.#sequence.take(through); proposal !== null; proposal = this.#sequence.take(through)) {
@@ -216,7 +223,7 @@ export class EdgeSessions {
       else if (proposal.session !== null) asked.push(proposal.session);
     }
     for (const session of asked) {
-      session.hasGap = true;
+      session.continuity = 'gap';
       session.dropSteps();
       session.takeLogged();
       this.abandon(session, 'this node has skipped the outcome of a request with a snapshot', effects);
@@ -285,12 +292,12 @@ export class EdgeSessions {
     for (let next = publications.take(number); next !== null; next = publications.take(number)) {
       const { session, token, isCommitted } = next.request;
       const isRefused = refusal !== null && next.number === number;
-      // The rest of its request takes effect, so neither a RECEIPT nor a refusal would be true.
+      // If the rest of the message's request takes effect, neither a RECEIPT nor a refusal would be true.
       const isPartial = isCommitted || (token === null && session.isIndependent);
-      if (isRefused && (isPartial || !session.isIndependent)) session.hasGap = true;
+      if (isRefused && (isPartial || !session.isIndependent)) session.continuity = 'gap';
       if (isRefused && isPartial)
         this.abandon(session, `its transaction is committed without a topic message: ${refusal.message}`, effects);
-      if (isRefused && token !== null) session.isRefused = !session.isIndependent;
+      if (isRefused && token !== null) session.markRefused();
       session.reply(token, isRefused ? refusal : null, effects);
     }
   }
@@ -320,15 +327,14 @@ export class EdgeSessions {
   }
 
   /**
-   * True for a topic message that the log will store, if durable requests of the session are in flight. It follows them
-   * through the log at once: if it waited here for its turn, messages that the session later sends in a transaction
-   * would overtake it.
+   * True if the log will store this topic message, and earlier requests of the session are in flight. The message is
+   * then proposed at once. If it waited here for its turn, the session's later transactions would overtake it.
    */
   #mustFollowThroughLog(session: EdgeSession, { destination, message }: Sent): boolean {
     const { state } = this.#parts;
     if (session.hasNoPendingRequests || !isStoredTopic(this.#parts, destination, message)) return false;
-    // Among messages that wait for other brokers anyway, it waits too, unless a queue here needs it in order.
-    return session.unloggedTopics !== 'linked' || state.declarations.matching(destination).size > 0;
+    // If earlier topic messages wait on a broker with links, this message waits behind them, unless a local queue stores it.
+    return session.topicOrder !== linkedOrder || state.declarations.matching(destination).size > 0;
   }
 
   /** Records topic messages that wait outside the log for earlier requests of their session. */
@@ -338,10 +344,9 @@ export class EdgeSessions {
       if (part !== null) continue;
       if (state.links.hasLinked) {
         // Another broker may ask for the topic while the message waits.
-        session.unloggedTopics = 'linked';
-      } else if (session.unloggedTopics === null) {
-        session.unloggedTopics = 'local';
-        session.unloggedAtVersion = storedTopicsVersion(state);
+        session.topicOrder = linkedOrder;
+      } else if (session.topicOrder === clearOrder) {
+        session.topicOrder = { state: 'local', version: storedTopicsVersion(state) };
       }
     }
   }
@@ -365,7 +370,7 @@ export class EdgeSessions {
     this.#carryOut(session, token, sends, held, effects);
   }
 
-  /** Carries out all requests in one step, as far as they go through the log. */
+  /** Carries out the messages and settlements of a COMMIT or a composite SEND. Those for the log take effect together. */
   #carryOut(
     session: EdgeSession,
     token: number,
@@ -403,14 +408,14 @@ export class EdgeSessions {
   }
 
   /** Refuses everything while no sequence is open, and every request after a refused one of the same session. */
-  #refusalInAdvance({ isRefused, isRefusalPending }: EdgeSession, destination: string): Refusal | null {
-    if (isRefused || isRefusalPending) return predecessorRefused();
+  #refusalInAdvance(session: EdgeSession, destination: string): Refusal | null {
+    if (session.acceptance !== 'accepting') return predecessorRefused();
     return this.#sequence.epoch === 0 ? overloaded(destination) : null;
   }
 
-  /** Refuses the request in its turn, and at once all later messages that depend on it. */
+  /** Answers with the refusal when the request's turn comes. Later messages of the session are refused from now on. */
   #refuse(session: EdgeSession, token: number, refusal: Refusal, effects: BrokerEffect[]): void {
-    session.isRefusalPending = !session.isIndependent;
+    session.expectRefusal();
     this.#runInTurn(session, { type: 'reply', token, refusal }, effects);
   }
 
@@ -437,7 +442,7 @@ export class EdgeSessions {
     this.#expedite(session);
   }
 
-  /** Has settlements that can wait written at once, because the session waits for their result now. */
+  /** Settlements without a receipt wait for the next disk write. The session now waits for them, so this ends their wait. */
   #expedite(session: EdgeSession): void {
     if (session.hasBatchedSettlements) this.#parts.settlements.expedite();
     else this.#sequence.expedite();
@@ -447,11 +452,11 @@ export class EdgeSessions {
     const { token } = step;
     switch (step.type) {
       case 'reply':
-        if (step.refusal !== null) session.isRefused = !session.isIndependent;
+        if (step.refusal !== null) session.markRefused();
         session.reply(token, step.refusal, effects);
         return;
       case 'publish':
-        if (session.isRefused) session.reply(token, predecessorRefused(), effects);
+        if (session.acceptance === 'refused') session.reply(token, predecessorRefused(), effects);
         else if (step.sends.length === 0) session.reply(token, null, effects);
         else this.#publish(step.sends, session, token, false);
         return;
@@ -493,8 +498,7 @@ export class EdgeSessions {
 
   /** Returns the session's unacknowledged messages. Messages that it sent still take effect in their turn. */
   #endSession(session: EdgeSession, how: 'clean' | 'lost'): void {
-    session.hasEnded = true;
-    session.held &&= session.held.filter(({ type }) => type === 'send' || type === 'commit');
+    session.end();
     this.#sessions.delete(session.id);
     this.#parts.advisories.endSession(session.id);
     this.#subscriptions.end(session, how);
@@ -521,24 +525,21 @@ export class EdgeSessions {
     key?: KeyResult,
   ): void {
     const token = session.takeLogged();
-    if (refusal !== null) session.isRefused = !session.isIndependent;
+    if (refusal !== null) session.markRefused();
     // The RECEIPT of a transaction also covers its topic messages.
-    if (topicSends !== null && topicSends.length > 0 && !(session.hasGap && session.hasEnded))
+    if (topicSends !== null && topicSends.length > 0 && !(session.continuity === 'gap' && session.hasEnded))
       this.#publish(topicSends, session, token, true);
     else session.reply(token, refusal, effects, key && { key });
     if (this.#sequence.accepted !== 0) session.answerAccepted(this.#sequence.accepted, effects);
     for (let step = session.takeDueStep(); step !== null; step = session.takeDueStep())
       this.#runStep(session, step, effects);
     if (session.lastPublished !== 0) this.#sequence.publications.markAwaited(session);
-    if (session.unloggedTopics !== null && session.hasNoPendingRequests) this.#handleHeld(session, effects);
+    if (session.topicOrder !== clearOrder && session.hasNoPendingRequests) this.#handleHeld(session, effects);
   }
 
   /** No topic message waits outside the log any more. A request that is handled here can hold the later ones again. */
   #handleHeld(session: EdgeSession, effects: BrokerEffect[]): void {
-    const { held } = session;
-    session.unloggedTopics = null;
-    session.held = null;
-    for (const request of held ?? []) this.#handle(session, request, effects);
+    for (const request of session.takeHeld()) this.#handle(session, request, effects);
   }
 
   #completeSettlements(

@@ -22,7 +22,7 @@ import type { EdgeSession } from './edge-session.ts';
 
 /** Number of the subscriptions that declare a stream. */
 const declaringSubscription = -1;
-/** Token of their request. Sessions number theirs from 1. */
+/** Token of the request that declares a stream. The tokens of clients' requests start at 1. */
 const declaringToken = -2;
 
 export interface GatedSessions {
@@ -34,24 +34,35 @@ export interface GatedSessions {
 }
 
 interface Gate {
-  /** The requests at whose replies the gate opens. */
+  /** The awaited requests. The gate opens when all of them are answered. */
   readonly tokens: Set<number>;
-  /** Those of them whose replies also wait until this node has caught up. */
+  /** The awaited requests that change where a SEND goes. Their replies wait until this node has applied the change. */
   readonly rerouting: Set<number>;
-  /** The kind of these requests if `isOvertakable` has closed the gate. The master keeps the order within one kind. */
+  /** The type of the awaited requests, if further requests of this type may pass: the master keeps their order. */
   changing: Request['type'] | null;
   /** The request that has closed the gate without being passed on. */
   first: Request | null;
-  /** The expiry for which it waits. */
+  /** Set while the gate waits for the master to accept an `x-expires`. */
   expiry: { readonly isInTransaction: boolean; refusal: Refusal | null } | null;
   readonly held: Fifo<Request>;
 }
 
 /**
- * Makes a session's requests take effect in their order where the master needs several steps for one of them: it holds
- * back the later ones while the session creates or deletes a durable subscription, declares a queue or a stream,
- * starts to read or browse, or leaves a queue of `AliasForwarder`. A request with a `recheck` waits here until the node has caught up, a SEND while its
- * `x-expires` could be refused, and the `x-expires` of a SUBSCRIBE until that is answered.
+ * The master needs several steps for some requests, so a later request of the same session could take effect first.
+ * The session's gate closes behind such a request, and holds the later requests until it is answered.
+ *
+ * For example, a client creates a durable subscription to `/topic/prices` and sends a price without waiting. The gate
+ * holds the SEND until the subscription is in the log, so the subscription gets the price.
+ *
+ * The gate closes behind a request that creates or deletes a durable subscription, declares a queue or a stream, starts
+ * to read a stream or to browse, or leaves a queue of `AliasForwarder`. Three kinds of requests wait at the gate
+ * themselves:
+ *
+ * | request                         | waits until                                                  |
+ * | ------------------------------- | ------------------------------------------------------------ |
+ * | one with a `recheck`            | this node has applied all that the master has committed      |
+ * | a SEND with `x-expires`         | the master has accepted the expiry, if memory is scarce      |
+ * | the `x-expires` of a SUBSCRIBE  | the SUBSCRIBE is answered                                    |
  */
 export class RequestGate {
   readonly #parts: EdgeParts;
@@ -59,7 +70,7 @@ export class RequestGate {
   readonly #gates = new WeakMap<EdgeSession, Gate>();
   /** The numbers of the subscriptions to queues whose messages the master moves on when their last consumer leaves. */
   readonly #ofAliases = new WeakMap<EdgeSession, Set<number>>();
-  /** With the refusal of the gate's `first` request. */
+  /** The sessions whose gates open at the next `flush`, each with the refusal for its waiting request, if there is one. */
   #opened: (readonly [EdgeSession, Refusal | null])[] = [];
 
   constructor(parts: EdgeParts, sessions: GatedSessions) {
@@ -69,7 +80,7 @@ export class RequestGate {
 
   /** Passes the request on, now or when the gate opens. */
   pass(session: EdgeSession, request: Request, effects: BrokerEffect[]): void {
-    const gate = session.isGated ? this.#gateOf(session) : null;
+    const gate = session.gate === 'closed' ? this.#gateOf(session) : null;
     if (gate === null || request.type === 'confirmClient' || (gate.held.size === 0 && this.#mayJoin(gate, request)))
       this.#run(session, request, effects);
     else gate.held.push(copyRequest(request));
@@ -88,16 +99,18 @@ export class RequestGate {
   }
 
   flush(effects: BrokerEffect[]): void {
-    // A request that is answered at once opens its gate again, and nothing would ask for another turn.
+    // This loop also visits the gates that open while it runs, because nothing would ask for another turn for them.
     for (const [session, refusal] of this.#opened) {
       const gate = this.#gateOf(session);
       const { first, held } = gate;
-      [session.isGated, gate.first, gate.expiry] = [false, null, null];
+      session.gate = 'open';
+      gate.first = null;
+      gate.expiry = null;
       if (session.hasEnded) continue;
       if (first !== null && refusal !== null) this.#refuse(session, first, refusal, effects);
       else if (first !== null) this.#run(session, first, effects);
       else if (refusal !== null) this.#refuseExpiring(session, refusal, effects);
-      while (held.size > 0 && !session.hasEnded && (!session.isGated || this.#mayJoin(gate, held.peek()!)))
+      while (held.size > 0 && !session.hasEnded && this.#mayPass(session, held.peek()!))
         this.#run(session, held.shift()!, effects);
     }
     this.#opened = [];
@@ -140,7 +153,11 @@ export class RequestGate {
     } else if ('token' in request) this.#sessions.refuse(session, request.token, refusal, effects);
   }
 
-  /** Whether the request need not wait for those that keep the gate closed. */
+  #mayPass(session: EdgeSession, request: Request): boolean {
+    return session.gate === 'open' || this.#mayJoin(this.#gateOf(session), request);
+  }
+
+  /** Whether the request may pass a closed gate, because the master keeps it in order with the awaited requests. */
   #mayJoin({ changing, tokens }: Gate, request: Request): boolean {
     if (changing === null || tokens.size === 0) return false;
     const { type } = request;
@@ -179,7 +196,7 @@ export class RequestGate {
     this.#parts.consumers.add(session, declaring, declaringSubscription).token = declaringToken;
   }
 
-  /** Far from every bound, a SEND need not wait for its expiry. Each new queue would cost it a round through the log. */
+  /** While memory is plentiful, no expiry is refused. A SEND to a new queue then saves a round through the log. */
   #mayBeRefused({ queue, onlyIfNew }: ExpiryRequest): boolean {
     const { state, options } = this.#parts;
     const usedBytes = state.costs.all.heapBytes;
@@ -191,7 +208,7 @@ export class RequestGate {
     const expiry: Gate['expiry'] = { isInTransaction: request.isInTransaction === true, refusal: null };
     this.#gateOf(session).expiry = expiry;
     this.#sessions.handle(session, request, effects);
-    session.isGated = true;
+    session.gate = 'closed';
     this.#parts.localCopies.whenSynced(() => this.#open(session, expiry.refusal));
   }
 
@@ -207,7 +224,7 @@ export class RequestGate {
 
   #recheck(session: EdgeSession, request: Request, recheck: () => string | null): void {
     this.#gateOf(session).first = request;
-    session.isGated = true;
+    session.gate = 'closed';
     this.#parts.localCopies.whenSynced(() => {
       const message = recheck();
       this.#open(session, message === null ? null : { code: 'bad-destination', message });
@@ -240,7 +257,7 @@ export class RequestGate {
     const gate = this.#gateOf(session);
     gate.tokens.add(awaited);
     gate.changing = changing;
-    session.isGated = true;
+    session.gate = 'closed';
     const open = (refusal: Refusal | null): void => this.#open(session, refusal);
     session.onReply = (token, refusal) => {
       if (gate.rerouting.delete(token) && refusal === null) {
@@ -283,7 +300,10 @@ export class RequestGate {
     return null;
   }
 
-  /** The master declares the stream of a policy behind its first message. Readers and delayed messages need it before. */
+  /**
+   * If a policy makes a queue a stream, the master declares the stream after its first message. That is too late for a
+   * reader and for a delayed message, so this returns the declaration for them.
+   */
   #findByPolicy(request: StreamRequest): Declaration<'stream'> | null {
     const { state, options, readers } = this.#parts;
     if (request.type === 'declareStream' || (request.type !== 'subscribe' && !options.hasStreamPolicies())) return null;

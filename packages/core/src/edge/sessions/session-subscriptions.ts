@@ -245,7 +245,7 @@ export class SessionSubscriptions {
     const { declarations, queues } = this.#parts.state;
     const exists = queues.has(queue) || declarations.keeps(queue) || declarations.expiryOf(queue) !== undefined;
     const isVoid = onlyIfNew ? exists : session.lastSubscribe === 'refused';
-    if (isVoid || session.isRefusalPending || declarations.isLockedFor(session.owner, queue)) return;
+    if (isVoid || session.acceptance !== 'accepting' || declarations.isLockedFor(session.owner, queue)) return;
     if (hasFeature(this.#parts.options, 'collectorsAndExpiry'))
       this.#store(session, { kind: 'expiry', queue, unusedMs }, onlyIfNew ? 'new' : 'any');
   }
