@@ -1,7 +1,7 @@
 import { defaultPriority, priorityMax } from '../../model/attributes.ts';
 import type { QueueMessages } from '../../state/queues/queue-messages.ts';
 import { noHolder } from './message-holder.ts';
-import { PositionHeap } from './position-heap.ts';
+import { Heap } from '../../model/heap.ts';
 
 /**
  * Decision about a message that a cursor has found. `pass`: skip it; the deciding code calls `ready` once it must be
@@ -66,14 +66,14 @@ export class QueueCursors {
  */
 class Cursor {
   #next = 0;
-  readonly #returned = new PositionHeap();
+  readonly #returned = new Heap();
 
   ready(position: number): void {
     // Positions above `next` are found in turn.
     if (position >= this.#next) return;
     this.#returned.push(position);
     if (this.#returned.size <= returnedMax) return;
-    this.#next = this.#returned.first;
+    this.#next = this.#returned.firstKey;
     this.#returned.clear();
   }
 
@@ -101,7 +101,7 @@ class Cursor {
   #findReturned(list: QueueMessages, examine: ExamineMessage): CursorDecision<'none' | 'take' | 'wait' | 'stop'> {
     const returned = this.#returned;
     while (returned.size > 0) {
-      const position = returned.first;
+      const position = returned.firstKey;
       returned.pop();
       if (!list.find(position) || list.holder !== noHolder) continue;
       const found = examine(list);

@@ -1,10 +1,10 @@
 import { priorityMax } from '../../model/attributes.ts';
-import { PositionHeap } from './position-heap.ts';
+import { Heap } from '../../model/heap.ts';
 
 /** Positions of messages in their queue, in dispatch order: by priority, then by position. */
 export class QueuePlaces {
   /** Indexed by priority; each heap is created with its first position. */
-  readonly #heaps: (PositionHeap | undefined)[] = [];
+  readonly #heaps: (Heap | undefined)[] = [];
   #size = 0;
 
   get size(): number {
@@ -21,11 +21,11 @@ export class QueuePlaces {
 
   /** The first position; -1: there is none. */
   get position(): number {
-    return this.#heaps[this.priority]?.first ?? -1;
+    return this.#heaps[this.priority]?.firstKey ?? -1;
   }
 
   push(priority: number, position: number): void {
-    (this.#heaps[priority] ??= new PositionHeap()).push(position);
+    (this.#heaps[priority] ??= new Heap()).push(position);
     this.#size++;
   }
 
@@ -41,7 +41,12 @@ export class QueuePlaces {
   retain(keep: (position: number) => boolean): void {
     this.#size = 0;
     for (const heap of this.#heaps) {
-      heap?.retain(keep);
+      const seen = new Set<number>();
+      heap?.retain((position) => {
+        if (seen.has(position)) return false;
+        seen.add(position);
+        return keep(position);
+      });
       this.#size += heap?.size ?? 0;
     }
   }
@@ -49,7 +54,7 @@ export class QueuePlaces {
   /** Visits all positions in no particular order. */
   forEach(visit: (priority: number, position: number) => void): void {
     for (let priority = 0; priority <= priorityMax; priority++) {
-      for (const position of this.#heaps[priority]?.all ?? []) visit(priority, position);
+      for (const position of this.#heaps[priority]?.keys ?? []) visit(priority, position);
     }
   }
 }

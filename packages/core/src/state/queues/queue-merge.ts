@@ -1,77 +1,68 @@
+import { Heap } from '../../model/heap.ts';
 import type { Queue } from './queue.ts';
 
-/** Orders queues by the position of their next message. It has each queue once. */
-export class QueueMerge {
-  /** A binary heap, lowest position first. */
-  readonly #heap: { readonly queue: string; position: number }[] = [];
-  readonly #members = new Map<string, { readonly position: number }>();
+interface MergedQueue {
+  readonly name: string;
+  /** The queue had no message below this position when it was last searched. */
+  position: number;
+}
 
-  /** Has no effect if the queue is there. `position` must not be above that of its next message. */
+/** Orders queues by the position of their next message, so that a reader gets their messages in the order of the log. */
+export class QueueMerge {
+  readonly #byPosition = new Heap<MergedQueue>();
+  readonly #byName = new Map<string, MergedQueue>();
+
+  /** Has no effect if the queue is already merged. `position` must not be above that of the queue's next message. */
   add(queue: string, position: number): void {
-    if (this.#members.has(queue)) return;
-    const heap = this.#heap;
-    const added = { queue, position };
-    this.#members.set(queue, added);
-    let at = heap.length;
-    for (let parent = (at - 1) >> 1; at > 0 && heap[parent]!.position > position; parent = (at - 1) >> 1) {
-      heap[at] = heap[parent]!;
-      at = parent;
-    }
-    heap[at] = added;
+    if (this.#byName.has(queue)) return;
+    const added = { name: queue, position };
+    this.#byName.set(queue, added);
+    this.#byPosition.push(position, added);
   }
 
   get size(): number {
-    return this.#heap.length;
+    return this.#byName.size;
   }
 
-  /** Keeps that many queues, those with the lowest positions. Returns the lowest position of the others. It has more. */
+  /**
+   * Keeps the `count` queues with the lowest positions, and returns the lowest position of the removed ones. There must
+   * be more than `count` queues.
+   */
   keepFirst(count: number): number {
-    const all = this.#heap.splice(0);
-    const limit = Float64Array.from(all, ({ position }) => position).sort()[count]!;
-    this.#members.clear();
-    for (const { queue, position } of all) if (position < limit) this.add(queue, position);
-    for (const { queue, position } of all) if (position === limit && this.size < count) this.add(queue, position);
+    const kept = Array.from({ length: count }, () => this.#byPosition.pop());
+    const limit = this.#byPosition.firstKey;
+    this.#byPosition.clear();
+    this.#byName.clear();
+    for (const { name, position } of kept) this.add(name, position);
     return limit;
   }
 
   get queues(): Iterable<string> {
-    return this.#members.keys();
+    return this.#byName.keys();
   }
 
-  /** The queue had no message below this position when it was last searched; 0: it is not known. */
+  /** The queue had no message below this position when it was last searched; 0: the queue is not merged. */
   positionOf(queue: string): number {
-    return this.#members.get(queue)?.position ?? 0;
+    return this.#byName.get(queue)?.position ?? 0;
   }
 
   /**
-   * One step of the search for the first message at or after `fromOf` its queue. Returns the queue whose list has found it; `again`:
-   * it takes another step; null: there is none.
+   * Takes one step in the search for the first message of all queues. `fromOf` gives the position at which each queue
+   * is searched. Returns the queue that has the message, with its `list` at that message; `again`: the search needs
+   * another step; null: there is no message.
    */
   step(queues: ReadonlyMap<string, Queue>, fromOf: (queue: string) => number): Queue | 'again' | null {
-    const heap = this.#heap;
-    const first = heap[0];
+    const heap = this.#byPosition;
+    const { first } = heap;
     if (first === undefined) return null;
-    const queue = queues.get(first.queue);
-    if (queue?.list.findFrom(fromOf(first.queue)) !== true) {
-      this.#members.delete(first.queue);
-      const last = heap.pop()!;
-      if (heap.length === 0) return null;
-      heap[0] = last;
-    } else first.position = queue.list.position;
-    this.#sink();
-    return heap[0] === first ? queue! : 'again';
-  }
-
-  #sink(): void {
-    const heap = this.#heap;
-    const sinking = heap[0]!;
-    let at = 0;
-    for (let child = 1; child < heap.length; child = at * 2 + 1) {
-      if (child + 1 < heap.length && heap[child + 1]!.position < heap[child]!.position) child++;
-      if (heap[child]!.position >= sinking.position) break;
-      heap[at] = heap[child]!;
-      at = child;
+    const queue = queues.get(first.name);
+    if (queue?.list.findFrom(fromOf(first.name)) !== true) {
+      this.#byName.delete(first.name);
+      heap.pop();
+      return heap.size === 0 ? null : 'again';
     }
-    heap[at] = sinking;
+    first.position = queue.list.position;
+    heap.update(0, first.position);
+    return heap.first === first ? queue : 'again';
   }
 }
