@@ -47,7 +47,7 @@ export { messageHeaders } from './session/deliveries/message-frame.ts';
 export { readRelayedMessage, sendRelayedMessage } from './session/links/relayed-message.ts';
 export type { RelayedMessage, RelayOptions } from './session/links/relayed-message.ts';
 export { jobsDeletedBy } from './session/jobs/job-command.ts';
-export { isSentToDeclaredQueue } from './session/deliveries/message-frame.ts';
+export { isSentToDeclaredQueue } from './codec/envelope.ts';
 export { messageFilter, MessageProperties } from './session/deliveries/message-properties.ts';
 export { defaultStompLimits } from './session/limits.ts';
 export type { StompLimits } from './session/limits.ts';

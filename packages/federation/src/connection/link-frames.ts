@@ -1,8 +1,14 @@
 import { decodeAttributes, encodeAttributes } from '@lockstep/core';
 import type { DeadLetter, DeadLetterHome, ForwardingTarget, ForwardedMessage, SeriesId } from '@lockstep/core';
 import { decodeTextStrictly, encodeText } from '@lockstep/kernel';
-import { HeaderNameSet, stripHeaders, transcodeHeaderBlock } from '@lockstep/stomp-server/codec';
-import type { Frame, FrameWriter, StompVersion } from '@lockstep/stomp-server/codec';
+import {
+  HeaderNameSet,
+  stripHeaders,
+  transcodeHeaderBlock,
+  versionOf,
+  withVersion,
+} from '@lockstep/stomp-server/codec';
+import type { Frame, FrameWriter } from '@lockstep/stomp-server/codec';
 
 import type { LinkMessage } from '../link/messages.ts';
 import { writeControl, readControl } from './write-control.ts';
@@ -57,9 +63,7 @@ const steady = {
 const lineFeed = 0x0a;
 const deadLetterLines = /^dead-letter-reason:[^\n]+\noriginal-destination:[^\n]+\n$/;
 
-/** The two lowest bits of `NewMessage.envelope` name the STOMP version by which the header block is escaped. */
-const versions: readonly StompVersion[] = ['1.0', '1.1', '1.2'];
-const versionMask = 3;
+/** A link escapes every header block by the rules of this version. */
 const carriedVersion = '1.2';
 
 /** Links use frames of STOMP 1.2. The side that connected sends SEND, the other side sends MESSAGE. */
@@ -97,7 +101,7 @@ function writeCarried(writer: FrameWriter, carried: ForwardedMessage): void {
   const { timestampMs, envelope, attributes, path, origin, to, headerBlock, deliveries = 0, deadLetter } = carried;
   const { home } = carried;
   writer.number(names.timestamp, timestampMs);
-  writer.number(names.envelope, (envelope & ~versionMask) | versions.indexOf(carriedVersion));
+  writer.number(names.envelope, withVersion(envelope, carriedVersion));
   if (path.length > 0) writer.header(names.path, path.join(','));
   if (deliveries > 0) writer.number('lockstep-deliveries', deliveries);
   if (carried.redelivered === true) writer.header('lockstep-redelivered', 'true');
@@ -111,9 +115,7 @@ function writeCarried(writer: FrameWriter, carried: ForwardedMessage): void {
     writer.header('dead-letter-reason', deadLetter.reason);
     writer.header('original-destination', deadLetter.originalDestination);
   }
-  writer.headerBlock(
-    transcodeHeaderBlock(headerBlock, versions[envelope & versionMask] ?? carriedVersion, carriedVersion),
-  );
+  writer.headerBlock(transcodeHeaderBlock(headerBlock, versionOf(envelope), carriedVersion));
 }
 
 /** Whether the frame's body is JSON for the link itself. */

@@ -18,6 +18,7 @@ export type { StompErrorCode } from './stomp-error.ts';
 export type { ClientCommand, Command, ServerCommand } from './command.ts';
 export { HeartBeats } from '../connection/heart-beats.ts';
 export { allocateBytes, allocateKept, asNative, decodeRange, encodeUtf8, isolateBytes, joinKept } from './bytes.ts';
+export { versionOf, withVersion } from './envelope.ts';
 export { escapeText, unescapeText } from './escaping.ts';
 export type { StompVersion } from './escaping.ts';
 export { levelOfUser } from './user-level.ts';

@@ -2,6 +2,7 @@ import { plainName } from '@lockstep/kernel';
 import { defaultPriority, splitDeadLetterReason } from '@lockstep/core';
 
 import { matchesBytes } from '../../codec/bytes.ts';
+import { hasCountedBody, hasOwnTimestamp, versionOf } from '../../codec/envelope.ts';
 import { transcodeHeaderBlock, FrameParser, FrameWriter } from '../../codec/index.ts';
 import { writeCopyOf } from '../send/duplicate-id.ts';
 
@@ -10,46 +11,6 @@ import type { SessionId } from '@lockstep/kernel';
 
 import type { Frame, StompVersion } from '../../codec/index.ts';
 import type { Subscription } from '../subscribe/subscription.ts';
-
-// The bits of `NewMessage.envelope`: the version whose escaping the header block uses, and which headers the SEND had.
-const VERSIONS: readonly StompVersion[] = ['1.0', '1.1', '1.2'];
-const VERSION_BITS = 3;
-const HAS_CONTENT_LENGTH = 4;
-const HAS_TIMESTAMP = 8;
-/** Versions up to 0.4.0 store this bit and pass it on without reading it. */
-const HAS_DECLARED_ADDRESS = 16;
-
-/** The envelope of a SEND, whose own `timestamp` is forwarded. `hasDeclaredAddress`: see `isSentToDeclaredQueue`. */
-export function envelopeOfSend(frame: Frame, hasDeclaredAddress: boolean = false): number {
-  const address = hasDeclaredAddress ? HAS_DECLARED_ADDRESS : 0;
-  const timestamp = frame.header('timestamp') === undefined ? 0 : HAS_TIMESTAMP;
-  return envelopeOfVersion(frame.version, frame.hasContentLength) | address | timestamp;
-}
-
-/** Whether the SEND had the destination `/amq/queue/NAME`. */
-export function isSentToDeclaredQueue({ envelope }: Pick<Message, 'envelope'>): boolean {
-  return (envelope & HAS_DECLARED_ADDRESS) !== 0;
-}
-
-/** The envelope of a header block in the escaping of that version. */
-export function envelopeOfVersion(version: StompVersion, hasContentLength: boolean): number {
-  return (version === '1.2' ? 2 : version === '1.1' ? 1 : 0) | (hasContentLength ? HAS_CONTENT_LENGTH : 0);
-}
-
-/** Whether the SEND had a content-length. */
-export function hasCountedBody(envelope: number): boolean {
-  return (envelope & HAS_CONTENT_LENGTH) !== 0;
-}
-
-/** Whether the SEND had a `timestamp`, which replaces the broker's in MESSAGE. */
-export function hasOwnTimestamp(envelope: number): boolean {
-  return (envelope & HAS_TIMESTAMP) !== 0;
-}
-
-/** The version whose escaping the message's header block uses. */
-export function versionOf(envelope: number): StompVersion {
-  return VERSIONS[envelope & VERSION_BITS] ?? '1.2';
-}
 
 // The names that every MESSAGE has are encoded once.
 const MESSAGE_ID = Buffer.from('message-id');
@@ -113,7 +74,7 @@ export function writeMessageFrame(
   if (ackId !== null) writer.header(ACK, ackId);
   writer.header(DESTINATION, destination);
   // In 1.0 and 1.1, NMS.Stomp distinguishes bytes from text by this header.
-  if (version === '1.2' || (message.envelope & HAS_CONTENT_LENGTH) !== 0) writer.number(CONTENT_LENGTH, body.length);
+  if (version === '1.2' || hasCountedBody(message.envelope)) writer.number(CONTENT_LENGTH, body.length);
   writer.headerBlock(deliveryLines(delivery));
   if (isLast) writer.header('lockstep-last-delivery', 'true');
   if (delivery.isGap !== undefined) writer.header(STREAM_OFFSET, messageId);

@@ -2,7 +2,7 @@ import { defaultPriority, parseSelector, Selector, splitDeadLetterReason } from 
 import { assert, plainName, toActiveMqName, routeHeader } from '@lockstep/kernel';
 import { HeaderSearch } from '../../codec/index.ts';
 import { routingHeaders } from '../../headers/send-headers.ts';
-import { hasOwnTimestamp, versionOf } from './message-frame.ts';
+import { hasOwnTimestamp, versionOf } from '../../codec/envelope.ts';
 import type { Message, PropertySource, FilterKey, MessageFilter } from '@lockstep/core';
 
 type Property = string | number | boolean | null;

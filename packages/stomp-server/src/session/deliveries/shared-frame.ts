@@ -1,6 +1,7 @@
 import { FrameWriter, joinKept } from '../../codec/index.ts';
 import { shownDuplicateId } from '../send/duplicate-id.ts';
-import { versionOf, writeMessageFrame } from './message-frame.ts';
+import { versionOf } from '../../codec/envelope.ts';
+import { writeMessageFrame } from './message-frame.ts';
 import type { Effect } from '@lockstep/core';
 import type { StompVersion } from '../../codec/index.ts';
 

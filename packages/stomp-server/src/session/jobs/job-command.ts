@@ -4,7 +4,7 @@ import { refuseRequestHeaders } from '../../headers/check-headers.ts';
 import { readHeaders } from '../../headers/header-rule.ts';
 import { jobHeaders } from '../../headers/job-headers.ts';
 import { FrameError, missingHeader, unsupportedFeature } from '../frame-error.ts';
-import { versionOf } from '../deliveries/message-frame.ts';
+import { versionOf } from '../../codec/envelope.ts';
 import type { NewMessage } from '@lockstep/core';
 import type { Frame } from '../../codec/index.ts';
 

@@ -6,7 +6,7 @@ import type { MessageSchedule, NewMessage } from '@lockstep/core';
 import { HeaderSearch } from '../../codec/index.ts';
 import type { HeaderSource } from '../../headers/header-rule.ts';
 import type { SendHeaders } from '../../headers/send-headers.ts';
-import { versionOf } from '../deliveries/message-frame.ts';
+import { versionOf } from '../../codec/envelope.ts';
 import { FrameError } from '../frame-error.ts';
 import type { HostBroker } from '../names/host-broker.ts';
 

@@ -16,7 +16,7 @@ import {
 } from '@lockstep/kernel';
 import { escapeText, HeaderSearch, markWithheld, stripHeaders, transcodeHeaderBlock } from '../../codec/index.ts';
 import { readSendAttributes, NOT_RELAYED } from '../send/attributes.ts';
-import { envelopeOfVersion, hasCountedBody, versionOf } from '../deliveries/message-frame.ts';
+import { envelopeOfVersion, hasCountedBody, versionOf } from '../../codec/envelope.ts';
 import { FrameError } from '../frame-error.ts';
 import type { ForwardedMessage, MessageAttributes } from '@lockstep/core';
 import type { Frame, StompVersion } from '../../codec/index.ts';

@@ -1,7 +1,7 @@
 import { defaultHost, hostOf, withoutTemporarySecrets, withPlainNames } from '@lockstep/kernel';
 import { escapeText } from '../../codec/index.ts';
 import type { Advisory, NewMessage } from '@lockstep/core';
-import { envelopeOfVersion } from '../deliveries/message-frame.ts';
+import { envelopeOfVersion } from '../../codec/envelope.ts';
 
 /** Advisory fields that ActiveMQ sends as message properties, with its spelling, so that selectors can use them. */
 const HEADERS: Readonly<Record<string, string>> = {

@@ -2,7 +2,7 @@
 import { nonPersistentAttributes } from '@lockstep/core';
 import { toActiveMqName } from '@lockstep/kernel';
 import { escapeText } from '../../codec/index.ts';
-import { envelopeOfVersion } from '../deliveries/message-frame.ts';
+import { envelopeOfVersion } from '../../codec/envelope.ts';
 import type { NewMessage } from '@lockstep/core';
 import type { DestinationFigures, NamedFigures } from '../../statistics-source.ts';
 

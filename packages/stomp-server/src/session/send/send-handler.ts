@@ -4,14 +4,20 @@ import { isNamedQueue, isOwnTemporary, jobCommandTopic } from '@lockstep/kernel'
 import { stripHeaders, HeaderSearch, markWithheld } from '../../codec/index.ts';
 import { refuseKeyHeaders, refuseSendHeaders } from '../../headers/check-headers.ts';
 import { readStreamDeclaration } from '../../headers/stream-headers.ts';
-import { envelopeOfSend } from '../deliveries/message-frame.ts';
+import { envelopeOfSend } from '../../codec/envelope.ts';
 import { FrameError, missingHeader } from '../frame-error.ts';
 import { jobsDeletedBy, refuseJobCommand } from '../jobs/job-command.ts';
 import { completeNamedSchedule } from '../jobs/named-schedule.ts';
 import { mayHaveKey, planKey, planKeyRequest, readKey, withKey } from '../keys/send-key.ts';
 import { toSendDestination } from '../names/destination.ts';
 import { unresolvedTemporaryNames } from '../names/temporary-destinations.ts';
-import { FurtherHeaders, NOT_STORED, NOT_STORED_WITH_ATTRIBUTES, readSendAttributes, scanSendHeaders } from './attributes.ts';
+import {
+  FurtherHeaders,
+  NOT_STORED,
+  NOT_STORED_WITH_ATTRIBUTES,
+  readSendAttributes,
+  scanSendHeaders,
+} from './attributes.ts';
 import { findBrokerRequest, isRequested } from './broker-requests.ts';
 import { refuseAnonymousDuplicateKey } from './duplicate-id.ts';
 import { resolveOwnReplyTo } from './reply-to.ts';
