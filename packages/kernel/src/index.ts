@@ -6,6 +6,7 @@
 export * from './aligned-delay.ts';
 export * from './assert.ts';
 export * from './bounded-cache.ts';
+export * from './byte-reader.ts';
 export * from './transit-map.ts';
 export * from './clock.ts';
 export * from './disk.ts';
@@ -40,6 +41,7 @@ export * from './names/reserved-names.ts';
 export * from './names/virtual-hosts.ts';
 export * from './names/written-names.ts';
 export * from './network.ts';
+export * from './network-reader.ts';
 export * from './partition-point.ts';
 export * from './quota.ts';
 export * from './random.ts';

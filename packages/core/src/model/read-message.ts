@@ -1,5 +1,6 @@
 import {
   assert,
+  ByteReader,
   decodeText,
   isForwardQueue,
   isJobQueue,
@@ -14,7 +15,6 @@ import type { MessageAttributes } from './attributes.ts';
 import { readAttributes } from './commands/attributes.ts';
 import { readDeliveryHistory, readReceivedMessageHead } from './commands/link-heads.ts';
 import type { ReceivedMessageHead } from './commands/link-heads.ts';
-import { ByteReader } from './commands/byte-reader.ts';
 import { commandType, commandVersion, isTakeOver } from './commands/format.ts';
 import { innerType, jobOf } from './commands/sequenced.ts';
 import type { DeadLetter, Effect, Message, MessageReference, StoredDelivery } from './effects.ts';

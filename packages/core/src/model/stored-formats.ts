@@ -1,5 +1,4 @@
-import { AssertionError } from '@lockstep/kernel';
-import { ByteReader } from './commands/byte-reader.ts';
+import { AssertionError, ByteReader } from '@lockstep/kernel';
 import { commandType, commandVersion } from './commands/format.ts';
 import { linkKinds } from './commands/links.ts';
 import { findUnknownOutcome } from './commands/settlements-reader.ts';

@@ -1,5 +1,5 @@
 import { assert, encodeText } from '@lockstep/kernel';
-import type { ByteReader } from '../model/commands/byte-reader.ts';
+import type { ByteReader } from '@lockstep/kernel';
 import type { ByteWriter } from '../model/commands/byte-writer.ts';
 import type { DestinationNames } from '../model/commands/destination-names.ts';
 import { leaveReasons } from '../model/queue-account.ts';

@@ -1,6 +1,6 @@
 import { assert } from '@lockstep/kernel';
+import type { ByteReader } from '@lockstep/kernel';
 
-import type { ByteReader } from '../model/commands/byte-reader.ts';
 import type { ByteWriter } from '../model/commands/byte-writer.ts';
 import type { StoredKey } from '../model/message-key.ts';
 import type { MessageKeys } from '../state/keys/message-keys.ts';

@@ -1,6 +1,5 @@
 import { assert } from '@lockstep/kernel';
-import type { LogPosition } from '@lockstep/kernel';
-import type { ByteReader } from '../model/commands/byte-reader.ts';
+import type { ByteReader, LogPosition } from '@lockstep/kernel';
 import type { ByteWriter } from '../model/commands/byte-writer.ts';
 import {
   readAddressees,

@@ -1,10 +1,9 @@
-import { assert, decodeText } from '@lockstep/kernel';
+import { assert, ByteReader, decodeText } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
 
 import { readDeclaration } from '../model/commands/declarations.ts';
 import { defaultPriority, priorityMax } from '../model/attributes.ts';
 import { readAttributes } from '../model/commands/attributes.ts';
-import { ByteReader } from '../model/commands/byte-reader.ts';
 import { ByteWriter } from '../model/commands/byte-writer.ts';
 import type { DestinationNames } from '../model/commands/destination-names.ts';
 import { persistentFlag, returnedFlag, sharedFlag } from '../state/messages/message-chunk.ts';

@@ -1,6 +1,6 @@
 import { assert, decodeText, encodeText } from '@lockstep/kernel';
+import type { ByteReader } from '@lockstep/kernel';
 
-import type { ByteReader } from '../model/commands/byte-reader.ts';
 import type { ByteWriter } from '../model/commands/byte-writer.ts';
 import type { DestinationNames } from '../model/commands/destination-names.ts';
 import type { StreamStore } from '../state/streams/stream-store.ts';

@@ -1,5 +1,5 @@
 import { decodeText, encodeText } from '@lockstep/kernel';
-import type { ByteReader } from '../model/commands/byte-reader.ts';
+import type { ByteReader } from '@lockstep/kernel';
 import { ByteWriter } from '../model/commands/byte-writer.ts';
 import { commandType, commandVersion } from '../model/commands/format.ts';
 

@@ -1,7 +1,6 @@
-import { assert, decodeText } from '@lockstep/kernel';
+import { assert, ByteReader, decodeText } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
 
-import { ByteReader } from '../model/commands/byte-reader.ts';
 import type { DestinationNames } from '../model/commands/destination-names.ts';
 import { commandType, commandVersion } from '../model/commands/format.ts';
 import type { LiveRecords } from '../model/live-records.ts';

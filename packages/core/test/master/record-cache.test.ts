@@ -1,6 +1,6 @@
+import { ByteReader } from '@lockstep/kernel';
 import { Buffer } from 'node:buffer';
 import t from 'tap';
-import { ByteReader } from '../../src/model/commands/byte-reader.ts';
 import { DestinationNames } from '../../src/model/commands/destination-names.ts';
 import { RecordCache } from '../../src/master/messages/record-cache.ts';
 

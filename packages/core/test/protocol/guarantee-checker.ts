@@ -1,7 +1,6 @@
 import { everywhere } from '../support/test-bench.ts';
-import { decodeText } from '@lockstep/kernel';
+import { ByteReader, decodeText } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
-import { ByteReader } from '../../src/model/commands/byte-reader.ts';
 import { commandType } from '../../src/model/commands/format.ts';
 import { Broker, defaultBrokerOptions, readMessage } from '../../src/index.ts';
 import type { LiveRecords, StoredDelivery } from '../../src/index.ts';

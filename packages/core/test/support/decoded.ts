@@ -1,5 +1,5 @@
+import { ByteReader } from '@lockstep/kernel';
 import { readAttributes } from '../../src/model/commands/attributes.ts';
-import { ByteReader } from '../../src/model/commands/byte-reader.ts';
 import { DestinationNames } from '../../src/model/commands/destination-names.ts';
 import { commandType } from '../../src/model/commands/format.ts';
 import { readSettlements } from '../../src/model/commands/settlements-reader.ts';

@@ -1,7 +1,7 @@
+import { NetworkReader } from '@lockstep/kernel';
 import type { Clock, Connection } from '@lockstep/kernel';
 import { FrameReader } from '@lockstep/raft-log';
 
-import { ChannelFrameReader } from './channel-frame-reader.ts';
 import { ChannelFrameWriter } from './channel-frame-writer.ts';
 
 /** Work that is too long for one turn of the event loop and continues in later turns. */
@@ -48,7 +48,7 @@ export interface ChannelCodec<Outgoing, Incoming> {
   /** Returns null if the message has been written completely. */
   write(out: ChannelFrameWriter, message: Outgoing): SteppedTask<null> | null;
   /** Returns null if the frame is not a valid message. */
-  read(fields: ChannelFrameReader): Incoming | null | SteppedTask<Incoming | null>;
+  read(fields: NetworkReader): Incoming | null | SteppedTask<Incoming | null>;
 }
 
 export interface ChannelPorts {
@@ -170,7 +170,7 @@ export class Channel<Outgoing, Incoming> {
   #read(): void {
     for (let frame = this.#reader.next(); frame !== null; frame = this.#reader.next()) {
       if (frame === 'too-large') return this.#end('it announced a message above the size limit');
-      const message = this.#codec.read(new ChannelFrameReader(frame));
+      const message = this.#codec.read(new NetworkReader(frame));
       if (message instanceof SteppedTask) {
         this.#isReading = true;
         this.#connection.pause();

@@ -1,10 +1,10 @@
-import type { ChannelFrameReader } from './channel-frame-reader.ts';
+import type { NetworkReader } from '@lockstep/kernel';
 import type { ChannelFrameWriter } from './channel-frame-writer.ts';
 
 /** The encoding of one value in a frame. */
 export interface FrameField<Value> {
   readonly write: (out: ChannelFrameWriter, value: Value) => void;
-  readonly read: (frame: ChannelFrameReader) => Value;
+  readonly read: (frame: NetworkReader) => Value;
 }
 
 /** An encoding for each property, in the order of the bytes. */

@@ -12,9 +12,8 @@ import type {
   TopicInterest,
 } from '@lockstep/core';
 import { decodeTextStrictly, encodeText, parseJsonOrNull } from '@lockstep/kernel';
-import type { LogPosition } from '@lockstep/kernel';
+import type { LogPosition, NetworkReader } from '@lockstep/kernel';
 
-import type { ChannelFrameReader } from './channel-frame-reader.ts';
 import type { ChannelFrameWriter } from './channel-frame-writer.ts';
 import { SteppedTask } from './channel.ts';
 import { byte, bytes, encoded, flag, float, floatOr, list, nullable, number, oneOf, struct, text } from './fields.ts';
@@ -292,7 +291,7 @@ export function writeMasterMessage(out: ChannelFrameWriter, message: MasterMessa
 }
 
 /** Returns null if the bytes are not a valid message of a node. */
-export function readNodeMessage(frame: ChannelFrameReader): ReadNodeMessage | SteppedTask<ReadNodeMessage> {
+export function readNodeMessage(frame: NetworkReader): ReadNodeMessage | SteppedTask<ReadNodeMessage> {
   const type = frame.byte();
   if (type === attachFrame) return SteppedTask.start(readAttach(frame));
   if (type !== helloFrame) return fromNode.read(frame, type);
@@ -301,7 +300,7 @@ export function readNodeMessage(frame: ChannelFrameReader): ReadNodeMessage | St
 }
 
 /** Returns null if the bytes are not a valid message of a master. */
-export function readMasterMessage(frame: ChannelFrameReader): MasterMessage | null {
+export function readMasterMessage(frame: NetworkReader): MasterMessage | null {
   return fromMaster.read(frame, frame.byte());
 }
 
@@ -323,7 +322,7 @@ function codecOf<Message extends { readonly type: string }>(layouts: Layouts<Mes
       out.end();
       return null;
     },
-    read(frame: ChannelFrameReader, first: number): Message | null {
+    read(frame: NetworkReader, first: number): Message | null {
       const message = byFirstByte.get(first)?.read(frame) ?? null;
       return frame.isComplete ? message : null;
     },
@@ -353,7 +352,7 @@ function* writeInSteps<Item>(
   }
 }
 
-function* readAttach(frame: ChannelFrameReader): Generator<void, Attach | null> {
+function* readAttach(frame: NetworkReader): Generator<void, Attach | null> {
   const [epoch, attachedAt] = [frame.number(), frame.number()];
   const consumers = yield* frame.listInSteps(attachItemsPerTurn, () => attachedConsumer.read(frame));
   const topics = yield* frame.listInSteps(attachItemsPerTurn, () => interest.read(frame));

@@ -2,12 +2,12 @@ import { deepStrictEqual } from 'node:assert';
 
 import { priorityMax } from '@lockstep/core';
 import type { AdvisoryEvent, ConsumerAttributes, MasterMessage, MessageAttributes, NodeMessage } from '@lockstep/core';
+import { NetworkReader } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
 import { FrameReader } from '@lockstep/raft-log';
 import { concatBytes, fc } from '@lockstep/testkit';
 import t from 'tap';
 
-import { ChannelFrameReader } from '../../src/channel/channel-frame-reader.ts';
 import { ChannelFrameWriter } from '../../src/channel/channel-frame-writer.ts';
 import {
   readMasterMessage,
@@ -243,7 +243,7 @@ t.test('messages of nodes are decoded unchanged, however the stream is split', a
     fc.property(fc.array(nodeMessage, { maxLength: 6 }), cuts, (messages, places) => {
       const out = new ChannelFrameWriter();
       for (const message of messages) writeNodeMessage(out, message);
-      const read = frames(out.take(), places).map((frame) => readNodeMessage(new ChannelFrameReader(frame)));
+      const read = frames(out.take(), places).map((frame) => readNodeMessage(new NetworkReader(frame)));
       deepStrictEqual(read, messages);
     }),
   );
@@ -255,7 +255,7 @@ t.test('messages of the master are decoded unchanged, however the stream is spli
     fc.property(fc.array(masterMessage, { maxLength: 6 }), cuts, (messages, places) => {
       const out = new ChannelFrameWriter();
       for (const message of messages) writeMasterMessage(out, message);
-      const read = frames(out.take(), places).map((frame) => readMasterMessage(new ChannelFrameReader(frame)));
+      const read = frames(out.take(), places).map((frame) => readMasterMessage(new NetworkReader(frame)));
       deepStrictEqual(read, messages);
     }),
   );
@@ -277,15 +277,11 @@ t.test('truncated and overlong frames decode to null, and random bytes cause no 
   const hello = new ChannelFrameWriter();
   writeHello(hello, { node: 'a', run: 'r' });
   const [helloFrame] = frames(hello.take(), []);
-  t.strictSame(readNodeMessage(new ChannelFrameReader(helloFrame!)), { type: 'hello', node: 'a', run: 'r' });
-  t.equal(
-    readNodeMessage(new ChannelFrameReader(Uint8Array.of(1, 9, 1, 65, 1, 65))),
-    null,
-    'a hello of another version',
-  );
+  t.strictSame(readNodeMessage(new NetworkReader(helloFrame!)), { type: 'hello', node: 'a', run: 'r' });
+  t.equal(readNodeMessage(new NetworkReader(Uint8Array.of(1, 9, 1, 65, 1, 65))), null, 'a hello of another version');
   const uneven = new ChannelFrameWriter();
   writeNodeMessage(uneven, { type: 'propose', number: 1, lastCompleted: 0, commands: [], sessions: [1] });
-  t.equal(readNodeMessage(new ChannelFrameReader(frames(uneven.take(), [])[0]!)), null, 'columns of different lengths');
+  t.equal(readNodeMessage(new NetworkReader(frames(uneven.take(), [])[0]!)), null, 'columns of different lengths');
   fc.assert(
     fc.property(nodeMessage, masterMessage, fc.nat(), fc.nat({ max: 255 }), (fromNode, fromMaster, cut, byte) => {
       const out = new ChannelFrameWriter();
@@ -296,16 +292,16 @@ t.test('truncated and overlong frames decode to null, and random bytes cause no 
         [first!, readNodeMessage],
         [second!, readMasterMessage],
       ] as const) {
-        deepStrictEqual(read(new ChannelFrameReader(frame.subarray(0, cut % frame.length))), null);
-        deepStrictEqual(read(new ChannelFrameReader(concatBytes([frame, Uint8Array.of(byte)]))), null);
+        deepStrictEqual(read(new NetworkReader(frame.subarray(0, cut % frame.length))), null);
+        deepStrictEqual(read(new NetworkReader(concatBytes([frame, Uint8Array.of(byte)]))), null);
       }
     }),
   );
   fc.assert(
     fc.property(fc.nat({ max: 50 }), fc.uint8Array({ maxLength: 60 }), (type, rest) => {
       const frame = Uint8Array.of(type, ...rest);
-      readNodeMessage(new ChannelFrameReader(frame));
-      readMasterMessage(new ChannelFrameReader(frame));
+      readNodeMessage(new NetworkReader(frame));
+      readMasterMessage(new NetworkReader(frame));
     }),
   );
   t.pass();

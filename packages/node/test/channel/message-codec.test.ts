@@ -1,8 +1,8 @@
 import type { MasterMessage, NodeMessage } from '@lockstep/core';
+import { NetworkReader } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
 import t from 'tap';
 
-import { ChannelFrameReader } from '../../src/channel/channel-frame-reader.ts';
 import { ChannelFrameWriter } from '../../src/channel/channel-frame-writer.ts';
 import {
   readMasterMessage,
@@ -116,8 +116,8 @@ function written(write: (out: ChannelFrameWriter) => unknown): string {
   return Buffer.concat(out.take()).subarray(4).toString('hex');
 }
 
-function frameOf(hex: string): ChannelFrameReader {
-  return new ChannelFrameReader(Uint8Array.from(Buffer.from(hex, 'hex')));
+function frameOf(hex: string): NetworkReader {
+  return new NetworkReader(Uint8Array.from(Buffer.from(hex, 'hex')));
 }
 
 t.test('messages have the bytes that nodes of earlier versions write and read', async (t) => {

@@ -1,4 +1,4 @@
-import { ByteReader } from '../../model/commands/byte-reader.ts';
+import { ByteReader } from '@lockstep/kernel';
 import { commandType } from '../../model/commands/format.ts';
 import type { KeyResult } from '../../model/message-key.ts';
 import { askKey } from '../../state/keys/key-rules.ts';

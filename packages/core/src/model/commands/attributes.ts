@@ -1,4 +1,4 @@
-import { assert, AssertionError } from '@lockstep/kernel';
+import { assert, AssertionError, ByteReader } from '@lockstep/kernel';
 import {
   noAttributes,
   nonPersistentAttributes,
@@ -7,7 +7,6 @@ import {
   withDuplicateId,
 } from '../attributes.ts';
 import type { MessageAttributes, MessageSchedule } from '../attributes.ts';
-import { ByteReader } from './byte-reader.ts';
 import { ByteWriter } from './byte-writer.ts';
 import { keyActions } from '../message-key.ts';
 import type { MessageKey } from '../message-key.ts';

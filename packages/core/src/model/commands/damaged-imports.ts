@@ -1,5 +1,4 @@
-import { decodeText } from '@lockstep/kernel';
-import { ByteReader } from './byte-reader.ts';
+import { ByteReader, decodeText } from '@lockstep/kernel';
 import { ByteWriter } from './byte-writer.ts';
 import { writeImportEnd, writeSettleHead } from './encoder.ts';
 import type { ImportedHistory } from './encoder.ts';

@@ -1,7 +1,7 @@
 import { encodeText } from '@lockstep/kernel';
+import type { ByteReader } from '@lockstep/kernel';
 import { decodeDeclaration, encodeDeclaration } from '../declaration-encoding.ts';
 import type { Declaration } from '../declarations.ts';
-import type { ByteReader } from './byte-reader.ts';
 import type { ByteWriter } from './byte-writer.ts';
 import type { DestinationNames } from './destination-names.ts';
 import { commandType, commandVersion } from './format.ts';

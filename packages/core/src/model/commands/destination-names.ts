@@ -1,5 +1,5 @@
 import { BoundedCache, decodeText, encodeText } from '@lockstep/kernel';
-import type { ByteReader } from './byte-reader.ts';
+import type { ByteReader } from '@lockstep/kernel';
 
 interface CachedName {
   readonly name: string;

@@ -1,7 +1,6 @@
-import { AssertionError, decodeText } from '@lockstep/kernel';
+import { AssertionError, ByteReader, decodeText } from '@lockstep/kernel';
 import { withoutRoute } from '../destinations/topic-route.ts';
 import { readAttributes } from './attributes.ts';
-import { ByteReader } from './byte-reader.ts';
 import { commandType, commandVersion } from './format.ts';
 import { findUnknownOutcome } from './settlements-reader.ts';
 import { innerType } from './sequenced.ts';

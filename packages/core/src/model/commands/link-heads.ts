@@ -1,9 +1,9 @@
 import { assert } from '@lockstep/kernel';
+import type { ByteReader } from '@lockstep/kernel';
 import type { DeliveryHistory, ForwardingTarget } from '../../links/forwarded-message.ts';
 import type { TransferRefusal, RefusedNumber } from '../../links/received-series.ts';
 import { idWithoutHost } from '../../links/hosted-ids.ts';
 import type { LinkedBroker, SeriesId } from '../../links/series-id.ts';
-import type { ByteReader } from './byte-reader.ts';
 import type { ByteWriter } from './byte-writer.ts';
 import { DestinationNames } from './destination-names.ts';
 

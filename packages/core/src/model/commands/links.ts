@@ -1,9 +1,9 @@
 import { assert } from '@lockstep/kernel';
+import type { ByteReader } from '@lockstep/kernel';
 import type { Founding } from '../../links/founding.ts';
 import { hasHistory } from '../../links/forwarded-message.ts';
 import type { InterestChange, LinkCommand, QueueBinding, TopicBinding } from '../../links/link-command.ts';
 import type { LinkedBroker, SeriesId } from '../../links/series-id.ts';
-import type { ByteReader } from './byte-reader.ts';
 import { ByteWriter } from './byte-writer.ts';
 import { writeStoredMessage } from './encoder.ts';
 import { commandType, commandVersion } from './format.ts';

@@ -1,5 +1,4 @@
-import { ByteReader } from './byte-reader.ts';
-import { encodeText } from '@lockstep/kernel';
+import { ByteReader, encodeText } from '@lockstep/kernel';
 import type { Message } from '../effects.ts';
 import { persistentAttributes } from '../attributes.ts';
 import { ByteWriter } from './byte-writer.ts';

@@ -1,6 +1,6 @@
+import { ByteReader } from '@lockstep/kernel';
 import type { MessageAttributes } from '../attributes.ts';
 import { readAttributes } from './attributes.ts';
-import { ByteReader } from './byte-reader.ts';
 import type { DestinationNames } from './destination-names.ts';
 import { commandType } from './format.ts';
 import { innerType } from './sequenced.ts';

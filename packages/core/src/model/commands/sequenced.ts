@@ -1,5 +1,4 @@
-import { matchVarint, skipVarint } from '@lockstep/kernel';
-import { ByteReader } from './byte-reader.ts';
+import { ByteReader, matchVarint, skipVarint } from '@lockstep/kernel';
 import { commandType, commandVersion, isTakeOver } from './format.ts';
 
 /** True for types that are followed by two numbers and the type of an inner command. */

@@ -1,5 +1,5 @@
 import { assert } from '@lockstep/kernel';
-import type { ByteReader } from './byte-reader.ts';
+import type { ByteReader } from '@lockstep/kernel';
 import type { DestinationNames } from './destination-names.ts';
 import { outcomeCode, outcomeCount } from './format.ts';
 import type { OutcomeCode } from './format.ts';

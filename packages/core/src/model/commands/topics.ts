@@ -1,6 +1,5 @@
-import { encodeText } from '@lockstep/kernel';
+import { ByteReader, encodeText } from '@lockstep/kernel';
 import type { Publication } from '../../protocol/messages.ts';
-import { ByteReader } from './byte-reader.ts';
 import type { ByteWriter } from './byte-writer.ts';
 import { writeStoredMessage } from './encoder.ts';
 import { commandType, commandVersion } from './format.ts';

@@ -1,6 +1,6 @@
 import { assert, compareNames, hostOf, isRetainedQueue } from '@lockstep/kernel';
+import type { ByteReader } from '@lockstep/kernel';
 
-import type { ByteReader } from '../../model/commands/byte-reader.ts';
 import { readDeclaration } from '../../model/commands/declarations.ts';
 import type { DestinationNames } from '../../model/commands/destination-names.ts';
 import { streamChange } from '../../model/commands/streams.ts';

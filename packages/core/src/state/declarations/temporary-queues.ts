@@ -1,5 +1,5 @@
 import { decodeText, hostOf, isTemporaryQueue, temporaryOwnerOf } from '@lockstep/kernel';
-import type { ByteReader } from '../../model/commands/byte-reader.ts';
+import type { ByteReader } from '@lockstep/kernel';
 import { isTopicNote } from '../../model/destinations/topic-route.ts';
 import type { Queue } from '../queues/queue.ts';
 import type { MessageStore } from '../messages/message-store.ts';

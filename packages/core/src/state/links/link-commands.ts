@@ -1,7 +1,6 @@
 import { isTopic } from '@lockstep/kernel';
-import type { LogPosition } from '@lockstep/kernel';
+import type { ByteReader, LogPosition } from '@lockstep/kernel';
 import { defaultPriority } from '../../model/attributes.ts';
-import type { ByteReader } from '../../model/commands/byte-reader.ts';
 import { commandType } from '../../model/commands/format.ts';
 import { readDeliveryHistory, readReceivedMessageHead } from '../../model/commands/link-heads.ts';
 import { readLinkEntry, readSeriesNote } from '../../model/commands/links.ts';

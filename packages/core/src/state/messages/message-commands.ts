@@ -1,11 +1,10 @@
 import { assert, decodeText, encodeText, isTopic } from '@lockstep/kernel';
-import type { LogPosition } from '@lockstep/kernel';
+import type { ByteReader, LogPosition } from '@lockstep/kernel';
 
 import { defaultPriority } from '../../model/attributes.ts';
 import type { MessageAttributes } from '../../model/attributes.ts';
 import { readAttributes } from '../../model/commands/attributes.ts';
 import type { ByteRange } from '../../model/commands/attributes.ts';
-import type { ByteReader } from '../../model/commands/byte-reader.ts';
 import type { DestinationNames } from '../../model/commands/destination-names.ts';
 import { readSettlements } from '../../model/commands/settlements-reader.ts';
 import { readContentSize } from '../../model/commands/sequenced-message-reader.ts';

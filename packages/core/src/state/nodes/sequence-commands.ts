@@ -1,5 +1,5 @@
 import { decodeText } from '@lockstep/kernel';
-import type { ByteReader } from '../../model/commands/byte-reader.ts';
+import type { ByteReader } from '@lockstep/kernel';
 import type { DestinationNames } from '../../model/commands/destination-names.ts';
 import { refusalCodeOf } from '../../model/refusals.ts';
 import { removeCompletedRefusals, noteRefused } from '../../protocol/refused-sessions.ts';

@@ -1,8 +1,7 @@
 import { hostOf, isTopic, isTopicBacklog, isWholeHostName } from '@lockstep/kernel';
-import type { LogPosition } from '@lockstep/kernel';
+import type { ByteReader, LogPosition } from '@lockstep/kernel';
 
 import { readAttributes } from '../../model/commands/attributes.ts';
-import type { ByteReader } from '../../model/commands/byte-reader.ts';
 import type { DestinationNames } from '../../model/commands/destination-names.ts';
 import { commandType } from '../../model/commands/format.ts';
 import { readRuns } from '../../model/commands/settlements-reader.ts';

@@ -1,5 +1,5 @@
 import { assert, isJobQueue } from '@lockstep/kernel';
-import type { ByteReader } from '../../model/commands/byte-reader.ts';
+import type { ByteReader } from '@lockstep/kernel';
 import type { DestinationNames } from '../../model/commands/destination-names.ts';
 import { outcomeCode } from '../../model/commands/format.ts';
 import type { OutcomeCode } from '../../model/commands/format.ts';

@@ -1,6 +1,6 @@
 import { assert, decodeText } from '@lockstep/kernel';
+import type { ByteReader } from '@lockstep/kernel';
 
-import type { ByteReader } from '../../model/commands/byte-reader.ts';
 import { recordChange } from '../../model/commands/streams.ts';
 import { beginAccounts } from '../queues/queue-admin-commands.ts';
 import type { ReplicatedState } from '../replicated-state.ts';

@@ -1,3 +1,4 @@
+import { ByteReader } from '@lockstep/kernel';
 import { fc } from '@lockstep/testkit';
 import t from 'tap';
 import { noAttributes, withTimestamp } from '../../../src/model/attributes.ts';
@@ -9,7 +10,6 @@ import {
   readAttributes,
   writeAttributes,
 } from '../../../src/model/commands/attributes.ts';
-import { ByteReader } from '../../../src/model/commands/byte-reader.ts';
 import { ByteWriter } from '../../../src/model/commands/byte-writer.ts';
 
 const natural = fc.oneof(fc.nat({ max: 300 }), fc.maxSafeNat());

@@ -1,6 +1,6 @@
+import { ByteReader } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
 import t from 'tap';
-import { ByteReader } from '../../../src/model/commands/byte-reader.ts';
 import { ByteWriter } from '../../../src/model/commands/byte-writer.ts';
 import { DestinationNames } from '../../../src/model/commands/destination-names.ts';
 import { writeSettleHead, writeSettlementGroup } from '../../../src/model/commands/encoder.ts';

@@ -1,4 +1,4 @@
-import { decodeText, decodeTextStrictly, encodeText } from '@lockstep/kernel';
+import { decodeText, decodeTextStrictly, encodeText, NetworkReader } from '@lockstep/kernel';
 import type { NodeId } from '@lockstep/kernel';
 import { conditionLevel } from '../levels.ts';
 import type { FeatureLevelRange } from '../levels.ts';
@@ -152,7 +152,7 @@ class Writer {
     return this.byte(bytes.length).raw(bytes);
   }
   /** A safe integer that is not negative, as a big-endian float64. */
-  count(value: number): this {
+  wholeNumber(value: number): this {
     const bytes = new Uint8Array(8);
     new DataView(bytes.buffer).setFloat64(0, value);
     return this.raw(bytes);
@@ -162,44 +162,19 @@ class Writer {
   }
 }
 
-/**
- * Reads fields. A read beyond the end or an invalid text sets `ok` to false, so that the caller checks once at the end.
- */
-class Reader {
-  readonly #bytes: Uint8Array;
-  #at = 0;
-  ok = true;
-  constructor(bytes: Uint8Array) {
-    this.#bytes = bytes;
-  }
-  take(length: number): Uint8Array {
-    if (this.#bytes.length - this.#at < length) this.ok = false;
-    const taken = this.#bytes.subarray(this.#at, this.#at + length);
-    this.#at += taken.length;
-    return taken;
-  }
-  byte(): number {
-    return this.take(1)[0] ?? 0;
-  }
+/** Reads the fields that `Writer` writes. */
+class Reader extends NetworkReader {
+  /** Bytes after a length of one byte. */
   short(): Uint8Array {
     return this.take(this.byte());
   }
-  count(): number {
-    const bytes = this.take(8);
-    const value = this.ok ? new DataView(bytes.buffer, bytes.byteOffset).getFloat64(0) : 0;
-    if (!Number.isSafeInteger(value) || value < 0) this.ok = false;
-    return value;
-  }
-  text(): string {
+  shortText(): string {
     const text = decodeTextStrictly(this.short());
-    if (text === null || hasControl(text)) this.ok = false;
-    return text ?? '';
+    return text === null || hasControl(text) ? this.invalidate('') : text;
   }
-  get at(): number {
-    return this.#at;
-  }
-  get ended(): boolean {
-    return this.#at === this.#bytes.length;
+  wholeNumber(): number {
+    const value = this.float();
+    return Number.isSafeInteger(value) && value >= 0 ? value : this.invalidate(0);
   }
 }
 
@@ -271,8 +246,8 @@ function writeNotice({ takeover, replaces }: PeerHello): Uint8Array | null {
   if (replaces !== undefined) return new Writer().byte(replacesTag).short(boundedText(replaces.clusterId)).done();
   if (takeover === undefined) return null;
   const { number, clusterId, formers } = takeover;
-  const writer = new Writer().byte(takeoverTag).count(number).short(boundedText(clusterId)).byte(formers.length);
-  for (const former of formers) writer.short(boundedText(former.clusterId)).count(former.position);
+  const writer = new Writer().byte(takeoverTag).wholeNumber(number).short(boundedText(clusterId)).byte(formers.length);
+  for (const former of formers) writer.short(boundedText(former.clusterId)).wholeNumber(former.position);
   return writer.done();
 }
 
@@ -282,7 +257,7 @@ function readExtension(bytes: Uint8Array, leaderText: string): Pick<PeerHello, '
   if (notice === null) return {};
   const byte = reader.byte();
   const role = roles[byte & 3];
-  if (!reader.ok || role === undefined) return notice;
+  if (!reader.isValid || role === undefined) return notice;
   return { ...notice, condition: { role, restore: phases[(byte >> 2) & 3]!, isStandby: (byte & standbyBit) !== 0 } };
 }
 
@@ -291,13 +266,16 @@ function readNotice(reader: Reader, leaderText: string): Pick<PeerHello, 'takeov
   const kind = reader.byte();
   const [, id, address = ''] = /^([^=]+)=(.*)$/.exec(leaderText) ?? [];
   if (kind === noNoticeTag) return {};
-  if (kind === replacesTag) return { replaces: { clusterId: reader.text(), address } };
+  if (kind === replacesTag) return { replaces: { clusterId: reader.shortText(), address } };
   if (kind !== takeoverTag) return null;
-  const number = reader.count();
-  const clusterId = reader.text();
-  const formers = Array.from({ length: reader.byte() }, () => ({ clusterId: reader.text(), position: reader.count() }));
+  const number = reader.wholeNumber();
+  const clusterId = reader.shortText();
+  const formers = Array.from({ length: reader.byte() }, () => ({
+    clusterId: reader.shortText(),
+    position: reader.wholeNumber(),
+  }));
   const leader = id === undefined ? {} : { leader: { id: id as NodeId, address } };
-  return reader.ok && formers.length > 0 ? { takeover: { number, clusterId, formers, ...leader } } : null;
+  return reader.isValid && formers.length > 0 ? { takeover: { number, clusterId, formers, ...leader } } : null;
 }
 
 /** Texts are cut at 255 bytes. */
@@ -324,7 +302,7 @@ export function encodeAccepted(): Uint8Array {
 
 export function encodeRefused({ code, text, history = [] }: HelloRefusal): Uint8Array {
   const writer = new Writer().byte(tag.refused).byte(codes.indexOf(code)).short(boundedText(text));
-  for (const count of history) writer.count(count);
+  for (const count of history) writer.wholeNumber(count);
   return writer.done();
 }
 
@@ -332,8 +310,8 @@ function parseRefused(reader: Reader): HandshakeFrame | null {
   const code = codes[reader.byte()];
   const text = decodeText(reader.short());
   const history: number[] = [];
-  if (code === 'removed') while (reader.ok && !reader.ended) history.push(reader.count());
-  if (!reader.ok || !reader.ended || code === undefined || hasControl(text)) return null;
+  if (code === 'removed') while (reader.isValid && !reader.isComplete) history.push(reader.wholeNumber());
+  if (!reader.isComplete || code === undefined || hasControl(text)) return null;
   return { type: 'refused', refusal: history.length === 0 ? { code, text } : { code, text, history } };
 }
 
@@ -347,10 +325,10 @@ export function parseHandshakeFrame(bytes: Uint8Array, newest: HelloVersion): Ha
       return parseHello(reader, type, bytes, newest);
     case tag.proof: {
       const proof = reader.short();
-      return reader.ok && reader.ended ? { type: 'proof', proof } : null;
+      return reader.isComplete ? { type: 'proof', proof } : null;
     }
     case tag.accepted:
-      return reader.ended ? { type: 'accepted' } : null;
+      return reader.isComplete ? { type: 'accepted' } : null;
     case tag.refused:
       return parseRefused(reader);
     default:
@@ -360,17 +338,17 @@ export function parseHandshakeFrame(bytes: Uint8Array, newest: HelloVersion): Ha
 
 function parseHello(reader: Reader, type: number, bytes: Uint8Array, newest: HelloVersion): HandshakeFrame | null {
   const found = reader.take(magic.length);
-  if (!reader.ok || found.some((byte, at) => byte !== magic[at])) return null;
+  if (!reader.isValid || found.some((byte, at) => byte !== magic[at])) return null;
   const version = reader.byte() * 256 + reader.byte();
-  if (!reader.ok) return null;
+  if (!reader.isValid) return null;
   // The rest of a newer hello may have any layout.
   if ((version !== 1 && version !== 2) || version > newest) return { type: 'wrong-version', version };
   const hello = readHello(reader, version);
   if (hello === null) return null;
-  if (type === tag.hello) return reader.ended ? { type: 'hello', hello, version } : null;
+  if (type === tag.hello) return reader.isComplete ? { type: 'hello', hello, version } : null;
   const signed = bytes.subarray(0, reader.at);
   const proof = reader.short();
-  return reader.ok && reader.ended ? { type: 'answer', hello, signed, proof } : null;
+  return reader.isComplete ? { type: 'answer', hello, signed, proof } : null;
 }
 
 function readHello(reader: Reader, version: HelloVersion): PeerHello | null {
@@ -379,16 +357,16 @@ function readHello(reader: Reader, version: HelloVersion): PeerHello | null {
   const levels = version === 1 ? { min: 1, max: 1 } : { min: reader.byte(), max: reader.byte() };
   const level = version === 1 ? 1 : reader.byte();
   const witness = version === 1 ? 0 : reader.byte();
-  const broker = reader.text();
-  const node = reader.text() as NodeId;
-  const cluster = reader.text();
-  const incarnation = reader.text();
-  const about = reader.text();
-  const leader = reader.text();
-  const run = version === 1 ? '' : reader.text();
+  const broker = reader.shortText();
+  const node = reader.shortText() as NodeId;
+  const cluster = reader.shortText();
+  const incarnation = reader.shortText();
+  const about = reader.shortText();
+  const leader = reader.shortText();
+  const run = version === 1 ? '' : reader.shortText();
   const nonce = reader.take(nonceBytes);
   const extension = version === 2 ? readExtension(reader.short(), leader) : {};
-  if (!reader.ok || kind === undefined || kind === null || state === undefined) return null;
+  if (!reader.isValid || kind === undefined || kind === null || state === undefined) return null;
   const clusterId = cluster === '' ? null : cluster;
   if ((clusterId === null) !== (state === 'blank') || levels.min < 1 || levels.max < levels.min) return null;
   if (witness > 1) return null;

@@ -1,16 +1,26 @@
-import { assert, decodeText, readVarint } from '@lockstep/kernel';
+import { assert } from './assert.ts';
+import { decodeText } from './text.ts';
+import { readVarint } from './varint.ts';
+
+const noBytes = new Uint8Array(0);
 
 /** By length: a reused array for the codes of a short text. */
 const codesByLength: readonly number[][] = Array.from({ length: 65 }, (_, length) => Array.from({ length }, () => 0));
 
 /**
- * Reads data written by a `ByteWriter`. One object is reused for many inputs. Truncated input causes an AssertionError,
- * because only a bug or a damaged log can produce it.
+ * Reads the fields of a command, a record or a snapshot. One object can be reused for many inputs. Truncated input
+ * causes an AssertionError, because only a bug or a damaged log can produce it. Input from the network needs a
+ * `NetworkReader`.
  */
 export class ByteReader {
-  bytes: Uint8Array = new Uint8Array(0);
+  bytes: Uint8Array;
   at = 0;
-  end = 0;
+  end: number;
+
+  constructor(bytes: Uint8Array = noBytes) {
+    this.bytes = bytes;
+    this.end = bytes.length;
+  }
 
   /** Reads the bytes from `from` up to `end`. */
   start(bytes: Uint8Array, from: number = 0, end: number = bytes.length): void {
@@ -19,15 +29,22 @@ export class ByteReader {
     this.end = end;
   }
 
+  /** Handles a field that cannot be read. If this returns, the read gives 0 or no bytes. */
+  protected fail(reason: string): void {
+    assert(false, reason);
+  }
+
   byte(): number {
-    assert(this.at < this.end, 'bytes end too early');
-    return this.bytes[this.at++]!;
+    if (this.at < this.end) return this.bytes[this.at++]!;
+    this.fail('bytes end too early');
+    return 0;
   }
 
   number(): number {
     const value = readVarint(this);
-    assert(value >= 0, 'a number ends too early or is too long');
-    return value;
+    if (value >= 0) return value;
+    this.fail('a number ends too early or is too long');
+    return 0;
   }
 
   signed(): number {
@@ -38,8 +55,8 @@ export class ByteReader {
   /** Skips `length` bytes and returns the offset at which they start. */
   skip(length: number): number {
     const from = this.at;
-    assert(length <= this.end - from, 'bytes end too early');
-    this.at = from + length;
+    if (length <= this.end - from) this.at = from + length;
+    else this.fail('bytes end too early');
     return from;
   }
 
