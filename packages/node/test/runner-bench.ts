@@ -1,10 +1,10 @@
 import { Broker, defaultBrokerOptions } from '@lockstep/core';
 import type { BrokerOptions, Effect } from '@lockstep/core';
 import type { LogPosition, LogFields, NodeId, SessionId } from '@lockstep/kernel';
-import { silentLogger } from '@lockstep/kernel';
+import { defaultHost, silentLogger } from '@lockstep/kernel';
 import type { CommittedCommand, PayloadRead, ProposeRefusal } from '@lockstep/raft-log';
-import { InputScheduler } from '@lockstep/stomp-server';
-import type { SessionEndpoint } from '@lockstep/stomp-server';
+import { fullAccess, InputScheduler } from '@lockstep/stomp-server';
+import type { Access, SessionEndpoint } from '@lockstep/stomp-server';
 import { SimMemory, SimWorld } from '@lockstep/testkit';
 
 import { BrokerRunner } from '../src/runner/broker-runner.ts';
@@ -25,13 +25,26 @@ export class Endpoint implements SessionEndpoint {
   unacknowledged = 0;
   isReceiving = true;
   readonly client = '127.0.0.1:5000';
+  readonly protocol = { transport: 'tcp', tls: false, stompVersion: '1.2' } as const;
   readonly user = null;
+  readonly clientId = null;
+  readonly host: string = defaultHost;
+  readonly groups: readonly string[] = [];
+  readonly access: Access = fullAccess;
+  subscriptionCount = 0;
+  hasConsumedQueue = false;
+  settlementCount = 0;
+  inputBytes = 0;
   /** Called with each effect. */
   onEffect: (effect: Effect) => void = () => {};
   readonly #numberOf: (position: number) => number;
 
   constructor(numberOf: (position: number) => number) {
     this.#numberOf = numberOf;
+  }
+
+  get outputBytes(): number {
+    return this.unsentBytes;
   }
 
   handleEffect(effect: Effect): void {
@@ -47,6 +60,9 @@ export class Endpoint implements SessionEndpoint {
   }
   mayRead(): boolean {
     return true;
+  }
+  findObjection(): null {
+    return null;
   }
   recheckAccess(): void {
     this.accessChanges++;

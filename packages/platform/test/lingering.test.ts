@@ -25,6 +25,13 @@ class EndedSessions implements BrokerPort {
   readonly hasQueueLimits = false;
   readonly appliedPosition = 0;
   readonly requests: Request[] = [];
+  readonly isStarting = false;
+  readonly releaseCopies = (): boolean => false;
+  readonly checkMemory = (): null => null;
+  readonly callWhenMemoryFree = (): void => {};
+  readonly isStream = (): boolean => false;
+  readonly scheduleDigestOf = (): null => null;
+  readonly hasFeature = (): boolean => false;
   attach(): void {}
   submit(request: Request): void {
     this.requests.push(request);

@@ -18,35 +18,34 @@ export interface SessionEndpoint {
   flush(): void;
   /** The client's address, `host:port`, for display. */
   readonly client: string;
-  /** For display; absent: unknown. */
-  readonly protocol?: ClientProtocol;
+  /** For display. */
+  readonly protocol: ClientProtocol;
   /** The login name; null for an anonymous client. */
   readonly user: string | null;
-  /** The `client-id` of its CONNECT; null or absent: none. */
-  readonly clientId?: string | null;
-  /** See `Access.host`. */
-  readonly host?: string;
+  /** The `client-id` of its CONNECT; null: none. */
+  readonly clientId: string | null;
+  /** The client's virtual host. */
+  readonly host: string;
   /** See `Access.groups`. */
-  readonly groups?: readonly string[];
+  readonly groups: readonly string[];
   /** Output that the client has not accepted yet. */
   readonly unsentBytes: number;
-  /** Messages that the client has got and not settled; absent: none. */
-  readonly unacknowledged?: number;
-  /** Absent: none. */
-  readonly subscriptionCount?: number;
-  /** Whether it has subscribed to a queue, even if that subscription has ended; absent: no. */
-  readonly hasConsumedQueue?: boolean;
-  /** Rises with each ACK or NACK of a message that the client held; absent: it stays 0. */
-  readonly settlementCount?: number;
-  /** The memory that `unsentBytes` keep alive; absent: the same number. */
-  readonly outputBytes?: number;
-  /** The memory for its open transactions and waiting frames; absent: none. */
-  readonly inputBytes?: number;
+  /** Messages that the client has got and not settled. */
+  readonly unacknowledged: number;
+  readonly subscriptionCount: number;
+  /** Whether the client has subscribed to a queue, even if that subscription has ended. */
+  readonly hasConsumedQueue: boolean;
+  /** Rises with each ACK or NACK of a message that the client held. */
+  readonly settlementCount: number;
+  /** The memory that `unsentBytes` keep alive. */
+  readonly outputBytes: number;
+  /** The memory for the client's open transactions and waiting frames. */
+  readonly inputBytes: number;
   /**
    * Closes the connection at once and discards its output, because the node needs the memory. No delivery counts as
    * failed: the client may only be busy.
    */
-  dropUnread?(): void;
+  dropUnread(): void;
   /** False once the client has said that it leaves, or its connection is closing: it gets no more messages. */
   readonly isReceiving: boolean;
   /** The broker accepts requests again. Called after `BrokerPort.callWhenAccepting`. */
@@ -58,10 +57,9 @@ export interface SessionEndpoint {
   abandon(): void;
   /** The user's permissions have changed, or the user's right to connect. */
   recheckAccess(): void;
-  /** Absent: the session has no user. */
-  readonly access?: Access;
+  readonly access: Access;
   /** Returns the ERROR with which `recheckAccess` would end the session if it had these permissions; null: none. */
-  findObjection?(access: Access): string | null;
+  findObjection(access: Access): string | null;
   /** Whether the session's user may read the queue. */
   mayRead(queue: string): boolean;
 }
@@ -86,7 +84,7 @@ export interface BrokerPort {
    * Settles sent topic messages with `ack:auto` at once, without a reply. False: nothing has changed, and the session
    * must submit a request for them.
    */
-  releaseCopies?(session: SessionId, subscription: number, tags: readonly number[]): boolean;
+  releaseCopies(session: SessionId, subscription: number, tags: readonly number[]): boolean;
   /** The client has accepted output that had remained after `flush`, so more messages may be delivered. */
   notifyOutputDrained(session: SessionId): void;
   /**
@@ -95,15 +93,15 @@ export interface BrokerPort {
    */
   readonly isAccepting: boolean;
   /** True until the node has recovered its data. */
-  readonly isStarting?: boolean;
+  readonly isStarting: boolean;
   /** Why the broker does not accept requests, as text for the client. Undefined while it accepts them. */
   readonly blockedReason: string;
   /** Calls the endpoint's `resume` once when the broker accepts requests again. The endpoint need not be attached. */
   callWhenAccepting(endpoint: SessionEndpoint): void;
-  /** Returns why producers must wait for memory; null or absent: they need not. Call it before a run of frames. */
-  checkMemory?(): string | null;
+  /** Returns why producers must wait for memory; null: they need not. Call it before a run of frames. */
+  checkMemory(): string | null;
   /** Calls the endpoint's `resume` once when `checkMemory` returns null again. */
-  callWhenMemoryFree?(endpoint: SessionEndpoint): void;
+  callWhenMemoryFree(endpoint: SessionEndpoint): void;
   /** The offset of the last log entry that this node has applied. It has delivered no greater message id. */
   readonly appliedPosition: number;
   /** False if no queue has a limit, so that `sendStatusOf` need not be called. */
@@ -120,12 +118,12 @@ export interface BrokerPort {
   durableChange(request: DurableRequest, clientId: string): DurableChange;
   /** Whether messages for `/topic/A::Q` must go to that topic, and not to `/queue/A::Q`. */
   needsLiteralName(destination: string): boolean;
-  /** Whether the queue is a stream, by its policy or by a declaration that this node has applied. Absent: none is. */
-  isStream?(queue: string): boolean;
-  /** See `Replica.scheduleDigestOf`. Absent: there are no schedules. */
-  scheduleDigestOf?(destination: string, name: string): string | null;
-  /** Whether all members have the feature. Absent: they have none of those that sessions ask for. */
-  hasFeature?(feature: Feature): boolean;
+  /** Whether the queue is a stream, by its policy or by a declaration that this node has applied. */
+  isStream(queue: string): boolean;
+  /** See `Replica.scheduleDigestOf`. */
+  scheduleDigestOf(destination: string, name: string): string | null;
+  /** Whether all members have the feature. */
+  hasFeature(feature: Feature): boolean;
   /** The policy in force on this node. */
   policyOf(destination: string): DestinationPolicy;
   /** Calls the endpoint's `resume` once when the destination may have capacity again. */

@@ -66,6 +66,14 @@ export class FuzzBroker implements BrokerPort {
   #store: Message[] = [];
   #position = 0;
 
+  readonly isStarting = false;
+  readonly releaseCopies = (): boolean => false;
+  readonly checkMemory = (): null => null;
+  readonly callWhenMemoryFree = (): void => {};
+  readonly isStream = (): boolean => false;
+  readonly scheduleDigestOf = (): null => null;
+  readonly hasFeature = (): boolean => false;
+
   constructor(random: SimRandom) {
     this.#random = random;
   }

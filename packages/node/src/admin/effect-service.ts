@@ -165,8 +165,7 @@ export class EffectService {
     const counts = { clients: 0, disconnected: 0 };
     for (const { session, endpoint, traffic } of [...runner.sessions.outboxes.values()]) {
       const { access, user } = endpoint;
-      if (access === undefined) continue;
-      const reason = endpoint.findObjection?.(preview.accessAfter(access)) ?? ended.get(session) ?? null;
+      const reason = endpoint.findObjection(preview.accessAfter(access)) ?? ended.get(session) ?? null;
       if (reason !== null) list.add({ kind: 'disconnected', ...nobody, user, reason });
       const sendsTo = traffic.destinations;
       if (noteNextConnect(access) || reason !== null || (yield* preview.losesPermission(access, names, sendsTo)))

@@ -86,7 +86,7 @@ export class ClientSessions {
   *connections(): Generator<LocalConnection, void> {
     const time = this.#options.traffic.readRateTime();
     for (const { session, endpoint, traffic, sinceMs } of this.#outboxes.values()) {
-      const { client, user, groups = [], unsentBytes, protocol, clientId, host = defaultHost } = endpoint;
+      const { client, user, groups, unsentBytes, protocol, clientId, host } = endpoint;
       const ageMs = Math.round(this.#options.clock.monotonicMs() - sinceMs);
       const activity = { ...protocol, ...(clientId ? { clientId } : {}), ageMs, ...traffic.rates(time) };
       yield { session, host, client, user, groups, unsentBytes, activity };
@@ -110,12 +110,12 @@ export class ClientSessions {
 
   /** See `Access.grantedPrefixes`. */
   grantedPrefixes(session: SessionId): readonly string[] {
-    return this.#outboxes.get(session)?.endpoint.access?.grantedPrefixes?.() ?? [];
+    return this.#outboxes.get(session)?.endpoint.access.grantedPrefixes?.() ?? [];
   }
 
   #adviseConnection(
     session: SessionId,
-    { client, user, host = defaultHost }: SessionEndpoint,
+    { client, user, host }: SessionEndpoint,
     event: 'started' | 'stopped',
   ): void {
     const details = { event, session, client, user };

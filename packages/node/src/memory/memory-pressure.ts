@@ -200,7 +200,7 @@ export class MemoryPressure {
     const { outboxes } = this.#parts;
     let bytes = this.#transportBytes + outboxes.size * clientPrices.connection;
     for (const { endpoint } of outboxes.values())
-      bytes += (endpoint.subscriptionCount ?? 0) * clientPrices.subscription;
+      bytes += endpoint.subscriptionCount * clientPrices.subscription;
     return bytes >= crowdedShare * this.#limitBytes;
   }
 
@@ -228,7 +228,7 @@ export class MemoryPressure {
       logger.warn('out of memory: connection closed', { session, client: endpoint.client, bytes: Math.round(own) });
       broker.edge.closeForMemory(session, closeReason, effects);
       // The ERROR would wait behind the output.
-      if (outbox.heldBytes > own / 2) endpoint.dropUnread?.();
+      if (outbox.heldBytes > own / 2) endpoint.dropUnread();
     }
     return effects;
   }

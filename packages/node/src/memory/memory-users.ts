@@ -23,8 +23,8 @@ export function weighClients({ edge }: Broker, outboxes: Iterable<SessionOutbox>
   return Array.from(outboxes, (outbox) => {
     const { session, endpoint, heldBytes, unsettled } = outbox;
     const topicBytes = ofTopics.get(session) ?? 0;
-    const objects = (endpoint.subscriptionCount ?? 0) * clientPrices.subscription + unsettled * clientPrices.unsettled;
-    const bytes = clientPrices.connection + objects + topicBytes + heldBytes + (endpoint.inputBytes ?? 0);
+    const objects = endpoint.subscriptionCount * clientPrices.subscription + unsettled * clientPrices.unsettled;
+    const bytes = clientPrices.connection + objects + topicBytes + heldBytes + endpoint.inputBytes;
     return { outbox, bytes, topicBytes };
   });
 }

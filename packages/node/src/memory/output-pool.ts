@@ -123,7 +123,7 @@ export class OutputPool {
   /** Counts the session's output anew. `hasRead`: its socket has accepted some. */
   update(outbox: SessionOutbox, hasRead: boolean): void {
     const { session, endpoint } = outbox;
-    const bytes = endpoint.outputBytes ?? endpoint.unsentBytes;
+    const bytes = endpoint.outputBytes;
     this.add(outbox, outbox.requestedBytes + bytes - outbox.heldBytes);
     if (bytes === 0) outbox.unreadSinceMs = Infinity;
     else if (hasRead || outbox.unreadSinceMs === Infinity) outbox.unreadSinceMs = this.#clock.monotonicMs();
@@ -143,22 +143,22 @@ export class OutputPool {
     const stalled = suspects.filter(isStalled);
     for (const outbox of stalled) outbox.stalledAtMs = nowMs;
     const closable = stalled.filter(
-      ({ unreadSinceMs, endpoint }) => endpoint.hasConsumedQueue !== true || nowMs - unreadSinceMs >= workerStallMs,
+      ({ unreadSinceMs, endpoint }) => !endpoint.hasConsumedQueue || nowMs - unreadSinceMs >= workerStallMs,
     );
     let excess = this.bytes - relievedShare * this.#options.bytesMax;
     for (const outbox of closable.sort((one, other) => one.unreadSinceMs - other.unreadSinceMs)) {
       if (excess <= 0) return;
       excess -= outbox.heldBytes;
       this.closings++;
-      outbox.endpoint.dropUnread?.();
+      outbox.endpoint.dropUnread();
       this.update(outbox, false);
     }
   }
 
   /** A worker can be busy for long with messages that it has read before. Its settlements count like reading. */
   #noteSettlements(outbox: SessionOutbox): void {
-    const { hasConsumedQueue, settlementCount = 0 } = outbox.endpoint;
-    if (hasConsumedQueue !== true || settlementCount === outbox.seenSettlements) return;
+    const { hasConsumedQueue, settlementCount } = outbox.endpoint;
+    if (!hasConsumedQueue || settlementCount === outbox.seenSettlements) return;
     outbox.seenSettlements = settlementCount;
     this.update(outbox, true);
   }

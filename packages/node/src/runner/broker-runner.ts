@@ -222,9 +222,9 @@ export class BrokerRunner implements BrokerPort {
 
   readonly isStream = (queue: string): boolean => this.#broker.edge.isStream(queue);
 
-  readonly scheduleDigestOf: NonNullable<BrokerPort['scheduleDigestOf']> = (destination, name) =>
+  readonly scheduleDigestOf: BrokerPort['scheduleDigestOf'] = (destination, name) =>
     this.#broker.replica.scheduleDigestOf(destination, name);
-  readonly hasFeature: NonNullable<BrokerPort['hasFeature']> = (feature) => this.#broker.edge.hasFeature(feature);
+  readonly hasFeature: BrokerPort['hasFeature'] = (feature) => this.#broker.edge.hasFeature(feature);
 
   needsLiteralName(destination: string): boolean {
     return this.#broker.edge.needsLiteralName(destination);

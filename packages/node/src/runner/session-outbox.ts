@@ -60,7 +60,7 @@ export class SessionOutbox implements WatchedSession {
 
   /** The effects that wait here, and the messages that the client has not settled. */
   get unsettled(): number {
-    return this.#queue.size + (this.endpoint.unacknowledged ?? 0);
+    return this.#queue.size + this.endpoint.unacknowledged;
   }
 
   push(effect: SessionEffect): void {

@@ -68,7 +68,7 @@ export class ClientAdmission {
       this.#session.drop('turned-away');
     };
     // A node can open its listeners first, so its own start would use up the usual time.
-    const waitMs = this.#port.isStarting === true ? flow.connectWaitMsMax : flow.connectWaitMs;
+    const waitMs = this.#port.isStarting ? flow.connectWaitMsMax : flow.connectWaitMs;
     this.#waitTimer ??= clock.setTimer(waitMs, () => {
       if (contested === undefined || !this.#port.isAccepting) return leave(this.#port.blockedReason);
       // Another node would have to wait for the same probe.

@@ -89,7 +89,7 @@ export class FrameQueue {
     }
     clients.spend();
     this.#isProcessing = true;
-    this.#memoryWait = this.#parts.port.checkMemory?.() ?? null;
+    this.#memoryWait = this.#parts.port.checkMemory();
     if (this.#deferred !== null) this.#deferred.mayHaveRoom = true;
     const sliceEndMs = clock.monotonicMs() + flow.sliceMs;
     let step = PROCESSED;
@@ -163,7 +163,7 @@ export class FrameQueue {
       if (frame === null) return this.#awaitInput();
       const blocked = port.hasQueueLimits || this.#deferred !== null ? this.#findObstacle(frame) : null;
       if (session.mustWait(frame)) session.context.expedite();
-      else if (this.#waitsForMemory(frame)) port.callWhenMemoryFree?.(this.#parts.endpoint);
+      else if (this.#waitsForMemory(frame)) port.callWhenMemoryFree(this.#parts.endpoint);
       else if (blocked === null || this.#defer(frame, blocked)) {
         if (first !== null) this.#waitingFrames.shift();
         if (this.#blockedTimer.isActive) this.#endWait();
@@ -314,7 +314,7 @@ export class FrameQueue {
     if (!port.isAccepting) return { destination, reason: port.blockedReason };
     if (this.#hasTooManyInFlight || (first !== null && session.mustWait(first)))
       return { destination, reason: "what it sent before waits for the members' disks" };
-    this.#memoryWait = port.checkMemory?.() ?? null;
+    this.#memoryWait = port.checkMemory();
     if (first !== null && this.#waitsForMemory(first)) return { destination, reason: this.#memoryWait! };
     if (first !== null) return this.#findObstacle(first);
     return this.#parts.reservation.isWaiting ? { destination, reason: budgetReason } : null;

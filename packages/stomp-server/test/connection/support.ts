@@ -39,6 +39,13 @@ export class ScriptedBroker implements BrokerPort {
   /** The effect of each SUBSCRIBE on the durable subscription that it names. */
   change: DurableChange = 'new';
 
+  readonly releaseCopies = (): boolean => false;
+  readonly checkMemory = (): null => null;
+  readonly callWhenMemoryFree = (): void => {};
+  readonly isStream = (): boolean => false;
+  readonly scheduleDigestOf = (): null => null;
+  readonly hasFeature = (): boolean => false;
+
   policyOf(): typeof defaultPolicy {
     return defaultPolicy;
   }

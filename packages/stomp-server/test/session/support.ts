@@ -132,6 +132,9 @@ export class SessionBench {
   durableChange = (): 'new' | 'none' => 'new';
   needsLiteralName = (): boolean => false;
   hasFeature = (): boolean => true;
+  releaseCopies = (): boolean => false;
+  isStream = (): boolean => false;
+  scheduleDigestOf = (): null => null;
   readonly sendStatusOf = (): null => null;
 
   /** A session after CONNECT, without the CONNECTED frame in its output. */

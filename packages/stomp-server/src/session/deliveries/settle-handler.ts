@@ -151,7 +151,7 @@ export class SettleHandler {
     for (const { subscription, tags } of sent) {
       subscription.unsentMessages -= tags.length;
       if (subscription.hasEnded) continue;
-      if (subscription.source === 'copies' && broker.releaseCopies?.(id, subscription.number, tags) === true) continue;
+      if (subscription.source === 'copies' && broker.releaseCopies(id, subscription.number, tags)) continue;
       bySubscription ??= new Map();
       bySubscription.set(subscription, bySubscription.get(subscription)?.concat(tags) ?? tags);
     }

@@ -50,7 +50,7 @@ export class HostBroker implements SessionBroker {
   }
 
   releaseCopies(session: SessionId, subscription: number, tags: readonly number[]): boolean {
-    return this.#broker.releaseCopies?.(session, subscription, tags) === true;
+    return this.#broker.releaseCopies(session, subscription, tags);
   }
 
   durableChange(request: DurableRequest, clientId: string): DurableChange {
@@ -62,15 +62,15 @@ export class HostBroker implements SessionBroker {
   }
 
   isStream(queue: string): boolean {
-    return this.#broker.isStream?.(this.host === defaultHost ? queue : this.toCanonical(queue)) === true;
+    return this.#broker.isStream(this.host === defaultHost ? queue : this.toCanonical(queue));
   }
 
   scheduleDigestOf(destination: string, name: string): string | null {
-    return this.#broker.scheduleDigestOf?.(this.toCanonical(destination), name) ?? null;
+    return this.#broker.scheduleDigestOf(this.toCanonical(destination), name);
   }
 
   hasFeature(feature: Feature): boolean {
-    return this.#broker.hasFeature?.(feature) === true;
+    return this.#broker.hasFeature(feature);
   }
 
   policyOf(destination: string): DestinationPolicy {
