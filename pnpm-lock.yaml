@@ -492,9 +492,6 @@ importers:
       '@lockstep/node':
         specifier: workspace:*
         version: link:../node
-      '@lockstep/stomp-server':
-        specifier: workspace:*
-        version: link:../stomp-server
     devDependencies:
       '@lockstep/testkit':
         specifier: workspace:*

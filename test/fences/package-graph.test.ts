@@ -20,7 +20,8 @@ const graph: Readonly<Record<string, readonly string[]>> = {
   federation: ['kernel', 'core', 'stomp-server'],
   node: ['kernel', 'core', 'client', 'stomp-server', 'raft-log', 'federation'],
   platform: ofNode,
-  security: ofNode,
+  // Users and permissions know no wire protocol.
+  security: ['kernel', 'core', 'node'],
   config: [...ofNode, 'platform', 'security'],
   admin: [...ofNode, 'platform', 'security', 'config'],
   server: [...ofNode, 'platform', 'security', 'config', 'admin'],

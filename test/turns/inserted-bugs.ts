@@ -54,7 +54,7 @@ export const faults: readonly Fault[] = [
   },
   {
     name: 'frames wait behind connections that end',
-    file: `${connection}/input-scheduler.js`,
+    file: 'kernel/build/src/input-scheduler.js',
     from: 'new TurnQueue(clock, 64)',
     to: 'this.frames',
     shownBy: ['a client sends while all others leave'],

@@ -1,9 +1,8 @@
 import { queuePages } from '@lockstep/node';
-import type { QueueStatus } from '@lockstep/core';
+import type { Access, QueueStatus } from '@lockstep/core';
 import { destinationName, hasPrefix, withoutTemporarySecrets } from '@lockstep/kernel';
 import { PageMaker, sortQueueBy, withoutLargestQueues } from '@lockstep/node';
 import type { Alarm, Explanation, LinkView, ListQuery, Page, Reason, RowDescription } from '@lockstep/node';
-import type { Access } from '@lockstep/stomp-server';
 
 import type { AdminNode, TypedServer } from './typed-server.ts';
 

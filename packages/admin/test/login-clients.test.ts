@@ -2,10 +2,10 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
 
+import { fullAccess } from '@lockstep/core';
+import type { Access, AccessControl, ConnectionOrigin } from '@lockstep/core';
 import { NodeClock } from '@lockstep/platform';
 import type { NodeSituation } from '@lockstep/security';
-import { fullAccess } from '@lockstep/stomp-server';
-import type { Access, AccessControl, ConnectionOrigin } from '@lockstep/stomp-server';
 import { SimWorld } from '@lockstep/testkit';
 import t from 'tap';
 

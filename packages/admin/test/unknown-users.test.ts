@@ -1,7 +1,7 @@
 /** The admin port of a node that cannot know yet whether the broker requires logins. */
+import { openAccess } from '@lockstep/core';
 import { NodeClock, NodeRandom } from '@lockstep/platform';
 import type { NodeSituation } from '@lockstep/security';
-import { openAccess } from '@lockstep/stomp-server';
 import t from 'tap';
 
 import { adminServer } from '../src/admin-server.ts';

@@ -1,7 +1,6 @@
-import type { QueueStatus } from '@lockstep/core';
+import { fullAccess } from '@lockstep/core';
+import type { Access, QueueStatus } from '@lockstep/core';
 import type { NodeId } from '@lockstep/kernel';
-import { fullAccess } from '@lockstep/stomp-server';
-import type { Access } from '@lockstep/stomp-server';
 import t from 'tap';
 
 import { viewOfNode } from '../src/hosts/host-view.ts';

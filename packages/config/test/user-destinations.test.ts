@@ -1,9 +1,8 @@
-import { DestinationPattern, hasWildcard } from '@lockstep/core';
+import { DestinationPattern, explainDenial, fullAccess, hasWildcard, isHiddenTopic } from '@lockstep/core';
+import type { Access, Action } from '@lockstep/core';
 import type { DestinationDirectory } from '@lockstep/node';
 import { decideAccess, levelOfUser, PermissionRules } from '@lockstep/security';
 import type { PermissionRule } from '@lockstep/security';
-import { explainDenial, fullAccess, isHiddenTopic } from '@lockstep/stomp-server';
-import type { Access, Action } from '@lockstep/stomp-server';
 import { fc } from '@lockstep/testkit';
 import t from 'tap';
 

@@ -217,3 +217,31 @@ export type {
   ComparisonQuery,
   QueueFacts,
 } from './master/recovery/describe-for-comparison.ts';
+export { explainDenial, fullAccess, openAccess, TOKEN_DESTINATION } from './access/access.ts';
+export type {
+  Access,
+  AccessControl,
+  Action,
+  Admission,
+  ConnectCredentials,
+  ConnectionOrigin,
+  Denial,
+  Permission,
+  RenewableToken,
+  RestrictedLimits,
+} from './access/access.ts';
+export { HostAccess, NarrowedAccess } from './access/host-access.ts';
+export { isOpenToRestricted } from './access/open-actions.ts';
+export { findDenied, isHiddenTopic, mayRead, planUnqualified, withExistingQueues } from './access/plan.ts';
+export type { Plan, SendPlan } from './access/plan.ts';
+export { BlockedProducers } from './port/blocked-producers.ts';
+export type { BlockedProducer } from './port/blocked-producers.ts';
+export type {
+  BrokerPort,
+  ClientProtocol,
+  DurableChange,
+  DurableRequest,
+  SessionEndpoint,
+  SubscribeRequest,
+} from './port/broker-port.ts';
+export type { DestinationFigures, NamedFigures, StatisticsSource } from './port/statistics-source.ts';

@@ -12,6 +12,8 @@ export * from './clock.ts';
 export * from './disk.ts';
 export * from './headroom.ts';
 export * from './ids.ts';
+export * from './input-budget.ts';
+export * from './input-scheduler.ts';
 export * from './json-checks.ts';
 export * from './logger.ts';
 export * from './memory.ts';
@@ -38,6 +40,7 @@ export {
 } from './names/foreign-names.ts';
 export * from './names/qualified-names.ts';
 export * from './names/reserved-names.ts';
+export * from './names/user-level.ts';
 export * from './names/virtual-hosts.ts';
 export * from './names/written-names.ts';
 export * from './network.ts';

@@ -42,3 +42,15 @@ export function withoutCredentials(uri: string): string {
   if (!uri.includes('//')) return uri.replace(/^\S*@/, '…@');
   return uri.replace(/\/\/(?:(?!,[a-z+]+:\/\/)\S)*@/g, '//…@');
 }
+
+const QUOTED_LENGTH_MAX = 60;
+
+/** Sanitises the client's text for a message: one line, truncated. */
+export function quoteForError(text: string): string {
+  const clean = escapeControls(text);
+  return clean.length > QUOTED_LENGTH_MAX ? `${clean.slice(0, QUOTED_LENGTH_MAX)}...` : clean;
+}
+
+export function describeUser(user: string | null): string {
+  return user === null ? 'a client without a login' : `user ${quoteForError(user)}`;
+}

@@ -1,10 +1,8 @@
-import { Broker, defaultBrokerOptions } from '@lockstep/core';
-import type { BrokerOptions, Effect } from '@lockstep/core';
+import { Broker, defaultBrokerOptions, fullAccess } from '@lockstep/core';
+import type { Access, BrokerOptions, Effect, SessionEndpoint } from '@lockstep/core';
 import type { LogPosition, LogFields, NodeId, SessionId } from '@lockstep/kernel';
-import { defaultHost, silentLogger } from '@lockstep/kernel';
+import { defaultHost, InputScheduler, silentLogger } from '@lockstep/kernel';
 import type { CommittedCommand, PayloadRead, ProposeRefusal } from '@lockstep/raft-log';
-import { fullAccess, InputScheduler } from '@lockstep/stomp-server';
-import type { Access, SessionEndpoint } from '@lockstep/stomp-server';
 import { SimMemory, SimWorld } from '@lockstep/testkit';
 
 import { BrokerRunner } from '../src/runner/broker-runner.ts';

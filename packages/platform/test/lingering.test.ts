@@ -1,17 +1,10 @@
-import { defaultPolicy } from '@lockstep/core';
+import { BlockedProducers, defaultPolicy } from '@lockstep/core';
 import { connect } from 'node:net';
 import type { Socket } from 'node:net';
-import { silentLogger } from '@lockstep/kernel';
-import type { Request } from '@lockstep/core';
+import { InputBudget, silentLogger } from '@lockstep/kernel';
+import type { BrokerPort, Request } from '@lockstep/core';
 import type { Address, SessionId } from '@lockstep/kernel';
-import {
-  defaultFlowOptions,
-  defaultStompLimits,
-  BlockedProducers,
-  InputBudget,
-  StompConnection,
-} from '@lockstep/stomp-server';
-import type { BrokerPort } from '@lockstep/stomp-server';
+import { defaultFlowOptions, defaultStompLimits, StompConnection } from '@lockstep/stomp-server';
 import t from 'tap';
 import type { Test } from 'tap';
 

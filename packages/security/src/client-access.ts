@@ -1,4 +1,4 @@
-import type { Access, Action, Denial, RestrictedLimits } from '@lockstep/stomp-server';
+import type { Access, Action, Denial, RestrictedLimits } from '@lockstep/core';
 
 import type { Requester } from './decide-access.ts';
 import type { Entrance, EntranceRefusal } from './decide-admission.ts';

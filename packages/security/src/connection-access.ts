@@ -1,6 +1,6 @@
+import { HostAccess } from '@lockstep/core';
+import type { Access, Admission } from '@lockstep/core';
 import { defaultHost } from '@lockstep/kernel';
-import { HostAccess } from '@lockstep/stomp-server';
-import type { Access, Admission } from '@lockstep/stomp-server';
 
 import { refused, shorten } from './refusals.ts';
 

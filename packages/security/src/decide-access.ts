@@ -1,4 +1,5 @@
-import { splitComposite } from '@lockstep/core';
+import { isOpenToRestricted, splitComposite } from '@lockstep/core';
+import type { Action, Denial, Permission } from '@lockstep/core';
 import {
   allQueues,
   allTopics,
@@ -14,8 +15,6 @@ import {
   temporaryOwnerOf,
   unqualifiedQueueOf,
 } from '@lockstep/kernel';
-import { isOpenToRestricted } from '@lockstep/stomp-server';
-import type { Action, Denial, Permission } from '@lockstep/stomp-server';
 
 import type { DestinationDirectory } from '@lockstep/node';
 import { describeDestination } from './describe-destination.ts';

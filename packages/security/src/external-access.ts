@@ -1,5 +1,5 @@
+import type { Access, Action, Denial, RenewableToken, RestrictedLimits } from '@lockstep/core';
 import type { Clock, Timer } from '@lockstep/kernel';
-import type { Access, Action, Denial, RenewableToken, RestrictedLimits } from '@lockstep/stomp-server';
 
 import type { Requester } from './decide-access.ts';
 import type { Grantee } from './permission-rules.ts';

@@ -1,6 +1,6 @@
+import type { Admission, ConnectionOrigin } from '@lockstep/core';
 import type { Clock, Logger } from '@lockstep/kernel';
 import type { AlarmCondition } from '@lockstep/node';
-import type { Admission, ConnectionOrigin } from '@lockstep/stomp-server';
 
 import { ExternalAccess } from './external-access.ts';
 import type { GroupPermissions, ExternalIdentity } from './external-access.ts';

@@ -1,5 +1,3 @@
-import { defaultHost, isLoopback } from '@lockstep/kernel';
-import type { Address, Clock } from '@lockstep/kernel';
 import type {
   AccessControl,
   Action,
@@ -8,7 +6,9 @@ import type {
   ConnectionOrigin,
   Denial,
   RestrictedLimits,
-} from '@lockstep/stomp-server';
+} from '@lockstep/core';
+import { defaultHost, isLoopback } from '@lockstep/kernel';
+import type { Address, Clock } from '@lockstep/kernel';
 
 import { ClientAccess } from './client-access.ts';
 import type { AdmissionBasis } from './client-access.ts';

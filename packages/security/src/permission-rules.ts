@@ -7,7 +7,6 @@ import {
   isVirtualTopicQueue,
   matchesAdvisories,
 } from '@lockstep/kernel';
-import type { Permission } from '@lockstep/stomp-server';
 
 import {
   DestinationIndex,
@@ -16,6 +15,7 @@ import {
   hasWildcard,
   intersectPatterns,
 } from '@lockstep/core';
+import type { Permission } from '@lockstep/core';
 
 import { levelOfUser, USER_PLACEHOLDER, withUserLevel } from './user-level.ts';
 

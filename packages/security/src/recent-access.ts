@@ -1,4 +1,4 @@
-import type { Access } from '@lockstep/stomp-server';
+import type { Access } from '@lockstep/core';
 
 import type { ConnectionAccess } from './connection-access.ts';
 import type { Grantee } from './permission-rules.ts';

@@ -1,5 +1,5 @@
+import type { Admission } from '@lockstep/core';
 import { escapeControls } from '@lockstep/kernel';
-import type { Admission } from '@lockstep/stomp-server';
 
 const tooManyWaiting = 'too many logins are waiting for their password check';
 

@@ -1,4 +1,4 @@
-import type { RestrictedLimits } from '@lockstep/stomp-server';
+import type { RestrictedLimits } from '@lockstep/core';
 
 import type { PermissionRule } from './permission-rules.ts';
 

@@ -1,8 +1,8 @@
+import { findDenied } from '@lockstep/core';
+import type { Access, Admission } from '@lockstep/core';
 import { defaultHost, hostOf, plainName } from '@lockstep/kernel';
 import type { Steps } from '@lockstep/kernel';
 import type { AccessEffect, AccessPreview } from '@lockstep/node';
-import { findDenied } from '@lockstep/stomp-server';
-import type { Access, Admission } from '@lockstep/stomp-server';
 
 import { ClientAccess } from './client-access.ts';
 import type { CurrentSecurity } from './client-access.ts';

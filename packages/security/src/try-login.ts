@@ -1,5 +1,5 @@
+import type { Admission, ConnectionOrigin } from '@lockstep/core';
 import { appliesToHost } from '@lockstep/kernel';
-import type { Admission, ConnectionOrigin } from '@lockstep/stomp-server';
 
 import { findHost } from './connection-access.ts';
 import type { ExternalIdentity } from './external-access.ts';

@@ -1,6 +1,6 @@
 import { bareName } from '@lockstep/kernel';
 
-export { levelOfUser } from '@lockstep/stomp-server/codec';
+export { levelOfUser } from '@lockstep/kernel';
 
 /** In the `match` of a permission, this level stands for the verified name of the client. */
 export const USER_PLACEHOLDER = '{user}';

@@ -1,7 +1,7 @@
-import type { Action } from '@lockstep/stomp-server';
 import t from 'tap';
 
 import { decideAccess } from '../src/decide-access.ts';
+import type { Action } from '@lockstep/core';
 import type { DestinationDirectory } from '@lockstep/node';
 import { PermissionRules } from '../src/permission-rules.ts';
 import type { PermissionRule } from '../src/permission-rules.ts';

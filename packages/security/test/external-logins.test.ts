@@ -1,8 +1,8 @@
 // oxlint-disable-next-line import/no-nodejs-modules -- one turn of the event loop is no sleep
 import { setImmediate as nextTurn } from 'node:timers/promises';
 
+import type { Access, Admission } from '@lockstep/core';
 import type { Clock } from '@lockstep/kernel';
-import type { Access, Admission } from '@lockstep/stomp-server';
 import t from 'tap';
 
 import type { LoginService, LoginVerdict } from '../src/external-logins.ts';

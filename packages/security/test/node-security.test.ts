@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 
-import type { Access, Admission, ConnectCredentials, Permission } from '@lockstep/stomp-server';
+import type { Access, Admission, ConnectCredentials, Permission } from '@lockstep/core';
 import { SimWorld } from '@lockstep/testkit';
 import t from 'tap';
 

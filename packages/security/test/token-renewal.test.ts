@@ -1,8 +1,8 @@
 // oxlint-disable-next-line import/no-nodejs-modules -- one turn of the event loop is no sleep
 import { setImmediate as nextTurn } from 'node:timers/promises';
 
+import type { Access } from '@lockstep/core';
 import type { Clock } from '@lockstep/kernel';
-import type { Access } from '@lockstep/stomp-server';
 import t from 'tap';
 
 import { ExternalLogins } from '../src/external-logins.ts';

@@ -1,5 +1,5 @@
+import type { Action } from '@lockstep/core';
 import { noDirectory } from '@lockstep/node';
-import type { Action } from '@lockstep/stomp-server';
 import t from 'tap';
 
 import { decideAccess } from '../src/decide-access.ts';

@@ -1,7 +1,5 @@
-import type { Clock, Timer } from '@lockstep/kernel';
-
-import { BudgetShare } from './input-budget.ts';
-import type { InputBudget } from './input-budget.ts';
+import { BudgetShare } from '@lockstep/kernel';
+import type { Clock, InputBudget, Timer } from '@lockstep/kernel';
 
 /** Reservations fill only this part of the budget, so that frames which cannot wait still find room. */
 const reservedShare = 3 / 4;

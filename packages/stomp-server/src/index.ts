@@ -6,25 +6,8 @@
  * RECEIPT is written only after the broker has confirmed the frame; and memory is bounded, both per client
  * and for the unfinished frames and transactions of all clients together.
  */
-export { explainDenial, fullAccess, openAccess } from './access.ts';
-export { findDenied, isHiddenTopic, planUnqualified } from './plan.ts';
-export type { Plan } from './plan.ts';
-export type {
-  Access,
-  AccessControl,
-  Action,
-  Admission,
-  ConnectCredentials,
-  ConnectionOrigin,
-  Denial,
-  Permission,
-  RenewableToken,
-  RestrictedLimits,
-} from './access.ts';
-export type { BrokerPort, ClientProtocol, SessionEndpoint } from './broker-port.ts';
 export { GroupedTimers } from './connection/grouped-timers.ts';
 export { HeartBeats } from './connection/heart-beats.ts';
-export { InputScheduler } from './connection/input-scheduler.ts';
 export { defaultFlowOptions } from './connection/stomp-connection-options.ts';
 export type { FlowOptions, IncomingLink, StompConnectionOptions } from './connection/stomp-connection-options.ts';
 export { SessionIds, ConnectionCount, StompListener } from './connection/stomp-listener.ts';
@@ -34,12 +17,8 @@ export type { SendKind, SubscriptionKind } from './headers/destination-kinds.ts'
 export { headerMatrices } from './headers/header-matrix.ts';
 export type { HeaderRow } from './headers/header-use.ts';
 export { clientFrames, headerReference } from './headers/reference.ts';
-export { BlockedProducers } from './blocked-producers.ts';
-export type { BlockedProducer } from './blocked-producers.ts';
 export { FrameReservation } from './frame-reservation.ts';
-export { InputBudget } from './input-budget.ts';
 export type { MasterQuestions } from './session/session-context.ts';
-export type { DestinationFigures, NamedFigures, StatisticsSource } from './statistics-source.ts';
 export type { BrokerIdentity } from './session/connect.ts';
 export { advisoryMessage } from './session/monitoring/advisory-message.ts';
 export { isSubscribableName } from './session/names/destination.ts';
@@ -51,6 +30,4 @@ export { isSentToDeclaredQueue } from './codec/envelope.ts';
 export { messageFilter, MessageProperties } from './session/deliveries/message-properties.ts';
 export { defaultStompLimits } from './session/limits.ts';
 export type { StompLimits } from './session/limits.ts';
-export { HostAccess, NarrowedAccess } from './host-access.ts';
-export { isOpenToRestricted } from './restricted/open-features.ts';
 export { RestrictedUsers } from './restricted/restricted-users.ts';

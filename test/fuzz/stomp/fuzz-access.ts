@@ -1,13 +1,6 @@
 import { splitComposite } from '@lockstep/core';
+import type { Access, AccessControl, Admission, ConnectCredentials, ConnectionOrigin, Denial } from '@lockstep/core';
 import type { Clock } from '@lockstep/kernel';
-import type {
-  Access,
-  AccessControl,
-  Admission,
-  ConnectCredentials,
-  ConnectionOrigin,
-  Denial,
-} from '@lockstep/stomp-server';
 import type { SimRandom } from '@lockstep/testkit';
 
 const DESTINATIONS = ['/queue/a', '/topic/t', '/queue/b.c', '/queue/bare'];

@@ -2,9 +2,17 @@ import { defaultPolicy } from '@lockstep/core';
 import { DestinationPattern, splitComposite } from '@lockstep/core';
 import { messageFilter } from '@lockstep/stomp-server';
 import { SUM, sumOf } from './grammar.ts';
-import type { DestinationSendStatus, Effect, Message, MessageFilter, Request, Settlement } from '@lockstep/core';
+import type {
+  BrokerPort,
+  DestinationSendStatus,
+  Effect,
+  Message,
+  MessageFilter,
+  Request,
+  SessionEndpoint,
+  Settlement,
+} from '@lockstep/core';
 import type { LogPosition, SessionId } from '@lockstep/kernel';
-import type { BrokerPort, SessionEndpoint } from '@lockstep/stomp-server';
 import type { SimRandom } from '@lockstep/testkit';
 import type { Delivered } from './grammar.ts';
 

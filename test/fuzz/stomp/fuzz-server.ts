@@ -1,11 +1,6 @@
-import { silentLogger } from '@lockstep/kernel';
-import {
-  defaultFlowOptions,
-  defaultStompLimits,
-  BlockedProducers,
-  InputBudget,
-  StompConnection,
-} from '@lockstep/stomp-server';
+import { BlockedProducers } from '@lockstep/core';
+import { InputBudget, silentLogger } from '@lockstep/kernel';
+import { defaultFlowOptions, defaultStompLimits, StompConnection } from '@lockstep/stomp-server';
 import { SimRandom } from '@lockstep/testkit';
 import { FuzzAccess } from './fuzz-access.ts';
 import { FuzzBroker } from './fuzz-broker.ts';

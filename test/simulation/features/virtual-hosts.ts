@@ -1,6 +1,5 @@
-import { featureLevels } from '@lockstep/core';
+import { featureLevels, fullAccess, HostAccess } from '@lockstep/core';
 import type { BrokerNodeOptions } from '@lockstep/node';
-import { fullAccess, HostAccess } from '@lockstep/stomp-server';
 import type { History } from '../../history/history.ts';
 import { CollectedTopic } from './collected-topic.ts';
 import { CompositeSends } from './composite-sends.ts';

@@ -1,5 +1,4 @@
-import { emptyAccount } from '@lockstep/core';
-import { fullAccess, HostAccess } from '@lockstep/stomp-server';
+import { emptyAccount, fullAccess, HostAccess } from '@lockstep/core';
 import type { QueueStatus } from '@lockstep/core';
 import { defaultHost, hostOf, inHost, plainName, withPlainNames } from '@lockstep/kernel';
 import { hostOfAlarm, parseSubject, withoutLinkError } from '@lockstep/node';

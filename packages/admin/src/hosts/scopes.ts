@@ -1,7 +1,7 @@
+import { HostAccess } from '@lockstep/core';
+import type { Access } from '@lockstep/core';
 import { defaultHost, hostOption } from '@lockstep/kernel';
 import type { MonitorView, NodeSecurity } from '@lockstep/security';
-import { HostAccess } from '@lockstep/stomp-server';
-import type { Access } from '@lockstep/stomp-server';
 import type { FastifyRequest } from 'fastify';
 import { isRabbitMqRoute } from '../login/rights.ts';
 

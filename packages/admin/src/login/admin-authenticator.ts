@@ -1,9 +1,9 @@
+import { findDenied, fullAccess, planUnqualified } from '@lockstep/core';
+import type { Access, Action, Admission, Plan } from '@lockstep/core';
 import { aliasTargetOf, sleep } from '@lockstep/kernel';
 import type { Address, Clock, Random } from '@lockstep/kernel';
 import { decideAdmission, isToken } from '@lockstep/security';
 import type { AdminPort, Admitted, EntranceRefusal, NodeSecurity, RequestKind } from '@lockstep/security';
-import { findDenied, fullAccess, planUnqualified } from '@lockstep/stomp-server';
-import type { Access, Action, Admission, Plan } from '@lockstep/stomp-server';
 
 import { viewOfTarget } from '../hosts/scopes.ts';
 import type { ScopeTarget } from '../hosts/scopes.ts';

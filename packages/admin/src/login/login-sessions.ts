@@ -1,6 +1,6 @@
+import { NarrowedAccess } from '@lockstep/core';
+import type { Access, Denial } from '@lockstep/core';
 import type { Clock, Random } from '@lockstep/kernel';
-import { NarrowedAccess } from '@lockstep/stomp-server';
-import type { Access, Denial } from '@lockstep/stomp-server';
 
 /** Sessions expire after this time without use. */
 const idleMsMax = 12 * 3_600_000;

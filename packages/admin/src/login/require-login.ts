@@ -1,12 +1,12 @@
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { z } from 'zod';
 import { matchingKey } from '@lockstep/config';
+import { fullAccess } from '@lockstep/core';
+import type { Access } from '@lockstep/core';
 import type { Address } from '@lockstep/kernel';
 import type { EntranceRefusal, RequestKind } from '@lockstep/security';
 import { remoteOf as socketRemote } from '@lockstep/platform';
 import { isUnchecked } from '@lockstep/security';
-import { fullAccess } from '@lockstep/stomp-server';
-import type { Access } from '@lockstep/stomp-server';
 
 import { done } from '../answers.ts';
 import { flagInput, inputOf, textInput } from '../inputs.ts';

@@ -1,5 +1,5 @@
+import type { Action } from '@lockstep/core';
 import type { RequestKind } from '@lockstep/security';
-import type { Action } from '@lockstep/stomp-server';
 
 /**
  * The right that a request requires. `open`: none, not even a login. `look`: a login; the answer omits what the user

@@ -14,11 +14,9 @@ import {
   topicExchange,
 } from '@lockstep/kernel';
 import type { ExchangeEntry, ExchangeNames } from '@lockstep/kernel';
-import { splitComposite } from '@lockstep/core';
-import type { QueueStatus } from '@lockstep/core';
+import { HostAccess, splitComposite } from '@lockstep/core';
+import type { Access, QueueStatus } from '@lockstep/core';
 import type { DestinationPolicies } from '@lockstep/node';
-import { HostAccess } from '@lockstep/stomp-server';
-import type { Access } from '@lockstep/stomp-server';
 
 import { streamList } from '../answers.ts';
 import { hostOfRequest, hostsIn } from '../hosts/scopes.ts';

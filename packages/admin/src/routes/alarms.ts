@@ -1,9 +1,9 @@
 import { z } from 'zod';
 import { matchingKey } from '@lockstep/config';
+import type { Access } from '@lockstep/core';
 import type { ExchangeNames } from '@lockstep/kernel';
 import { parseSubject, subjectForms } from '@lockstep/node';
 import type { Alarm, AlarmCode, Explanation, ReasonCode, LinkView } from '@lockstep/node';
-import type { Access } from '@lockstep/stomp-server';
 
 import { accountSchema } from '../account-schema.ts';
 import { countSchema, timestampSchema, nodeIdSchema, textSchema, missingMembersHeader } from '../answers.ts';

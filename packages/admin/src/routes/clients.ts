@@ -1,8 +1,8 @@
 import { z } from 'zod';
 import { splitComposite } from '@lockstep/core';
+import type { Access } from '@lockstep/core';
 import { topicNamed } from '@lockstep/kernel';
 import type { ConnectionView, SubscriptionView, TopicDropView, TopicView } from '@lockstep/node';
-import type { Access } from '@lockstep/stomp-server';
 
 import {
   countSchema,

@@ -1,10 +1,9 @@
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { z } from 'zod';
 import { textKey, valueKey } from '@lockstep/config';
-import { explainSelectorError, parseSelector, Selector } from '@lockstep/core';
+import { explainSelectorError, findDenied, parseSelector, Selector } from '@lockstep/core';
 import { frameHeaders } from '@lockstep/node';
 import type { QueueAdminRequest } from '@lockstep/node';
-import { findDenied } from '@lockstep/stomp-server';
 
 import { queueAdminDone, sendOutcome, done } from '../answers.ts';
 import { numberFrom, queueName, inputOf, textInput, topicName } from '../inputs.ts';

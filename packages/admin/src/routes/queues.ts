@@ -2,14 +2,12 @@ import type { FastifyRequest } from 'fastify';
 import { z } from 'zod';
 import { describePolicy, matchingKey, policySchema } from '@lockstep/config';
 import type { PolicyInForce } from '@lockstep/config';
-import { splitComposite } from '@lockstep/core';
-import type { QueueStatus } from '@lockstep/core';
+import { findDenied, isHiddenTopic, splitComposite } from '@lockstep/core';
+import type { Plan, QueueStatus } from '@lockstep/core';
 import { inHost, isDurableQueue, isTopicBacklog, plainName, qualifiedTopicOf, queueNamed } from '@lockstep/kernel';
 import type { ExchangeNames } from '@lockstep/kernel';
 import { parseDestination } from '@lockstep/node';
 import type { DestinationPolicies, MessagesPage, QueueAdminView } from '@lockstep/node';
-import { findDenied, isHiddenTopic } from '@lockstep/stomp-server';
-import type { Plan } from '@lockstep/stomp-server';
 
 import { accountSchema } from '../account-schema.ts';
 import type { HostQueue } from '../answer-types.ts';

@@ -1,8 +1,7 @@
 import { featureLevels, forecastLosses } from '@lockstep/core';
-import type { LossForecast } from '@lockstep/core';
+import type { Access, LossForecast } from '@lockstep/core';
 import { runInTurns } from '@lockstep/kernel';
 import type { NodeId, SessionId, Steps } from '@lockstep/kernel';
-import type { Access } from '@lockstep/stomp-server';
 
 import { createDestinationDirectory } from '../clients/destination-directory.ts';
 import { DestinationPolicies } from '../settings/destination-policies.ts';

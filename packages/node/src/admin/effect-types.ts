@@ -1,6 +1,5 @@
-import type { LossForecast } from '@lockstep/core';
+import type { Access, LossForecast } from '@lockstep/core';
 import type { Steps } from '@lockstep/kernel';
-import type { Access } from '@lockstep/stomp-server';
 
 import type { DestinationDirectory } from '../clients/destination-directory.ts';
 import type { DestinationRule } from '../settings/destination-policies.ts';

@@ -1,9 +1,15 @@
 import { countLeft, DestinationPattern, hasWildcard } from '@lockstep/core';
-import type { QueueAccount, QueueStatus, StatusReader } from '@lockstep/core';
+import type {
+  DestinationFigures,
+  NamedFigures,
+  QueueAccount,
+  QueueStatus,
+  StatisticsSource,
+  StatusReader,
+} from '@lockstep/core';
 import { allQueues, defaultHost, inHost, isNamedTopic, runInTurns } from '@lockstep/kernel';
 import type { Clock, Steps } from '@lockstep/kernel';
 import type { DiskUsage } from '@lockstep/raft-log';
-import type { DestinationFigures, NamedFigures, StatisticsSource } from '@lockstep/stomp-server';
 
 import type { ClientService } from './client-service.ts';
 import { queuePages } from './queue-pages.ts';

@@ -1,6 +1,5 @@
-import type { DeadLetter, HolderDetails, QueueStatus, SettingsRevision } from '@lockstep/core';
+import type { ClientProtocol, DeadLetter, HolderDetails, QueueStatus, SettingsRevision } from '@lockstep/core';
 import type { NodeId } from '@lockstep/kernel';
-import type { ClientProtocol } from '@lockstep/stomp-server';
 
 import type { DestinationRule } from '../settings/destination-policies.ts';
 import type { ExportBlock } from '../export/export-blocks.ts';

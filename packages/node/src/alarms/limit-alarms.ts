@@ -1,8 +1,8 @@
 import { indexBytesOf, recordOverheadBytes, retainShare, streamShare } from '@lockstep/core';
 import type { ReachedBound, Replica } from '@lockstep/core';
-import type { Clock } from '@lockstep/kernel';
+import type { Clock, InputBudget } from '@lockstep/kernel';
 import type { DiskState } from '@lockstep/raft-log';
-import type { ConnectionCount, InputBudget } from '@lockstep/stomp-server';
+import type { ConnectionCount } from '@lockstep/stomp-server';
 
 import { boundCodeOf, describeForwardShare } from '../explain/intake-reasons.ts';
 import { formatByteCount } from '../explain/wording.ts';

@@ -1,9 +1,8 @@
-import type { AdvisoryEvent, Broker, QueueStatus } from '@lockstep/core';
-import { assert } from '@lockstep/kernel';
+import type { AdvisoryEvent, BlockedProducers, Broker, QueueStatus } from '@lockstep/core';
+import { assert, InputScheduler } from '@lockstep/kernel';
 import type { Address, NodeId } from '@lockstep/kernel';
 import type { MemberChangeResult, ReplicatedLog, TakeoverRequest, TakeoverResult } from '@lockstep/raft-log';
-import { InputScheduler, SessionIds } from '@lockstep/stomp-server';
-import type { BlockedProducers } from '@lockstep/stomp-server';
+import { SessionIds } from '@lockstep/stomp-server';
 
 import { ClientServer } from '../clients/client-server.ts';
 import { createDestinationDirectory } from '../clients/destination-directory.ts';

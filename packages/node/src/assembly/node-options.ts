@@ -1,4 +1,5 @@
-import type { AccessControl, InputBudget, StompLimits } from '@lockstep/stomp-server';
+import type { AccessControl } from '@lockstep/core';
+import type { StompLimits } from '@lockstep/stomp-server';
 import type {
   Address,
   BrokerId,
@@ -6,6 +7,7 @@ import type {
   Connection,
   Disk,
   ExchangeNames,
+  InputBudget,
   Listener,
   Logger,
   MemoryGauge,

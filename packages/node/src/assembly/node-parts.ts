@@ -1,7 +1,6 @@
-import type { Broker } from '@lockstep/core';
+import type { AccessControl, Broker } from '@lockstep/core';
 import type { Connection, NodeId } from '@lockstep/kernel';
 import type { ReplicatedLog } from '@lockstep/raft-log';
-import type { AccessControl } from '@lockstep/stomp-server';
 
 import type { ClientLimitCounters } from '../alarms/limit-alarms.ts';
 import type { AppliedSettings } from '../settings/applied-settings.ts';

@@ -1,7 +1,7 @@
-import type { Address, Clock, Connection, Network } from '@lockstep/kernel';
+import type { Address, Clock, Connection, InputBudget, Network } from '@lockstep/kernel';
 import { formatAddress } from '@lockstep/kernel';
 import { StompListener } from '@lockstep/stomp-server';
-import type { ConnectionCount, InputBudget } from '@lockstep/stomp-server';
+import type { ConnectionCount } from '@lockstep/stomp-server';
 
 import type { ListenerOptions } from '../assembly/node-options.ts';
 

@@ -1,23 +1,16 @@
-import { memorySteps } from '@lockstep/kernel';
-import type { Connection, Random, SessionId, Timer } from '@lockstep/kernel';
+import { BlockedProducers } from '@lockstep/core';
+import type { AccessControl, StatisticsSource } from '@lockstep/core';
+import { InputBudget, memorySteps } from '@lockstep/kernel';
+import type { Connection, InputScheduler, Random, SessionId, Timer } from '@lockstep/kernel';
 import type { ReplicatedLogStatus } from '@lockstep/raft-log';
 import {
-  BlockedProducers,
   ConnectionCount,
   defaultFlowOptions,
   GroupedTimers,
-  InputBudget,
   RestrictedUsers,
   StompConnection,
 } from '@lockstep/stomp-server';
-import type {
-  AccessControl,
-  IncomingLink,
-  InputScheduler,
-  MasterQuestions,
-  SessionIds,
-  StatisticsSource,
-} from '@lockstep/stomp-server';
+import type { IncomingLink, MasterQuestions, SessionIds } from '@lockstep/stomp-server';
 
 import { ClientListeners, formatAddresses } from './client-listeners.ts';
 import { advertisedAddress, failoverUri, listenerUris } from './failover-uri.ts';

@@ -1,7 +1,6 @@
 import { defaultHost } from '@lockstep/kernel';
-import type { AdvisoryEvent } from '@lockstep/core';
-import type { Clock, SessionId } from '@lockstep/kernel';
-import type { InputScheduler, SessionEndpoint } from '@lockstep/stomp-server';
+import type { AdvisoryEvent, SessionEndpoint } from '@lockstep/core';
+import type { Clock, InputScheduler, SessionId } from '@lockstep/kernel';
 
 import { SessionOutbox } from '../runner/session-outbox.ts';
 import type { LocalConnection } from '../admin/client-service.ts';
@@ -113,11 +112,7 @@ export class ClientSessions {
     return this.#outboxes.get(session)?.endpoint.access.grantedPrefixes?.() ?? [];
   }
 
-  #adviseConnection(
-    session: SessionId,
-    { client, user, host }: SessionEndpoint,
-    event: 'started' | 'stopped',
-  ): void {
+  #adviseConnection(session: SessionId, { client, user, host }: SessionEndpoint, event: 'started' | 'stopped'): void {
     const details = { event, session, client, user };
     this.#options.publishAdvisory({
       kind: 'Connection',

@@ -1,7 +1,6 @@
 import { featureLevels } from '@lockstep/core';
-import type { Mastership, MessageTotals } from '@lockstep/core';
+import type { AccessControl, Admission, Mastership, MessageTotals } from '@lockstep/core';
 import { defaultHost } from '@lockstep/kernel';
-import type { AccessControl, Admission } from '@lockstep/stomp-server';
 import type { AlarmCondition } from '../alarms/types.ts';
 import { formatByteCount } from '../explain/wording.ts';
 import type { NodeAccess } from '../assembly/node-options.ts';

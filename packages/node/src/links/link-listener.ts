@@ -1,8 +1,8 @@
 import { defaultHost, encodeText } from '@lockstep/kernel';
-import type { Broker } from '@lockstep/core';
+import type { Access, Broker } from '@lockstep/core';
 import type { Connection, NodeId, ConnectionHandlers } from '@lockstep/kernel';
 import type { ReplicatedLog } from '@lockstep/raft-log';
-import type { Access, IncomingLink } from '@lockstep/stomp-server';
+import type { IncomingLink } from '@lockstep/stomp-server';
 
 import type { BrokerNodeOptions } from '../assembly/node-options.ts';
 import type { NodeRequests } from '../requests/node-requests.ts';

@@ -1,8 +1,8 @@
+import { fullAccess } from '@lockstep/core';
+import type { Access, AccessControl } from '@lockstep/core';
 import type { Address, Clock, Connection } from '@lockstep/kernel';
 import { openNodeConnection, parseBrokerUri, StompClientError, toClientError } from '@lockstep/client/connection';
-import { fullAccess } from '@lockstep/stomp-server';
 import type { BrokerAddress, ClientConnection } from '@lockstep/client/connection';
-import type { Access, AccessControl } from '@lockstep/stomp-server';
 
 import { createConnectionPair } from './create-connection-pair.ts';
 

@@ -2,14 +2,15 @@ import type {
   AdvisoryEvent,
   Broker,
   BrokerEffect,
+  BrokerPort,
   DestinationPolicy,
   DestinationSendStatus,
   Request,
+  SessionEndpoint,
 } from '@lockstep/core';
 import { TurnList } from '@lockstep/kernel';
-import type { LogPosition, SessionId, TurnTask } from '@lockstep/kernel';
+import type { InputScheduler, LogPosition, SessionId, TurnTask } from '@lockstep/kernel';
 import type { CommittedCommand, LeadershipState, LivePositionSource, PayloadRead } from '@lockstep/raft-log';
-import type { BrokerPort, InputScheduler, SessionEndpoint } from '@lockstep/stomp-server';
 
 import { ClientSessions } from '../clients/client-sessions.ts';
 import { EffectDelivery } from './effect-delivery.ts';

@@ -1,4 +1,4 @@
-import type { SessionEndpoint } from '@lockstep/stomp-server';
+import type { SessionEndpoint } from '@lockstep/core';
 
 /** Stands for the node's memory among the queues for which connections wait. */
 export const noDestination = '';

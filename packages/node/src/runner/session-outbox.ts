@@ -1,8 +1,7 @@
 import { Fifo } from '@lockstep/core';
-import type { Effect, StoredDelivery } from '@lockstep/core';
+import type { Effect, SessionEndpoint, StoredDelivery } from '@lockstep/core';
 import type { SessionId } from '@lockstep/kernel';
 import type { PayloadRead } from '@lockstep/raft-log';
-import type { SessionEndpoint } from '@lockstep/stomp-server';
 
 import { SessionTraffic } from '../watch/session-traffic.ts';
 import type { WatchedSend, WatchedSession } from '../watch/traffic.ts';

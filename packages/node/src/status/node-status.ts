@@ -1,3 +1,4 @@
+import type { BlockedProducers } from '@lockstep/core';
 import { formatAddress } from '@lockstep/kernel';
 import type { NodeId } from '@lockstep/kernel';
 import type {
@@ -10,8 +11,6 @@ import type {
   ReplicatedLogStatus,
   Standing,
 } from '@lockstep/raft-log';
-
-import type { BlockedProducers } from '@lockstep/stomp-server';
 
 import { formatQuantity, formatList, formatDuration } from '../explain/wording.ts';
 import type { MasterWait } from '../explain/types.ts';

@@ -1,5 +1,6 @@
+import { InputBudget } from '@lockstep/kernel';
 import type { Clock } from '@lockstep/kernel';
-import { ConnectionCount, InputBudget } from '@lockstep/stomp-server';
+import { ConnectionCount } from '@lockstep/stomp-server';
 import t from 'tap';
 
 import { createClientLimitChecks, storeAlarms } from '../../src/alarms/limit-alarms.ts';

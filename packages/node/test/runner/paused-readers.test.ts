@@ -1,4 +1,4 @@
-import type { SessionEndpoint } from '@lockstep/stomp-server';
+import type { SessionEndpoint } from '@lockstep/core';
 import t from 'tap';
 
 import { PausedReaders } from '../../src/runner/paused-readers.ts';

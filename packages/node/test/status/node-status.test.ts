@@ -1,8 +1,8 @@
+import { BlockedProducers } from '@lockstep/core';
 import type { BrokerId, NodeId } from '@lockstep/kernel';
 import { configurationOf } from '@lockstep/raft-log';
 import type { LeadershipState, MemberRole, PeerProgress, RaftStatus, ReplicatedLogStatus } from '@lockstep/raft-log';
 import { silentLogger } from '@lockstep/kernel';
-import { BlockedProducers } from '@lockstep/stomp-server';
 import { SimWorld } from '@lockstep/testkit';
 import t from 'tap';
 

@@ -5,8 +5,7 @@ import type { SecureContextOptions, Server as TlsServer, TlsOptions, TLSSocket }
 
 import { remoteOf } from '@lockstep/client/sockets';
 import { formatAddress, TurnQueue } from '@lockstep/kernel';
-import type { Address, Connection, Listener } from '@lockstep/kernel';
-import type { InputBudget } from '@lockstep/stomp-server';
+import type { Address, Connection, InputBudget, Listener } from '@lockstep/kernel';
 
 import { allowedOrigins, trustsCertificate } from './allowed-origins.ts';
 import type { KeepAlive } from '../keep-alive.ts';

@@ -5,9 +5,8 @@ import { WebSocket } from 'ws';
 import { addressesOf, watchMessageParts } from '@lockstep/client/sockets';
 import { Fifo } from '@lockstep/core';
 import { assert, messageFragmentsMax, NetworkError } from '@lockstep/kernel';
-import type { Address, Connection, ConnectionHandlers } from '@lockstep/kernel';
+import type { Address, Connection, ConnectionHandlers, InputBudget } from '@lockstep/kernel';
 import { FrameReservation } from '@lockstep/stomp-server';
-import type { InputBudget } from '@lockstep/stomp-server';
 import { isolateBytes } from '@lockstep/stomp-server/codec';
 
 import type { KeepAlive } from '../keep-alive.ts';

@@ -4,8 +4,8 @@ import type { Socket } from 'node:net';
 import { mock } from 'node:test';
 
 import { networkCompliance } from '@lockstep/testkit';
+import { InputBudget } from '@lockstep/kernel';
 import type { Address, Connection, Listener, Network } from '@lockstep/kernel';
-import { InputBudget } from '@lockstep/stomp-server';
 import t from 'tap';
 import type { Test } from 'tap';
 

@@ -5,8 +5,7 @@ import type { Socket } from 'node:net';
 import { mock } from 'node:test';
 import type { Worker } from 'node:worker_threads';
 
-import { silentLogger } from '@lockstep/kernel';
-import { InputBudget } from '@lockstep/stomp-server';
+import { InputBudget, silentLogger } from '@lockstep/kernel';
 import t from 'tap';
 import type { Test } from 'tap';
 

@@ -1,5 +1,5 @@
+import { InputBudget } from '@lockstep/kernel';
 import type { Network } from '@lockstep/kernel';
-import { InputBudget } from '@lockstep/stomp-server';
 import { connectionCompliance } from '@lockstep/testkit';
 import t from 'tap';
 

@@ -4,10 +4,9 @@ import { connect as connectTls } from 'node:tls';
 import type { ConnectionOptions } from 'node:tls';
 import { once } from 'node:events';
 
-import { silentLogger } from '@lockstep/kernel';
+import { InputBudget, silentLogger } from '@lockstep/kernel';
 import type { Address, Connection, Logger, NetworkError } from '@lockstep/kernel';
 import type { ClientTransport } from '@lockstep/node';
-import { InputBudget } from '@lockstep/stomp-server';
 import type { Test } from 'tap';
 import { WebSocket } from 'ws';
 import type { ClientOptions } from 'ws';

@@ -1,7 +1,7 @@
+import { InputBudget } from '@lockstep/kernel';
 import { once } from 'node:events';
 import type { Socket } from 'node:net';
 
-import { InputBudget } from '@lockstep/stomp-server';
 import t from 'tap';
 import type { WebSocket } from 'ws';
 

@@ -4,8 +4,8 @@ import { connect } from 'node:net';
 import type { Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 
+import { InputBudget } from '@lockstep/kernel';
 import type { Connection } from '@lockstep/kernel';
-import { InputBudget } from '@lockstep/stomp-server';
 import t from 'tap';
 import { WebSocket } from 'ws';
 

@@ -1,4 +1,4 @@
-import { BudgetShare, InputBudget } from '../input-budget.ts';
+import { BudgetShare, InputBudget } from '@lockstep/kernel';
 import { allocateKept, asBuffer, BLANK, CR, decodeRange, EMPTY, joinKept, LF, matchesAscii, NUL } from './bytes.ts';
 import { COMMAND_BYTES_MAX, findCommand, isConnectFrame, mayHaveBody } from './command.ts';
 import { findUndefinedEscape, unescapeText } from './escaping.ts';

@@ -21,4 +21,5 @@ export { allocateBytes, allocateKept, asNative, decodeRange, encodeUtf8, isolate
 export { versionOf, withVersion } from './envelope.ts';
 export { escapeText, unescapeText } from './escaping.ts';
 export type { StompVersion } from './escaping.ts';
-export { levelOfUser } from './user-level.ts';
+// The client imports only the codec.
+export { levelOfUser } from '@lockstep/kernel';

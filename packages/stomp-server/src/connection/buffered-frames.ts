@@ -1,7 +1,7 @@
-import { BudgetShare, frameObjectBytes } from '../input-budget.ts';
+import type { BlockedProducers } from '@lockstep/core';
+import { BudgetShare, frameObjectBytes } from '@lockstep/kernel';
+import type { InputBudget } from '@lockstep/kernel';
 import type { Frame } from '../codec/index.ts';
-import type { BlockedProducers } from '../blocked-producers.ts';
-import type { InputBudget } from '../input-budget.ts';
 
 /**
  * Frames of one connection that have been read and wait for processing. They own their bytes, which are charged to the

@@ -1,8 +1,7 @@
-import { openAccess } from '../access.ts';
 import { FrameError } from '../session/frame-error.ts';
+import { openAccess } from '@lockstep/core';
+import type { BrokerPort, ConnectCredentials, ConnectionOrigin } from '@lockstep/core';
 import type { Timer } from '@lockstep/kernel';
-import type { ConnectCredentials, ConnectionOrigin } from '../access.ts';
-import type { BrokerPort } from '../broker-port.ts';
 import type { Session } from '../session/session.ts';
 import type { ClientLog, StompConnectionOptions } from './stomp-connection-options.ts';
 

@@ -1,9 +1,8 @@
-import { BudgetShare } from '../input-budget.ts';
 import { blockedTooLong } from '../session/frame-error.ts';
 import { frameMemoryBytes } from './buffered-frames.ts';
+import type { BlockedProducer, BrokerPort, SessionEndpoint } from '@lockstep/core';
+import { BudgetShare } from '@lockstep/kernel';
 import type { Timer } from '@lockstep/kernel';
-import type { BlockedProducer } from '../blocked-producers.ts';
-import type { BrokerPort, SessionEndpoint } from '../broker-port.ts';
 import type { Frame } from '../codec/index.ts';
 import type { Session } from '../session/session.ts';
 import type { StompConnectionOptions } from './stomp-connection-options.ts';

@@ -5,13 +5,12 @@ import { asksOrRemoves } from '../session/keys/send-key.ts';
 import { BlockedTimer } from './blocked-timer.ts';
 import { BufferedFrames } from './buffered-frames.ts';
 import { DeferredSends } from './deferred-sends.ts';
-import type { TurnQueue } from '@lockstep/kernel';
-import type { BlockedProducer } from '../blocked-producers.ts';
+import type { BlockedProducer } from '@lockstep/core';
+import type { InputScheduler, TurnQueue } from '@lockstep/kernel';
 import type { Frame, FrameParser } from '../codec/index.ts';
 import type { FrameReservation } from '../frame-reservation.ts';
 import type { PendingBrokerRequests } from '../session/pending-broker-request.ts';
 import type { DeferringParts } from './deferred-sends.ts';
-import type { InputScheduler } from './input-scheduler.ts';
 import type { StompConnectionOptions } from './stomp-connection-options.ts';
 
 interface FrameQueueParts extends DeferringParts, Pick<StompConnectionOptions, 'flow' | 'isOperator'> {

@@ -1,8 +1,6 @@
-import type { Clock, Connection, Logger, LogFields } from '@lockstep/kernel';
-import type { Access, AccessControl } from '../access.ts';
-import type { BlockedProducers } from '../blocked-producers.ts';
+import type { Access, AccessControl, BlockedProducers } from '@lockstep/core';
+import type { Clock, Connection, Logger, LogFields, InputScheduler } from '@lockstep/kernel';
 import type { SessionOptions } from '../session/session-context.ts';
-import type { InputScheduler } from './input-scheduler.ts';
 
 /**
  * Another logical broker that has been accepted as a link. CONNECTED has been sent; the connection delivers what

@@ -1,4 +1,5 @@
-import { FrameError, quoteForError } from '../session/frame-error.ts';
+import { quoteForError } from '@lockstep/kernel';
+import { FrameError } from '../session/frame-error.ts';
 import { sendArgumentRows, subscribeArgumentRows } from './argument-uses.ts';
 import { sendKinds, subscriptionKinds } from './destination-kinds.ts';
 import type { KindDescription, SendKind, SubscriptionKind, Target } from './destination-kinds.ts';

@@ -1,4 +1,5 @@
-import { FrameError, quoteForError } from '../session/frame-error.ts';
+import { quoteForError } from '@lockstep/kernel';
+import { FrameError } from '../session/frame-error.ts';
 import type { HeaderType } from './header-type.ts';
 
 /** One header of a client's frame: its syntax and meaning. The reference is generated from these rules. */

@@ -1,8 +1,8 @@
 import { defaultPolicy } from '@lockstep/core';
 import type { DestinationPolicy } from '@lockstep/core';
-import { isNamedDestination, queueNamed, quoteForShell } from '@lockstep/kernel';
+import { isNamedDestination, queueNamed, quoteForError, quoteForShell } from '@lockstep/kernel';
 
-import { FrameError, quoteForError, unsupportedFeature } from '../session/frame-error.ts';
+import { FrameError, unsupportedFeature } from '../session/frame-error.ts';
 import type { Target } from './destination-kinds.ts';
 import { headerRule, readHeaders } from './header-rule.ts';
 import type { HeaderSource } from './header-rule.ts';

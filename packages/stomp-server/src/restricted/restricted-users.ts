@@ -1,10 +1,11 @@
+import type { Access, RestrictedLimits } from '@lockstep/core';
+import { describeUser } from '@lockstep/kernel';
 import type { Clock, Logger, Timer } from '@lockstep/kernel';
 
-import type { Access, RestrictedLimits } from '../access.ts';
 import type { Frame } from '../codec/index.ts';
-import { FrameError, describeUser } from '../session/frame-error.ts';
+import { FrameError } from '../session/frame-error.ts';
 import type { OpenTransactions } from '../session/transactions/transaction.ts';
-import { refuseClosedHeaders } from './open-features.ts';
+import { refuseClosedHeaders } from './open-headers.ts';
 
 /** A user may be this far ahead of its rate. */
 const burstMs = 1000;

@@ -1,5 +1,6 @@
-import { FrameError, quoteForError, describeUser } from './frame-error.ts';
-import type { ConnectCredentials, Access } from '../access.ts';
+import type { ConnectCredentials, Access } from '@lockstep/core';
+import { quoteForError, describeUser } from '@lockstep/kernel';
+import { FrameError } from './frame-error.ts';
 import type { Frame, StompVersion, FrameWriter } from '../codec/index.ts';
 import type { HeartBeat } from '../connection/heart-beats.ts';
 import type { StompLimits } from './limits.ts';

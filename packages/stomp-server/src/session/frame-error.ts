@@ -1,4 +1,4 @@
-import { escapeControls, hostOption, messageFragmentsMax } from '@lockstep/kernel';
+import { hostOption, messageFragmentsMax, quoteForError } from '@lockstep/kernel';
 import type { Frame, StompError, StompErrorCode } from '../codec/index.ts';
 import type { PendingBrokerRequest } from './pending-broker-request.ts';
 
@@ -66,24 +66,12 @@ export class FrameError {
   }
 }
 
-const QUOTED_LENGTH_MAX = 60;
-
-/** Sanitises the client's text for a message: one line, truncated. */
-export function quoteForError(text: string): string {
-  const clean = escapeControls(text);
-  return clean.length > QUOTED_LENGTH_MAX ? `${clean.slice(0, QUOTED_LENGTH_MAX)}...` : clean;
-}
-
 /** Makes the command that a hint suggests work in the client's virtual host. */
 export function hintInHost(host: string, hint: string): string {
   return hint.replace(
     /lockstep (?:(?:policies|exchanges|permissions) set|jobs)/,
     (command) => command + hostOption(host),
   );
-}
-
-export function describeUser(user: string | null): string {
-  return user === null ? 'a client without a login' : `user ${quoteForError(user)}`;
 }
 
 export function missingHeader(command: string, name: string, version: string): FrameError {

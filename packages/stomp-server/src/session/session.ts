@@ -16,9 +16,8 @@ import { SubscribeHandler } from './subscribe/subscribe-handler.ts';
 import { findSessionObjection } from './subscribe/subscribe-plan.ts';
 import { TransactionHandler } from './transactions/transaction-handler.ts';
 
-import type { Effect, KeyResult, Refusal } from '@lockstep/core';
+import type { Access, Admission, Effect, KeyResult, Refusal } from '@lockstep/core';
 
-import type { Access, Admission } from '../access.ts';
 import type { Frame, FrameWriter, StompError } from '../codec/index.ts';
 import type { ConnectRequest } from './connect.ts';
 import type { FailedDelivery } from './deliveries/failed-delivery.ts';

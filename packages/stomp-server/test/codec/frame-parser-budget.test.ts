@@ -1,8 +1,8 @@
 import { ok, strictEqual } from 'node:assert';
+import { InputBudget } from '@lockstep/kernel';
 import { fc } from '@lockstep/testkit';
 import t from 'tap';
 import { FrameParser, StompError } from '../../src/codec/index.ts';
-import { InputBudget } from '../../src/input-budget.ts';
 import { bytewise, octets, roomy, split } from './support.ts';
 import type { CodecLimits } from '../../src/codec/index.ts';
 

@@ -1,7 +1,6 @@
-import { headroomOf } from '@lockstep/kernel';
+import { headroomOf, InputBudget } from '@lockstep/kernel';
 import t from 'tap';
 import { encodeFrame, FrameParser } from '../../src/codec/index.ts';
-import { InputBudget } from '../../src/input-budget.ts';
 import { bytewise, octets, parse, roomy } from './support.ts';
 import type { Frame } from '../../src/codec/index.ts';
 

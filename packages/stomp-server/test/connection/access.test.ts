@@ -1,7 +1,5 @@
 import t from 'tap';
-import { fullAccess } from '../../src/access.ts';
-import { delivery, errorOf } from '../session/support.ts';
-import { ConnectionBench } from './support.ts';
+import { fullAccess } from '@lockstep/core';
 import type {
   Access,
   AccessControl,
@@ -11,7 +9,9 @@ import type {
   ConnectionOrigin,
   Denial,
   Permission,
-} from '../../src/access.ts';
+} from '@lockstep/core';
+import { delivery, errorOf } from '../session/support.ts';
+import { ConnectionBench } from './support.ts';
 
 /** Answers at once with `immediateAnswer`, or when the test calls a function in `waiting`. */
 class ScriptedAccessControl implements AccessControl {

@@ -1,6 +1,6 @@
 import t from 'tap';
 
-import { InputScheduler } from '../../src/connection/input-scheduler.ts';
+import { InputScheduler } from '@lockstep/kernel';
 
 /** Turns of an event loop that begin when the test says so. */
 class Loop {

@@ -1,7 +1,7 @@
 /** A message with `ack:auto` is either received by a client that reads to the end, or returns to its queue. */
+import { fullAccess } from '@lockstep/core';
 import { silentLogger } from '@lockstep/kernel';
 import t from 'tap';
-import { fullAccess } from '../../src/access.ts';
 import { delivery } from '../session/support.ts';
 import { ConnectionBench } from './support.ts';
 import type { ConnectionHandlers, LogFields } from '@lockstep/kernel';

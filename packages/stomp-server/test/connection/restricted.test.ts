@@ -1,8 +1,7 @@
 import t from 'tap';
 
-import { fullAccess } from '../../src/access.ts';
-import type { RestrictedLimits } from '../../src/access.ts';
-import { isOpenToRestricted } from '../../src/restricted/open-features.ts';
+import { fullAccess, isOpenToRestricted } from '@lockstep/core';
+import type { RestrictedLimits } from '@lockstep/core';
 import { planSend } from '../../src/session/send/send-plan.ts';
 import type { SessionContext } from '../../src/session/session-context.ts';
 import { ConnectionBench } from './support.ts';

@@ -1,19 +1,23 @@
-import { defaultPolicy } from '@lockstep/core';
-import { encodeText, silentLogger } from '@lockstep/kernel';
+import { BlockedProducers, defaultPolicy } from '@lockstep/core';
+import { encodeText, InputBudget, InputScheduler, silentLogger } from '@lockstep/kernel';
 import { SimWorld } from '@lockstep/testkit';
-import { BlockedProducers } from '../../src/blocked-producers.ts';
-import { InputScheduler } from '../../src/connection/input-scheduler.ts';
 import { defaultFlowOptions } from '../../src/connection/stomp-connection-options.ts';
 import { StompConnection } from '../../src/connection/stomp-connection.ts';
 import { ConnectionCount, StompListener, SessionIds } from '../../src/connection/stomp-listener.ts';
-import { InputBudget } from '../../src/input-budget.ts';
 import { RestrictedUsers } from '../../src/restricted/restricted-users.ts';
 import { defaultStompLimits } from '../../src/session/limits.ts';
 import { readFrames, summary } from '../session/support.ts';
-import type { DestinationSendStatus, Effect, Request } from '@lockstep/core';
+import type {
+  AccessControl,
+  BrokerPort,
+  DestinationSendStatus,
+  DurableChange,
+  DurableRequest,
+  Effect,
+  Request,
+  SessionEndpoint,
+} from '@lockstep/core';
 import type { Address, Connection, Logger, NetworkError, NodeId, SessionId } from '@lockstep/kernel';
-import type { AccessControl } from '../../src/access.ts';
-import type { BrokerPort, DurableChange, DurableRequest, SessionEndpoint } from '../../src/broker-port.ts';
 import type { FlowOptions } from '../../src/connection/stomp-connection-options.ts';
 import type { StompLimits } from '../../src/session/limits.ts';
 

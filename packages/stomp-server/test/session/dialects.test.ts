@@ -1,7 +1,6 @@
-import { noAttributes, withTimestamp } from '@lockstep/core';
+import { fullAccess, noAttributes, withTimestamp } from '@lockstep/core';
 import t from 'tap';
 
-import { fullAccess } from '../../src/access.ts';
 import { errorOf, SessionBench } from './support.ts';
 import type { MessageAttributes } from '@lockstep/core';
 import type { Headers } from './support.ts';

@@ -1,6 +1,6 @@
+import { fullAccess } from '@lockstep/core';
 import { ExchangeNames } from '@lockstep/kernel';
 import t from 'tap';
-import { fullAccess } from '../../src/access.ts';
 import { errorOf, SessionBench } from './support.ts';
 import type { Headers } from './support.ts';
 

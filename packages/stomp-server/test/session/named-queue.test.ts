@@ -1,5 +1,5 @@
 import t from 'tap';
-import { fullAccess } from '../../src/access.ts';
+import { fullAccess } from '@lockstep/core';
 import { errorOf, SessionBench } from './support.ts';
 
 const named = { id: 's', destination: '/topic/sales.eu', 'x-queue-name': 'billing' };

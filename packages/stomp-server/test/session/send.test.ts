@@ -1,5 +1,5 @@
 import t from 'tap';
-import { fullAccess } from '../../src/access.ts';
+import { fullAccess } from '@lockstep/core';
 import { errorOf, SessionBench } from './support.ts';
 import type { Headers } from './support.ts';
 

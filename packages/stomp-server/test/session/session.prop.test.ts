@@ -1,13 +1,12 @@
 import { deepStrictEqual, equal } from 'node:assert';
-import { encodeText } from '@lockstep/kernel';
+import { encodeText, InputBudget } from '@lockstep/kernel';
 import { fc } from '@lockstep/testkit';
 import t from 'tap';
 import { encodeFrame, FrameParser, FrameWriter, StompError } from '../../src/codec/index.ts';
 import { defaultStompLimits } from '../../src/session/limits.ts';
 import { Session } from '../../src/session/session.ts';
-import { fullAccess } from '../../src/access.ts';
-import { InputBudget } from '../../src/input-budget.ts';
 import { delivery, readFrames, SessionBench, summary } from './support.ts';
+import { fullAccess } from '@lockstep/core';
 import type { Request } from '@lockstep/core';
 import type { SessionId } from '@lockstep/kernel';
 import type { ClientCommand, StompVersion } from '../../src/codec/index.ts';

@@ -1,15 +1,21 @@
-import { encodeText, ExchangeNames } from '@lockstep/kernel';
-import { fullAccess } from '../../src/access.ts';
+import { encodeText, ExchangeNames, InputBudget } from '@lockstep/kernel';
 import { encodeFrame, FrameParser, FrameWriter, StompError } from '../../src/codec/index.ts';
-import { InputBudget } from '../../src/input-budget.ts';
 import { defaultStompLimits } from '../../src/session/limits.ts';
 import { Session } from '../../src/session/session.ts';
-import { defaultPolicy, noAttributes } from '@lockstep/core';
-import type { DestinationPolicy, Effect, Message, MessageAttributes, Refusal, Request } from '@lockstep/core';
+import { defaultPolicy, fullAccess, noAttributes } from '@lockstep/core';
+import type {
+  Access,
+  ConnectCredentials,
+  DestinationPolicy,
+  Effect,
+  Message,
+  MessageAttributes,
+  Refusal,
+  Request,
+  StatisticsSource,
+} from '@lockstep/core';
 import type { LogPosition, SessionId } from '@lockstep/kernel';
-import type { Access, ConnectCredentials } from '../../src/access.ts';
 import type { Command, StompVersion } from '../../src/codec/index.ts';
-import type { StatisticsSource } from '../../src/statistics-source.ts';
 import type { StompLimits } from '../../src/session/limits.ts';
 
 export type Headers = Readonly<Record<string, string>>;

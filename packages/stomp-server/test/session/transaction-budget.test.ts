@@ -1,5 +1,5 @@
 import t from 'tap';
-import { InputBudget } from '../../src/input-budget.ts';
+import { InputBudget } from '@lockstep/kernel';
 import { errorOf, SessionBench } from './support.ts';
 
 const BODY = 'x'.repeat(10_000);

@@ -1,5 +1,5 @@
 /** Single cases of the law of changes. The operator of each run also compares the preview with what happens. */
-import { fullAccess, HostAccess } from '@lockstep/stomp-server';
+import { fullAccess, HostAccess } from '@lockstep/core';
 import t from 'tap';
 import type { Test } from 'tap';
 

@@ -1,6 +1,6 @@
 import type { ChangeResult } from '@lockstep/config';
+import { fullAccess, HostAccess } from '@lockstep/core';
 import { hasHostMark, isNamedQueue, plainName } from '@lockstep/kernel';
-import { fullAccess, HostAccess } from '@lockstep/stomp-server';
 
 import { askAdminPort, urlOf } from '../admin-port.ts';
 import type { Backstage } from '../backstage.ts';

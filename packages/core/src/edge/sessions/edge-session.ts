@@ -13,7 +13,7 @@ import type { KeyQuestion } from '../keys/key-questions.ts';
 import type { SessionKey } from '../../protocol/messages.ts';
 import { independentKeyBase } from '../../protocol/refused-sessions.ts';
 import { clearOrder } from './session-states.ts';
-import type { Acceptance, Continuity, GateState, TopicOrder } from './session-states.ts';
+import type { RefusalState, Continuity, GateState, TopicOrder } from './session-states.ts';
 
 export type SessionSubscribeRequest = Extract<Request, { type: 'subscribe' }>;
 /** The part of a `subscribe` request that says what the subscription reads. */
@@ -76,7 +76,7 @@ export class EdgeSession {
   readonly isIndependent: boolean;
   /** The outcome of the session's last `subscribe` request, or the request's token while it has no answer. */
   lastSubscribe: number | 'accepted' | 'refused' = 'accepted';
-  #acceptance: Acceptance = 'accepting';
+  #acceptance: RefusalState = 'accepting';
   continuity: Continuity = 'complete';
   topicOrder: TopicOrder = clearOrder;
   gate: GateState = 'open';
@@ -111,7 +111,7 @@ export class EdgeSession {
     this.isIndependent = isIndependent;
   }
 
-  get acceptance(): Acceptance {
+  get acceptance(): RefusalState {
     return this.#acceptance;
   }
 
@@ -254,7 +254,8 @@ export class EdgeSession {
   /** A refused SEND without a receipt may get no ERROR of its own, so the refusals of later messages repeat its cause. */
   #explain(refusal: Refusal): Refusal {
     if (refusal.code !== 'behind-refused') {
-      if (this.#acceptance === 'refused' || this.continuity === 'gap') this.#behindRefusal ??= predecessorRefused(refusal);
+      if (this.#acceptance === 'refused' || this.continuity === 'gap')
+        this.#behindRefusal ??= predecessorRefused(refusal);
       return refusal;
     }
     if (refusal.message !== predecessorRefused().message) this.#behindRefusal ??= refusal;

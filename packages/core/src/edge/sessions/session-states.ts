@@ -21,7 +21,7 @@ import type { Request } from '../../model/requests.ts';
  *
  * A session that `isIndependent` has asked to continue after refusals, and stays `accepting`.
  */
-export type Acceptance = 'accepting' | 'refusalWaits' | 'refused';
+export type RefusalState = 'accepting' | 'refusalWaits' | 'refused';
 
 /**
  * Whether one of the session's messages is missing from the order in which the client sent them.

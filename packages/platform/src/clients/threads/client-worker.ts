@@ -2,8 +2,8 @@
 import { parentPort, workerData } from 'node:worker_threads';
 import type { MessagePort } from 'node:worker_threads';
 
+import { InputBudget } from '@lockstep/kernel';
 import type { Connection, Listener, NetworkError } from '@lockstep/kernel';
-import { InputBudget } from '@lockstep/stomp-server';
 
 import { KeepAlive } from '../../keep-alive.ts';
 import { SocketSlots } from '../../socket-slots.ts';

@@ -1,14 +1,13 @@
 import { isComposite } from '@lockstep/core';
-import { assert, isTopic, plainName, TransitMap } from '@lockstep/kernel';
+import { assert, isTopic, plainName, quoteForError, TransitMap } from '@lockstep/kernel';
 import { HeaderSearch } from '../../codec/index.ts';
 import { EndedSubscriptionIds, DeliveredIds, VoidDeliveries } from './delivered-ids.ts';
 import { toExchangeAddress } from '../names/exchange-destinations.ts';
-import { FrameError, missingHeader, quoteForError } from '../frame-error.ts';
+import { FrameError, missingHeader } from '../frame-error.ts';
 import { versionOf } from '../../codec/envelope.ts';
 import { writeBrowseEnd, writeMessageFrame, writeRevocation } from './message-frame.ts';
 import { writeSharedFrame } from './shared-frame.ts';
-import type { Effect } from '@lockstep/core';
-import type { BrokerPort } from '../../broker-port.ts';
+import type { BrokerPort, Effect } from '@lockstep/core';
 import type { Frame, FrameWriter } from '../../codec/index.ts';
 import type { UnacknowledgedMessage, Subscription, WrittenMessages } from '../subscribe/subscription.ts';
 import type { TemporaryDestinations } from '../names/temporary-destinations.ts';

@@ -9,7 +9,6 @@ import { writeCopyOf } from '../send/duplicate-id.ts';
 import type { Effect, Message } from '@lockstep/core';
 import type { SessionId } from '@lockstep/kernel';
 
-import type { Frame, StompVersion } from '../../codec/index.ts';
 import type { Subscription } from '../subscribe/subscription.ts';
 
 // The names that every MESSAGE has are encoded once.

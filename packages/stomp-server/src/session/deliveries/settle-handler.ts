@@ -1,9 +1,10 @@
 import { featureLevels } from '@lockstep/core';
+import { quoteForError } from '@lockstep/kernel';
 
 import { readHeaders } from '../../headers/header-rule.ts';
 import { nackHeaders } from '../../headers/settle-headers.ts';
 import { toSettlementError } from './failed-delivery.ts';
-import { FrameError, quoteForError } from '../frame-error.ts';
+import { FrameError } from '../frame-error.ts';
 import { committing } from '../transactions/transaction.ts';
 import type { Transaction } from '../transactions/transaction.ts';
 import type { Frame } from '../../codec/index.ts';

@@ -1,13 +1,12 @@
 // The key of a SEND, and the permissions for keys and handles (ADR 0057).
 import { featureLevels, isComposite, noAttributes } from '@lockstep/core';
-import type { KeyResult, MessageKey, NewMessage } from '@lockstep/core';
+import type { KeyResult, MessageKey, NewMessage, Plan, SendPlan } from '@lockstep/core';
 import { isNamedQueue } from '@lockstep/kernel';
 
 import type { Frame, FrameWriter } from '../../codec/index.ts';
 import { readHeaders } from '../../headers/header-rule.ts';
 import { jobQueueHeader, keyHeaders } from '../../headers/key-headers.ts';
 import type { KeyHeaders } from '../../headers/key-headers.ts';
-import type { Plan, SendPlan } from '../../plan.ts';
 import { FrameError } from '../frame-error.ts';
 import { resolveDestinations } from '../names/destination.ts';
 import { unresolvedTemporaryNames } from '../names/temporary-destinations.ts';

@@ -1,12 +1,18 @@
-import { Fifo, hasWildcard } from '@lockstep/core';
-import { bareName, bareNameBytesMax, hasBareName, hostOf, plainName, statisticsEndMarker } from '@lockstep/kernel';
-import { planUnqualified } from '../../plan.ts';
-import { FrameError, quoteForError, unsupportedFeature } from '../frame-error.ts';
+import { Fifo, hasWildcard, planUnqualified } from '@lockstep/core';
+import type { Plan, StatisticsSource } from '@lockstep/core';
+import {
+  bareName,
+  bareNameBytesMax,
+  hasBareName,
+  hostOf,
+  plainName,
+  quoteForError,
+  statisticsEndMarker,
+} from '@lockstep/kernel';
+import { FrameError, unsupportedFeature } from '../frame-error.ts';
 import { brokerEntries, destinationEntries, mapMessage } from './statistics-message.ts';
 import type { StatisticsName } from '@lockstep/kernel';
 import type { Frame } from '../../codec/index.ts';
-import type { Plan } from '../../plan.ts';
-import type { StatisticsSource } from '../../statistics-source.ts';
 import type { SessionContext, SessionOptions } from '../session-context.ts';
 import type { MapEntry, MapFormat } from './statistics-message.ts';
 

@@ -3,8 +3,7 @@ import { nonPersistentAttributes } from '@lockstep/core';
 import { toActiveMqName } from '@lockstep/kernel';
 import { escapeText } from '../../codec/index.ts';
 import { envelopeOfVersion } from '../../codec/envelope.ts';
-import type { NewMessage } from '@lockstep/core';
-import type { DestinationFigures, NamedFigures } from '../../statistics-source.ts';
+import type { DestinationFigures, NamedFigures, NewMessage } from '@lockstep/core';
 
 /** A key with its Java type and value. */
 export type MapEntry =

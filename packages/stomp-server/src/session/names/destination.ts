@@ -14,6 +14,7 @@ import {
   kindOf,
   mentionsExchange,
   optionsOf,
+  quoteForError,
   readableNameBytesMax,
   readName,
   splitNames,
@@ -21,7 +22,7 @@ import {
 } from '@lockstep/kernel';
 import type { DestinationKind } from '@lockstep/kernel';
 import { unknownExchange } from './exchange-destinations.ts';
-import { FrameError, quoteForError, unsupportedFeature } from '../frame-error.ts';
+import { FrameError, unsupportedFeature } from '../frame-error.ts';
 import type { HeaderSource } from '../../headers/header-rule.ts';
 import type { ExchangeDestination, ExchangeDestinations } from './exchange-destinations.ts';
 import type { TemporaryNames } from './temporary-destinations.ts';

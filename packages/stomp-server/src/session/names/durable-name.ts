@@ -1,7 +1,7 @@
-import { bareName, escapeSubscriptionName } from '@lockstep/kernel';
+import { bareName, escapeSubscriptionName, quoteForError } from '@lockstep/kernel';
 
 import { declaresStream } from '../../headers/stream-headers.ts';
-import { FrameError, missingHeader, quoteForError } from '../frame-error.ts';
+import { FrameError, missingHeader } from '../frame-error.ts';
 import type { HeaderSource } from '../../headers/header-rule.ts';
 import type { DurableHeaders } from '../../headers/subscribe-headers.ts';
 

@@ -3,12 +3,13 @@ import {
   ExchangeNames,
   parseExchangeAddress,
   plainName,
+  quoteForError,
   quoteForShell,
   readName,
 } from '@lockstep/kernel';
 import type { Exchange } from '@lockstep/kernel';
 import type { Message } from '@lockstep/core';
-import { FrameError, quoteForError } from '../frame-error.ts';
+import { FrameError } from '../frame-error.ts';
 
 /** A destination that a client has written under the name of a declared exchange. */
 export interface ExchangeDestination {

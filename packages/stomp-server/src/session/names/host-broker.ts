@@ -1,7 +1,14 @@
-import type { DestinationPolicy, DestinationSendStatus, Feature, Request } from '@lockstep/core';
+import type {
+  BrokerPort,
+  DestinationPolicy,
+  DestinationSendStatus,
+  DurableChange,
+  DurableRequest,
+  Feature,
+  Request,
+} from '@lockstep/core';
 import { defaultHost, hostOf, inHost, plainName } from '@lockstep/kernel';
 import type { SessionId } from '@lockstep/kernel';
-import type { BrokerPort, DurableChange, DurableRequest } from '../../broker-port.ts';
 
 export type SessionBroker = Pick<
   BrokerPort,

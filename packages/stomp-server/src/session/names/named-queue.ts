@@ -1,8 +1,8 @@
 import { DestinationPattern } from '@lockstep/core';
-import { isNamedTopic, queueNamed } from '@lockstep/kernel';
-import { FrameError, quoteForError } from '../frame-error.ts';
+import type { Plan } from '@lockstep/core';
+import { isNamedTopic, queueNamed, quoteForError } from '@lockstep/kernel';
+import { FrameError } from '../frame-error.ts';
 import type { DurableHeaders } from '../../headers/subscribe-headers.ts';
-import type { Plan } from '../../plan.ts';
 import type { SessionContext } from '../session-context.ts';
 
 /** What `x-queue-name` means, which depends on `subscribeByName` in the policy of the queue with that name. */

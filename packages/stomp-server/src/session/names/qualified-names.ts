@@ -15,8 +15,7 @@ import {
   splitQualifiedName,
 } from '@lockstep/kernel';
 import { toSendDestination } from './destination.ts';
-import type { QualifiedSelector, SubscriptionOptions } from '@lockstep/core';
-import type { SubscribeRequest } from '../../broker-port.ts';
+import type { QualifiedSelector, SubscribeRequest, SubscriptionOptions } from '@lockstep/core';
 import type { SessionContext } from '../session-context.ts';
 import type { ParsedSubscribe } from '../subscribe/subscribe.ts';
 

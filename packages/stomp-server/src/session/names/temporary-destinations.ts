@@ -1,7 +1,14 @@
 import { splitComposite } from '@lockstep/core';
-import { isOfKind, isTemporary, replaceTemporaryNames, temporaryName, temporarySecretDigits } from '@lockstep/kernel';
+import {
+  isOfKind,
+  isTemporary,
+  quoteForError,
+  replaceTemporaryNames,
+  temporaryName,
+  temporarySecretDigits,
+} from '@lockstep/kernel';
 import type { Random } from '@lockstep/kernel';
-import { FrameError, quoteForError } from '../frame-error.ts';
+import { FrameError } from '../frame-error.ts';
 
 type Command = 'SEND' | 'SUBSCRIBE';
 type Secrets = Pick<Random, 'below'>;

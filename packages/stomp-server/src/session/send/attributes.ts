@@ -1,4 +1,4 @@
-import { routeHeader } from '@lockstep/kernel';
+import { quoteForError, routeHeader } from '@lockstep/kernel';
 import {
   nonPersistentAttributes,
   persistentAttributes,
@@ -14,7 +14,7 @@ import { effectiveArguments } from '../../headers/queue-arguments.ts';
 import { duplicateIdBytesMax, sendHeaders, groupHeaders } from '../../headers/send-headers.ts';
 import { duplicateKeyOf } from './duplicate-id.ts';
 import { toNamedSchedule } from '../jobs/named-schedule.ts';
-import { FrameError, quoteForError } from '../frame-error.ts';
+import { FrameError } from '../frame-error.ts';
 import type { MessageAttributes, MessageSchedule } from '@lockstep/core';
 import type { Frame } from '../../codec/index.ts';
 import type { HeaderSource } from '../../headers/header-rule.ts';

@@ -1,8 +1,8 @@
 // SENDs that are no messages, but ask the broker itself for something. A command for the scheduler is not among them: it
 // is a message to a topic, with the permissions and transactions of any other.
+import { TOKEN_DESTINATION } from '@lockstep/core';
 import { artemisManagementQueue, isOwnTemporary, parseStatisticsName } from '@lockstep/kernel';
 
-import { TOKEN_DESTINATION } from '../../access.ts';
 import { refuseRequestHeaders } from '../../headers/check-headers.ts';
 import { FrameError, unsupportedFeature } from '../frame-error.ts';
 import { toSendDestination } from '../names/destination.ts';

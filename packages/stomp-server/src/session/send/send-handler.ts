@@ -25,10 +25,9 @@ import { planDeclarations, planSend } from './send-plan.ts';
 import { resolveSendDestinations, SendTarget } from './send-target.ts';
 import { forgedSender, withOriginalSender, withSender } from './sender.ts';
 
-import type { MessageAttributes, NewMessage, StreamLimits } from '@lockstep/core';
+import type { MessageAttributes, NewMessage, SendPlan, StreamLimits } from '@lockstep/core';
 
 import type { Frame } from '../../codec/index.ts';
-import type { SendPlan } from '../../plan.ts';
 import type { StatisticsHandler } from '../monitoring/statistics-handler.ts';
 import type { SessionContext } from '../session-context.ts';
 import type { SubscribeHandler } from '../subscribe/subscribe-handler.ts';

@@ -1,11 +1,9 @@
-import { hasWildcard, splitComposite } from '@lockstep/core';
+import { findDenied, hasWildcard, planUnqualified, splitComposite } from '@lockstep/core';
 import { isDurableQueue, isNamedQueue, isVirtualTopicQueue } from '@lockstep/kernel';
 
 import { readQueueExpiry } from '../../headers/queue-arguments.ts';
-import { findDenied, planUnqualified } from '../../plan.ts';
-import type { DeclaringScope, Request, StreamLimits } from '@lockstep/core';
+import type { DeclaringScope, Plan, Request, SendPlan, StreamLimits } from '@lockstep/core';
 import type { HeaderSource } from '../../headers/header-rule.ts';
-import type { Plan, SendPlan } from '../../plan.ts';
 import type { SessionContext } from '../session-context.ts';
 
 type Expiry = Extract<Request, { type: 'expireQueue' }>;

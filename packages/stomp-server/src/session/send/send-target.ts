@@ -1,3 +1,4 @@
+import type { SendPlan } from '@lockstep/core';
 import { hasPrefix, isDeclaredQueueAddress, jobCommandTopic, mayBeQualified, mentionsExchange } from '@lockstep/kernel';
 
 import { readHeaders } from '../../headers/header-rule.ts';
@@ -9,7 +10,6 @@ import { toQualifiedTargets } from '../names/qualified-names.ts';
 import type { ExchangeNames } from '@lockstep/kernel';
 
 import type { Frame } from '../../codec/index.ts';
-import type { SendPlan } from '../../plan.ts';
 import type { ExchangeDestinations } from '../names/exchange-destinations.ts';
 import type { TemporaryNames } from '../names/temporary-destinations.ts';
 import type { SessionContext } from '../session-context.ts';

@@ -2,10 +2,11 @@
 import { withDuplicateId } from '@lockstep/core';
 
 import { escapeText } from '../../codec/index.ts';
-import { FrameError, describeUser, quoteForError } from '../frame-error.ts';
+import { FrameError } from '../frame-error.ts';
 import { privateDuplicateKey } from './duplicate-id.ts';
 
 import type { NewMessage } from '@lockstep/core';
+import { describeUser, quoteForError } from '@lockstep/kernel';
 
 import type { Frame } from '../../codec/index.ts';
 

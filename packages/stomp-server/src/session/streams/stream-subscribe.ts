@@ -1,7 +1,7 @@
 import { noConsumerAttributes, parseSelector, Selector, splitComposite } from '@lockstep/core';
+import type { SubscribeRequest } from '@lockstep/core';
 import { isTopic } from '@lockstep/kernel';
 
-import type { SubscribeRequest } from '../../broker-port.ts';
 import { readHeaders } from '../../headers/header-rule.ts';
 import type { HeaderSource } from '../../headers/header-rule.ts';
 import { readerHeaders, readStreamDeclaration, withStreamFilter } from '../../headers/stream-headers.ts';

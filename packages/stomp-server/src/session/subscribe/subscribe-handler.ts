@@ -6,6 +6,7 @@ import {
   isNamedTopic,
   isOfKind,
   isTopic,
+  quoteForError,
   virtualTopicOf,
 } from '@lockstep/kernel';
 import { checkSubscribeHeaders } from '../../headers/check-headers.ts';
@@ -14,17 +15,15 @@ import { drainHeaders } from '../../headers/settle-headers.ts';
 import { durableHeaders } from '../../headers/subscribe-headers.ts';
 import { resolveDestination, withConsumerOptions } from '../names/destination.ts';
 import { toDurableName } from '../names/durable-name.ts';
-import { FrameError, missingHeader, quoteForError } from '../frame-error.ts';
+import { FrameError, missingHeader } from '../frame-error.ts';
 import { toQualifiedOptions, withQualifiedSources } from '../names/qualified-names.ts';
 import { planExpiries } from '../send/send-plan.ts';
 import { findDurableName, planSubscribe, withDurableOwner } from './subscribe-plan.ts';
 import { PREFETCH_MESSAGES_DEFAULT, readSubscribe } from './subscribe.ts';
 import { stampOf, Subscription } from './subscription.ts';
 import { unresolvedTemporaryNames } from '../names/temporary-destinations.ts';
-import type { SubscriptionOptions } from '@lockstep/core';
-import type { SubscribeRequest } from '../../broker-port.ts';
+import type { Plan, SubscribeRequest, SubscriptionOptions } from '@lockstep/core';
 import type { Frame } from '../../codec/index.ts';
-import type { Plan } from '../../plan.ts';
 import type { ParsedSubscribe } from './subscribe.ts';
 import type { SessionContext } from '../session-context.ts';
 import type { MessageSource } from './subscription.ts';

@@ -1,10 +1,8 @@
+import type { Access, DurableChange, DurableRequest, Plan } from '@lockstep/core';
 import { allTopics, durableQueueName } from '@lockstep/kernel';
 
 import { privateDurableName } from '../names/durable-name.ts';
 import { FrameError } from '../frame-error.ts';
-import type { Access } from '../../access.ts';
-import type { DurableChange, DurableRequest } from '../../broker-port.ts';
-import type { Plan } from '../../plan.ts';
 import type { SessionContext } from '../session-context.ts';
 import type { ParsedSubscribe } from './subscribe.ts';
 

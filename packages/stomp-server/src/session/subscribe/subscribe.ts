@@ -6,7 +6,7 @@ import {
   splitComposite,
   hasInnerMultiLevelWildcard,
 } from '@lockstep/core';
-import { isDurableQueue, isNamedQueue, isNamedTopic, isTopic } from '@lockstep/kernel';
+import { isDurableQueue, isNamedQueue, isNamedTopic, isTopic, quoteForError } from '@lockstep/kernel';
 
 import { readHeaders } from '../../headers/header-rule.ts';
 import { routingHeaders } from '../../headers/send-headers.ts';
@@ -19,14 +19,20 @@ import {
   withConsumerOptions,
 } from '../names/destination.ts';
 import { toDurableName } from '../names/durable-name.ts';
-import { FrameError, missingHeader, quoteForError } from '../frame-error.ts';
+import { FrameError, missingHeader } from '../frame-error.ts';
 import { findNamedQueue } from '../names/named-queue.ts';
 
-import type { AckMode, ConsumerAttributes, QueueDeclaration, StreamLimits, SubscriptionOptions } from '@lockstep/core';
+import type {
+  AckMode,
+  ConsumerAttributes,
+  Plan,
+  QueueDeclaration,
+  StreamLimits,
+  SubscriptionOptions,
+} from '@lockstep/core';
 
 import type { Frame } from '../../codec/index.ts';
 import type { DurableHeaders, SubscribeHeaders } from '../../headers/subscribe-headers.ts';
-import type { Plan } from '../../plan.ts';
 import type { ExchangeDestination } from '../names/exchange-destinations.ts';
 import type { SessionContext } from '../session-context.ts';
 import { withStreamHeaders } from '../streams/stream-subscribe.ts';

@@ -1,8 +1,7 @@
 import { crc32 } from 'node:zlib';
 import { assert } from '@lockstep/kernel';
 import type { TransitMap } from '@lockstep/kernel';
-import type { AckMode } from '@lockstep/core';
-import type { Plan } from '../../plan.ts';
+import type { AckMode, Plan } from '@lockstep/core';
 import type { ExchangeDestination } from '../names/exchange-destinations.ts';
 
 /** A message that the client has received and not settled. */

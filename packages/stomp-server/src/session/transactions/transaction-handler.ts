@@ -1,5 +1,6 @@
 import { notUnacknowledged } from '@lockstep/core';
-import { FrameError, missingHeader, quoteForError } from '../frame-error.ts';
+import { quoteForError } from '@lockstep/kernel';
+import { FrameError, missingHeader } from '../frame-error.ts';
 import { Transaction } from './transaction.ts';
 import type { Frame } from '../../codec/index.ts';
 import type { SessionContext } from '../session-context.ts';

@@ -1,10 +1,8 @@
 import { splitComposite } from '@lockstep/core';
-import { isKeepable, plainName } from '@lockstep/kernel';
-import { BudgetShare, frameObjectBytes } from '../../input-budget.ts';
-import { FrameError, quoteForError } from '../frame-error.ts';
-import type { DeclarationsOutcome, MessageTotals, NewMessage, Settlement } from '@lockstep/core';
-import type { InputBudget } from '../../input-budget.ts';
-import type { SendPlan } from '../../plan.ts';
+import { BudgetShare, frameObjectBytes, isKeepable, plainName, quoteForError } from '@lockstep/kernel';
+import type { InputBudget } from '@lockstep/kernel';
+import { FrameError } from '../frame-error.ts';
+import type { DeclarationsOutcome, MessageTotals, NewMessage, SendPlan, Settlement } from '@lockstep/core';
 import type { StompLimits } from '../limits.ts';
 import type { UnacknowledgedMessage, Subscription } from '../subscribe/subscription.ts';
 

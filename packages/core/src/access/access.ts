@@ -1,4 +1,4 @@
-import { quoteForError, describeUser } from './session/frame-error.ts';
+import { quoteForError, describeUser } from '@lockstep/kernel';
 import type { Address } from '@lockstep/kernel';
 
 /** `create` is required in addition to the other permission if the queue does not exist yet. */

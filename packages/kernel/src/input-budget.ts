@@ -1,4 +1,4 @@
-import { Quota } from '@lockstep/kernel';
+import { Quota } from './quota.ts';
 
 /** Approximate memory for the objects of a kept frame or a transaction, so that many small ones count. */
 export const frameObjectBytes = 512;

@@ -1,9 +1,10 @@
 // The owner of the law of rights (ADR 0034). A frame, or a request to the admin API, first becomes a plan: what it would
 // do to which destinations, after every translation of names. It takes effect only if `findDenied` accepts each line.
-import { hasWildcard, splitComposite } from '@lockstep/core';
 import { bareName, isNamedTopic, unqualifiedQueueOf, virtualTopicOf } from '@lockstep/kernel';
 import { explainDenial } from './access.ts';
 import type { Access, Action, Denial } from './access.ts';
+import { splitComposite } from '../model/destinations/composite.ts';
+import { hasWildcard } from '../model/destinations/destination-pattern.ts';
 
 export interface PlanLine {
   readonly action: Action;

@@ -1,38 +1,13 @@
-// What is open to restricted users (ADR 0049). An action, a kind of destination or a header that is not listed is closed.
-import { isComposite } from '@lockstep/core';
-import {
-  aliasTargetOf,
-  isNamedDestination,
-  isOwnTemporary,
-  isTemporary,
-  isVirtualTopicQueue,
-  matchesAdvisories,
-  parseStatisticsName,
-  temporaryOwnerOf,
-} from '@lockstep/kernel';
+// The headers that are open to restricted users (ADR 0049). A header that is not listed here is closed.
+import { isOwnTemporary, quoteForError } from '@lockstep/kernel';
 
-import type { Action } from '../access.ts';
 import type { Frame } from '../codec/index.ts';
 import { brokerFrames } from '../headers/frame-headers.ts';
 import { findAsking, headerMatrices } from '../headers/header-matrix.ts';
 import type { HeaderRow } from '../headers/header-use.ts';
-import { FrameError, quoteForError } from '../session/frame-error.ts';
+import { FrameError } from '../session/frame-error.ts';
 import { withConsumerOptions } from '../session/names/destination.ts';
 import { NOT_STORED_NAMES } from '../session/send/attributes.ts';
-
-/** The others ask whether a reader may get a message, or an ERROR may name a destination. */
-const openActions: ReadonlySet<Action> = new Set(['read', 'write', 'readOwn', 'readSource', 'inherit', 'see']);
-
-/** Whether the permissions may grant this line of a plan to a restricted user. See `Access.denies`. */
-export function isOpenToRestricted(action: Action, destination: string | null, temporaryOwner: string | null): boolean {
-  if (destination === null || !openActions.has(action) || isComposite(destination)) return false;
-  // No permission would limit what the user stores in a temporary queue of its own.
-  if (isTemporary(destination)) return (action === 'write') !== (temporaryOwnerOf(destination) === temporaryOwner);
-  // `A::A` has the permissions and the consumers of `A`, but not its policy.
-  if (action === 'write' && aliasTargetOf(destination) !== null) return false;
-  const isOfBroker = matchesAdvisories(destination) || parseStatisticsName(destination) !== null;
-  return isNamedDestination(destination) && !isOfBroker && !isVirtualTopicQueue(destination);
-}
 
 /** By the first name of each header. */
 const openHeaders: Readonly<Record<keyof typeof headerMatrices, readonly string[]>> = {

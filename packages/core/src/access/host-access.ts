@@ -1,5 +1,4 @@
-import { defaultHost, inHost, plainName } from '@lockstep/kernel';
-import { describeUser, quoteForError } from './session/frame-error.ts';
+import { defaultHost, describeUser, inHost, plainName, quoteForError } from '@lockstep/kernel';
 import type { Access, Action, Denial, RenewableToken, RestrictedLimits } from './access.ts';
 
 const namedHostsMax = 5;

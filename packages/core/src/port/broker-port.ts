@@ -1,7 +1,11 @@
-import type { DestinationPolicy, DestinationSendStatus, Effect, Feature, Request } from '@lockstep/core';
 import type { SessionId } from '@lockstep/kernel';
 
-import type { Access } from './access.ts';
+import type { Access } from '../access/access.ts';
+import type { DestinationPolicy } from '../model/destination-policy.ts';
+import type { Effect } from '../model/effects.ts';
+import type { Feature } from '../model/features.ts';
+import type { Request } from '../model/requests.ts';
+import type { DestinationSendStatus } from '../model/status.ts';
 
 /** How a client is connected. */
 export interface ClientProtocol {

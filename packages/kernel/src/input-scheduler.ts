@@ -1,5 +1,5 @@
-import { TurnQueue } from '@lockstep/kernel';
-import type { Clock } from '@lockstep/kernel';
+import { TurnQueue } from './turn-budget.ts';
+import type { Clock } from './clock.ts';
 
 /**
  * Shares the turns of the event loop fairly among a node's clients. However many clients connect, send or disconnect at
