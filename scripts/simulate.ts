@@ -24,6 +24,7 @@ const program = commandOf(
   .option('--log', 'with --seed: print the logs of all nodes', false)
   .option('--mutant <name>', 'with --seed: insert this bug into the code')
   .option('--mutants [part]', 'insert one bug after the other, and print the seed that detects each')
+  .option('--pin', 'with --mutants: write these seeds into test/mutants/first-seeds.ts', false)
   .action(async (options) => {
     process.exitCode = (await run(options)) > 0 ? 1 : 0;
   });
@@ -75,7 +76,7 @@ async function run(options: Options): Promise<number> {
   if (options.mutants !== undefined) {
     const part = options.mutants === true ? '' : options.mutants;
     const hunted = mutants.filter(({ name, network }) => name.includes(part) && (!federation || network !== undefined));
-    return hunt(seeds ?? 2000, jobs, hunted);
+    return hunt(hunted, { seedsMax: seeds ?? 2000, jobs, pins: options.pin });
   }
   if (options.laws) {
     // Only these runs need the admin server, which takes time to load.

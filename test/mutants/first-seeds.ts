@@ -1,6 +1,6 @@
 /**
- * For each mutant, a seed that detects it, unless seed 1 does. After a change of the simulated code or its scenario, this may be another
- * seed. The test then fails, and prints the seed to put here.
+ * For each mutant, a seed that detects it, unless seed 1 does. After a change of the simulated code or its scenario, the
+ * seed may miss its mutant. `pnpm simulate --mutants --pin` then finds other seeds, and writes them here.
  */
 export const firstSeeds: Readonly<Record<string, number>> = {
   'entries of an earlier term are committed by counting': 49,

@@ -1,4 +1,5 @@
 /** Simulates logical brokers with clients and faults in one process, from a seed. */
+export { firstSeeds } from '../mutants/first-seeds.ts';
 export { mutants } from '../mutants/index.ts';
 export type { Mutant } from '../mutants/mutant.ts';
 export { runNetwork } from './networks/run-network.ts';
