@@ -42,6 +42,7 @@ const nodeVersions = ['20', '22', '24', '26'];
 const propertySeeds = 10;
 const conversions = { seeds: 80, batch: 20 };
 const meetings = { seeds: 1000, batch: 250 };
+const chains = { seeds: 1000, batch: 200 };
 const fuzzing = { seeds: 10_000, batch: 2000 };
 /** A process needs some hundred thousand events until its code is optimised, so a batch lasts minutes. */
 const simulations = [
@@ -130,6 +131,9 @@ export function planPieces({ root, firstSeed, mutants, fuzzTargets }: PlanInput)
       ),
       batchesOf(firstSeed, meetings).map((from) =>
         testPiece(single('searches', 'meetings/seeds'), { MEETING_SEEDS: `${from}-${from + meetings.batch - 1}` }),
+      ),
+      batchesOf(firstSeed, chains).map((from) =>
+        testPiece(single('searches', 'restores/chains'), { CHAIN_SEEDS: `${from}-${from + chains.batch - 1}` }),
       ),
       propertyPieces,
     ]),

@@ -237,6 +237,46 @@ async function startFrom(cluster: ProcessCluster, node: ProcessNode, file: strin
   await cluster.master();
 }
 
+t.test('after a takeover and an older backup, the disk of the second site brings the messages of both', async (t) => {
+  const sites = await prepare(t, { nodes: 1 });
+  const first = sites.nodes[0]!;
+  const peer = `127.0.0.1:${first.peerPort}`;
+  sites.revive(first, ['--peer-listen', peer, '--members', `a=${peer}`]);
+  await sites.master();
+  const second = await sites.join('d');
+  const addStandby = ['members', 'add', `d=127.0.0.1:${second.peerPort}`, '--standby'];
+  await until('the addition', async () => (await at(first, ...addStandby)).code === 0);
+  const file = join(sites.directory, 'backup');
+  await send(first, '/queue/q', 'in the backup');
+  await at(first, 'backup', file);
+  await send(first, '/queue/q', 'one', 'two', 'three');
+  const { commitIndex } = (await sites.status(first))!;
+  await until('the standby member to catch up', async () => {
+    const isCurrent = ((await sites.status(second))?.commitIndex ?? 0) >= commitIndex;
+    return (
+      isCurrent && (await lockstep('takeover', '--planned', '--admin', `127.0.0.1:${second.adminPort}`)).code === 0
+    );
+  });
+  await sites.kill(second, 'SIGTERM');
+  await send(first, '/queue/q', 'only at the first site');
+  await sites.kill(first);
+
+  sites.revive(second);
+  await until('the takeover', async () => (await at(second, 'takeover', '--yes')).code === 0);
+  await sites.master();
+  t.match(await at(second, 'restore', first.data, '--yes'), { stdout: /^1 message imported/ });
+  await sites.kill(second);
+
+  const next = await prepare(t, { nodes: 1 });
+  const node = next.nodes[0]!;
+  await lockstep('restore', file, '--data', node.data, '--yes');
+  next.revive(node);
+  await next.master();
+  t.match(await at(node, 'restore', second.data, '--yes'), { stdout: /^4 messages imported/ });
+  t.match(await at(node, 'restore', first.data, '--yes'), { stdout: /^0 messages imported/ });
+  t.same(await bodies(node, '/queue/q'), ['in the backup', 'one', 'two', 'three', 'only at the first site']);
+});
+
 t.test('a broker with another id gets the settings without the links', async (t) => {
   const [cluster, node] = await startSingle(t);
   const staging = await prepare(t, { nodes: 1, flags: ['--broker', 'staging'] });

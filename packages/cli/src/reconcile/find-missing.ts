@@ -60,8 +60,8 @@ export class MissingMessages {
    */
   lineageOf(log: OldLog, fromEntry: number | null): Lineage | null {
     const { head } = log;
-    const own = lineageOfLog(log);
     const { lineage } = this.#broker;
+    const own = this.#completeLineage(lineageOfLog(log));
     const shared = sharedEnd(own, lineage)?.position;
     if (shared !== undefined && shared !== Infinity) return own;
     if (head.broker !== this.#broker.basis.broker) return null;
@@ -70,6 +70,20 @@ export class MissingMessages {
     // A branch of the broker's own log counts as a cluster of its own.
     const clusterId = shared === undefined ? own.clusterId : `${own.clusterId} from ${from}`;
     return { clusterId, ancestors: [{ clusterId: lineage.clusterId, position: from - 1, term: 0 }] };
+  }
+
+  /**
+   * A witness has no state, so it does not know that a restore has made its cluster from another one. The compared logs
+   * of that cluster and of its successors know the ancestors.
+   */
+  #completeLineage(own: Lineage): Lineage {
+    if (sharedEnd(own, this.#broker.lineage) !== null) return own;
+    const { clusterId } = own;
+    for (const known of this.#known) {
+      const depth = [...known.ancestors, known].findIndex((cluster) => cluster.clusterId === clusterId);
+      if (depth > 0) return { clusterId, ancestors: known.ancestors.slice(0, depth) };
+    }
+    return own;
   }
 
   /**
@@ -96,7 +110,7 @@ export class MissingMessages {
     const ownLacking = this.#broker.basis.successions.map(({ lacking }) => lacking);
     const own = new KnownLog(shared, null, [...ownLacking, ...open.map((parts) => toRanges(parts))]);
     const isExact = open.length > 0 || this.#recordsOpenParts(log, shared);
-    const imported = this.#inherit(log, shared.position);
+    const { imported, inherited } = this.#sortReconciliations(log, shared.position);
     const others = this.#known.flatMap((extent) => {
       const end = sharedEnd(extent, lineage);
       return end === null ? [] : [new KnownLog(end, extent, [extent.lacking])];
@@ -113,6 +127,9 @@ export class MissingMessages {
       holes: log.holes,
       lacking: joinRanges(lacking, ...state.recoveries.successions.map((one) => one.lacking)),
     };
+    // If the source has lost something, the older logs may have the only copies, so they must stay open to comparison.
+    const isComplete = unreadable.length + log.holes.length + log.abandoned.length === 0;
+    if (isComplete) for (const older of inherited) this.#add(older);
     this.#add(extent);
     return { log, shared: shared.position, messages, unreadable: unreadable.length, hasHad };
   }
@@ -130,19 +147,26 @@ export class MissingMessages {
   }
 
   /**
-   * The old cluster may have reconciled a still older one. The broker gets those messages with the others, and must not
-   * take them from that one again. Returns the positions of the imports whose messages it has taken from there already.
+   * The source's cluster may itself have imported messages from older logs. If the broker has taken those logs, it has
+   * these messages, and `imported` has their positions in the source. Otherwise it gets them from the source, and
+   * `inherited` has the older logs, which it need not compare afterwards.
+   *
+   * An inherited log counts as known only after the source's messages are selected, because the two logs begin with the
+   * same entries. For example, site A has the entries 1 to 20. D takes over at entry 13, and imports 14 to 20. Then D is
+   * lost, and the broker starts from a backup of entry 10. The entries 11 to 13 are in A's log, but the broker must get
+   * them from D's disk.
    */
-  #inherit({ replica }: OldLog, shared: number): Ranges {
+  #sortReconciliations({ replica }: OldLog, shared: number): { imported: Ranges; inherited: readonly LogExtent[] } {
     const imported: [number, number][] = [];
+    const inherited: LogExtent[] = [];
     for (const { from, position, logs } of replica.state.recoveries.reconciliations) {
       if (position <= shared) continue;
       // `restore --only` has compared no log.
-      const isKnown = logs.length > 0 && logs.every((log) => this.#hasTaken(log));
-      if (isKnown) imported.push([from, position]);
-      else for (const log of logs) this.#add({ ...log, isInherited: true });
+      const isTaken = logs.length > 0 && logs.every((log) => this.#hasTaken(log));
+      if (isTaken) imported.push([from, position]);
+      else inherited.push(...logs);
     }
-    return imported;
+    return { imported, inherited };
   }
 
   /** Whether the broker has compared all of this log, or was made from it. */

@@ -145,6 +145,7 @@ export function reconcileWith(
       );
       if (lineage === null && isOwn)
         throw new CommandError(exitCodes.failed, `nothing was imported: ${describeStranger(head, broker)}`);
+      if (lineage === null && !log.hasBase && head.broker === broker.basis.broker) return describeStateless(head);
       if (lineage === null) return describeStranger(head, broker);
       const difference = await missing.compare(log, lineage);
       if (difference === null) continue;
@@ -175,6 +176,10 @@ async function openSource(path: string, quiet: boolean, ports: MachinePorts): Pr
     exitCodes.usage,
     `${path} is not the data directory of a member, or its identity.json is damaged: ${remedy}`,
   );
+}
+
+function describeStateless({ node }: SavedLog): string {
+  return `node ${node} is a witness or has a damaged snapshot, so its log does not show where its cluster parts from this broker: name it together with a backup or another node of its cluster, or restore those first; if there are none, add \`--from-entry 1\`; ${withoutComparison}`;
 }
 
 const withoutComparison =

@@ -3,12 +3,11 @@ import { join, resolve } from 'node:path';
 
 import type { SettingsDocument } from '@lockstep/config';
 import { isJobQueue, isText, silentLogger } from '@lockstep/kernel';
-import type { Disk, NodeId } from '@lockstep/kernel';
-import { createRecoveryMachine, formatList, lossesOfCopy, writeSettingsFile } from '@lockstep/node';
+import type { Disk } from '@lockstep/kernel';
+import { formatList, writeSettingsFile } from '@lockstep/node';
 import { NodeDisk } from '@lockstep/platform';
 import { CommandError, exitCodes, jsonText, printText } from '@lockstep/platform/program';
-import { LiveSet } from '@lockstep/raft-log';
-import { admitConfiguredNodes, installState, restorePath, surveyData } from '@lockstep/raft-log/offline';
+import { admitConfiguredNodes, restorePath, surveyData } from '@lockstep/raft-log/offline';
 import { readDataOwner } from '@lockstep/server';
 import type { DataOwner } from '@lockstep/server';
 
@@ -35,6 +34,7 @@ import { withSources } from '../reconcile/reconcile.ts';
 import type { Source } from '../reconcile/reconcile.ts';
 import type { SavedLog } from '../reconcile/saved-log.ts';
 import { recoverDirectory } from '../recover.ts';
+import { loadRestoredState } from './restored-state.ts';
 import { withSetAside } from './sources.ts';
 import type { RestoreTarget, TargetFlags } from './target.ts';
 
@@ -183,9 +183,8 @@ async function planInstall(
   await requireEmpty(directory);
   const members = [...new Set(head.voters.flat())];
   const owner = ownerOf(target, head.broker, members.length === 1 ? members[0] : undefined);
-  const live = new LiveSet();
-  await log.loadBase(live);
-  const { index, term } = await log.replayUnbroken(live);
+  const state = await loadRestoredState(log);
+  const { index } = state;
   let revision = replica.settings.at(-1);
   const links = planLinks(JSON.parse(revision?.document ?? '{}') as SettingsDocument, head.broker, owner);
   // A node uses a revision in its file that is later than that of its state, and proposes it as the master.
@@ -205,20 +204,7 @@ async function planInstall(
   ];
   const carryOut = (): Promise<void> =>
     fillDirectory(directory, owner, async (disk) => {
-      const ports = { ...systemPorts(), disk, log: silentLogger };
-      const state = {
-        clusterId: head.clusterId,
-        index,
-        term,
-        chunks: replica.snapshot(),
-        records: log.readRecords(toPositions(live)),
-      };
-      await installState(
-        ports,
-        { ...owner, node: owner.node as NodeId },
-        state,
-        createRecoveryMachine(ports.clock, lossesOfCopy),
-      );
+      await state.install({ ...systemPorts(), disk }, owner);
       // The node decides by this file whether it may listen beyond loopback.
       if (revision !== undefined) await writeSettingsFile(disk, revision);
     });
@@ -254,12 +240,6 @@ function planLinks(
 
 function describeRenaming(original: string, { broker }: DataOwner): readonly string[] {
   return original === broker ? [] : [`  renamed: the sources belong to the broker ${original}`];
-}
-
-function toPositions(live: LiveSet): Float64Array {
-  const positions = new Float64Array(live.size);
-  for (let i = 0; i < positions.length; i++) positions[i] = live.next((positions[i - 1] ?? 0) + 1)!;
-  return positions;
 }
 
 function describeState(log: OldLog, index: number): readonly string[] {

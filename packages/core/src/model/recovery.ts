@@ -55,7 +55,10 @@ export interface LogExtent {
   readonly holes: Ranges;
   /** Like `Succession.lacking`. */
   readonly lacking: Ranges;
-  /** The lost cluster had reconciled it, and its messages came with that cluster's. */
+  /**
+   * Only versions up to 0.7.0 set it. They noted a log that the source's cluster had reconciled, without checking that
+   * all messages of that log came with the source.
+   */
   readonly isInherited: boolean;
 }
 
