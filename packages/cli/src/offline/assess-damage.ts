@@ -55,8 +55,9 @@ export async function assessDamage(
 }
 
 /**
- * An interrupted repair has replaced lost parts of a transaction or an import, but not its end, which still counts them.
- * Versions up to 0.4.0 leave no other trace of it.
+ * Describes a transaction or an import whose last entry counts more parts than the log has. A repair has replaced the
+ * lost parts, and was interrupted before it replaced the last entry. Versions up to 0.4.0 leave no other trace of an
+ * interrupted repair.
  */
 function interruptedRepair(index: number, survey: Survey): AssessedDamage {
   const detail = `entry ${index} ends a transaction that lacks messages, because a repair was interrupted`;

@@ -149,7 +149,7 @@ export async function isDamagedExport(
 export async function readExportedSettings(file: string, damages: readonly ExportDamage[]): Promise<SettingsDocument> {
   const refuse = (why: string): CommandError =>
     new CommandError(exitCodes.failed, `${file} ${why}: nothing was imported; omit --settings to import its messages`);
-  // Only the checksum of the whole file shows that they are unchanged.
+  // Only the checksum of the whole file shows that the settings are unchanged.
   if (damages.length > 0) throw refuse('is damaged, so its settings cannot be trusted');
   const settings = await findSettings(file);
   if (settings === null) throw refuse('has no settings');
@@ -158,8 +158,8 @@ export async function readExportedSettings(file: string, damages: readonly Expor
 }
 
 /**
- * For a new broker, which would otherwise have no users and no policies: returns the settings in a damaged file. Null:
- * it has none that are valid.
+ * Returns the settings in a damaged file if they are valid, otherwise null. Only a restore into an empty node takes
+ * them, because the new broker would otherwise have no users and no policies.
  */
 export async function salvageSettings(file: string): Promise<SettingsDocument | null> {
   const settings = await findSettings(file);
@@ -172,7 +172,10 @@ export async function salvageSettings(file: string): Promise<SettingsDocument | 
   }
 }
 
-/** Whether the file begins like a backup or an export. A pipe does not, because it can be read only once. */
+/**
+ * Whether the file begins like a backup or an export. The answer for a pipe is false, because this check would consume
+ * its first line.
+ */
 export async function isExport(file: string): Promise<boolean> {
   return (
     statSync(file, { throwIfNoEntry: false })?.isFile() === true && 'lockstep' in (await readHead(file, thisMachine))

@@ -22,7 +22,7 @@ export interface MachinePorts {
   readonly warn: (text: string) => void;
 }
 
-/** The same for a command that also talks to a running broker. */
+/** The machine of a command that also talks to a running broker. */
 export interface CommandPorts extends MachinePorts {
   /** Sends a request to the admin port. @throws CommandError */
   readonly post: (path: string, body: object, answerMs: number) => Promise<unknown>;

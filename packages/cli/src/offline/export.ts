@@ -98,7 +98,10 @@ interface ExportedData extends OfflineData {
   readonly fromEntry: number;
 }
 
-/** A message of a transaction takes effect with a later entry. If in doubt, it is exported. */
+/**
+ * Whether the message was stored before `fromEntry`. A message of a transaction counts from the entry that ends the
+ * transaction. If that entry is unknown, the answer is false, so that the message is exported.
+ */
 function isEarlier({ state, survey, fromEntry }: ExportedData, position: number, command: Uint8Array): boolean {
   if (position >= fromEntry) return false;
   if (state.earlier !== null) return state.earlier.has(position);

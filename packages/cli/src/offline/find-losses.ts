@@ -11,8 +11,11 @@ export function lacksEnd(damages: readonly AssessedDamage[]): boolean {
 }
 
 /**
- * Determines what the log has lost. Deliveries are not logged: only marks, the entries that end them, and settlements
- * show them. A lost mark also covers later messages, so any lost entry but a message puts all messages in doubt.
+ * Determines what the log has lost, and whether the waiting messages must be marked as redelivered.
+ *
+ * The log has no entry for a delivery. It has only the *mark* that a node consumes from a queue, the end of that mark,
+ * and settlements. One mark covers all later messages of its queue. So if a lost entry is not known to be a message,
+ * any waiting message may have been delivered.
  */
 export function findLosses(data: OfflineData): Required<Omit<RecoveryLosses, 'broker' | 'records' | 'mayBeCopy'>> {
   const { survey, state, damages } = data;
@@ -28,7 +31,7 @@ export function findLosses(data: OfflineData): Required<Omit<RecoveryLosses, 'br
     isLastUnknown ||
     state.lost.some((index) => !messages.has(index)) ||
     state.abandoned.some(({ isSettling }) => isSettling) ||
-    // The lost message may be the copy, which is then made again.
+    // The lost message may be the copy of a record for a second queue. The master then makes that copy again.
     (messages.size > 0 && state.broker.replica.pendingCopies > 0);
   return { isEndLost, messages, mayHideDeliveries };
 }
@@ -37,7 +40,7 @@ export function findLosses(data: OfflineData): Required<Omit<RecoveryLosses, 'br
 function findLostMessages({ state, damages }: OfflineData): ReadonlySet<number> {
   const { replica } = state.broker;
   const positions = new Set(state.lost.filter((index) => replica.removedLostFrom(index as LogPosition).size > 0));
-  // One flipped bit gives a mark or a settlement the type of a message, but not its destination.
+  // One flipped bit can make a mark or a settlement look like a message, but cannot give it a well-formed destination.
   for (const { id, queue } of damages.flatMap(({ messages }) => messages))
     if (queue !== null && isWellFormedName(queue)) positions.add(Number(id));
   return positions;

@@ -62,7 +62,10 @@ export async function importMessages(data: string, file: string, flags: ImportFl
   }
 }
 
-/** No client or command could reach the messages of a host that the settings remove. @throws CommandError */
+/**
+ * Refuses settings that remove a virtual host with messages, because no client or command could reach those afterwards.
+ * @throws CommandError
+ */
 function requireUsedHosts(log: SingleMemberLog, settings: SettingsDocument): void {
   const hostsOf = (document: SettingsDocument): string[] =>
     entriesOf(document, 'virtualHosts').map(({ name }) => String(name));
@@ -80,8 +83,9 @@ function warnOfHostLimits(log: SingleMemberLog, settings: SettingsDocument): voi
 }
 
 /**
- * Imports into an empty directory that replaces the broker of the export, which may have gone on after it. The caller
- * keeps nodes from starting until it has finished (`restorePath`). @throws CommandError, DiskError
+ * Imports an export into an empty directory, whose node replaces the broker that made the export. That broker may have
+ * gone on after the export, so the messages get unused ids and are marked. The caller keeps nodes from starting until
+ * this function has finished (`restorePath`). @throws CommandError, DiskError
  */
 export async function restoreExport(
   disk: Disk,

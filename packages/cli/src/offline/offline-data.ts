@@ -97,7 +97,10 @@ export async function surveyOfflineData(path: string, quiet: boolean, fromEntry 
   return found;
 }
 
-/** The same for a directory that this process may have locked. @throws CommandError */
+/**
+ * Like `surveyOfflineData`, but without the check for a running node, because this process may hold the lock. @throws
+ * CommandError
+ */
 export function surveyDisk(directory: string, quiet: boolean, fromEntry = 0): Promise<OfflineData> {
   const files = new NodeDisk(directory);
   return withFileErrors(directory, '%s', async () => {
@@ -134,7 +137,7 @@ export async function examineSurvey(
   return { directory, disk, survey, state, damages: await assessDamage(disk, survey, state) };
 }
 
-/** The messages can still be exported without this file. */
+/** Reports a damaged `owner.json`. The node does not start then, but its messages can still be exported. */
 function ownerDamage(directory: string, { identity }: Survey): readonly AssessedDamage[] {
   const report = (detail: string): readonly AssessedDamage[] => {
     const damage = { file: ownerName, offset: 0, bytes: 0, kind: 'identity', entries: null } as const;

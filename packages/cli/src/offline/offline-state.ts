@@ -97,7 +97,7 @@ export async function loadOfflineState(
 }
 
 interface ReplayOptions {
-  /** These count as lost. */
+  /** Entries that have thrown in an earlier replay. They count as lost. */
   readonly failed: FailedEntries;
   readonly fromEntry: number;
   readonly onProgress: OnProgress;
@@ -164,7 +164,10 @@ function isLostEnd(damage: Damage, survey: Survey): boolean {
   return entries === null ? isAtEnd(damage, survey) : entries.to > survey.log.lastIndex;
 }
 
-/** Reads the log a first time if it lacks entries, or if a repair has replaced some. */
+/**
+ * Returns new commands for the imports that have lost messages. This takes a pass over the log before the replay, and
+ * only if the log lacks entries or a repair has replaced some.
+ */
 async function repairImports(
   broker: Broker,
   { log, records }: Survey,
@@ -227,12 +230,12 @@ class Replay {
   /** The entry may have belonged to any open transaction, and a transaction that lacks an entry has no effect. */
   lose(index: number): void {
     this.lost.push(index);
-    // The entry belonged to an import that does without it.
+    // The entry was a message of an import, whose other messages take effect without it.
     if (this.#replacements.has(index)) return;
     this.abandoned.push(...this.#broker.replica.abandonParts(index as LogPosition));
   }
 
-  /** No transaction that is still open can end. */
+  /** The end of the log is lost, so the open transactions are abandoned. */
   loseEnd(): void {
     const { replica } = this.#broker;
     this.abandoned.push(...replica.abandonParts((replica.applied + 1) as LogPosition));
@@ -266,7 +269,10 @@ class Replay {
     this.lose(error.position);
   }
 
-  /** The master writes a message to a topic only if a subscription stores it. */
+  /**
+   * The master logs a topic message only if a subscription stores it. If none does in this replay, the entry that made
+   * the subscription is lost.
+   */
   #findUnsubscribed(index: number, command: Uint8Array): void {
     const summary = inspectCommand(command);
     const destination = summary?.queue ?? '';

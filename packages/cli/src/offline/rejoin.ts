@@ -93,7 +93,7 @@ async function save(
 ): Promise<void> {
   const output = machine.diskOf(dirname(file));
   const name = basename(file);
-  // A run that was killed may have written it.
+  // An existing file is accepted if it has this very log, because a run that was killed may have written it.
   if ((await output.list('.')).includes(name) && !(await holdsLog(file, log, machine)))
     throw new CommandError(exitCodes.usage, `${file} already exists: name another file`);
   if (isOfWitness(found.survey)) {
@@ -161,7 +161,10 @@ async function writeFile<Result>(
   }
 }
 
-/** The identity decides, so that a start of the node finishes an interrupted run. Returns the folder. */
+/**
+ * Moves the data into a folder, and returns the folder's name. The order goes into the identity first, so that the
+ * node's next start finishes an interrupted move.
+ */
 async function setAside(disk: Disk, { identity, configuration: at }: Survey): Promise<string> {
   const { clusterId, node, leftBehind, aside } = identity!;
   const { addresses = {}, standby = [] } = at?.configuration ?? {};

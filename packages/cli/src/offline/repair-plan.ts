@@ -30,8 +30,8 @@ export interface RepairPlan {
   readonly mayHideDeliveries: boolean;
   readonly messages: readonly number[];
   /**
-   * A lost entry may have made a stream. The later entries then replay without it, so it can lack messages far behind the
-   * hole. Earlier versions do not store this.
+   * A lost entry may have declared a stream. The later entries are then replayed without the stream, so it can lack
+   * messages far behind the damage. The plans of earlier versions lack this field.
    */
   readonly mayHideStreams?: boolean;
   /** Linked brokers may get messages again. */

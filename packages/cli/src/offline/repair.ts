@@ -109,14 +109,16 @@ export async function repairDisk(
 ): Promise<void> {
   const plan = await planRepair(found, ports.clock.wallMs());
   await writeRepairFile(disk, plan);
-  // It describes the entries as they were before the repair, and may be the only trace of lost ones.
+  // The history file describes the entries as they were before the repair. It goes only after the plan is stored,
+  // because it may be the only trace of lost entries.
   await disk.remove(historyPath);
   await disk.syncDirectory('.');
   if (found.survey.isUncut) await restoreCutOffFiles(disk);
   const { survey, state } = await rewriteFiles(disk, found, (path) => keep(path, plan.backupName));
   const { isEndLost, mayHideDeliveries, messages, repeatsTransfers } = plan;
   const records = new Set(state.bodiless.map(({ position }) => position));
-  // Linked brokers must not continue their series with one that has forgotten some of its numbers.
+  // A broker numbers the messages that it sends over links. If it has forgotten some numbers, it must begin a new
+  // series.
   const affectsLinks = repeatsTransfers || (state.broker.replica.hasLinked && records.size > 0);
   const losses = {
     isEndLost,

@@ -43,14 +43,20 @@ export function systemPorts(): OfflinePorts {
   return { clock: new NodeClock(), random: new NodeRandom(), network: new NodeNetwork() };
 }
 
-/** Only a master applies the selectors of a topic. */
+/**
+ * Refuses a topic message that waited for this very broker: only a running master can apply the selectors of the
+ * subscriptions.
+ */
 function refuseOwnMessage({ queue }: ImportedMessage): never {
   const text = `a message of ${plainName(queue)} waits for the subscriptions of this very broker`;
   const remedy = 'start the node, and import into the running broker with `lockstep import FILE`';
   throw new CommandError(exitCodes.failed, `nothing was imported: ${text}; ${remedy}`);
 }
 
-/** Settings without `virtualHosts` leave that key to the node's file, which is unknown here. @throws CommandError */
+/**
+ * Refuses a virtual host that the broker lacks. If the settings have no `virtualHosts`, the node's file decides, which
+ * is unknown here, so any host passes. @throws CommandError
+ */
 function requireHost(host: string, settings: SettingsDocument, removing: readonly string[]): true {
   if (removing.includes(host)) {
     const text = `the virtual host ${host} is being removed: start the node, which finishes that, and add the host again`;
@@ -126,8 +132,8 @@ export class SingleMemberLog {
   }
 
   /**
-   * Returns the service that imports into this log, as it does into a master's. Close it afterwards.
-   * `settings` have the hosts and policies. If it reports an interruption, `flush` throws the cause.
+   * Returns an import service for this log, like that of a master. Close it afterwards. `settings` supply the virtual
+   * hosts and the policies. If the service reports an interruption, `flush` throws the cause.
    */
   async openImports(settings: SettingsDocument): Promise<ImportService> {
     await this.#waitForLevel(supportedLevels.max);
@@ -205,7 +211,7 @@ export class SingleMemberLog {
     await this.flush();
   }
 
-  /** Tells all readers that resume at an earlier offset of a gap. */
+  /** Makes every reader of a stream get `gap:true` when it resumes at an earlier offset. */
   async doubtOffsets(): Promise<void> {
     await this.#waitForLevel(featureLevels.streamRecords);
     await this.#propose(offsetJumpCommand(fromRepair, 0));
@@ -213,7 +219,7 @@ export class SingleMemberLog {
     await this.flush();
   }
 
-  /** The log raises its feature level by itself, and tells nobody. */
+  /** Polls, because the log raises its feature level without an event. */
   async #waitForLevel(level: number): Promise<void> {
     while (this.#log!.level < level && this.#failure === null)
       await new Promise<void>((resolve) => void this.#clock.setTimer(10, resolve));

@@ -1,7 +1,7 @@
 import type { AbandonedEntry, OfflineState } from './offline-state.ts';
 
 /**
- * Formats a count with a noun: `1 message`, `1,200 messages`. Irregular plurals need both endings: `countText(2,
+ * Formats a count with a noun: `1 message`, `1,200 messages`. Irregular plurals need both endings: `formatCount(2,
  * 'entr', 'y', 'ies')`.
  */
 export function formatCount(count: number, noun: string, singularEnding = '', pluralEnding = 's'): string {

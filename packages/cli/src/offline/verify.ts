@@ -22,7 +22,7 @@ function countMessages({ state }: OfflineData): { readonly messages: number; rea
   // Messages of scheduled jobs are in no queue.
   const jobs = state.broker.replica.scheduledJobs().length;
   const known = queues.reduce((sum, { depth }) => sum + depth, jobs);
-  // Neither are those that topics keep for other brokers.
+  // Messages that wait for linked brokers are not counted, so their missing records are not subtracted.
   const topics = new Set(
     Array.from(state.broker.replica.linkRecovery.topicMessages(), ({ destination }) => destination),
   );

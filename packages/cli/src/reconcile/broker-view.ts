@@ -13,7 +13,7 @@ const answerMs = 60_000;
 type Answer = Extract<ComparisonOutcome, { readonly done: true }>;
 type QuestionKind = Exclude<keyof ComparisonQuery, 'shared'>;
 
-/** The running broker, as a reconciliation sees it. */
+/** Asks the running broker, through its admin port, what a comparison with old logs needs to know. */
 export class BrokerView {
   readonly basis: BrokerBasis;
   readonly lineage: Lineage;
@@ -26,7 +26,7 @@ export class BrokerView {
     this.lineage = { clusterId: basis.clusterId, ancestors: joinAncestors(basis.successions, noticed) };
   }
 
-  /** Null: its feature level is too low. @throws CommandError */
+  /** Returns null if the broker's version or feature level is too old for a comparison. @throws CommandError */
   static async open(ports: CommandPorts): Promise<BrokerView | null> {
     try {
       const { basis } = (await ports.post(path, {}, answerMs)) as Answer;

@@ -1,20 +1,39 @@
-/** The comparison of two logs, which decides what the broker lacks (ADR 0038). It reads and changes nothing. */
+/**
+ * Decides whether the broker has had an entry of an old log (ADR 0038). This file reads and changes no data.
+ *
+ * A takeover or a restore makes a new cluster, which keeps the log of the former cluster up to one entry. The former
+ * cluster is then an *ancestor* of the new one. Two clusters share the entries that both have kept of their last common
+ * ancestor.
+ *
+ * For example, cluster A has the entries 1 to 20. D takes over at entry 13, and E is restored from A's backup of entry
+ * 10:
+ *
+ *     A   1 ... 10 ... 13 ... 20
+ *     D   1 ... 10 ... 13, and then its own entries
+ *     E   1 ... 10, and then its own entries
+ *
+ * D and E share the entries up to 10. If E is the running broker and compares D's disk, it gets the waiting messages
+ * from entry 11 on. D's log is then a `KnownLog`, so A's disk later adds only the messages of the entries 14 to 20.
+ */
 import { isInRanges } from '@lockstep/core';
 import type { Ancestor, LogExtent, Ranges } from '@lockstep/core';
 
 import type { LogSummary } from './saved-log.ts';
 
-/** A cluster, and those from which it has taken the beginning of its log. */
+/** A cluster and its ancestors. */
 export type Lineage = Pick<LogExtent, 'clusterId' | 'ancestors'>;
 
-/** An entry of a log. The two terms differ only if it is compacted, and the log knows no more than these limits. */
+/**
+ * An entry of a log. If the entry is compacted, the log may know only a range for its term. Otherwise both terms are
+ * equal.
+ */
 export interface EntryId {
   readonly position: number;
   readonly termMin: number;
   readonly termMax: number;
 }
 
-/** Two logs have the same entries up to this position, apart from those of a later term. */
+/** Two logs have the same entries up to `position`. An entry with a term above `term` is not among them. */
 export interface SharedEnd {
   readonly position: number;
   readonly term: number;
@@ -38,13 +57,17 @@ export function sharedEnd(one: Lineage, other: Lineage): SharedEnd | null {
   };
 }
 
-/** Joins the ancestors that a state has recorded with those that the notices of takeovers name. */
+/**
+ * Returns a cluster's ancestors, oldest first. `recorded` are those in its replicated state, and `noticed` those in the
+ * `TakeoverNotice` of a node. Each list can lack some.
+ */
 export function joinAncestors(recorded: readonly Ancestor[], noticed: readonly Ancestor[]): readonly Ancestor[] {
   const line = recorded.map(({ clusterId, position, term }) => ({ clusterId, position, term }));
   let next = line.length;
   for (const ancestor of noticed.toReversed()) {
     const known = line.findIndex(({ clusterId }) => clusterId === ancestor.clusterId);
-    // A state lacks the takeovers from before its feature level, and one whose snapshot it has missed.
+    // A state records no takeover below feature level 6, and a node that has missed the snapshot of a takeover lacks
+    // that record too.
     if (known === -1) line.splice((next = ancestor === noticed.at(-1) ? 0 : next), 0, ancestor);
     else next = known;
   }
@@ -68,32 +91,36 @@ export function lastTermOf({ terms }: LogSummary): number {
   return terms.at(-1)?.[0] ?? 0;
 }
 
-/** Whether one of these logs has every committed entry, because they include a majority. */
+/** Whether `logs` include intact logs of a majority of the voters. One of them then has every committed entry. */
 export function isMajority({ voters }: LogSummary, logs: readonly LogSummary[]): boolean {
   const isThere = (id: string): boolean => logs.some(({ node, isIntact }) => node === id && isIntact);
   return voters.every((group) => 2 * group.filter(isThere).length > group.length);
 }
 
-/** For an entry that may be compacted. */
+/** Identifies an entry by the terms that its log remembers, without reading its record. */
 export function entryIdAt({ terms }: LogSummary, position: number): EntryId {
   const termMin = terms.findLast(([, first]) => first <= position)?.[0] ?? 0;
   return { position, termMin, termMax: terms.find(([, , last]) => last >= position)?.[0] ?? Infinity };
 }
 
-/** A log from which the broker has messages: its own, or one that a reconciliation has dealt with. */
+/** A log whose messages the broker has had: the broker's own log, or one that a reconciliation has compared. */
 export class KnownLog {
   readonly #shared: SharedEnd;
   readonly #extent: LogExtent | null;
   readonly #lacking: readonly Ranges[];
 
-  /** `shared`: what it has in common with the cluster in question. `extent` null: it is the broker's own. */
+  /**
+   * @param shared what this log has in common with the source that is being compared.
+   * @param extent null for the broker's own log.
+   * @param lacking positions whose messages the broker has not got from this log.
+   */
   constructor(shared: SharedEnd, extent: LogExtent | null, lacking: readonly Ranges[]) {
     this.#shared = shared;
     this.#extent = extent;
     this.#lacking = lacking;
   }
 
-  /** Whether it has had this entry, or shows that the entry was never committed. */
+  /** Whether this log has the entry, or shows that the entry was never committed. */
   has(entry: EntryId): boolean {
     const { position } = entry;
     return (
@@ -102,8 +129,11 @@ export class KnownLog {
   }
 
   /**
-   * Whether the broker has had a message from it. `lineage`: the message's entry, and then those from which it was
-   * made. The first that this log reaches decides: the broker has made its own copies and run its own jobs from there.
+   * Whether the broker has had a message from this log. `lineage` is the message's entry, followed by the entries from
+   * which the message was made, such as the job of a run.
+   *
+   * The first of these entries that this log reaches decides. For example, a job at entry 12 runs at entry 18, and this
+   * log ends at 13. The broker has got the job and runs it itself, so it does not need the run at 18.
    */
   hasMessage(lineage: readonly EntryId[]): boolean {
     const entry = lineage.find((one) => this.#reaches(one));
@@ -112,8 +142,11 @@ export class KnownLog {
   }
 
   /**
-   * Whether this log has brought nothing for a message, because it ends before the run or the copy which `earlier` had.
-   * The job or the original then counted as dealt with, and was not imported.
+   * Whether the comparison of this log has brought nothing for a message, because `earlier` was compared first and had
+   * a later stage of the message.
+   *
+   * For example, `earlier` had the run at entry 18, and this log has only the job at entry 12. The job counted as dealt
+   * with and was not imported, so this log cannot vouch for the run.
    */
   isOvertakenBy(earlier: KnownLog, lineage: readonly EntryId[]): boolean {
     const reached = lineage.findIndex((one) => this.#reaches(one));
@@ -128,7 +161,10 @@ export class KnownLog {
     return this.#extent?.holes.some(([first]) => first < position) === true;
   }
 
-  /** An entry that may be of a later term counts as one. Only its record can tell, if it still has one. */
+  /**
+   * If the term of the entry is uncertain, the highest possible term counts. A caller that knows the record passes the
+   * exact term.
+   */
   #reaches({ position, termMax }: EntryId): boolean {
     if (position > this.#shared.position || termMax > this.#shared.term) return false;
     return this.#extent === null || reaches(this.#extent, position, termMax);
@@ -139,7 +175,7 @@ function reaches({ decidedTerm, ends }: LogExtent, position: number, term: numbe
   return term < decidedTerm || ends.some(([same, last]) => same === term && position <= last);
 }
 
-/** Whether `outer` has dealt with all that `inner` has. */
+/** Whether a comparison of `inner` can add nothing once `outer` has been compared. */
 export function includes(outer: LogExtent, inner: LogExtent): boolean {
   const isWithin = (some: Ranges, all: Ranges): boolean =>
     some.length === 0 || JSON.stringify(some) === JSON.stringify(all);

@@ -14,27 +14,31 @@ import type { LogSummary } from './saved-log.ts';
 /** A message of an old log that the broker has never had. */
 export interface MissingMessage {
   readonly log: OldLog;
-  /** Its destination is a topic if it was on its way to linked brokers. */
+  /** If the message was on its way to linked brokers, its destination is a topic. */
   readonly live: LiveMessage;
-  /** The queue in which it will wait; the topic if it is for all linked brokers that have not confirmed it. */
+  /**
+   * The queue in which the message will wait. For a message to linked brokers, it is the topic, unless `--only` names
+   * one link.
+   */
   readonly queue: string;
   readonly timestampMs: number;
   /**
-   * Its SEND; null: that had no duplicate id. `isOfJob`: the message does not identify that SEND. A job's run lacks the id,
-   * and a job that repeats is imported with the time of its next run.
+   * The SEND from which the message stems; null if that SEND had no duplicate id. `isOfJob` is true if the imported
+   * message does not show the id and time of the SEND: the run of a job lacks the id, and a repeating job is imported
+   * with the time of its next run.
    */
   readonly send: { readonly id: string; readonly timestampMs: number; readonly isOfJob: boolean } | null;
-  /** The broker may have had it, and nothing shows that any more. */
+  /** The broker may have had the message, and nothing shows any more whether it has. */
   readonly isDoubtful: boolean;
 }
 
 /** The result of comparing one old log with the broker. */
 export interface LogDifference {
   readonly log: OldLog;
-  /** The last entry that the broker shares with it. */
+  /** The last entry that the broker shares with `log`. */
   readonly shared: number;
   readonly messages: readonly MissingMessage[];
-  /** Missing messages whose records none of the sources has. */
+  /** The number of missing messages whose records are in none of the sources. */
   readonly unreadable: number;
   /** Whether the broker has had the declaration that the log makes at this position. */
   readonly hasHad: (position: number) => boolean;
@@ -42,9 +46,12 @@ export interface LogDifference {
   readonly isRequested?: boolean;
 }
 
-/** Compares old logs with the broker, the latest first, and remembers what it has dealt with. */
+/**
+ * Finds the messages that the broker has never had. It gets the old logs one by one, the latest first, and remembers
+ * each, so that no later log brings the same message again.
+ */
 export class MissingMessages {
-  /** What the broker must remember once it has the missing messages. */
+  /** The compared logs. The import stores them in the broker's state, together with the missing messages. */
   readonly added: LogExtent[] = [];
   readonly #broker: BrokerView;
   readonly #known: LogExtent[];
@@ -55,8 +62,8 @@ export class MissingMessages {
   }
 
   /**
-   * Returns the cluster of the log, as far as it differs from the broker's. Null: nothing tells where they part.
-   * `fromEntry`: the operator's word, which counts only then.
+   * Returns the log's cluster and its ancestors, which tell where the log parts from the broker's. If the log does not
+   * show that, `fromEntry` decides: it is the first entry that the broker lacks. Returns null if neither tells.
    */
   lineageOf(log: OldLog, fromEntry: number | null): Lineage | null {
     const { head } = log;
@@ -87,8 +94,9 @@ export class MissingMessages {
   }
 
   /**
-   * Whether a log without a common ancestor is known to be that of a first site which has started with empty disks: the
-   * broker has made its node give way, or the operator has named the entry of the takeover. It shares no entry with the broker.
+   * A first site that has lost its disks can found a new cluster, whose log shares no entry with the broker. Returns
+   * whether this is known of the log: either the broker has made the node set the log aside, or the operator has named
+   * the first entry after the takeover.
    */
   #isFoundedAnew({ successorId }: LogSummary, fromEntry: number | null): boolean {
     const { basis, lineage } = this.#broker;
@@ -96,7 +104,7 @@ export class MissingMessages {
     return basis.formers.some(({ position }) => position + 1 === fromEntry);
   }
 
-  /** `log` has loaded its base. Null: the logs before it have dealt with all of it. */
+  /** Call `log.loadBase` first. Returns null if the logs that were compared before include all of this one. */
   async compare(log: OldLog, lineage: Lineage): Promise<LogDifference | null> {
     const reach = { ...lineage, ...log.reach, holes: [], lacking: [], isInherited: false };
     if (this.#known.some((known) => includes(known, reach))) return null;
@@ -140,7 +148,10 @@ export class MissingMessages {
     this.added.push(extent);
   }
 
-  /** Whether the takeover at the shared entry has noted its open transactions. It does from feature level 6 on. */
+  /**
+   * Whether the takeover at the shared entry has recorded its open transactions, as takeovers do from feature level 6
+   * on.
+   */
   #recordsOpenParts({ replica }: OldLog, shared: SharedEnd): boolean {
     const all = [...this.#broker.basis.successions, ...replica.state.recoveries.successions];
     return all.some(({ position }) => position === shared.position);
@@ -169,7 +180,7 @@ export class MissingMessages {
     return { imported, inherited };
   }
 
-  /** Whether the broker has compared all of this log, or was made from it. */
+  /** Whether the broker has compared all of this log, or has all of it at the beginning of its own log. */
   #hasTaken(log: LogExtent): boolean {
     if (this.#known.some((known) => !known.isInherited && includes(known, log))) return true;
     const { lineage, basis } = this.#broker;
@@ -201,9 +212,10 @@ export class MissingMessages {
         positions.push(position);
         // These queues have ended with their connections.
         if (isTemporary(destination) || declarations.exclusiveOf(destination) !== undefined) continue;
-        // A log without the entry that made a subscription has not seen its messages.
+        // A log that lacks the entry that made a subscription has put no message into the queue of that subscription.
         const bound = declarations.bindingOf(destination)?.position ?? 0;
-        // If the term of that entry is uncertain, those of the messages decide.
+        // If the term of the subscription's entry is uncertain, take the lowest, so that the terms of the messages
+        // decide.
         const binding = entryIdAt(log.head, bound);
         const isBoundHere = own.has({ ...binding, termMax: binding.termMin });
         const mayBeOwn = isBoundHere || bound > shared.position || isRetainedQueue(destination);
@@ -214,11 +226,12 @@ export class MissingMessages {
         const doubt = isExact ? false : this.#findDoubt(log, lineage, record, shared.position);
         const run = record === null ? null : await runs.find(live, record, lineage);
         const job = run?.job ?? 0;
-        // A log that has only the job lacks a run that the broker has not repeated for this queue.
+        // The broker's own run of the job has missed this queue, so having the job does not count as having the
+        // message.
         const origins = lineage.filter((one) => one.position !== job);
         const has = (known: KnownLog): boolean => known.hasMessage(origins) && (job === 0 || !known.isHole(job));
         if (mayBeOwn && doubt === false && has(own)) continue;
-        // Any earlier entry may have stored the interest of a linked broker.
+        // The interest of a linked broker can be in any earlier entry, so a log with a hole may not have known it.
         const isBoundIn = (known: KnownLog): boolean =>
           all === forLinks
             ? !known.hasHoleBefore(position)
@@ -246,8 +259,11 @@ export class MissingMessages {
   }
 
   /**
-   * For a takeover that has not noted its open transactions: whether the message was in one. The broker keeps them
-   * until their nodes serve again, but not the messages of an import.
+   * A takeover below feature level 6 has not recorded which transactions were open. Their messages lie before the
+   * shared entry, and the broker has never delivered them. Returns whether the message is one of them.
+   *
+   * The broker keeps an open transaction until its node serves again, and drops an open import at once. In these two
+   * cases nothing is left to tell, and the answer is `maybe`.
    */
   #findDoubt(
     { head }: OldLog,
@@ -300,7 +316,10 @@ function readSendOfRun({ replica }: OldLog, live: LiveMessage, record: Uint8Arra
   return { id, timestampMs: replica.state.duplicateIds.findResent(use) ?? run.timestampMs, isOfJob: true };
 }
 
-/** Whether the message stems from one of these imports. Clients have sent other messages in between. */
+/**
+ * Whether the message stems from one of these imports. Its position alone does not tell, because clients go on sending
+ * during an import.
+ */
 async function isImportedAt(log: OldLog, lineage: readonly EntryId[], imports: Ranges): Promise<boolean> {
   const { position } = lineage.at(-1)!;
   const record = isInRanges(imports, position) ? ((await log.read(position))?.command ?? null) : null;

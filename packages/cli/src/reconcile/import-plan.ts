@@ -35,10 +35,15 @@ export const reasons = {
 export type OmissionReason = keyof typeof reasons;
 
 export interface PlannedMessage extends MissingMessage {
-  /** The destination under which its duplicate id counts; null: it has none that does. */
+  /**
+   * The destination under which the message's duplicate id counts; null if the import ignores the id, or there is none.
+   */
   readonly sentTo: string | null;
   readonly isLastValue: boolean;
-  /** Its SEND was repeated, and reaches its queue if the import makes that before the job is due. */
+  /**
+   * The producer has repeated this delayed SEND at the broker, where it waits as `job`. If the import makes the
+   * subscription before the job is due, the job reaches the subscription, and this message is left out.
+   */
   readonly repetition?: { readonly send: Omit<FurtherSend, 'messages'>; readonly job: PendingJob };
 }
 
@@ -51,7 +56,7 @@ interface Room {
   bytes: number;
 }
 
-/** For a message whose duplicate id counts. */
+/** `sentTo` of the message must not be null. */
 function sendOf({ sentTo, send }: PlannedMessage): Omit<FurtherSend, 'messages'> {
   return { destination: sentTo!, id: send!.id, timestampMs: send!.timestampMs };
 }
@@ -94,7 +99,10 @@ export class ImportPlan {
   /** The time of the SEND that has each duplicate id in this import. */
   readonly #sendsById = new Map<string, number>();
 
-  /** `isPartial`: the operator gives up the messages that depend on a change which the broker lacks. */
+  /**
+   * `isPartial`: if the broker lacks a policy or a change of a subscription that messages need, the plan leaves those
+   * messages out instead of failing.
+   */
   constructor(broker: BrokerView, isPartial: boolean) {
     this.#isPartial = isPartial;
     this.#broker = broker;
@@ -158,8 +166,11 @@ export class ImportPlan {
   }
 
   /**
-   * The import makes the duplicate id of a topic's last value known. If a producer then repeats its last SENDs, the broker
-   * drops that value, so it must drop the earlier ones too: one of them would stay as the last value.
+   * A topic that retains one message has only its last value in the old log. The import makes the duplicate ids of the
+   * earlier values known too.
+   *
+   * For example, a producer has sent the values 7 and 8, and repeats both after the import. The broker drops 8 as a
+   * duplicate. If it did not know the id of 7, it would store 7 as the last value.
    */
   #noteDisplaced({ log, unreadable }: LogDifference, chosen: readonly PlannedMessage[]): void {
     // The broker must not confirm a message that a subscription still lacks.
@@ -176,7 +187,8 @@ export class ImportPlan {
   }
 
   async #withoutResent({ log, shared, messages }: LogDifference): Promise<readonly PlannedMessage[]> {
-    // A message may be in another queue than the one under which its id counts.
+    // A duplicate id counts under the destination of the SEND, which can differ from the message's queue, as with a
+    // topic.
     const sends = new Map<string, Set<string>>();
     for (const { id, timestampMs, destination } of log.replica.state.duplicateIds.all())
       sends.set(`${timestampMs} ${id}`, (sends.get(`${timestampMs} ${id}`) ?? new Set<string>()).add(destination));
@@ -210,7 +222,8 @@ export class ImportPlan {
       if (resentMs !== null) resent.set(message, resentMs);
       else this.#sendsById.set(key, timestampMs);
     }
-    // A queue that was bound later has missed the second SEND, unless that still waits as a job.
+    // A subscription that the broker has made after the repeated SEND, or still lacks, has missed that SEND, unless the
+    // SEND still waits as a job.
     const missed = new Set(
       [...resent].flatMap(([message, ms]) => ((boundMs.get(message.live.destination) ?? -1) >= ms ? [message] : [])),
     );
@@ -228,7 +241,7 @@ export class ImportPlan {
     });
   }
 
-  /** Plans the binding and the stream of a queue. Returns the reason if it gets no messages. */
+  /** Plans the binding and the stream of a queue. Returns the reason if the queue gets no messages, otherwise null. */
   #declare(
     { log: { replica }, shared, hasHad, isRequested = false }: LogDifference,
     queue: string,
@@ -254,9 +267,11 @@ export class ImportPlan {
       if (present === null && hasHad(binding.position) && !isRetainedQueue(queue)) return 'ended';
       if (present !== null && present.owner !== null && old.owner !== null && present.owner !== old.owner)
         return 'changed';
-      // A change at the broker has removed the messages. A change at the lost site is undone, and they stay.
+      // If the subscription was changed at the broker, that change has removed its messages. If it was changed at the
+      // lost site, the takeover has undone the change, and the messages are still wanted.
       if (present !== null && !isSameBinding(present, old) && hasHad(binding.position)) return 'changed';
-      // A client has ended it and made it again. A takeover itself ends one that lasts as long as its consumers.
+      // The broker has a later binding than the shared one, so a client has ended the subscription and made it again.
+      // That does not follow for a subscription that ends with its consumers, because the takeover itself ends those.
       const isRemade =
         binding.position <= shared && hasHad(binding.position) && (facts.binding?.position ?? 0) > shared;
       if (isRemade && isDurableQueue(queue) && !endsWithConsumers(queue)) return 'ended';
@@ -269,8 +284,9 @@ export class ImportPlan {
   }
 
   /**
-   * A consumer that has changed its subscription at the lost site repeats the change here, which deletes the messages.
-   * No later run would bring them again. @throws CommandError
+   * A consumer that has changed its subscription at the lost site repeats the change when it returns, and that deletes
+   * the messages in the subscription. No later run would import them again, so the import fails until the consumer has
+   * returned. @throws CommandError
    */
   async #requireChange(
     { log, shared }: LogDifference,
@@ -288,10 +304,13 @@ export class ImportPlan {
     throw new CommandError(exitCodes.failed, `nothing was imported: ${text}; ${remedy}`);
   }
 
-  /** The lost site may have set the policy of a stream. No later run would bring these messages again. @throws CommandError */
+  /**
+   * The lost site may have set the policy of a stream after the shared entry. Without the policy, the messages are left
+   * out, and no later run would import them, so the import fails. @throws CommandError
+   */
   #requirePolicy({ log, hasHad }: LogDifference, queue: string): void {
     const old = isRetainedQueue(queue) ? log.replica.state.declarations.bindingOf(queue) : undefined;
-    // The broker has had the stream, so its own operator has ended the retention.
+    // If the broker has had the stream, its own operator has ended the retention.
     if (this.#isPartial || (old !== undefined && hasHad(old.position))) return;
     const name = isRetainedQueue(queue) ? topicOfRetained(plainName(queue)) : `the stream ${plainName(queue)}`;
     const host = hostOf(queue) === defaultHost ? '' : ` in the virtual host ${hostOf(queue)}`;

@@ -3,7 +3,7 @@ import { joinAncestors, sharedEnd } from './compare-logs.ts';
 import type { Lineage } from './compare-logs.ts';
 import type { OldLog } from './old-log.ts';
 
-/** `log` has loaded its base. */
+/** Call `log.loadBase` first. */
 export function lineageOfLog({ head, replica }: OldLog): Lineage {
   const ancestors = joinAncestors(replica.state.recoveries.successions, head.ancestors);
   return { clusterId: head.clusterId, ancestors };
@@ -19,8 +19,9 @@ export function isDescendant(log: OldLog, broker: BrokerView): boolean {
 }
 
 /**
- * A test broker shares its past with the original, so its messages look like lost ones. A log of another broker
- * therefore counts only if the running broker was made from it. Returns the reason if it is such a copy.
+ * A test broker shares its past with the original, so its messages look like lost ones. A log with another broker id
+ * therefore counts only if the running broker was restored from that broker. Returns the reason for refusing the log,
+ * or null.
  */
 export function objectToCopy(log: OldLog, broker: BrokerView): string | null {
   const { head } = log;

@@ -55,7 +55,10 @@ const isSummary = withFields<LogSummary>({
   savedAtMs: orAbsent(isCount),
 });
 
-/** Yields the lines of a log in blocks. Of the records before `log.fromEntry`, it has only those that the other site may lack. */
+/**
+ * Yields the lines of a log in blocks. Of the records that the snapshot refers to, it includes only those that the
+ * other site may lack.
+ */
 export async function* logLines(log: SavedLog): AsyncGenerator<string, void> {
   yield logLine({ summary: log });
   const live: number[] = [];
@@ -83,7 +86,10 @@ export async function* logLines(log: SavedLog): AsyncGenerator<string, void> {
   yield text;
 }
 
-/** Of the records that the snapshot refers to, returns the later ones and those of transactions that may have ended later. */
+/**
+ * Selects among the records that the snapshot refers to: those from `log.fromEntry` on, and the parts of transactions,
+ * which may have ended after that entry.
+ */
 async function selectRecords(log: SavedLog, live: readonly number[], open: ReadonlySet<number>): Promise<Float64Array> {
   const fromEntry = log.fromEntry ?? 1;
   if (log.baseIndex < fromEntry) return Float64Array.from(open).sort();
@@ -98,7 +104,10 @@ async function selectRecords(log: SavedLog, live: readonly number[], open: Reado
   return Float64Array.from(selected).sort();
 }
 
-/** Returns the fields of the first line. Empty if it cannot be read: the caller's next attempt reports the reason. */
+/**
+ * Returns the fields of the file's first line, or none if the line cannot be read. The caller then reads the whole
+ * file, and reports the reason.
+ */
 export async function readHead(file: string, machine: MachinePorts): Promise<Readonly<Record<string, unknown>>> {
   try {
     for await (const line of readLines(machine.read(file).chunks)) {
@@ -107,7 +116,7 @@ export async function readHead(file: string, machine: MachinePorts): Promise<Rea
       return isObject(head) && head['lockstep'] === 'export' ? head : {};
     }
   } catch {
-    // See above.
+    // An unreadable file has no fields.
   }
   return {};
 }
@@ -180,7 +189,9 @@ class RecordLines {
     this.lengths.push(length);
   }
 
-  /** Returns the number of the line among these; -1: none has the record. Call it after the last `add`. */
+  /**
+   * Returns the index into `offsets` and `lengths` for a record; -1 if no line has it. Call it after the last `add`.
+   */
   find(position: number): number {
     const positions = this.#positions;
     this.#sorted ??= Uint32Array.from(positions.keys()).sort((one, other) => positions[one]! - positions[other]!);

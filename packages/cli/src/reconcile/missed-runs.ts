@@ -9,19 +9,24 @@ import { entryIdAt, KnownLog, sharedEnd } from './compare-logs.ts';
 import type { EntryId, Lineage } from './compare-logs.ts';
 import type { OldLog } from './old-log.ts';
 
-/** A log from which the broker has entries, and the position at which it has got them. */
+/** A log whose messages the broker has had, and the position in the broker's log from which it has had them. */
 type Source = readonly [log: KnownLog, since: number];
 
 interface MissedRun {
-  /** The position of its job. */
+  /** The position of the job that has made this run. */
   readonly job: number;
-  /** With only those linked brokers that lack it. */
+  /** The message of the run. Its `forLinks` names only the linked brokers that lack it. */
   readonly live: LiveMessage;
 }
 
 /**
- * The broker repeats the runs of the jobs that it has from an old log. Such a run of a topic misses the subscriptions that
- * the old log has made later, here or at linked brokers.
+ * The broker runs the jobs that it has from an old log itself, so the old log's runs are usually not imported. This
+ * class finds the exceptions: runs to a topic that have reached a subscription which the broker lacked at its own run.
+ * The subscription can also be at a linked broker.
+ *
+ * For example, a job at entry 12 sends to `/topic/news`, and the takeover keeps the entries up to 13. At the lost site,
+ * a client makes a subscription at entry 15, and the job runs at entry 18. The broker runs the job too, but without
+ * that subscription. So the run at 18 is imported for the subscription.
  */
 export class MissedRuns {
   readonly #broker: BrokerView;
@@ -29,7 +34,7 @@ export class MissedRuns {
   readonly #shared: number;
   readonly #sources: readonly Source[];
   readonly #declared = new Map<string, BrokerAnswers['topics'][number]>();
-  /** What linked brokers asked for at the shared entry; null: a snapshot hides it. */
+  /** What linked brokers asked for at the shared entry; null if the old log does not have the state at that entry. */
   readonly #interests: readonly RemoteInterest[] | null;
 
   /** `own`: the broker's log, which has the entries of `log` up to `shared`. */

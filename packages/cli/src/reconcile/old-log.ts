@@ -22,7 +22,7 @@ export class OldLog {
   readonly #base: SavedLog | null;
   readonly #holes: [number, number][] = [];
 
-  /** Those of `logs` that are of its cluster complete `head`. Call `loadBase`, and then `replay`. */
+  /** The logs of the same cluster as `head` supply what `head` lacks. Call `loadBase`, and then `replay`. */
   constructor(head: SavedLog, logs: readonly SavedLog[]) {
     this.head = head;
     this.#logs = [head, ...logs.filter((log) => log !== head && log.clusterId === head.clusterId)].map((log) => [
@@ -33,12 +33,12 @@ export class OldLog {
     this.#base = bases.toSorted((one, other) => other.baseIndex - one.baseIndex)[0] ?? null;
   }
 
-  /** The state is that at this entry, after `loadBase`. */
+  /** The entry of the snapshot that `loadBase` loads; 0 if the log begins at entry 1. */
   get baseIndex(): number {
     return this.#base?.baseIndex ?? 0;
   }
 
-  /** False: no log has a state from which the entries continue. */
+  /** False if none of the logs has a snapshot from which the entries of `head` continue, as with a witness alone. */
   get hasBase(): boolean {
     return this.#base !== null;
   }
@@ -47,7 +47,7 @@ export class OldLog {
     return this.#holes;
   }
 
-  /** How far it goes, and which entries of other logs it shows to be unconfirmed. */
+  /** How far the log goes, and for which terms it has every committed entry. See `LogExtent`. */
   get reach(): Pick<LogExtent, 'decidedTerm' | 'ends'> {
     const { head } = this;
     const logs = this.#logs.map(([log]) => log);
@@ -57,7 +57,7 @@ export class OldLog {
     return { decidedTerm, ends: head.terms.flatMap(([term, , last]) => (term < decidedTerm ? [] : [[term, last]])) };
   }
 
-  /** Null: none of the nodes has it. */
+  /** Returns null if none of the logs has the entry. */
   async read(position: number): Promise<SavedEntry | null> {
     for (const [log, through] of this.#logs) {
       const entry = position <= through ? await log.read(position) : null;
@@ -107,7 +107,10 @@ export class OldLog {
     restore.finish();
   }
 
-  /** In place of `replay`: applies the entries after the base up to the first that is missing. Returns the last one. */
+  /**
+   * For a restore into an empty node, instead of `replay`: applies the entries after the base until one is missing.
+   * Returns the last applied entry.
+   */
   async replayUnbroken(records: LiveRecords): Promise<{ readonly index: number; readonly term: number }> {
     let [index, term] = [this.baseIndex, entryIdAt(this.#base!, this.baseIndex).termMin];
     for (let entry; (entry = await this.read(index + 1)) !== null; term = entry.term) {
@@ -117,7 +120,10 @@ export class OldLog {
     return { index, term };
   }
 
-  /** Applies the entries after the base. `onShared` is called with the state at the last one that the broker has. */
+  /**
+   * Applies the entries after the base. It calls `onShared` when the state is at the entry `shared`, unless the base is
+   * later or an entry before `shared` is missing.
+   */
   async replay(broker: BrokerView, shared: number, onShared: () => void): Promise<void> {
     const { replica } = this;
     const imports = replica.damagedImports();
@@ -125,7 +131,8 @@ export class OldLog {
     await this.#each(
       (first, last) => {
         this.#holes.push([first, last]);
-        // An import has no more messages than that.
+        // An import can do without lost messages. A hole of a million entries or more is not taken for a part of an
+        // import.
         for (let index = first; index <= last && last - first < 1_000_000; index++) imports.addLost(index);
       },
       (index, command) => {
@@ -167,7 +174,10 @@ export class OldLog {
       if (position <= shared) state.declarations.set(declaration, position, 0);
   }
 
-  /** A missing entry may have begun the stream of a topic. So any log with a message of the topic brings it to the stream. */
+  /**
+   * The entry that began the stream of a topic may be missing. If the broker retains the topic, the replay therefore
+   * binds the stream itself, and the messages of the topic reach it.
+   */
   #retain(topics: readonly string[]): void {
     const { declarations } = this.replica.state;
     for (const topic of topics) {
@@ -182,7 +192,7 @@ export class OldLog {
     onCommand: (index: number, command: Uint8Array) => void,
   ): Promise<void> {
     let next = this.baseIndex + 1;
-    // Positions jump, so the entries between the logs are not tried one by one.
+    // Positions jump by a billion or more at a takeover, so only the positions within one of the logs are tried.
     const spans = this.#logs.map(([log, through]) => [log.baseIndex + 1, through] as const);
     for (const [first, last] of spans.toSorted(([one], [other]) => one - other)) {
       for (let index = Math.max(first, next); index <= last; index++) {

@@ -29,7 +29,7 @@ export interface ReconcileFlags {
   readonly json?: boolean;
   readonly partial?: boolean;
   readonly host?: string;
-  /** For logs of which the broker does not know where they part from its own. */
+  /** The first entry that the broker lacks, for logs that do not show where they part from the broker's. */
   readonly fromEntry?: string;
 }
 
@@ -79,7 +79,10 @@ export async function withSources<Result>(
   }
 }
 
-/** An entry at which a bug throws counts as damaged in all sources, and `work` begins again. It replays them before it writes. */
+/**
+ * If a bug throws while `work` applies an entry, that entry counts as damaged in all sources, and `work` begins again.
+ * This is safe, because `work` replays the logs before it writes anything.
+ */
 async function withoutFailedEntries<Result>(
   logs: readonly Source[],
   work: (logs: readonly Source[]) => Promise<Result>,
@@ -102,13 +105,21 @@ async function withoutFailedEntries<Result>(
 
 interface Options extends Pick<ReconcileFlags, 'yes' | 'json' | 'partial'> {
   readonly fromEntry: number | null;
-  /** What a file says about its first entry does not count: only a broker that has replaced its cluster is compared. */
+  /**
+   * For `import`: a file is compared only with a broker that has replaced its cluster, whichever first entry the file
+   * names.
+   */
   readonly isForSuccessors?: boolean;
-  /** It is no mistake if the broker's own log contains a node's. */
+  /**
+   * For `restore`: if the broker's own log contains all of a node's log, that node adds nothing, and the command does
+   * not fail.
+   */
   readonly acceptsContained?: boolean;
 }
 
-/** Returns the reason if the broker has no known part of one of the logs. @throws CommandError */
+/**
+ * Returns the report, or the reason why one of the sources cannot be compared with this broker. @throws CommandError
+ */
 export function reconcileWith(
   broker: BrokerView,
   sources: readonly string[],
@@ -137,7 +148,8 @@ export function reconcileWith(
       const isOrdered = options.isForSuccessors === true || options.fromEntry !== null;
       const objection = isOrdered ? null : objectToCopy(log, broker);
       if (objection !== null) return objection;
-      // The entry that a file names is that of a takeover. Its own cluster has the later entries too.
+      // A file of `rejoin` names the entry at which another cluster has taken over. For the file's own cluster, that
+      // entry means nothing.
       const isTrusted = !isOwn && options.isForSuccessors !== true;
       const lineage = missing.lineageOf(
         log,

@@ -37,14 +37,18 @@ export interface ReconcileReport {
   /** Subscriptions and streams that were made at the lost site. */
   readonly declared: readonly { readonly host: string; readonly queue: string }[];
   readonly leftOut: readonly (ReconcileReport['queues'][number] & { readonly reason: OmissionReason })[];
-  /** Among the messages in `queues`, those that came by another way during the import, or whose places newer ones took. */
+  /**
+   * How many of the messages in `queues` became needless during the import: their producers sent them again, or newer
+   * ones took their places.
+   */
   readonly outdated: number;
   /** Among the messages in `queues`, those that the broker may have had. */
   readonly doubtful: number;
   /** Missing messages whose records the sources lack. */
   readonly unreadable: number;
-  /** Entries that the broker lacks and no source has, and messages that depend on them. */
+  /** The number of entries that the broker lacks and no source has. */
   readonly lostEntries: number;
+  /** The number of messages in transactions that may have lost a part with those entries. */
   readonly incomplete: number;
   /** Members whose logs may have further confirmed messages. */
   readonly absent: readonly string[];
@@ -58,7 +62,7 @@ function namesOf(logs: readonly LogSummary[]): readonly string[] {
   return [...new Set(logs.map(({ node }) => node))].toSorted();
 }
 
-/** `imported`: null for a preview. `contained`: those of the logs of which the broker has had every entry. */
+/** `imported` is null for a preview. `contained` are the logs of which the broker has had every entry. */
 export function makeReport(
   broker: BrokerView,
   logs: readonly LogSummary[],

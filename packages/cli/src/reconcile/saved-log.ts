@@ -13,26 +13,26 @@ export interface LogSummary {
   readonly clusterId: string;
   /** The clusters that this one has replaced by takeovers, oldest first. */
   readonly ancestors: readonly Ancestor[];
-  /** The first entry that the other site lacks, as the node or its operator knew it; null: neither did. */
+  /** The first entry that the other site lacks; null if neither the node nor its operator knew it. */
   readonly fromEntry: number | null;
-  /** An entry was committed by a majority of each of these groups. */
+  /** A commit needs a majority of each of these groups. There are two groups during a change of the members. */
   readonly voters: readonly (readonly string[])[];
-  /** It has every entry that it has acknowledged. */
+  /** The node still has every entry that it has acknowledged. */
   readonly isIntact: boolean;
   /** The entries begin after this index. */
   readonly baseIndex: number;
   /** False: the state at `baseIndex` is missing, because the node is a witness or its snapshot is damaged. */
   readonly hasState: boolean;
   readonly lastIndex: number;
-  /** The last entry that it knows to be committed. */
+  /** The last entry that the node knows to be committed. */
   readonly committedIndex: number;
   /** In ascending order. */
   readonly terms: readonly TermRun[];
-  /** What it knows to be committed. Files of version 0.5 lack it. */
+  /** The terms of the entries that the node knows to be committed. Files of version 0.5 lack this field. */
   readonly history?: History | undefined;
   /** The cluster that has made the node set this log aside. */
   readonly successorId?: string | undefined;
-  /** Only a backup has it. */
+  /** When the backup was made. Other sources lack this field. */
   readonly savedAtMs?: number | undefined;
 }
 
@@ -44,13 +44,15 @@ export interface SavedEntry {
 
 /** The log of one node, from its data directory or from the file of `members rejoin`; or a backup. */
 export interface SavedLog extends LogSummary {
-  /** Passes the snapshot at `baseIndex` on. It has no chunks if that is 0. */
+  /** Passes each chunk of the snapshot at `baseIndex` to `onChunk`. There is none if `baseIndex` is 0. */
   readState(onChunk: (chunk: Uint8Array) => void): Promise<void>;
-  /** An entry after `baseIndex`, or an earlier record. Null: it is not here. */
+  /**
+   * Returns an entry after `baseIndex`, or an earlier record that the snapshot refers to; null if this source lacks it.
+   */
   read(position: number): Promise<SavedEntry | null>;
-  /** Whether `read` finds it. */
+  /** Whether `read` finds the entry. */
   has(position: number): boolean;
-  /** Like `read` for the first of these ascending positions, and for as many more as some megabytes hold. */
+  /** Reads the first of these ascending positions, and further ones until it has about `batchBytes`. */
   readSome(positions: Float64Array): Promise<readonly (SavedEntry | null)[]>;
   close(): Promise<void>;
 }
@@ -66,7 +68,8 @@ export function isOfWitness({ identity }: Survey): boolean {
 export async function openDataLog(disk: ReadableDisk, survey: Survey, fromEntry: number | null): Promise<SavedLog> {
   const { identity, snapshot, log, configuration, hardState, damages } = survey;
   const { broker, node, clusterId, takeover, members, aside } = identity!;
-  // A replaced node has the notice of its successor.
+  // A replaced node has the notice of the cluster that has replaced it. Only the formers before its own cluster are its
+  // ancestors.
   const formers = takeover?.formers ?? [];
   const own = formers.findIndex((former) => former.clusterId === clusterId);
   const { voters = members, votersOutgoing = [] } = configuration?.configuration ?? {};

@@ -52,7 +52,7 @@ export async function restoreIntoBroker(
     ports.print('to get back messages that were deleted or consumed since the backup, name their queue with `--only`');
 }
 
-/** Returns the reason if a source is not of the broker's own past. */
+/** Does the work of `--only`. Returns the report, or the reason why the sources are refused. */
 function restoreQueue(
   broker: BrokerView,
   queue: string,
@@ -85,8 +85,9 @@ function restoreQueue(
 }
 
 /**
- * A restored message has a new id, so it is known by its time and content. Equal messages are counted. The time of a job
- * that repeats changes with each run.
+ * A restored message gets a new id, so `--only` recognizes a message by its time, headers and body. If the source has
+ * three equal messages and the queue has one, two are missing. The time of a repeating job is left out, because it
+ * changes with each run.
  */
 function fingerprintOf(
   { queue, forLinks, timestampMs, headerBlock, body, attributes }: ImportedMessage,
@@ -138,7 +139,10 @@ function isOver({ attributes, deadLetter }: ImportedMessage, live: LiveMessage, 
   return !isEndless && live.notBeforeMs + schedule.periodMs * schedule.repeat <= nowMs;
 }
 
-/** Adds the messages that it returns to `present`. Null: the log knows neither the queue nor a job for it. */
+/**
+ * Finds the messages and jobs of the queue that the broker lacks now, and adds them to `present`, so that the next
+ * source does not bring them again. Returns null if the log knows neither the queue nor a job for it.
+ */
 async function findLacking(
   log: OldLog,
   queue: string,
@@ -167,7 +171,8 @@ async function findLacking(
       messages.push({ log, live, queue: destination, timestampMs: message.timestampMs, send: null, isDoubtful: false });
   }
   if (seen.size === 0 && !log.replica.hasQueue(queue) && log.replica.topicOf(queue) === null) return null;
-  // The queue gets its declarations back, and with no shared entry, all its present messages keep their places.
+  // The queue's own declarations count as new, so the import makes them again. With `shared: 0`, all present messages
+  // count as newer, so the import displaces none.
   const { declarations } = log.replica.state;
   const own = [declarations.bindingOf(queue)?.position, declarations.streamOf(queue)?.position];
   return { log, shared: 0, messages, unreadable, hasHad: (position) => !own.includes(position), isRequested: true };

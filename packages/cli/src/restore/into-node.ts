@@ -53,7 +53,7 @@ interface NodePlan {
   readonly carryOut: () => Promise<void>;
 }
 
-/** What a node writes before it has an entry, and what a restore writes. */
+/** The files that a node writes even before it has an entry, and those that a restore writes. */
 const nodeFiles = /^(?:journal|records|snapshot|hard-state|committed|(?:identity|settings|rejoin)\.json)$/;
 
 /** Makes a stopped node the only member of a new cluster that continues the latest of the sources. @throws CommandError */
@@ -95,7 +95,9 @@ export async function restoreIntoNode(
   });
 }
 
-/** Nothing tells which of two unrelated states is the broker. @throws CommandError */
+/**
+ * Refuses sources without a common ancestor, because nothing tells which of them is the broker. @throws CommandError
+ */
 async function requireCommonHistory(states: readonly Source[]): Promise<void> {
   if (new Set(states.map(({ clusterId }) => clusterId)).size < 2) return;
   let first: Lineage | undefined;
@@ -110,7 +112,10 @@ async function requireCommonHistory(states: readonly Source[]): Promise<void> {
   }
 }
 
-/** Only a restore into an empty directory renames, and leaves out the links of a copy. @throws CommandError */
+/**
+ * Refuses another id for a restore in place. Only a restore into an empty directory can change the ids, and leave out
+ * the links of a test broker. @throws CommandError
+ */
 function requireSameOwner(own: Source, flags: NodeRestoreFlags): void {
   for (const option of ['broker', 'node'] as const) {
     const wanted = flags[option];
@@ -122,9 +127,12 @@ function requireSameOwner(own: Source, flags: NodeRestoreFlags): void {
   }
 }
 
-/** A later comparison brings only messages, so an older state would undo settings and acknowledgements. @throws CommandError */
+/**
+ * Refuses a restore in place if another source is newer. A later `restore --admin` would bring that source's messages,
+ * but not its settings and acknowledgements. @throws CommandError
+ */
 function requireLatest(own: Source, states: readonly Source[]): void {
-  // An old copy that has been started again can have the later term.
+  // Terms alone do not tell: an old copy of a disk gets a later term when a node starts with it.
   const newer = states.find(
     (other) =>
       other.committedIndex > own.lastIndex || (other.clusterId === own.clusterId && byLatestEnd(other, own) < 0),
@@ -187,7 +195,8 @@ async function planInstall(
   const { index } = state;
   let revision = replica.settings.at(-1);
   const links = planLinks(JSON.parse(revision?.document ?? '{}') as SettingsDocument, head.broker, owner);
-  // A node uses a revision in its file that is later than that of its state, and proposes it as the master.
+  // The settings without links become a new revision in `settings.json`. A node prefers that file if its revision is
+  // later than that of the state, and proposes it as the master.
   if (revision !== undefined && links.without !== null)
     revision = {
       revision: revision.revision + 1,
@@ -212,8 +221,9 @@ async function planInstall(
 }
 
 /**
- * Linked brokers would take a copy with another id for a further broker, and exchange real messages with it.
- * `without`: the settings that it gets instead; null: they stay as they are.
+ * Decides whether the restored broker keeps the links in its settings. If it has another id than the original, it is
+ * probably a test broker, and must not exchange real messages with linked brokers. `without` is then the settings
+ * without links, and otherwise null.
  */
 function planLinks(
   settings: SettingsDocument | null,
@@ -268,7 +278,10 @@ function describeState(log: OldLog, index: number): readonly string[] {
   ];
 }
 
-/** A file without a state is imported, with its settings. */
+/**
+ * Plans the restore of an export, or of a backup whose state is missing or damaged: its messages and settings are
+ * imported.
+ */
 async function planImport(
   file: string,
   target: RestoreTarget,
@@ -337,7 +350,10 @@ function ownerOf(
   throw new CommandError(exitCodes.usage, 'the broker has several nodes: name the restored one with `--node`');
 }
 
-/** A node that has only waited for the others is empty, and so is the rest of an interrupted restore. @throws CommandError */
+/**
+ * The directory also counts as empty if its node has only waited for the other members, or if a restore into it was
+ * interrupted. @throws CommandError
+ */
 async function requireEmpty(directory: string): Promise<void> {
   if (!existsSync(directory)) return;
   await requireStoppedNode(directory);

@@ -48,7 +48,10 @@ export async function restore(named: readonly string[], flags: RestoreFlags): Pr
   }
 }
 
-/** Whether there are data directories of members among the sources, and none of them knows of a successor. */
+/**
+ * Whether a source can become the broker: the sources include data directories, and none of their nodes has heard of a
+ * takeover.
+ */
 async function hasSurvivor(sources: readonly string[]): Promise<boolean> {
   const directories = sources.filter((source) => source !== '-' && thisMachine.isDirectory(source));
   for (const directory of directories) {
@@ -59,7 +62,10 @@ async function hasSurvivor(sources: readonly string[]): Promise<boolean> {
   return directories.length > 0;
 }
 
-/** Records are read by their places in a file of UTF-8, so pipes and files in UTF-16 are copied first. */
+/**
+ * A restore reads records by their offsets in a UTF-8 file. So it first copies a pipe, or a file in UTF-16, into such a
+ * file.
+ */
 class SourceCopies {
   readonly #parent: string | undefined;
   readonly #folders: string[] = [];

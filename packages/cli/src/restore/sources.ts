@@ -2,7 +2,10 @@ import { join, resolve } from 'node:path';
 
 import type { MachinePorts } from '../offline/command-ports.ts';
 
-/** Replaces each data directory by its folders with data that was set aside, and by itself if it is a stopped member's. */
+/**
+ * Adds the folders in which nodes have set old data aside, such as `replaced-…`. A data directory with such folders
+ * stays in the list only if it also has the log of a stopped member.
+ */
 export async function withSetAside(sources: readonly string[], machine: MachinePorts): Promise<readonly string[]> {
   const all: string[] = [];
   for (const source of sources.map((one) => resolve(one))) {

@@ -18,7 +18,7 @@ export interface TargetFlags {
 /** What flags, variables and configuration say about the restored node. Undefined: the sources decide. */
 export interface RestoreTarget {
   readonly directory: string | undefined;
-  /** Null: it is one of several configured members, and the sources cannot tell which. */
+  /** Null if the file lists several members, and nothing tells which of them this machine is. */
   readonly node: string | null | undefined;
   readonly broker: string | undefined;
 }
@@ -41,7 +41,10 @@ export async function readTarget({ config, data, node, broker }: TargetFlags): P
   };
 }
 
-/** Nodes that share a file get their ids from their services, so the default id can be that of another machine. */
+/**
+ * Returns the id of the node on this machine, or null. Nodes that share a file get their ids from `--node` in their
+ * services, which this command does not see. So it looks for the member whose address this machine has.
+ */
 async function findNode({ node, isNodeNamed, members }: NodeIdentity): Promise<string | null> {
   const ids = Object.keys(members);
   if (isNodeNamed || ids.length === 0) return node;

@@ -36,7 +36,7 @@ export interface Ancestor {
   readonly term: number;
 }
 
-/** A takeover or a `recover`. */
+/** The step from a former cluster to the next one: a takeover, or a restore into a stopped node. */
 interface Succession extends Ancestor {
   /** Positions up to `position` whose messages did not come along: their records were missing, or their transactions open. */
   readonly lacking: Ranges;
@@ -49,7 +49,7 @@ export interface LogExtent {
   readonly ancestors: readonly Ancestor[];
   /** The log has every committed entry of the terms before this one. */
   readonly decidedTerm: number;
-  /** For the other terms, the last entry that it has. */
+  /** For `decidedTerm` and each later term, the last entry that the log has. */
   readonly ends: readonly (readonly [term: number, index: number])[];
   /** Entries that were on none of the disks. */
   readonly holes: Ranges;
@@ -96,14 +96,21 @@ export interface ReconciliationOrder {
   readonly delayedSends?: readonly DelayedSend[] | undefined;
 }
 
-/** In the place of an order: the messages of a plain import that would displace newer ones. */
+/**
+ * A plain import has this instead of a `ReconciliationOrder`: the numbers of the messages that would displace newer
+ * ones.
+ */
 export interface ImportOmissions {
   readonly omitted: Ranges;
 }
 
 /**
- * A stream or queue that drops its oldest messages. Those that it has got since `comparedAt` fill the `spare` places, and
- * then take the places of the first of `messages`.
+ * The room that the comparison has found in a stream, or in a queue that drops its oldest messages. Clients go on
+ * sending until the import ends. Their messages first fill the `spare` places, and then displace the first of the
+ * imported `messages`.
+ *
+ * For example, a queue keeps 10 messages, and has 3. The import brings 5, so 2 places are spare. If clients send 4 more
+ * meanwhile, the import leaves out its first 2 messages.
  */
 interface ImportRoom {
   readonly queue: string;
@@ -115,7 +122,7 @@ export interface FurtherSend {
   readonly destination: string;
   readonly id: string;
   readonly timestampMs: number;
-  /** Those that stem from it. */
+  /** The imported messages that stem from this SEND. */
   readonly messages: readonly number[];
 }
 
@@ -132,7 +139,10 @@ export interface DelayedSend {
   readonly job: PendingJob;
 }
 
-/** Returns the order for the log. The new subscriptions get the jobs that still wait, and need no copies of them. */
+/**
+ * Returns the order that goes into the log. A repeated SEND that still waits as a job reaches the new subscriptions by
+ * itself, so it joins `furtherSends`, and its imported messages are left out as duplicates.
+ */
 export function finalOrder(
   { delayedSends = [], ...order }: ReconciliationOrder,
   isWaiting: (job: PendingJob) => boolean,

@@ -1,6 +1,6 @@
 /**
- * How a file for people is written: UTF-8, or UTF-16, as some of Windows' programs write it. Goes by its first bytes,
- * which are a byte-order mark or a character of ASCII.
+ * Returns the encoding of a text file: UTF-8, or UTF-16, which some programs on Windows write. The file must begin with
+ * a byte-order mark or an ASCII character.
  */
 function encodingOf([first = 0, second = 0]: Uint8Array): 'utf-8' | 'utf-16le' | 'utf-16be' {
   if ((first === 0xff && second === 0xfe) || (first !== 0 && second === 0)) return 'utf-16le';
@@ -8,7 +8,7 @@ function encodingOf([first = 0, second = 0]: Uint8Array): 'utf-8' | 'utf-16le' |
   return 'utf-8';
 }
 
-/** Without a byte-order mark. */
+/** Returns the text of a file, without its byte-order mark. */
 export function decodeFile(bytes: Uint8Array): string {
   return new TextDecoder(bytes.length < 2 ? 'utf-8' : encodingOf(bytes)).decode(bytes);
 }

@@ -137,8 +137,9 @@ function* batches(messages: Iterable<LiveMessage>): Generator<readonly LiveMessa
 }
 
 /**
- * Returns a topic under which an import puts the message into a queue that is bound to `bound`. Its own topic does not
- * do if an import has lost it, or if the subscription changed its topic while the message was a dead letter.
+ * An import puts a message into a subscription's queue only if the message's topic matches the subscription, here
+ * `bound`. Returns such a topic. The topic that the message was `published` to may not match: an earlier import may
+ * have lost it, or the subscription may have changed while the message was a dead letter.
  */
 function importableTopic(published: string, bound: string): string {
   if (isSingleTopic(published) && (published === bound || topicMatcher(bound)(published))) return published;
@@ -175,9 +176,9 @@ function toImportedMessage(
   const { delayMs, periodMs, repeat } = schedule;
   const followsClock = schedule.cron !== '' || schedule.named !== undefined;
   const runsDone = periodMs === 0 || followsClock ? 0 : Math.round((notBeforeMs - timestampMs - delayMs) / periodMs);
-  // The first time of a crontab is later than the time at which the message was sent.
+  // A crontab first runs after the time of its SEND, so that time is set just before the next run.
   const sentMs = notBeforeMs === 0 ? timestampMs : notBeforeMs - delayMs - (followsClock ? 1 : 0);
-  // Each run lives as long as the time between these two.
+  // The time to live of each run is `expiresAtMs` minus the time of the SEND, so both move together.
   const expiresAtMs = attributes!.expiresAtMs && Math.max(1, attributes!.expiresAtMs + sentMs - timestampMs);
   const attributesLeft = {
     ...attributes!,

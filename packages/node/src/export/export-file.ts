@@ -80,8 +80,8 @@ export function topicMatcher(bound: string): (topic: string) => boolean {
 }
 
 /**
- * `settings`: the document of the broker's settings as JSON. `origin`: that of the broker's offsets. Both are in this
- * line, where earlier versions ignore them.
+ * Returns the first line of an export. `settings` is the document of the broker's settings as JSON, and `origin` is the
+ * origin of the offsets of its streams. Earlier versions ignore both fields.
  */
 export function headLine(broker: string, settings?: string, isExtended = false, origin = ''): string {
   const more = {
@@ -91,7 +91,7 @@ export function headLine(broker: string, settings?: string, isExtended = false, 
   return JSON.stringify({ lockstep: 'export', version: isExtended ? extendedVersion : exportVersion, broker, ...more });
 }
 
-/** Makes a first line that of a file with a log. */
+/** Returns the first line with the version that marks a file of `members rejoin`. */
 export function withLogVersion(head: string): string {
   return JSON.stringify({ ...(JSON.parse(head) as object), version: logVersion });
 }
@@ -243,7 +243,7 @@ function parseMessage(fields: Fields, soleTopics: ReadonlyMap<string, string>): 
   if (isOfTopic && schedule !== null && (schedule.repeat > 0 || schedule.cron !== '')) {
     return '`attributes.schedule` cannot repeat a message that a subscriber has already received';
   }
-  // Versions before 0.3.0 do not write it.
+  // Versions before 0.3.0 do not write `originalTopic`.
   const { originalTopic = soleTopics.get(deadLetter?.originalDestination ?? '') } = fields;
   if (originalTopic !== undefined && !isSingleTopic(originalTopic)) return '`originalTopic` must be /topic/NAME';
   const isJob = schedule !== null && (schedule.repeat > 0 || schedule.cron !== '' || isNamedTopic(queue));
@@ -353,7 +353,7 @@ export class ExportFileReader {
     const message = parseMessage(fields, this.#soleTopics);
     if (typeof message === 'string') this.#fail(message);
     const { queue, topic } = message;
-    // The broker would drop it.
+    // Without a binding, the broker would drop the message.
     if (topic !== null && !this.#isRedirected && this.#bindings.get(queue)?.(topic) !== true) {
       this.#fail(`no line before it binds ${queue} to ${topic}`);
     }

@@ -35,7 +35,7 @@ export const isBackupSummary: JsonCheck<BackupSummary> = withFields<BackupSummar
   atMs: isCount,
 });
 
-/** Records whose sizes are unknown, and that are read together. */
+/** `logLines` reads this many records at once. The number is small, because their sizes are unknown. */
 const readRecordsMax = 32;
 
 export function logLine(fields: object): string {

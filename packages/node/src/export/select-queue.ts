@@ -2,8 +2,10 @@ import type { LiveMessage } from '@lockstep/core';
 import { forwardQueueName } from '@lockstep/kernel';
 
 /**
- * Returns the message as it waits in `queue`; null: it does not. A message of a forward queue is listed once, with its
- * topic as `destination`, for all linked brokers. Only the broker of that queue stays in `forLinks`.
+ * Returns the message if it waits in `queue`, otherwise null.
+ *
+ * A topic message for linked brokers is listed once, with its topic as `destination`, and all those brokers in
+ * `forLinks`. For `/forward/lyon`, a message with `forLinks` lyon and nice is returned with only lyon.
  */
 export function selectForQueue<Message extends Pick<LiveMessage, 'forLinks'>>(
   queue: string,

@@ -8,8 +8,11 @@ import { surveyData } from './survey.ts';
 import type { Survey } from './survey.ts';
 
 /**
- * Surveys all that a node has. A member that has started with damage has cut its journal there, and expects the rest
- * from a leader. Until its log is as long again, the returned disk shows the journal as it was before that start.
+ * Surveys all data of a node, including journal files that it has set aside.
+ *
+ * A member that starts with a damaged journal cuts the journal at the damage, keeps the old files in `damaged/`, and
+ * expects the rest from a leader. If no leader has sent that much, the old files have more entries. The returned disk
+ * then shows them in place of the cut journal.
  */
 export async function surveyWithCutOffFiles(
   disk: ReadableDisk,

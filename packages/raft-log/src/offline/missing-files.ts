@@ -60,7 +60,10 @@ export function reportMissingFiles(files: SurveyedFiles, found: FoundDamage[]): 
   if (votes !== null && !isEndReported) reportCutEnd(votes, files, found);
 }
 
-/** Reports an end that is missing since a clean stop. No crash has interrupted its last write, then. */
+/**
+ * A clean stop records where the journal ends. Reports a journal that is shorter than that as damage, and not as a
+ * write that a crash has interrupted.
+ */
 function reportCutEnd(votes: StoredHardState, { segments, ends }: SurveyedFiles, found: FoundDamage[]): void {
   const { path, sequence } = segments.at(-1)!;
   const lostEnd = findCutEnd(votes, sequence, { path, end: ends.at(-1)! });
@@ -70,7 +73,10 @@ function reportCutEnd(votes: StoredHardState, { segments, ends }: SurveyedFiles,
   found.push(damageAt(path, lostEnd.offset, 0, 'record', lostEnd.detail));
 }
 
-/** For the only voter: adds the entries that it has confirmed after the end of its log, unless other damage covers them. */
+/**
+ * For the only voter: if its log ends before the last entry that it has confirmed, adds that loss to the damages,
+ * unless another damage covers it.
+ */
 export function withLostEnd(
   damages: readonly Damage[],
   committedIndex: number,
@@ -94,8 +100,8 @@ function reportMissingSnapshot({ snapshot, segments }: SurveyedFiles, found: Fou
 }
 
 /**
- * The log of a node without other members reaches its snapshot. `recoverJournal` explains why that of others may not.
- * Returns whether it reported a damage.
+ * Reports a log that ends before its snapshot, and returns whether it does. This is damage only in a node without other
+ * members: `recoverJournal` explains how it happens to a member of a cluster.
  */
 function reportLostEnd({ snapshot, segments, records, ends }: SurveyedFiles, found: FoundDamage[]): boolean {
   if (snapshot === null) return false;
@@ -121,7 +127,7 @@ export interface MissingSegments {
   readonly term: number;
 }
 
-/** Above this number, one of the files does not belong to this log. */
+/** If more entries than this seem to be missing between two files, one of the files belongs to another log. */
 const missingEntriesMax = 100_000_000;
 
 export function findMissingSegments({ segments, records, snapshot }: SurveyedLog): readonly MissingSegments[] {

@@ -92,7 +92,7 @@ export async function surveyData(disk: ReadableDisk, onProgress: OnProgress, isU
   const { records: table, configurations, ends } = journal;
   let logFrom = 0;
   for (const [i, segment] of segments.entries()) {
-    // Like a start: earlier segments are remnants of the log that an installed snapshot replaced.
+    // As at a node's start, the segments before a reset do not count: an installed snapshot has replaced their log.
     if (segment.header?.reset === true) logFrom = table.count;
     await journal.addSegment(disk, segment, segments[i + 1] ?? null);
     done += sizes[i]!;
@@ -218,8 +218,12 @@ function reportHoles(log: LogRows, segments: readonly SegmentFile[], found: Foun
 }
 
 /**
- * If entries after a damaged record replace older ones, the damaged record may have been the first of the replacements.
- * Then the entry that previously had its index must not be restored.
+ * A new leader can overwrite the end of a log, and the journal then has both versions. If the first of the new records
+ * is damaged, the old record with that index must not take its place. Returns, for the row after each such damage, the
+ * lowest index that the damage may have overwritten.
+ *
+ * For example, the journal has the entries 7, 8 and 9, one damaged record, and then 9 again. The damaged record was
+ * probably a new entry 8, so the old entry 8 counts as lost.
  */
 function findVoidings(found: readonly FoundDamage[], table: RecordTable): ReadonlyMap<number, number> {
   const voided = new Map<number, number>();

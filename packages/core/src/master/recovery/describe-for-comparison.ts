@@ -10,7 +10,10 @@ import type { Queue } from '../../state/queues/queue.ts';
 import type { RecoveryHistory } from '../../model/recovery.ts';
 import type { MasterContext } from '../master-context.ts';
 
-/** The older messages of a stream whose sizes are added up. Beyond them, there counts to be room for any number. */
+/**
+ * `bytesAfter` adds up the sizes of at most this many older messages. If there are more, the queue counts as having
+ * room for any number of bytes.
+ */
 const examinedMax = 5000;
 
 /** What `lockstep reconcile` asks about the broker. Each list of the answer has the order of its question. */
@@ -23,7 +26,10 @@ export interface ComparisonQuery {
   readonly topics: readonly string[];
 }
 
-/** Since when the broker has a declaration. It was made at `usedMs`, or earlier if a policy watches its use. */
+/**
+ * When the broker has got a declaration. `usedMs` is the time at which it was made, or that of a later use if a policy
+ * watches its use.
+ */
 interface DeclaredSince {
   readonly position: number;
   readonly usedMs: number;
@@ -32,17 +38,20 @@ interface DeclaredSince {
 export interface QueueFacts {
   readonly binding: (Binding & DeclaredSince & { readonly owner: string | null }) | null;
   readonly isStream: boolean;
-  /** It has messages or consumers. */
+  /** The queue has messages or consumers. */
   readonly isUsed: boolean;
   /** Its virtual host has been removed since the shared entry, and may have been added again. */
   readonly isHostRemoved: boolean;
   /** The limits of a stream let it keep messages at all. */
   readonly retains: boolean;
   readonly keepsOnlyLast: boolean;
-  /** What it can take without destroying a message from after the shared entry; null: any amount. */
+  /** How much the queue can take without destroying a message from after the shared entry; null: any amount. */
   readonly roomMessages: number | null;
   readonly roomBytes: number | null;
-  /** The position of the last message of a stream, or of a queue with such a limit; 0: it has none. */
+  /**
+   * The position of the last message of a stream, or of a queue that drops its oldest messages; 0 for an empty or any
+   * other queue.
+   */
   readonly lastPosition: LogPosition;
 }
 

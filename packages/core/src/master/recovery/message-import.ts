@@ -47,9 +47,12 @@ export interface ImportTarget {
   readonly declare: (declaration: Declaration) => boolean;
   /** Whether a declaration with that key is proposed, and not applied yet. */
   readonly isInFlight: (key: string) => boolean;
-  /** Whether it has messages or consumers, and no policy makes it a stream. */
+  /** Whether the queue has messages or consumers, and no policy makes it a stream. */
   readonly isQueueInUse: (queue: string) => boolean;
-  /** The queues that get a message that has waited for this very broker. Null: ask again later. */
+  /**
+   * A message in the export may have waited for this very broker behind a link. Returns the queues that get it here;
+   * null: ask again later.
+   */
   readonly route: (message: ImportedMessage) => readonly string[] | null;
   /** What the queue can take without destroying a message. */
   readonly roomOf: (queue: string) => Pick<QueueFacts, 'roomMessages' | 'roomBytes' | 'lastPosition'>;
@@ -85,7 +88,7 @@ export interface LimitedQueue {
   readonly queue: string;
   /** The position of the last message that it has. */
   readonly lastPosition: LogPosition;
-  /** When the last of the imported messages was sent. */
+  /** When the last of the imported messages for the queue was sent. */
   readonly importedMs: number;
 }
 
@@ -101,17 +104,17 @@ export class MessageImport {
   readonly #target: ImportTarget;
   readonly #bound: ReadonlySet<string> | null;
   readonly #writer = new ImportWriter();
-  /** The bindings and streams that its end declares. Clients can declare the same queues until then. */
+  /** The bindings and streams that `end` declares. Clients can declare the same queues until then. */
   #wanted: Wanted[] = [];
   /** Position of the start entry that began this import. */
   readonly #startPosition: number;
   readonly #commandBytesMax: number;
-  /** The empty queues that it fills. */
+  /** The empty queues that get messages from this import. */
   readonly #opened = new Set<string>();
   #heapBytes = 0;
   /** The queue of each message. */
   readonly #queues: string[] = [];
-  /** The numbers of the messages that its end leaves out. */
+  /** The numbers of the messages that `end` leaves out. */
   #omitted: readonly number[] = [];
   /** Whether the messages are those of another broker; null: it is not decided yet. */
   #isForeign: boolean | null = null;
@@ -138,7 +141,9 @@ export class MessageImport {
     return this.#target.lastStart() !== this.#startPosition;
   }
 
-  /** The heap that each node needs for the import until it has ended. The account of costs has none of it before. */
+  /**
+   * The heap that each node needs for the import until it has ended. Until then, the `CostAccount` does not include it.
+   */
   get heapBytes(): number {
     return this.#heapBytes;
   }
@@ -181,7 +186,10 @@ export class MessageImport {
     }
   }
 
-  /** Takes effect just before the messages become visible. Returns the reason if the queue cannot get it. */
+  /**
+   * Notes a binding or a stream, which `end` declares just before the messages become visible. Returns the reason if
+   * the queue cannot get it.
+   */
   declare(wanted: Wanted): string | null {
     if (!('kind' in wanted) && this.#bound?.has(wanted.queue) === false) return null;
     const missing = this.#findMissing(wanted);
@@ -191,7 +199,10 @@ export class MessageImport {
     return null;
   }
 
-  /** Returns the declarations that the state lacks for it, or the conflict. A stream that exists keeps its limits. */
+  /**
+   * Returns the declarations that the state lacks for `wanted`, or the text of a conflict. A stream that exists keeps
+   * its limits.
+   */
   #findMissing(wanted: Wanted): readonly Declaration[] | string {
     const { state, level, isQueueInUse } = this.#target;
     const { queue } = wanted;
@@ -211,8 +222,8 @@ export class MessageImport {
   }
 
   /**
-   * Declares the subscriptions ahead of the end, so that they get what links bring once new settings open them. Returns
-   * the same as `end`; null: all are proposed.
+   * Declares the subscriptions before `end`. With `--settings`, the new settings can open links, whose messages must
+   * find the subscriptions. Returns null if all are proposed, and otherwise the same as `end`.
    */
   declareSubscriptions(): 'later' | { readonly conflict: string } | null {
     return this.#declareWanted(this.#wanted.filter((one) => !('kind' in one) && !isRetainedQueue(one.queue)));
@@ -236,7 +247,10 @@ export class MessageImport {
     return refused === -1 ? null : 'later';
   }
 
-  /** Call it when all messages are stored. A reconciliation has its own rooms. */
+  /**
+   * Returns the queues in which imported messages could displace present ones. Call it when all messages are stored. A
+   * reconciliation needs none, because its order has `rooms`.
+   */
   findLimitedQueues(): readonly LimitedQueue[] {
     const { state, level, roomOf } = this.#target;
     if (this.order !== null || this.isVoid || level() < featureLevels.importOmissions) return [];
@@ -290,17 +304,23 @@ export class MessageImport {
     if (command.length > this.#commandBytesMax) return 'too-large';
     const obstacle = this.#declareWanted(this.#wanted);
     if (obstacle !== null) return obstacle;
-    // That broker may have had further messages after its export.
+    // The other broker may have had further messages after its export, so readers of its streams get a gap.
     return propose(this.#isForeign ? [command, streamLossCommand()] : [command]) ?? 'later';
   }
 
-  /** The run of a job that is due may be on its way already. A later run waits for the import's bindings. */
+  /**
+   * Whether a job still waits, and so reaches the subscriptions that this import makes. If the job is due, its run may
+   * be on its way already.
+   */
   #isWaiting({ position, dueMs }: PendingJob): boolean {
     const { state, now } = this.#target;
     return dueMs > now() && state.messages.directory.findJob(position)?.list.notBeforeMs === dueMs;
   }
 
-  /** Readers of the other broker may come back with its offsets. False: the log accepts nothing now. */
+  /**
+   * If the export is of another broker, moves the offsets of streams far ahead, because readers may come back with
+   * offsets of that broker. Returns false if the log accepts nothing now.
+   */
   #separateOffsets(): boolean {
     if (this.#isForeign !== null) return true;
     const { state, level, propose, now } = this.#target;

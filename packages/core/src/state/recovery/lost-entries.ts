@@ -1,5 +1,5 @@
 const noQueues: ReadonlySet<string> = new Set();
-/** A node that has replayed a repaired log goes on with the same state, and must not run out of memory. */
+/** Bounds the memory: a node that has replayed a repaired log keeps its `LostEntries` while it serves. */
 export const lostEntriesMax = 1_000_000;
 
 /**
@@ -12,12 +12,12 @@ export class LostEntries {
   #firstPosition = 1;
   #lastPosition = 0;
 
-  /** Of the last lost entry; 0: none is lost. */
+  /** The position of the last lost entry; 0 if none is lost. */
   get lastPosition(): number {
     return Math.max(this.#lastPosition, this.#firstPosition - 1);
   }
 
-  /** Includes the messages that are lost with them. */
+  /** The positions of the lost entries, and those from `addUnkept`. */
   get positions(): ReadonlySet<number> {
     return this.#positions;
   }
@@ -27,7 +27,10 @@ export class LostEntries {
     this.#lastPosition = Math.max(this.#lastPosition, position);
   }
 
-  /** For a message that no queue has kept: the entry that created its queue may be lost. */
+  /**
+   * Notes a message that no queue has kept. After a loss, it counts as lost too, because the entry that made its
+   * subscription may be missing.
+   */
   addUnkept(position: number): void {
     const hasLostEntries = this.#positions.size > 0 || this.isBeginningLost;
     if (hasLostEntries && this.#positions.size < lostEntriesMax) this.#positions.add(position);

@@ -4,7 +4,7 @@ import type { StoredDuplicateId } from '../messages/duplicate-ids.ts';
 import type { TransactionPart } from '../nodes/proposal-sequence-state.ts';
 import type { ReplicatedState } from '../replicated-state.ts';
 
-/** Of each kind. Part of the format: all replicas must agree. */
+/** The state keeps this many successions, and as many reconciliations. All replicas must agree on the number. */
 const keptMax = 1000;
 
 /** The positions of the messages in transactions and imports that have not ended. */
@@ -13,7 +13,10 @@ export function openParts({ transactions, sequences }: ReplicatedState): readonl
   return all.flat().map(({ position }) => position);
 }
 
-/** Returns the positions of `missing` and of the open transactions, without those of declarations or other `live` messages. */
+/**
+ * Returns few ranges that cover `missing` and the messages of open transactions. The ranges may cover further
+ * positions, but none of a declaration or of another `live` message.
+ */
 export function toLacking(state: ReplicatedState, missing: readonly number[], live: Iterable<number>): Ranges {
   function* others(): Generator<number, void> {
     yield* live;
@@ -63,7 +66,7 @@ export class ReconciliationEnd {
       if (!this.#admitsSend(send)) for (const number of messages) this.#needless.add(number);
   }
 
-  /** False: its producer has sent it again, or a newer message has taken its place. */
+  /** Returns false if the message's producer has sent it again, or if a newer message has taken its place. */
   admits(number: number, { attributes, timestampMs }: TransactionPart): boolean {
     if (this.#needless.has(number)) return false;
     const destination = this.#sentTo.get(number);
@@ -73,11 +76,14 @@ export class ReconciliationEnd {
 
   #admitsSend(sent: StoredDuplicateId): boolean {
     const { duplicateIds } = this.#state;
-    // The other messages of its SEND have made the id known, with the same time.
+    // A known id is no duplicate if it has the same time: another message of the same SEND has made it known.
     return duplicateIds.admit(sent) || duplicateIds.findResent(sent) === null;
   }
 
-  /** Whether later messages for its stream must wait for its copy. */
+  /**
+   * Whether the message takes the only free place of its stream. Later messages for that stream must then wait until
+   * this one is copied there.
+   */
   isLastValue(number: number): boolean {
     return this.#lastValues.has(number);
   }
