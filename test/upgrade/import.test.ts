@@ -1,4 +1,7 @@
-/** `import --settings` of version 0.4.0 adds virtual hosts only after it has sent their messages. Version 0.5.0 reads today's backups. */
+/**
+ * Imports between versions. The command of 0.4.0 must work with today's broker, although it adds virtual hosts only
+ * after it has sent their messages. Version 0.5.0 must read today's backups.
+ */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';

@@ -89,7 +89,9 @@ export class Drill {
     return this.say(['SUBSCRIBE', { id: '0', destination, ...headers }]);
   }
 
-  /** Repeats the command at the first standby member until its site has a master. Returns its last result. */
+  /**
+   * Repeats `takeover` at the first standby member until its site has a master. Returns the last result of the command.
+   */
   async promoteStandby(): Promise<TakeoverResult | null> {
     const { sites } = this;
     const request = { planned: false, confirmed: true, without: [] };
@@ -104,7 +106,7 @@ export class Drill {
     return result;
   }
 
-  /** Loses the active site, and returns the files of these of its nodes. */
+  /** Kills the active site, lets the other one take over, and returns the files of `members rejoin` of `nodes`. */
   async takeOver(nodes: readonly SiteNode[] = this.sites.active): Promise<readonly string[]> {
     const { sites, operator } = this;
     for (const one of sites.active) sites.kill(one);

@@ -2,7 +2,7 @@ import { InvariantViolation } from '../invariants.ts';
 
 /** Something that the broker has confirmed: a message, an acknowledgement, the beginning or the end of a subscription. */
 export interface Fact {
-  /** The number of disasters before it. */
+  /** The number of disasters before this fact. */
   readonly era: number;
   readonly atMs: number;
   /** Its entries lie above `low`, and no higher than `high`. */
@@ -16,9 +16,9 @@ export interface Fact {
 
 /** What is left after a disaster. */
 export interface Remains {
-  /** The broker that goes on has it. */
+  /** Whether the broker that goes on has the fact. */
   readonly isKept: (fact: Fact) => boolean;
-  /** A disk that has survived has it. */
+  /** Whether a disk that has survived has the fact. */
   readonly isSaved: (fact: Fact) => boolean;
   /** The broker lacks some messages whose duplicate ids it knows, so it may confirm them without having them. */
   readonly mayConfirmLost?: boolean;
@@ -48,7 +48,7 @@ export interface Subscription {
   /** Its topic and selector, which admit all messages. A change deletes its messages, and counts as its creation. */
   readonly headers: Readonly<Record<string, string>>;
   readonly created: Fact;
-  /** It collects the messages with higher numbers. */
+  /** The subscription collects the messages with higher numbers than this. */
   readonly after: number;
   /** `asked`: its end has no RECEIPT yet. */
   ended: Fact | 'asked' | null;
@@ -140,8 +140,9 @@ export class Ledger {
       this.#violate('each message is in the broker once', detail);
     if (!isSame && delivery.destination === '/queue/kept') this.#inOrder.push(delivery);
     if (channel.kind === 'last value') this.#lastValues.set(channel, this.messages[number]!);
-    // A reader at the lost site may have had it. A delayed message can come back as a job, which nobody has read.
-    // The id tells an imported message from one that the standby site had without the ledger's knowledge.
+    // A message that was brought back must be marked, because a reader at the lost site may have had it. A delayed
+    // message is exempt: it can come back as a job, which nobody has read. The id tells an imported message from one
+    // that the standby site had without the ledger's knowledge.
     const isImported = confirmed?.wasUndone === true && confirmed.state === 'kept' && Number(id) > confirmed.low;
     const isBack = isImported && !isResent && !this.isRestored;
     if (channel.kind === 'stream' && isBack && !isMarked && channel.headers?.['AMQ_SCHEDULED_DELAY'] === undefined)

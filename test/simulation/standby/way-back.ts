@@ -17,7 +17,7 @@ function countIn(text: string, claim: RegExp): number | null {
   return found === undefined ? null : Number(found.replaceAll(',', ''));
 }
 
-/** The accounts do not count these. */
+/** Counts the retained messages in a command's output. The accounts of the queues do not include those. */
 function countRetained(text: string): number {
   return [...text.matchAll(/^ {2}\S+, retained.*: (\d+) messages?$/gm)].reduce(
     (sum, [, count]) => sum + Number(count),
@@ -39,7 +39,7 @@ export class WayBack {
   /** The files on the operator's desk, and the folders that the nodes have set aside, oldest first. */
   readonly #files: string[] = [];
   readonly #folders: (readonly [SimHost, path: string])[] = [];
-  /** So many of the files have been brought back. */
+  /** How many of `#files` have been restored. */
   #done = 0;
   readonly #knowsOnlyRestore: boolean;
 
@@ -49,7 +49,9 @@ export class WayBack {
     if (this.#knowsOnlyRestore) run.count('operators who know only restore');
   }
 
-  /** For a stopped node. `fromEntry` null: it has heard of the takeover. */
+  /**
+   * Puts the data of a stopped node on the operator's desk. `fromEntry` is null if the node has heard of the takeover.
+   */
   async save({ host }: SiteNode, fromEntry: number | null): Promise<void> {
     if (!this.#knowsOnlyRestore) return this.#rejoin(host, fromEntry);
     this.#files.push(await this.#run.operator.keepDirectory(`data-${this.#files.length}`, host));
