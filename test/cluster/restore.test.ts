@@ -245,7 +245,10 @@ t.test('after a takeover and an older backup, the disk of the second site brings
   await sites.master();
   const second = await sites.join('d');
   const addStandby = ['members', 'add', `d=127.0.0.1:${second.peerPort}`, '--standby'];
-  await until('the addition', async () => (await at(first, ...addStandby)).code === 0);
+  await until('the addition', async () => {
+    await at(first, ...addStandby);
+    return (await sites.status(first))?.members.length === 2;
+  });
   const file = join(sites.directory, 'backup');
   await send(first, '/queue/q', 'in the backup');
   await at(first, 'backup', file);
@@ -262,7 +265,10 @@ t.test('after a takeover and an older backup, the disk of the second site brings
   await sites.kill(first);
 
   sites.revive(second);
-  await until('the takeover', async () => (await at(second, 'takeover', '--yes')).code === 0);
+  await until('the takeover', async () => {
+    await at(second, 'takeover', '--yes');
+    return (await sites.status(second))?.role === 'master';
+  });
   await sites.master();
   t.match(await at(second, 'restore', first.data, '--yes'), { stdout: /^1 message imported/ });
   await sites.kill(second);

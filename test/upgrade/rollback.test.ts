@@ -140,7 +140,7 @@ async function rollBack(machines: Machines, old: string): Promise<void> {
   }
   await until('all nodes to vote', async () => {
     const response = await cluster.ask(master, '/api/v1/members').catch(() => null);
-    const { members = [] } = ((await response?.json()) ?? {}) as Partial<MembersAnswer>;
+    const { members = [] } = (response?.ok === true ? await response.json() : {}) as Partial<MembersAnswer>;
     return members.filter(({ part, alive }) => part === 'voter' && alive).length === cluster.nodes.length;
   });
   await cluster.settled();
