@@ -1,6 +1,6 @@
 import { idAllowed, idPattern, parseAddress } from '@lockstep/config';
 import { formatAddress } from '@lockstep/kernel';
-import type { MembersAnswer, MemberWithRole } from '@lockstep/node';
+import type { MembersAnswer, MemberWithRole, NodeStatus } from '@lockstep/node';
 import { CommandError, exitCodes, jsonText, printText, textTable } from '@lockstep/platform/program';
 
 import { adminUrlOf, askAdmin } from '../admin-client.ts';
@@ -48,7 +48,11 @@ export async function addMember(member: string, flags: ChangeFlags): Promise<voi
   const { witness = false, standby = false } = flags;
   // Nodes of older versions refuse a key that they do not know.
   const body = { id, address: formatAddress(address), witness, ...(standby ? { standby } : {}) };
-  await askAdmin(adminUrlOf(flags), 'POST', '/api/v1/members', body);
+  const url = adminUrlOf(flags);
+  const before = (await askAdmin(url, 'GET', '/api/v1/status')) as NodeStatus;
+  await askAdmin(url, 'POST', '/api/v1/members', body);
+  if (before.members.some((known) => known.id === id))
+    return printText(`node ${id} keeps its role, and has the address ${body.address}: start it there`);
   if (standby)
     return printText(`node ${id} is a standby member at ${body.address}: \`lockstep members\` shows its lag`);
   printText(

@@ -3,7 +3,7 @@ import type { Address, NodeId } from '@lockstep/kernel';
 import type { MemberChangeResult, MembershipChange, ReplicatedLogStatus } from '@lockstep/raft-log';
 
 export type MembersChange =
-  /** Adds a member, or changes the address of an existing one. */
+  /** Adds a member, or changes the address of an existing one, which keeps its role. */
   | {
       readonly type: 'add';
       readonly id: NodeId;
@@ -44,8 +44,8 @@ export function membershipChange(
   if (known === undefined) return { add: [{ id, role: standby ? 'standby' : 'voter', witness, address: text }] };
   if (holder === known) return refusal(`node ${id} is already a member, at ${text}`);
   const isWitness = known.part === 'witness' || raft?.configuration.configuration.witnesses?.includes(id) === true;
-  if (witness !== isWitness || standby !== (known.part === 'standby'))
-    return refusal(`node ${id} is already a member: remove it first`);
+  if ((witness && !isWitness) || (standby && known.part !== 'standby'))
+    return refusal(`node ${id} is already a member, and keeps its role: to give it another one, remove it first`);
   return { addresses: { [id]: text } };
 }
 

@@ -33,13 +33,21 @@ t.test('requests to add, remove and promote members become changes of the config
   t.end();
 });
 
+t.test('a witness and a standby member keep their roles at a new address, with or without the option', (t) => {
+  const status = { members: [...members.members, member('s', 5, 'standby')], raft: null };
+  const moves = [add('w', '127.0.0.1', 9), add('w', '127.0.0.1', 9, true), add('s', '127.0.0.1', 9)];
+  for (const move of [...moves, { ...add('s', '127.0.0.1', 9), standby: true }])
+    t.strictSame(membershipChange(move, status, false), { addresses: { [move.id]: '127.0.0.1:9' } });
+  t.end();
+});
+
 t.test('insecure, conflicting and redundant additions of members are refused', (t) => {
   const cases = [
     [add('d', '10.0.0.4', 4), /beyond loopback, .* cluster\.secretFile or cluster\.tls/],
     [add('d', '127.0.0.1', 2), /is already the address of node b/],
     [add('b', '127.0.0.1', 2), /node b is already a member, at 127\.0\.0\.1:2/],
     [add('b', '127.0.0.1', 9, true), /remove it first/],
-    [add('w', '127.0.0.1', 9), /remove it first/],
+    [{ ...add('w', '127.0.0.1', 9, true), standby: true }, /remove it first/],
   ] as const;
   for (const [change, reason] of cases) t.match(membershipChange(change, members, false), { why: 'refused', reason });
   t.end();
