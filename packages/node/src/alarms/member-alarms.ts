@@ -4,6 +4,7 @@ import type { LogMemberStatus, RemovedEntries } from '@lockstep/raft-log';
 import type { MasterWait } from '../explain/types.ts';
 import { formatQuantity, formatList, formatDuration } from '../explain/wording.ts';
 import { reachableVoters } from '../status/node-status.ts';
+import { distrustRemedy } from './connection-alarms.ts';
 import type { AlarmCondition } from './types.ts';
 
 /** An election takes less time. */
@@ -88,12 +89,14 @@ function availabilityAlarms({
     return [{ ...alarm, remedy, reason: [alarm.reason, ...lookups.map(({ reason }) => reason)].join('; ') }];
   }
   if (!isMaster) return [];
-  return members.flatMap(({ id, part, alive, lag }): readonly AlarmCondition[] => {
+  return members.flatMap(({ id, part, alive, lag, connectionProblem }): readonly AlarmCondition[] => {
     if (id === node || part === 'standby') return [];
     if (!alive) {
-      const reason = `the master can't reach node ${id}`;
-      const remedy =
-        'start it, or repair the network between them; if it never returns, remove it with `lockstep members remove`';
+      const isDistrust = connectionProblem?.isDistrust === true;
+      const reason = `the master can't reach node ${id}${isDistrust ? `: ${connectionProblem.text}` : ''}`;
+      const remedy = isDistrust
+        ? distrustRemedy
+        : 'start it, or repair the network between them; if it never returns, remove it with `lockstep members remove`';
       return [{ code: 'member-down', severity: 'warning', about: id, reason, remedy, afterMs: downMs }];
     }
     if (lag === null || lag < behindEntries) return [];

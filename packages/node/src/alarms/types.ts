@@ -10,6 +10,8 @@ export type AlarmCode =
   | 'member-down'
   | 'member-behind'
   | 'member-twice'
+  | 'members-disconnected'
+  | 'members-unlisted'
   | 'standby-behind'
   | 'replaced'
   | 'two-takeovers'

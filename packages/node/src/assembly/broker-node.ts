@@ -4,6 +4,7 @@ import type { Address, NodeId } from '@lockstep/kernel';
 import type { MemberChangeResult, ReplicatedLog, TakeoverRequest, TakeoverResult } from '@lockstep/raft-log';
 import { SessionIds } from '@lockstep/stomp-server';
 
+import { withConnectionAlarms } from '../alarms/connection-alarms.ts';
 import { ClientServer } from '../clients/client-server.ts';
 import { createDestinationDirectory } from '../clients/destination-directory.ts';
 import type { Explanation } from '../explain/types.ts';
@@ -297,10 +298,15 @@ export class BrokerNode implements RunningNode {
   }
 
   async members(): Promise<MembersAnswer> {
-    const { overview, nodeDetails } = this.services;
-    const [view, versions, details] = await Promise.all([this.log.members.view(), overview.versions(), nodeDetails()]);
+    const { overview, nodeDetails, alarms } = this.services;
+    const [view, versions, details, raised] = await Promise.all([
+      this.log.members.view(),
+      overview.versions(),
+      nodeDetails(),
+      alarms.list(),
+    ]);
     const answer = membersAnswer(view, versions, this.status());
-    return withDetails(answer, details);
+    return withConnectionAlarms(withDetails(answer, details), raised.items);
   }
 
   async changeMembers(change: MembersChange): Promise<MemberChangeResult> {

@@ -244,4 +244,16 @@ export interface MemberStatus {
   readonly obstacle?: string;
   /** Two processes run as this member: says which one is refused. Left out: only one is known. */
   readonly duplicate?: string;
+  /** Left out: this node is connected with it in both directions, and expects a new connection to succeed. */
+  readonly connectionProblem?: ConnectionProblem;
+}
+
+/** Why this node and another member cannot connect. That member may simply be down. */
+export interface ConnectionProblem {
+  /** For operators. */
+  readonly text: string;
+  /** One side refuses the certificate or the secret of the other. */
+  readonly isDistrust: boolean;
+  /** The open connections work, and only new ones fail. */
+  readonly isConnected: boolean;
 }

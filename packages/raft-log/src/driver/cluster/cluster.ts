@@ -1,5 +1,5 @@
 import type { Connection, NodeId } from '@lockstep/kernel';
-import { entryKind } from '../../node/index.ts';
+import { entryKind, membersOf } from '../../node/index.ts';
 import type { Configuration, Entry, RaftMessage, RaftStatus, Standing } from '../../node/index.ts';
 import type { DriverContext } from '../context.ts';
 import { decodeHistory } from '../history.ts';
@@ -261,6 +261,7 @@ export class Cluster {
       },
       identified: (hello) => membership.identified(hello),
       meet: (meeting) => this.#meetings.meet(meeting.hello.node, meeting).refusal,
+      introduced: (announcement, from) => this.#receiveIntroduction(announcement, from),
       rejected: (peer, refusal) => this.takeovers.rejected(peer, refusal),
       duplicate: (node, text) => membership.handleDuplicate(node, text),
       misfit: (hello) => membership.misfit(hello),
@@ -281,6 +282,14 @@ export class Cluster {
     else if (isRequestMessage(message)) this.requests.receive(message, from);
     else if (this.#loop !== null) this.#loop.receive(message, from);
     else if (isFromLeader(message)) this.bootstrap.followLeader(from);
+  }
+
+  /** A caller that is no peer names the members. They become peers if this node is one of them. */
+  #receiveIntroduction(message: Announce, from: NodeId): void {
+    const { members, options } = this.#context;
+    const configuration = message.configuration === null ? null : decodeConfiguration(message.configuration);
+    if (configuration === null || !membersOf(configuration).includes(options.node)) return;
+    members.hint(configuration, from, decodeHistory(message.history.slice(1)).last.index);
   }
 
   #receiveAnnouncement(message: Announce, from: NodeId): void {

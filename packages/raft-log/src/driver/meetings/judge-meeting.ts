@@ -1,7 +1,7 @@
 import { Majorities } from '../../node/index.ts';
 import { encodeHistory, findDivergence } from '../history.ts';
 import type { History } from '../history.ts';
-import { explainLevelRefusal, removalHistoryLevel } from '../levels.ts';
+import { configurationLevel, explainLevelRefusal, removalHistoryLevel } from '../levels.ts';
 import type { HelloRefusal, LocalIdentity, PeerHello } from '../peers/peer-hello.ts';
 import type { Rival } from '../replicated-log-options.ts';
 import { keptPosition, sharedPosition } from '../standby/takeover-notice.ts';
@@ -49,7 +49,8 @@ function isAwaited({ awaited, local }: OwnSide, hello: PeerHello): boolean {
   return awaited.includes(hello.node) && !areOfTwoClusters(local, hello);
 }
 
-function findRefusal(own: OwnSide, { hello, expected, isPeer }: HelloMeeting): HelloRefusal | null {
+function findRefusal(own: OwnSide, meeting: HelloMeeting): HelloRefusal | null {
+  const { hello, expected, isPeer } = meeting;
   const { local } = own;
   // A replaced node has no peers, whichever of the two sides knows of the takeover.
   const notices = [hello.takeover, local.takeover];
@@ -62,9 +63,22 @@ function findRefusal(own: OwnSide, { hello, expected, isPeer }: HelloMeeting): H
     const text = `it belongs to the cluster ${hello.clusterId!}, this node to ${local.clusterId!}: keep the data of both, and see \`lockstep alarms\`; \`lockstep restore\` brings back what only one of them has`;
     return { code: 'cluster', text };
   }
-  if (!isPeer) return refuseNonPeer(own, hello);
+  if (!isPeer && !mayIntroduceMembers(own, meeting)) return refuseNonPeer(own, hello);
   const levels = explainLevelRefusal(hello.levels, local.levels, local.level);
   return levels === null ? null : { code: 'version', text: levels };
+}
+
+/**
+ * A node that has lost its disk knows only the members in its file, or later those of an old configuration in the log.
+ * They may all be down or removed. So until it has a leader, it hears the announcement of any caller that has one.
+ *
+ * Example: the file of d lists d and a, and a is down. The leader b calls the empty d, and announces the members a to e
+ * with their addresses. They become the peers of d, and b's next heartbeat makes d a member again.
+ */
+function mayIntroduceMembers({ local, hasCaughtUp }: OwnSide, { type, hello }: HelloMeeting): boolean {
+  const isCallOfMember = type === 'call' && hello.kind === 'raft' && hello.node !== local.node;
+  const lacksMembers = local.state !== 'founded' || (!hasCaughtUp && !serves(local));
+  return isCallOfMember && lacksMembers && serves(hello) && hello.level >= configurationLevel;
 }
 
 function refuseNonPeer(own: OwnSide, hello: PeerHello): HelloRefusal {

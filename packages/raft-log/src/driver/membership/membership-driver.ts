@@ -67,7 +67,9 @@ export class MembershipDriver {
       const problem = obstacle === null ? {} : { obstacle };
       const lagMs = member.part === 'standby' ? this.#standbyLagMs(member.id) : null;
       const lag = lagMs === null ? {} : { lagMs };
-      return { ...member, ...peerStatus(member.id, raft, context.isReachable(member.id)), ...problem, ...lag };
+      const connectionProblem = context.transport?.findProblem(member.id) ?? null;
+      const progress = peerStatus(member.id, raft, context.isReachable(member.id));
+      return { ...member, ...progress, ...problem, ...lag, ...(connectionProblem && { connectionProblem }) };
     });
     if (this.#duplicates.size === 0) return statuses;
     return statuses.map((status) => {

@@ -2,6 +2,8 @@ import { formatAddress, ResumedConnection } from '@lockstep/kernel';
 import type { Address, Connection, Listener, Logger, NodeId } from '@lockstep/kernel';
 import { decodeHistory } from '../history.ts';
 import type { HelloMeeting, RefusalMeeting } from '../meetings/types.ts';
+import type { ConnectionProblem } from '../replicated-log-options.ts';
+import { ConnectionCheck } from './connection-check.ts';
 import { AcceptHandshake } from './handshake.ts';
 import { nonceBytes } from './peer-hello.ts';
 import type { ChannelKind, PeerHello, HelloRefusal } from './peer-hello.ts';
@@ -10,7 +12,7 @@ import { authenticate } from './authenticate.ts';
 import { RecurringProblemLogger } from './recurring-problem-logger.ts';
 import { encodeMessage } from './message-codec.ts';
 import { levelOfMessage } from './messages.ts';
-import type { MeaningfulMessage, PeerMessage } from './messages.ts';
+import type { Announce, MeaningfulMessage, PeerMessage } from './messages.ts';
 import { isRefused, OutgoingPeerConnection } from './outgoing-peer-connection.ts';
 import { discardConnection, HandshakeRun } from './handshake-run.ts';
 import type { HandshakeResult, PeerPorts } from './handshake-run.ts';
@@ -42,6 +44,8 @@ export interface PeerEvents {
   identified(hello: PeerHello): void;
   /** Judges a meeting with a node of this broker, whatever its cluster. Null: this node accepts it. */
   meet(meeting: HelloMeeting | RefusalMeeting): HelloRefusal | null;
+  /** `meet` has accepted a caller that is no peer, and this is its first message. The connection is closed. */
+  introduced?(announcement: Announce, from: NodeId): void;
   /** A process at the peer's address and this node do not accept each other. Called at every attempt. */
   rejected?(peer: NodeId, refusal: HelloRefusal): void;
   /** Two processes run as `node`, and one is refused, perhaps this one. `text` says which. Called at every attempt. */
@@ -70,10 +74,13 @@ const unauthenticatedMax = 1024;
 /** All versions begin this refusal so. It has no code of its own. */
 const duplicateRefusal = 'another process already runs as node';
 
+type AcceptedHandshake = Extract<HandshakeResult, { type: 'accepted' }>;
+
 interface Peer {
   readonly id: NodeId;
   outgoing: OutgoingPeerConnection;
   incoming: IncomingPeerConnection | null;
+  readonly check: ConnectionCheck;
   /** The highest feature level that it supports; messages of higher levels are not sent to it. */
   levelMax: number;
   /**
@@ -95,6 +102,8 @@ export class PeerTransport {
   readonly #peers: Map<NodeId, Peer> = new Map();
   readonly #problems: RecurringProblemLogger;
   readonly #unauthenticated: Map<Connection, HandshakeRun> = new Map();
+  /** The connections of accepted callers that are no peers, until their first message. */
+  readonly #introducing: Set<IncomingPeerConnection> = new Set();
   #listener: Listener | null = null;
   #hasUnflushed = false;
   #closed = false;
@@ -165,6 +174,12 @@ export class PeerTransport {
     return this.#peers.get(peer)?.outgoing.isUp === true;
   }
 
+  /** Null: the node is no peer, or nothing is known to be wrong with the connections in either direction. */
+  findProblem(id: NodeId): ConnectionProblem | null {
+    const peer = this.#peers.get(id);
+    return peer?.check.findProblem(peer.outgoing.isUp, peer.incoming !== null) ?? null;
+  }
+
   /**
    * Sends a message with the next `flush`. Dropped when the peer is not connected; entries are also dropped when its
    * buffer is full.
@@ -196,6 +211,7 @@ export class PeerTransport {
         this.send(peer.id, { type: 'alive' });
         peer.outgoing.flush();
       }
+      if (peer.outgoing.isUp) peer.check.tick(ms, peer.outgoing.address);
       const incoming = peer.incoming;
       if (incoming === null) continue;
       incoming.silentMs += ms;
@@ -254,6 +270,7 @@ export class PeerTransport {
     await this.#listener?.close();
     for (const run of this.#unauthenticated.values()) run.abandon();
     this.#unauthenticated.clear();
+    for (const incoming of this.#introducing) incoming.drop();
     for (const peer of this.#peers.values()) {
       peer.outgoing.close();
       peer.incoming?.drop();
@@ -271,7 +288,7 @@ export class PeerTransport {
   #addPeer(id: NodeId, address: Address): Peer {
     const outgoing = this.#makeOutgoing(id, address);
     const initialState = { incoming: null, levelMax: 1, runs: [], original: null, hasDroppedEntries: false, idleMs: 0 };
-    const peer: Peer = { id, outgoing, ...initialState };
+    const peer: Peer = { id, outgoing, check: new ConnectionCheck(this.#options), ...initialState };
     this.#peers.set(id, peer);
     return peer;
   }
@@ -284,12 +301,16 @@ export class PeerTransport {
         const peer = this.#peers.get(id);
         if (peer !== undefined) {
           peer.levelMax = hello.levels.max;
+          peer.check.forgetRefusals();
           dropEarlierProcess(peer, hello);
         }
         this.#events.authenticated(hello);
         this.#events.reachable(id);
       },
-      connectionRefused: () => this.#events.connectionRefused(id),
+      connectionRefused: () => {
+        this.#peers.get(id)?.check.forgetRefusals();
+        this.#events.connectionRefused(id);
+      },
       rejected: (refusal, byPeer, answer) => {
         if (refusal.code === 'removed' && answer !== null) {
           const history = refusal.history === undefined ? null : decodeHistory(refusal.history);
@@ -308,6 +329,7 @@ export class PeerTransport {
   }
 
   #handleRejection(id: NodeId, address: Address, refusal: HelloRefusal, byPeer: boolean): void {
+    this.#peers.get(id)?.check.noteRefusal(refusal, byPeer);
     this.#events.rejected?.(id, refusal);
     if (byPeer && refusal.text.startsWith(duplicateRefusal)) {
       this.#events.duplicate(this.#options.local().node, 'this is the second one, and the other members refuse it');
@@ -383,7 +405,27 @@ export class PeerTransport {
       this.#events.channel(channel, node, kind);
       return;
     }
-    this.#attach(connection, result);
+    const peer = this.#peers.get(node);
+    if (peer === undefined) this.#hearIntroduction(connection, result);
+    else this.#attach(peer, connection, result);
+  }
+
+  /** Each connection begins with an announcement. If that makes the caller a peer, its next connection stays open. */
+  #hearIntroduction(connection: Connection, { hello, take }: AcceptedHandshake): void {
+    const timer = this.#options.clock.setTimer(silentMs, () => incoming.drop());
+    const incoming: IncomingPeerConnection = new IncomingPeerConnection(connection, hello, this.#options, {
+      message: (message) => {
+        incoming.drop();
+        if (message.type === 'announce') this.#events.introduced?.(message, hello.node);
+      },
+      violated: (text) => this.#logRefused(connection.remote, 'malformed', text),
+      closed: () => {
+        timer.cancel();
+        this.#introducing.delete(incoming);
+      },
+    });
+    this.#introducing.add(incoming);
+    take(incoming);
   }
 
   #logRefused({ host }: Address, code: string, text: string): void {
@@ -393,10 +435,8 @@ export class PeerTransport {
     this.#problems.warn(about, `refused a peer connection from ${host}: ${text}`);
   }
 
-  #attach(connection: Connection, result: Extract<HandshakeResult, { type: 'accepted' }>): void {
+  #attach(peer: Peer, connection: Connection, result: AcceptedHandshake): void {
     const { hello } = result;
-    const peer = this.#peers.get(hello.node);
-    if (peer === undefined) throw new Error(`no such peer: ${hello.node}`);
     if (hello.run !== '' && peer.runs.at(-1) !== hello.run) {
       peer.runs = [...peer.runs.filter((run) => run !== hello.run), hello.run].slice(-runsMax);
     }

@@ -1,3 +1,4 @@
+import type { Disk } from '@lockstep/kernel';
 import { ReplayedJournal } from './replay-journal.ts';
 import { membersOf } from '../../node/index.ts';
 import type { ConfigurationAt } from '../../node/index.ts';
@@ -7,7 +8,7 @@ import { removeDamagedCopies, recoverJournal } from './recover-journal.ts';
 import { removeTemporaries } from './files.ts';
 import { Storage } from './storage.ts';
 import { writeStoredFormats } from './formats-file.ts';
-import { HardStateFile } from './hard-state-file.ts';
+import { HardStateFile, readHardState } from './hard-state-file.ts';
 import { readIdentity } from './identity-file.ts';
 import { journalDirectory } from './segment-format.ts';
 import { recordsDirectory } from './records/open-records.ts';
@@ -48,8 +49,7 @@ export async function openStorage(options: StorageOptions): Promise<Storage> {
     const inJournal = replayed.newestReadableConfiguration;
     checkLevel(inJournal, inSnapshot, options);
     const configuration = newerConfiguration(inJournal, inSnapshot);
-    const isOnlyMember = isAlone(identity, configuration);
-    const isSoleVoter = identity !== null && isOnlyVoter(identity, configuration);
+    const { isOnlyMember, isSoleVoter } = await findOwnPlace(disk, identity, configuration);
     const checksEnd = options.lostEnd !== undefined && isSoleVoter && !(snapshot instanceof CorruptionError);
     const lostEnd = checksEnd ? await findLostEnd(disk, base, replayed) : null;
     const found = { identity, snapshot, base, replayed, isOnlyMember, isSoleVoter, lostEnd, opened };
@@ -156,6 +156,28 @@ async function recoverStorage(options: StorageOptions, found: FoundData): Promis
   const configurations = configurationsFrom(snapshots.info?.configuration ?? null, inLog);
   if (options.checksInvariants === true) journal.index.checkInvariants();
   return new Storage(options, { identity, hardState, snapshots, journal, configurations, records, damages });
+}
+
+/**
+ * A node that has lost its disk passes old configurations while it catches up. If its cluster began with this node
+ * alone, or was restored from it, one of them has no other member. The node is not alone then: it abstains, and the
+ * other members have whatever it finds damaged or missing.
+ */
+async function findOwnPlace(
+  disk: Disk,
+  identity: Identity | null,
+  configuration: ConfigurationAt | null,
+): Promise<Pick<FoundData, 'isOnlyMember' | 'isSoleVoter'>> {
+  const isOnlyMember = isAlone(identity, configuration);
+  const isSoleVoter = identity !== null && isOnlyVoter(identity, configuration);
+  if (!isOnlyMember || identity === null || identity.unfinished !== undefined) return { isOnlyMember, isSoleVoter };
+  // `openHardState` reports a file that can't be read.
+  const stored = await readHardState(disk).catch((error: unknown) => {
+    if (error instanceof CorruptionError) return null;
+    throw error;
+  });
+  const isCatchingUp = stored?.state.standing === 'abstaining';
+  return isCatchingUp ? { isOnlyMember: false, isSoleVoter: false } : { isOnlyMember, isSoleVoter };
 }
 
 /**

@@ -14,6 +14,8 @@ export const rareStates = [
   'a rehearsal is closed',
   'an unlisted member holds up a founding',
   'a listed member holds up a founding',
+  'an empty member reaches nobody in its file',
+  'a returning member restarts while it is alone in its log',
 ] as const;
 
 function reach(fleet: Fleet, state: (typeof rareStates)[number]): void {
@@ -23,6 +25,7 @@ function reach(fleet: Fleet, state: (typeof rareStates)[number]): void {
 /** Returns the rare states that the run has reached. Throws if a rule is violated. */
 export async function runEpisodes(seed: number): Promise<ReadonlySet<string>> {
   const fleet = new Fleet(seed);
+  if (seed % 4 === 1) await growFromOne(fleet);
   for (const name of fleet.members) fleet.start(name);
   await fleet.requireOneBroker();
   for (let count = 0; count < 2; count++) {
@@ -31,7 +34,43 @@ export async function runEpisodes(seed: number): Promise<ReadonlySet<string>> {
     await episode(fleet);
     await fleet.requireOneBroker();
   }
+  await loseDisk(fleet, seed % 4 === 1 && fleet.members.includes('a') ? 'a' : fleet.random.pick(fleet.members));
   return fleet.seen;
+}
+
+/** The single node a stores commands, and then grows to three. */
+export async function growFromOne(fleet: Fleet): Promise<void> {
+  fleet.members = ['a'];
+  fleet.start('a');
+  await fleet.requireOneBroker();
+  // These take several appends, so that a node that catches up stays in the first configuration for a while.
+  for (let count = 0; count < 6; count++) await fleet.cluster.commit(`keep ${count}`, 1000);
+  for (const name of ['b', 'c']) fleet.start(name, [name, 'a']);
+  for (const name of ['b', 'c']) await fleet.retry(`${name} is added`, () => fleet.add(name));
+  fleet.members = ['a', 'b', 'c'];
+  await fleet.requireOneBroker();
+}
+
+/** A member loses its disk. Its file lists one other machine, which may be down, or no member. */
+async function loseDisk(fleet: Fleet, name: string): Promise<void> {
+  const { random, members } = fleet;
+  const listed = random.pick(machines.filter((one) => one !== name));
+  const isAway = !members.includes(listed) || members.length === 5;
+  if (isAway) fleet.stop(listed);
+  fleet.wipe(name);
+  fleet.start(name, [name, listed]);
+  const hasEntries = (): boolean => (fleet.status(name)?.raft?.persistedIndex ?? 0) > 2;
+  fleet.require(`${name} gets entries`, await fleet.cluster.until(hasEntries));
+  if (random.chance(0.5)) {
+    if (fleet.status(name)!.members.length === 1)
+      reach(fleet, 'a returning member restarts while it is alone in its log');
+    fleet.stop(name);
+    fleet.start(name, [name, listed]);
+  }
+  await fleet.until(`${name} votes again`, () => fleet.status(name)?.raft?.standing === 'voter');
+  if (isAway) reach(fleet, 'an empty member reaches nobody in its file');
+  for (const member of members) fleet.start(member);
+  await fleet.requireOneBroker();
 }
 
 function outsiders(fleet: Fleet): readonly string[] {

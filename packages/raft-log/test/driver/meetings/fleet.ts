@@ -16,7 +16,15 @@ export const rehearsalMachine = 'r';
 const port = 7000;
 const checkEveryMs = 300;
 const patienceMs = 60_000;
-const settings = { tickMs: 100, heartbeatMs: 300, electionMs: 1000, foundingWaitMs: 1000, segmentBytes: 16_384 };
+const settings = {
+  tickMs: 100,
+  heartbeatMs: 300,
+  electionMs: 1000,
+  foundingWaitMs: 1000,
+  segmentBytes: 16_384,
+  appendBytesMax: 1024,
+  inflightAppendsMax: 1,
+};
 
 /** The machines of one broker, what an operator can do with them, and the rules that hold at all times. */
 export class Fleet {

@@ -78,6 +78,24 @@ t.test('silence ends the hold of a voter without a leader, and no other', async 
   );
 });
 
+t.test('a node without a leader and current members hears a caller that has both', async (t) => {
+  const caller = { ...helloOf(d, 'x', { role: 'follower' }), level: 2 };
+  const empty = plainSide(helloOf(b, null));
+  const catchingUp = { ...member, hasCaughtUp: false };
+  const hears = (own: OwnSide, hello: Partial<PeerHello> = {}): boolean =>
+    meet(own, 'call', { ...caller, ...hello }).refusal === null;
+  t.ok(hears(empty));
+  t.equal(effectsOf(meet(empty, 'call', caller)), 'holdFounding');
+  t.ok(hears(catchingUp));
+  t.notOk(hears(member), 'a voter refuses removed nodes');
+  t.notOk(hears({ ...catchingUp, local: helloOf(b, 'x', { role: 'follower' }) }), 'its leader announces the members');
+  t.notOk(hears(catchingUp, { clusterId: 'y' }), 'another cluster');
+  t.notOk(hears(empty, { ...helloOf(d, 'x'), level: 2 }), 'the rest of a lost cluster');
+  t.notOk(hears(empty, { kind: 'sessions' }), 'a greeting');
+  t.notOk(hears(empty, { node: b }), 'its own id');
+  t.notOk(hears(empty, { level: 1 }), 'a log without configurations');
+});
+
 t.test('only another restore closes a waiting node', async (t) => {
   const waiting = { ...plainSide(helloOf(b, 'y', { restore: 'waiting' })), formerClusters: ['x'] };
   const ask = (hello: PeerHello): string => effectsOf(meet(waiting, 'inquiry', hello));

@@ -1,6 +1,9 @@
 /** Meetings that the episodes do not reach. */
+import type { NodeId } from '@lockstep/kernel';
 import t from 'tap';
 
+import { readIdentity, writeIdentity } from '../../../src/driver/storage/identity-file.ts';
+import { growFromOne } from './episodes.ts';
 import { Fleet, machines } from './fleet.ts';
 
 async function startFleet(): Promise<Fleet> {
@@ -84,3 +87,37 @@ t.test('a new member does not believe one that has missed its addition', async (
   for (const name of fleet.members) fleet.start(name);
   await t.resolves(fleet.requireOneBroker());
 });
+
+t.test('a node that has grown from one rejoins with an empty disk, although its file lists only itself', async (t) => {
+  const fleet = new Fleet(1);
+  await growFromOne(fleet);
+  const { clusterId } = fleet.status('a')!;
+  fleet.cluster.kill('a');
+  await fleet.pass(5000);
+  fleet.wipe('a');
+  fleet.start('a', ['a']);
+  await fleet.requireOneBroker();
+  t.equal(fleet.status('a')!.clusterId, clusterId);
+});
+
+for (const isDamaged of [false, true]) {
+  t.test(
+    `a node that has grown from one rejoins after a restart in its first configuration${isDamaged ? ', with damage' : ''}`,
+    async (t) => {
+      const fleet = new Fleet(1);
+      await growFromOne(fleet);
+      fleet.wipe('a');
+      fleet.start('a');
+      await fleet.cluster.until(() => (fleet.status('a')?.raft?.persistedIndex ?? 0) > 2);
+      t.match(fleet.status('a'), { members: { length: 1 } });
+      await fleet.offline('a', async ({ disk }) => {
+        if (!isDamaged) return;
+        // With the first configuration in the identity, only the standing shows that the node is not alone.
+        await writeIdentity(disk, { ...(await readIdentity(disk))!, members: ['a' as NodeId] });
+        for (const name of await disk.list('journal')) await disk.remove(`journal/${name}`);
+      });
+      fleet.start('a');
+      await t.resolves(fleet.requireOneBroker());
+    },
+  );
+}

@@ -1,0 +1,83 @@
+import { NetworkError } from '@lockstep/kernel';
+import type { Address, Connection } from '@lockstep/kernel';
+
+import type { ConnectionProblem } from '../replicated-log-options.ts';
+import { authenticate } from './authenticate.ts';
+import { dialChannel } from './dial-channel.ts';
+import type { PeerPorts } from './handshake-run.ts';
+import type { HelloRefusal, PeerHello } from './peer-hello.ts';
+
+/** The time between two trial handshakes, after one that has succeeded and after one that has failed. */
+const trialEveryMs = 15_000;
+const trialAgainMs = 2000;
+
+const endOfTrial: HelloRefusal = { code: 'not-ready', text: 'the trial is over' };
+const noAnswer: ConnectionProblem = { text: 'its address does not answer', isDistrust: false, isConnected: false };
+const noCall: ConnectionProblem = { ...noAnswer, text: 'it opens no connection to this node' };
+
+/**
+ * Finds out why this node and one peer cannot connect.
+ *
+ * Certificates are checked only in a handshake, so open connections hide a bad renewal. For example, node c gets a
+ * certificate from a new authority that b does not trust. The two work together until the master fails and b must open
+ * a channel to c. With TLS, this class therefore tries a new handshake with the connected peer at intervals.
+ */
+export class ConnectionCheck {
+  readonly #ports: PeerPorts;
+  #ofLastDial: ConnectionProblem = noAnswer;
+  #ofLastTrial: ConnectionProblem | null = null;
+  /** Infinite while a trial runs. */
+  #untilTrialMs = trialEveryMs;
+
+  constructor(ports: PeerPorts) {
+    this.#ports = ports;
+  }
+
+  /** `isUp`: this node's connection to the peer is open. `isCalled`: so is the peer's connection to this node. */
+  findProblem(isUp: boolean, isCalled: boolean): ConnectionProblem | null {
+    if (!isUp) return this.#ofLastDial;
+    return isCalled ? this.#ofLastTrial : noCall;
+  }
+
+  /** The peer's address has accepted this node, or no process listens there. Earlier refusals are outdated. */
+  forgetRefusals(): void {
+    this.#ofLastDial = noAnswer;
+    this.#ofLastTrial = null;
+  }
+
+  noteRefusal({ code, text }: HelloRefusal, byPeer: boolean): void {
+    const isDistrust = code === 'certificate' || code === 'secret';
+    this.#ofLastDial = { text: byPeer ? `it refuses this node: ${text}` : text, isDistrust, isConnected: false };
+  }
+
+  /** Counts `ms` in which this node was connected to the peer at that address. */
+  tick(ms: number, address: Address): void {
+    if (this.#ports.tls === null) return;
+    this.#untilTrialMs -= ms;
+    if (this.#untilTrialMs > 0) return;
+    this.#untilTrialMs = Infinity;
+    void this.#tryHandshake(address).then((problem) => {
+      this.#ofLastTrial = problem;
+      this.#untilTrialMs = problem === null ? trialEveryMs : trialAgainMs;
+    });
+  }
+
+  /** Ends the handshake before this node's proof, so that the peer judges no meeting. Never rejects. */
+  async #tryHandshake(address: Address): Promise<ConnectionProblem | null> {
+    let isAuthenticated = false;
+    let isDistrust = false;
+    const validate = (hello: PeerHello, { certifiedNames = [] }: Connection): HelloRefusal => {
+      const refusal = authenticate(hello, certifiedNames, this.#ports.local());
+      isAuthenticated = refusal === null;
+      isDistrust = refusal !== null;
+      return refusal ?? endOfTrial;
+    };
+    const error = await dialChannel(this.#ports, address, 'sessions', validate).then(
+      () => null,
+      (thrown: Error) => thrown,
+    );
+    if (isAuthenticated || error === null) return null;
+    isDistrust ||= error instanceof NetworkError && error.code === 'untrusted';
+    return { text: error.message, isDistrust, isConnected: true };
+  }
+}
