@@ -5,8 +5,9 @@ import { join } from 'node:path';
 
 import type { IStatefulSet } from 'kubernetes-models/apps/v1';
 import type { IJob } from 'kubernetes-models/batch/v1';
-import type { ISecret } from 'kubernetes-models/v1';
+import type { IConfigMap, ISecret } from 'kubernetes-models/v1';
 import t from 'tap';
+import { parse } from 'yaml';
 
 import {
   alertRules,
@@ -36,6 +37,7 @@ const everything = {
   restore: true,
   storage: { size: '50Gi', className: 'fast' },
   tls: { enabled: true },
+  webSocketTls: { secretName: 'public' },
   advertise: { stomp: 'shop.example:61613' },
   env: [{ name: 'LOCKSTEP_SECRETS_LYON', value: 'x' }],
   settings,
@@ -84,6 +86,28 @@ t.test('a rollback applies the settings of its revision', async (t) => {
   t.same(metadata?.annotations?.['helm.sh/hook']?.split(','), ['post-install', 'post-upgrade', 'post-rollback']);
   const secret = renderOne<ISecret>({ settings }, 'settings.yaml', 'Secret');
   t.equal(secret.metadata?.annotations, undefined, 'the secret is no hook, so the rollback restores it before the job');
+});
+
+t.test('the WebSocket listener can have a certificate of its own', async (t) => {
+  const values = {
+    tls: { enabled: true },
+    webSocketTls: { secretName: 'public' },
+    advertise: { ws: 'shop.example:443' },
+  };
+  const [file] = Object.values(renderOne<IConfigMap>(values, 'config.yaml', 'ConfigMap').data!);
+  const mountPath = '/etc/lockstep-websocket-tls';
+  t.same((parse(file!) as { listeners: unknown }).listeners, [
+    { stomps: '0.0.0.0:61613' },
+    {
+      wss: '0.0.0.0:61614',
+      advertise: 'shop.example:443',
+      tls: { cert: `${mountPath}/tls.crt`, key: `${mountPath}/tls.key` },
+    },
+  ]);
+  const pod = renderOne<IStatefulSet>(values, 'nodes.yaml', 'StatefulSet').spec!.template.spec!;
+  t.same(pod.containers[0]!.volumeMounts!.at(-1), { name: 'websocket-tls', mountPath });
+  t.same(pod.volumes!.at(-1), { name: 'websocket-tls', secret: { secretName: 'public' } });
+  t.notMatch(renderChart('shop', { webSocketTls: null }), 'websocket', 'the values of an earlier chart');
 });
 
 t.test('the nodes can be spread over zones', async (t) => {

@@ -14,6 +14,8 @@ export class Authority {
   readonly cert: string;
   /** Its next certificates have only the extended key usage `serverAuth`. */
   certifiesOnlyServers = false;
+  /** Its next certificates have an empty subject, as cert-manager issues them. */
+  omitsSubjects = false;
 
   private constructor(key: string, cert: string) {
     this.#key = key;
@@ -54,7 +56,7 @@ export class Authority {
   }
 
   async #write(directory: string, id: string, name: string, altNames: AlternativeName[]): Promise<void> {
-    const made = await generate([{ name: 'commonName', value: name }], {
+    const made = await generate(this.omitsSubjects ? [] : [{ name: 'commonName', value: name }], {
       keyType: 'ec',
       algorithm: 'sha256',
       notBeforeDate: yesterday(),

@@ -26,6 +26,13 @@ tls:
   keyKey: node.key
   caKey: ca.crt
 
+# A certificate for the WebSocket listener alone, such as a public one for browsers. That listener then uses TLS in any case.
+webSocketTls:
+  # An existing secret. Empty: the listener is like the others.
+  secretName: ''
+  certKey: tls.crt
+  keyKey: tls.key
+
 # The addresses that clients get for fail-over, as HOST:PORT. Empty: each node's name in this namespace.
 advertise:
   stomp: ''

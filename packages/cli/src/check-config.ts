@@ -11,11 +11,21 @@ import {
 import type { NodeSettings, SettingsDocument } from '@lockstep/config';
 import { CommandError, exitCodes, printText } from '@lockstep/platform/program';
 import { USER_PLACEHOLDER } from '@lockstep/security';
-import { findWrongDate, peerCertificateAlarms, readCertificates, requireIntact } from '@lockstep/server';
+import {
+  findMissingPeerRoot,
+  findMissingRoot,
+  findWrongDate,
+  missingRootRemedy,
+  peerCertificateAlarms,
+  readCertificates,
+  requireIntact,
+  tryPeerHandshake,
+} from '@lockstep/server';
 
 /**
  * Validates the file as `start` does with these flags, but without the environment. Unlike `start`, it refuses an
- * expired certificate. The settings of a broker are valid, too, also if they rely on the users and secrets of nodes.
+ * expired certificate, and a `cluster.tls.ca` without its root. The settings of a broker are valid, too, also if they rely
+ * on the users and secrets of nodes.
  * @throws ConfigError, CommandError
  */
 export async function checkConfig(file: string, { node }: { readonly node?: string }): Promise<void> {
@@ -36,13 +46,7 @@ export async function checkConfig(file: string, { node }: { readonly node?: stri
     return printText(`${file} is valid as the settings of a broker, for \`lockstep settings apply\``);
   }
   readSecret(settings);
-  const certificates = readCertificates(settings);
-  requireIntact(certificates);
-  for (const one of certificates.files) {
-    const wrongDate = findWrongDate(one, Date.now());
-    if (wrongDate !== null) throw new CommandError(exitCodes.usage, `${wrongDate}: replace it with a valid one`);
-  }
-  const untrusted = peerCertificateAlarms(certificates.files).map(({ reason }) => reason);
+  const untrusted = await checkCertificates(settings);
   const unprotected = brokerHasUsers(settings.data) ? [] : settings.unprotected;
   const closed = unprotected.map((text) => `${text}; the node refuses clients until the broker has users`);
   const isShown = settings.admin !== null && !settings.adminIsForOperators;
@@ -52,6 +56,23 @@ export async function checkConfig(file: string, { node }: { readonly node?: stri
   const members = settings.cluster.members.length;
   const position = members === 1 ? 'the only node' : `one of ${members} nodes`;
   printText(`${file} is valid: node '${settings.node}' of broker '${settings.broker}', ${position}`);
+}
+
+/** Returns warnings. @throws CommandError */
+async function checkCertificates(settings: NodeSettings): Promise<readonly string[]> {
+  const { files } = readCertificates(settings);
+  requireIntact({ files });
+  for (const file of files) {
+    const wrongDate = findWrongDate(file, Date.now());
+    if (wrongDate !== null) throw new CommandError(exitCodes.usage, `${wrongDate}: replace it with a valid one`);
+  }
+  const missingRoot = findMissingPeerRoot(files);
+  if (missingRoot !== null) throw new CommandError(exitCodes.usage, `${missingRoot}: ${missingRootRemedy}`);
+  const rootless = files.flatMap((file) => (file.areAuthorities ? (findMissingRoot(file) ?? []) : []));
+  const untrusted = peerCertificateAlarms(files).map(({ reason }) => reason);
+  const objection = untrusted.length > 0 ? null : await tryPeerHandshake(files);
+  if (objection !== null) untrusted.push(`cluster.tls: members cannot connect with these files: ${objection}`);
+  return [...untrusted, ...rootless.map((problem) => `${problem}: ${missingRootRemedy}`)];
 }
 
 /** Users who have their own destinations are usually strangers to each other. `values` must be valid. */

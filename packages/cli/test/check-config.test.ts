@@ -40,6 +40,42 @@ t.test('check-config reports damaged and untrusted certificates of cluster.tls',
   });
 });
 
+t.test('check-config names the root that a file of authorities lacks', async (t) => {
+  const root = await makeAuthority('root');
+  const issuing = await makeAuthority('issuing', root);
+  const { cert, key } = await makeCertificate(issuing, { name: 'a' });
+  const files = (ca: string): string => `{ cert: a.crt, key: a.key, ca: ${ca} }`;
+  const directory = t.testdir({
+    'a.crt': Buffer.from(cert).toString(),
+    'a.key': Buffer.from(key).toString(),
+    issuing: issuing.cert,
+    both: `${issuing.cert}\n${root.cert}`,
+    'members.yaml': `cluster: { tls: ${files('issuing')} }`,
+    'clients.yaml': `listeners: [{ stomps: 1, clientCertificates: required, tls: ${files('issuing')} }]`,
+    'whole.yaml': `cluster: { tls: ${files('both')} }`,
+  });
+  const check = (name: string): ReturnType<typeof lockstep> => lockstep(['check-config', join(directory, name)]);
+  t.match(await check('members.yaml'), {
+    code: 2,
+    stderr: /`cluster\.tls\.ca` .* has 'CN=issuing', but lacks 'CN=root'/,
+  });
+  t.match(await check('clients.yaml'), { code: 0, stderr: /^warning: `listeners\.0\.tls\.ca` .* lacks 'CN=root'/ });
+  t.match(await check('whole.yaml'), { code: 0, stderr: /^$/ });
+});
+
+t.test("check-config refuses a listener's own certificate where it cannot work", async (t) => {
+  const tls = 'tls: { cert: a.crt, key: a.key }';
+  const directory = t.testdir({
+    plain: `listeners: [{ ws: 1, ${tls} }]`,
+    clients: `tls: { cert: a, key: b, ca: c }\nlisteners: [{ wss: 1, clientCertificates: optional, ${tls} }]`,
+    missing: `listeners: [{ wss: 1, ${tls} }]`,
+  });
+  const check = (name: string): ReturnType<typeof lockstep> => lockstep(['check-config', join(directory, name)]);
+  t.match(await check('plain'), { code: 2, stderr: /listeners\.0\.tls.*is for stomps and wss only/ });
+  t.match(await check('clients'), { code: 2, stderr: /needs listeners\.0\.tls\.ca/ });
+  t.match(await check('missing'), { code: 2, stderr: /listeners\.0\.tls\.cert/ });
+});
+
 t.test('check-config advises operatorsOnly beside {user}', async (t) => {
   const own = "users: [{ name: ann }]\npermissions: [{ match: '/topic/user.{user}', read: ['*'] }]\n";
   const directory = t.testdir({

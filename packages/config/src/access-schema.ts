@@ -26,6 +26,12 @@ export type ConfiguredListenerKind = (typeof listenerKinds)[number];
 const originAllowed = 'an origin, such as https://app.example or http://localhost:8080, or * for all';
 const origin = valueKey(textKey(originAllowed), originAllowed, '', (given) => parseOrigin(String(given)));
 
+const certificateKeys = {
+  cert: pathKey('PEM file with the certificate and any intermediate certificates.'),
+  key: pathKey('PEM file with the private key of `cert`.'),
+  ca: pathKey("PEM file with the certificate authorities for clients' certificates. No others are trusted.").optional(),
+};
+
 export const listener = sectionKey('', {
   stomp: addressKey(
     'Address for STOMP over TCP. Each listener has exactly one of the keys `stomp`, `stomps`, `ws` and `wss`.',
@@ -42,6 +48,13 @@ export const listener = sectionKey('', {
   proxyProtocol: flagKey(
     'Require a PROXY protocol header (version 1 or 2) with the client address. The node trusts every sender of this header, so let only the proxy reach the port.',
   ).prefault(false),
+  tls: sectionKey('', certificateKeys)
+    .meta({
+      description:
+        "For `stomps` and `wss`: this listener's own certificate. It replaces the whole section `tls`, including `ca`. See docs/operate/security.md#a-certificate-for-one-listener.",
+      allowed: 'a map with the keys cert, key, ca',
+    })
+    .optional(),
   clientCertificates: choiceKey(
     ['none', 'optional', 'required'],
     'For `stomps` and `wss`: whether clients can or must present a certificate signed by `tls.ca`. See docs/operate/security.md#users.',
@@ -58,14 +71,8 @@ export type ListenerValues = z.output<typeof listener>;
 export type TlsValues = z.output<typeof tls>;
 
 export const tls = sectionKey(
-  'Certificate for the listeners `stomps` and `wss`, and for `admin` with `tls: true`. The node notices when its files change.',
-  {
-    cert: pathKey('PEM file with the certificate and any intermediate certificates.'),
-    key: pathKey('PEM file with the private key of `cert`.'),
-    ca: pathKey(
-      "PEM file with the certificate authorities for clients' certificates. No others are trusted.",
-    ).optional(),
-  },
+  'Certificate for the listeners `stomps` and `wss` that have none of their own, and for `admin` with `tls: true`. The node notices when its files change.',
+  certificateKeys,
 );
 
 const name = (description: string): z.ZodType<string> =>

@@ -41,6 +41,13 @@ const DEFAULT_PEERS: Address = { host: '127.0.0.1', port: 61_619 };
 const MEBIBYTE = 1024 ** 2;
 const GIBIBYTE = 1024 ** 3;
 
+/** Absolute paths. */
+interface CertificatePaths {
+  readonly cert: string;
+  readonly key: string;
+  readonly ca: string | null;
+}
+
 export interface ListenerSettings {
   readonly kind: ConfiguredListenerKind;
   readonly listen: Address;
@@ -50,6 +57,8 @@ export interface ListenerSettings {
   readonly clientCertificates: 'none' | 'optional' | 'required';
   /** Origins of the web pages that may connect; null: not configured. */
   readonly origins: readonly string[] | null;
+  /** Its own certificate; left out: that of the node. */
+  readonly tls?: CertificatePaths;
 }
 
 /** A file that a key of `ldap` or `oidc` names. */
@@ -106,8 +115,8 @@ interface SettledValues {
   readonly secret: string | null;
   /** Absolute paths. */
   readonly clusterTls: ClusterTlsValues | null;
-  /** Certificate files of the listeners with TLS; absolute paths. */
-  readonly tls: { readonly cert: string; readonly key: string; readonly ca: string | null } | null;
+  /** The certificate of the admin port, and of the listeners without their own. */
+  readonly tls: CertificatePaths | null;
   readonly security: SecuritySettings;
   readonly loginFiles: readonly LoginFile[];
   readonly journal: JournalOptions;
@@ -298,7 +307,7 @@ function settle(
     broker: values.broker as BrokerId,
     node,
     data: absolute(['data'], values.data),
-    listeners: listeners?.map(listenerSettings) ?? defaultListeners(),
+    listeners: listeners?.map((listener, index) => listenerSettings(listener, index, absolute)) ?? defaultListeners(),
     admin: values.admin?.listen ?? (listeners === undefined ? DEFAULT_ADMIN : null),
     adminIsForOperators: values.admin?.operatorsOnly ?? false,
     adminIsOpen: values.admin?.anonymous ?? false,
@@ -321,7 +330,7 @@ function settle(
     slaveClients: values.slaveClients,
     clientThreads: values.clientThreads,
     keepAliveMs: values.keepAlive,
-    tls: values.tls === undefined ? null : certificatePaths(values.tls, absolute),
+    tls: values.tls === undefined ? null : certificatePaths(['tls'], values.tls, absolute),
     ...settleSecurity(values, absolute),
     destinations: values.destinations ?? [],
     exchanges,
@@ -400,13 +409,18 @@ function defaultHalfSentBytes({ headerBytes, bodyBytes }: LimitValues, memoryByt
   return Math.max(share, 2 * (headerBytes + bodyBytes));
 }
 
-function listenerSettings(listener: ListenerValues): ListenerSettings {
+function listenerSettings(
+  listener: ListenerValues,
+  index: number,
+  absolute: (path: ConfigPath, text: string) => string,
+): ListenerSettings {
   const { anonymous, proxyProtocol, clientCertificates } = listener;
   const kind = listenerKinds.find((one) => listener[one] !== undefined);
   const listen = kind === undefined ? undefined : listener[kind];
   assert(kind !== undefined && listen !== undefined, 'every listener has an address');
   const others = { advertise: listener.advertise ?? null, origins: listener.origins ?? null };
-  return { kind, listen, anonymous, proxyProtocol, clientCertificates, ...others };
+  const tls = listener.tls && certificatePaths(['listeners', index, 'tls'], listener.tls, absolute);
+  return { kind, listen, anonymous, proxyProtocol, clientCertificates, ...others, ...(tls && { tls }) };
 }
 
 function defaultListeners(): readonly ListenerSettings[] {
@@ -415,10 +429,11 @@ function defaultListeners(): readonly ListenerSettings[] {
 }
 
 function certificatePaths(
+  section: ConfigPath,
   { cert, key, ca }: TlsValues,
   absolute: (path: ConfigPath, text: string) => string,
-): NodeSettings['tls'] {
-  const at = (name: string, text: string): string => absolute(['tls', name], text);
+): CertificatePaths {
+  const at = (name: string, text: string): string => absolute([...section, name], text);
   return { cert: at('cert', cert), key: at('key', key), ca: ca === undefined ? null : at('ca', ca) };
 }
 

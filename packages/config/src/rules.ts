@@ -117,12 +117,15 @@ function listeners(values: ConfigValues): Finding[] {
       find(second.kind, formatAddress(second.address), `needs a listener of its own: this one already has ${kind}`);
     }
     const isSecure = kind === 'stomps' || kind === 'wss';
-    if (isSecure && values.tls === undefined) find(kind, formatAddress(first.address), 'needs a certificate: see tls');
+    const tls = listener.tls ?? values.tls;
+    if (isSecure && tls === undefined) find(kind, formatAddress(first.address), 'needs a certificate: see tls');
+    if (!isSecure && listener.tls !== undefined) find('tls', '', `is for stomps and wss only, not for ${kind}`);
     if (listener.clientCertificates !== 'none') {
       const { clientCertificates } = listener;
       if (!isSecure) find('clientCertificates', clientCertificates, `must be none: ${kind} has no TLS`);
-      else if (values.tls !== undefined && values.tls.ca === undefined) {
-        find('clientCertificates', clientCertificates, 'needs tls.ca, the authorities that sign them');
+      else if (tls !== undefined && tls.ca === undefined) {
+        const key = listener.tls === undefined ? 'tls.ca' : `listeners.${index}.tls.ca`;
+        find('clientCertificates', clientCertificates, `needs ${key}, the authorities that sign them`);
       }
     }
     if (listener.origins !== undefined && kind !== 'ws' && kind !== 'wss') {

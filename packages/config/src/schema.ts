@@ -263,6 +263,7 @@ export type LimitValues = ConfigValues['limits'];
 export const knownKeys: Readonly<Record<string, readonly string[]>> = {
   '': Object.keys(configSchema.shape),
   listeners: Object.keys(listener.shape),
+  'listeners.tls': Object.keys(tls.shape),
   admin: Object.keys(adminSection.shape),
   cluster: Object.keys(clusterSection.shape),
   'cluster.tls': Object.keys(clusterTlsSection.shape),

@@ -38,6 +38,7 @@ export function withoutSecrets(value: unknown): unknown {
 export function mayHoldSecret(path: ConfigPath): boolean {
   const keysAt = secretSections.get(path[0]);
   if (keysAt !== undefined && path.length < keysAt) return true;
+  if (path[0] === 'listeners' && path.at(-1) === 'tls') return true;
   return path.some((step) => secretKeys.has(String(step)) || secretFileKeys.has(String(step)));
 }
 

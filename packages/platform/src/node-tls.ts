@@ -29,7 +29,7 @@ export function toTlsError(error: Error, what: string): NetworkError {
  */
 export function explainDistrust(socket: TLSSocket, required: boolean = true): NetworkError | null {
   const { authorized, authorizationError } = socket;
-  const hasCertificate = Object.keys(socket.getPeerCertificate()).length > 0;
+  const hasCertificate = Object.keys(peerCertificateOf(socket)).length > 0;
   if (!hasCertificate && !required) return null;
   if (authorized && hasCertificate) return null;
   // Contrary to its type, this is only the error code.
@@ -65,20 +65,23 @@ function describeError(error: Error): string {
 
 /** Returns the names in a validated peer certificate: see `Connection.certifiedNames`. */
 export function certifiedNames(socket: TLSSocket): readonly string[] {
-  const certificate = socket.getPeerCertificate() as Partial<PeerCertificate>;
-  const common = certificate.subject?.CN;
-  const names = Array.isArray(common) ? (common as string[]) : common === undefined ? [] : [common];
-  return [...names.map((name) => `CN:${name}`), ...alternativeNames(certificate.subjectaltname)];
+  return namesIn(peerCertificateOf(socket));
 }
 
-/** Returns the names in a certificate. @throws Error when it is invalid */
+/** Empty if the peer has sent none. Contrary to its type, Node.js returns null once the socket is destroyed. */
+function peerCertificateOf(socket: TLSSocket): Partial<PeerCertificate> {
+  return (socket.getPeerCertificate() as PeerCertificate | null) ?? {};
+}
+
+/** Returns the names that a peer finds in this certificate. @throws Error when it is invalid */
 export function readCertificateNames(pem: Uint8Array): readonly string[] {
-  const certificate = new X509Certificate(pem);
-  const common = certificate.subject
-    .split('\n')
-    .filter((line) => line.startsWith('CN='))
-    .map((line) => `CN:${line.slice(3)}`);
-  return [...common, ...alternativeNames(certificate.subjectAltName)];
+  return namesIn(new X509Certificate(pem).toLegacyObject());
+}
+
+/** A certificate can have an empty subject, several common names, and no alternative names. */
+function namesIn({ subject, subjectaltname }: Partial<PeerCertificate>): readonly string[] {
+  const common = [subject?.CN ?? []].flat();
+  return [...common.map((name) => `CN:${name}`), ...alternativeNames(subjectaltname)];
 }
 
 /** Parses `DNS:a, URI:b`. Quoted names contain a comma, and cannot be names of nodes. */

@@ -1,7 +1,14 @@
 /** One running node with its data directory, log, certificates and logins, as a daemon or embedded. */
 export { createBroker } from './embedded/index.ts';
-export { findWrongDate, peerCertificateAlarms } from './instance/certificate-alarms.ts';
+export {
+  findMissingPeerRoot,
+  findMissingRoot,
+  findWrongDate,
+  missingRootRemedy,
+  peerCertificateAlarms,
+} from './instance/certificate-alarms.ts';
 export { readCertificates, requireIntact } from './instance/certificates.ts';
+export { tryPeerHandshake } from './instance/trial-handshake.ts';
 export { claimDataDirectory, ownerName, readDataOwner } from './instance/data-directory.ts';
 export type { DataOwner } from './instance/data-directory.ts';
 export { adviceFor, startFailure } from './instance/failures.ts';

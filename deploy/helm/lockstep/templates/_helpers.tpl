@@ -16,6 +16,11 @@ app.kubernetes.io/name: {{ .Release.Name }}
 {{ .Values.tls.secretName | default (printf "%s-tls" .Release.Name) }}
 {{- end }}
 
+{{/* Empty: none. After `helm upgrade --reuse-values`, the values of an earlier chart lack the whole section. */}}
+{{- define "lockstep.webSocketSecret" -}}
+{{ (.Values.webSocketTls).secretName | default "" }}
+{{- end }}
+
 {{- define "lockstep.podSecurity" -}}
 automountServiceAccountToken: false
 securityContext:
@@ -49,6 +54,11 @@ securityContext:
 {{- end }}
 {{- $stomp := dict (ternary "stomps" "stomp" $tls.enabled) "0.0.0.0:61613" }}
 {{- $ws := dict (ternary "wss" "ws" $tls.enabled) "0.0.0.0:61614" }}
+{{- if include "lockstep.webSocketSecret" . }}
+{{- $cert := printf "/etc/lockstep-websocket-tls/%s" (.Values.webSocketTls.certKey | default "tls.crt") }}
+{{- $key := printf "/etc/lockstep-websocket-tls/%s" (.Values.webSocketTls.keyKey | default "tls.key") }}
+{{- $ws = dict "wss" "0.0.0.0:61614" "tls" (dict "cert" $cert "key" $key) }}
+{{- end }}
 {{- with .Values.advertise.stomp }}{{ $_ := set $stomp "advertise" . }}{{ end }}
 {{- with .Values.advertise.ws }}{{ $_ := set $ws "advertise" . }}{{ end }}
 {{- $cluster := dict "listen" "0.0.0.0:61619" "members" $members }}

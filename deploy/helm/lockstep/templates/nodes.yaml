@@ -101,10 +101,16 @@ spec:
             {{- if .Values.tls.enabled }}
             - { name: tls, mountPath: /etc/lockstep-tls }
             {{- end }}
+            {{- if include "lockstep.webSocketSecret" . }}
+            - { name: websocket-tls, mountPath: /etc/lockstep-websocket-tls }
+            {{- end }}
       volumes:
         - { name: config, configMap: { name: {{ .Release.Name }} } }
         {{- if .Values.tls.enabled }}
         - { name: tls, secret: { secretName: {{ include "lockstep.tlsSecret" . }} } }
+        {{- end }}
+        {{- with include "lockstep.webSocketSecret" . }}
+        - { name: websocket-tls, secret: { secretName: {{ . }} } }
         {{- end }}
   volumeClaimTemplates:
     - metadata: { name: data }

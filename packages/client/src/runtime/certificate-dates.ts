@@ -22,9 +22,9 @@ export function nameCertificateDates(socket: Socket): void {
 /** Names the first certificate in the peer's chain that is not valid today, and its date; null: there is none. */
 export function describeWrongDate(socket: TLSSocket): string | null {
   const seen = new Set<Partial<DetailedPeerCertificate>>();
-  // A root certificate is its own issuer.
-  let certificate: Partial<DetailedPeerCertificate> | undefined = socket.getPeerCertificate(true);
-  for (; certificate !== undefined && !seen.has(certificate); certificate = certificate.issuerCertificate) {
+  // A destroyed socket has null. A root certificate is its own issuer.
+  let certificate: Partial<DetailedPeerCertificate> | null | undefined = socket.getPeerCertificate(true);
+  for (; certificate && !seen.has(certificate); certificate = certificate.issuerCertificate) {
     const what = seen.size === 0 ? 'its certificate' : 'the certificate of its authority';
     const [start, end] = [new Date(certificate.valid_from ?? ''), new Date(certificate.valid_to ?? '')];
     if (end.getTime() < Date.now()) return `${what} expired on ${end.toISOString().slice(0, 10)}`;

@@ -45,6 +45,8 @@ export interface ListenerLayers {
   /** Each connection starts with a PROXY protocol header, which contains the client's address. */
   readonly proxyProtocol: boolean;
   readonly isSecure: boolean;
+  /** The key of this listener in `ListenerState.ownTls`. */
+  readonly name?: string;
   readonly clientCertificates: 'none' | 'optional' | 'required';
   /** Null disables WebSocket. For `origins` and `anonymous`, see `allowedOrigins`. */
   readonly webSocket: {
@@ -58,8 +60,10 @@ export interface ListenerLayers {
 
 /** What changes for the listeners while the node runs. */
 export interface ListenerState {
-  /** Not null if a listener is secure. */
+  /** Not null if a secure listener has no certificate of its own. */
   readonly tls: ClientTls | null;
+  /** The listeners' own certificates, by their names. */
+  readonly ownTls?: ReadonlyMap<string, ClientTls>;
   readonly hasUsers: boolean;
 }
 
@@ -130,8 +134,13 @@ export class ClientNetwork {
   /** Applies to new handshakes. */
   update(state: ListenerState): void {
     this.#state = state;
-    if (state.tls !== null) for (const listener of this.#listeners) listener.renewTls(state.tls);
+    const tls = certificateOf(this.#options, state);
+    if (tls !== null) for (const listener of this.#listeners) listener.renewTls(tls);
   }
+}
+
+function certificateOf({ name = '' }: ListenerLayers, { tls, ownTls }: ListenerState): ClientTls | null {
+  return ownTls?.get(name) ?? tls;
 }
 
 class ClientListener {
@@ -149,7 +158,7 @@ class ClientListener {
     this.#options = options;
     this.#onConnection = onConnection;
     const { isSecure, webSocket, state } = options;
-    this.#tls = isSecure ? this.#createTlsServer(state().tls!) : null;
+    this.#tls = isSecure ? this.#createTlsServer(certificateOf(options, state())!) : null;
     this.#webSockets =
       webSocket === null
         ? null

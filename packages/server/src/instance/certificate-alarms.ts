@@ -61,7 +61,7 @@ export function findWrongUsage(file: CertificateFile): string | null {
 /** Members connect to each other, listeners are servers, and links are clients. */
 function usagesOf(section: string): readonly (keyof typeof usageIds)[] {
   if (section === 'cluster.tls') return ['serverAuth', 'clientAuth'];
-  return section === 'tls' ? ['serverAuth'] : ['clientAuth'];
+  return section.startsWith('links.') ? ['clientAuth'] : ['serverAuth'];
 }
 
 /** Returns alarms for certificates that expire soon, have expired or are damaged. */
@@ -123,9 +123,11 @@ function endOf({ pem, areAuthorities }: CertificateFile, notice: Notice = noNoti
   return areAuthorities ? Math.max(...ends) : Math.min(...ends);
 }
 
+/** OpenSSL reads a certificate with a malformed date, and returns an error text in place of that date. */
 function isCertificate(block: string): boolean {
   try {
-    return new X509Certificate(block).validTo !== '';
+    const { validFrom, validTo } = new X509Certificate(block);
+    return !Number.isNaN(Date.parse(validFrom)) && !Number.isNaN(Date.parse(validTo));
   } catch {
     return false;
   }
@@ -146,7 +148,12 @@ export function peerCertificateAlarms(files: readonly CertificateFile[]): readon
     const reason = `${wrongUsage}: members refuse new connections with this node`;
     return [{ ...alarm, reason, remedy: 'replace it with a certificate that has both serverAuth and clientAuth' }];
   }
-  if (isSignedBy(certificate.pem, authorities.pem)) return [];
+  const missingRoot = findMissingPeerRoot(files);
+  if (missingRoot !== null) {
+    const reason = `${missingRoot}: members with the same authorities refuse new connections with this node`;
+    return [{ ...alarm, reason, remedy: missingRootRemedy }];
+  }
+  if (findSigners(certificate.pem, authorities.pem).length > 0) return [];
   return [
     {
       ...alarm,
@@ -156,23 +163,60 @@ export function peerCertificateAlarms(files: readonly CertificateFile[]): readon
   ];
 }
 
+export const missingRootRemedy = 'add the certificates of all authorities up to the root to that file';
+
 /**
- * Whether one of the authorities has signed the first certificate of `chain`, directly or through the other
+ * TLS accepts a chain only if it ends at a root, which is an authority that has signed itself. Returns the problem of an
+ * intact file of authorities in which none of `signers` leads to a root; otherwise null.
+ */
+export function findMissingRoot(
+  { about, path, pem }: CertificateFile,
+  signers: readonly X509Certificate[] = parse(pem),
+): string | null {
+  // This form of PEM can declare any certificate to be the end of a chain.
+  if (Buffer.from(pem).includes('BEGIN TRUSTED CERTIFICATE')) return null;
+  const authorities = parse(pem);
+  const above = new Set(signers);
+  // The loop also visits the authorities that it adds.
+  for (const signed of above) {
+    if (signed.subject === signed.issuer) return null;
+    for (const issuer of authorities) if (hasSigned(issuer, signed)) above.add(issuer);
+  }
+  const highest = [...above].at(-1);
+  if (highest === undefined) return null;
+  return `\`${about}\` (${path}) has no root: it has ${formatName(highest.subject)}, but lacks ${formatName(highest.issuer)}, which has signed that certificate`;
+}
+
+/** `findMissingRoot` for the authority of this node's certificate in `cluster.tls`. */
+export function findMissingPeerRoot(files: readonly CertificateFile[]): string | null {
+  const certificate = files.find(({ about }) => about === 'cluster.tls');
+  const authorities = files.find(({ about }) => about === 'cluster.tls.ca');
+  if (certificate === undefined || authorities === undefined) return null;
+  return findMissingRoot(authorities, findSigners(certificate.pem, authorities.pem));
+}
+
+/** Depending on the version of Node.js, an empty name is '' or undefined. */
+function formatName(name: string | undefined): string {
+  return name === undefined || name === '' ? 'a certificate without a name' : `'${name.replaceAll('\n', ', ')}'`;
+}
+
+function hasSigned(issuer: X509Certificate, signed: X509Certificate): boolean {
+  return signed.checkIssued(issuer) && signed.verify(issuer.publicKey);
+}
+
+/**
+ * Returns the authorities that have signed the first certificate of `chain`, directly or through the other
  * certificates of `chain`. Ignores expiry. All certificates must be intact.
  */
-function isSignedBy(chain: Uint8Array, authorities: Uint8Array): boolean {
+function findSigners(chain: Uint8Array, authorities: Uint8Array): readonly X509Certificate[] {
   const [first, ...intermediates] = parse(chain);
   const trusted = parse(authorities);
-  let certificate = first;
-  // A chain cannot be longer than its file, so a loop in it ends.
-  for (let step = 0; certificate !== undefined && step <= intermediates.length; step += 1) {
-    const signed = certificate;
-    const hasSigned = (issuer: X509Certificate): boolean =>
-      signed.checkIssued(issuer) && signed.verify(issuer.publicKey);
-    if (trusted.some((authority) => authority.raw.equals(signed.raw) || hasSigned(authority))) return true;
-    certificate = intermediates.find(hasSigned);
-  }
-  return false;
+  const path = new Set([first!]);
+  // The loop also visits the certificates that it adds.
+  for (const signed of path) for (const issuer of intermediates) if (hasSigned(issuer, signed)) path.add(issuer);
+  return trusted.filter((authority) =>
+    [...path].some((signed) => authority.raw.equals(signed.raw) || hasSigned(authority, signed)),
+  );
 }
 
 function parse(pem: Uint8Array): readonly X509Certificate[] {

@@ -2,7 +2,6 @@ import { readFile } from 'node:fs/promises';
 
 import type { Clock, Timer } from '@lockstep/kernel';
 import type { AlarmCondition } from '@lockstep/node';
-import { CommandError } from '@lockstep/platform/program';
 
 import type { CertificateFile } from './certificate-alarms.ts';
 
@@ -82,13 +81,13 @@ export class CertificateWatch {
       await this.#renewed.renewCertificates(section, this.#clock.wallMs());
       return [];
     } catch (error) {
-      if (!(error instanceof CommandError)) throw error;
+      // The files in force still work, so even an unexpected error of OpenSSL or Node.js must not end the node.
       return [
         {
           code: 'reload-refused',
           severity: 'warning',
           about: section,
-          reason: `the files of \`${section}\` have changed, but the node keeps the earlier ones: ${error.message}`,
+          reason: `the files of \`${section}\` have changed, but the node keeps the earlier ones: ${(error as Error).message}`,
           remedy: 'correct the files; the node may not start again with them',
           afterMs: replacementMs,
         },

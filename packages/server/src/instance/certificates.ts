@@ -11,34 +11,52 @@ import { CommandError, exitCodes } from '@lockstep/platform/program';
 import { certifies } from '@lockstep/raft-log';
 
 import { parseKeysFile } from '../logins/keys-file.ts';
-import { findDamage, findWrongDate, findWrongUsage, peerCertificateAlarms } from './certificate-alarms.ts';
+import {
+  findDamage,
+  findMissingPeerRoot,
+  findWrongDate,
+  findWrongUsage,
+  peerCertificateAlarms,
+} from './certificate-alarms.ts';
 import type { CertificateFile } from './certificate-alarms.ts';
 import { tryPeerHandshake } from './trial-handshake.ts';
 
 /** All configured certificates and keys, from a single read. */
 export interface Certificates {
-  /** For the listeners and the admin port. */
+  /** For the admin port, and the listeners without a certificate of their own. */
   readonly listeners: ClientTls | null;
+  /** The listeners' own certificates, by `listenerSection`. */
+  readonly ofListeners: ReadonlyMap<string, ClientTls>;
   /** For connections between the members. */
   readonly peers: MutualTls | null;
   readonly links: LinkTrust;
   readonly files: readonly CertificateFile[];
 }
 
+/** The section of the configuration with the own certificate of the listener at this index. */
+export function listenerSection(index: number): string {
+  return `listeners.${index}.tls`;
+}
+
 /** @throws CommandError with exit code 2. */
 export function readCertificates(
-  settings: Pick<NodeSettings, 'tls' | 'clusterTls' | 'broker' | 'node' | 'links' | 'loginFiles'>,
+  settings: Pick<NodeSettings, 'tls' | 'listeners' | 'clusterTls' | 'broker' | 'node' | 'links' | 'loginFiles'>,
 ): Certificates {
   const { tls, clusterTls } = settings;
   const [listeners, peers] = [tls === null ? null : readPem('tls', tls), readClusterTls(settings)];
   const links = readLinkTrust(settings.links);
+  const own = settings.listeners.flatMap(({ tls: paths }, index) => {
+    const section = listenerSection(index);
+    return paths === undefined ? [] : [{ section, paths, pem: readPem(section, paths) }];
+  });
   const files = [
     ...filesOf('tls', tls, listeners),
+    ...own.flatMap(({ section, paths, pem }) => filesOf(section, paths, pem)),
     ...filesOf('cluster.tls', clusterTls, peers),
     ...settings.links.flatMap((link, i) => filesOf(`links.${i}.tls`, link.tls, links.get(link.name) ?? null)),
     ...settings.loginFiles.flatMap(readLoginFile),
   ];
-  return { listeners, peers, links, files };
+  return { listeners, ofListeners: new Map(own.map(({ section, pem }) => [section, pem])), peers, links, files };
 }
 
 /** Checks a file that `ldap` or `oidc` names, and returns it if it has certificates. @throws CommandError with exit code 2 */
@@ -107,9 +125,10 @@ export async function requireConnectable(
     const isNew = inForce.some((old) => old.about === file.about && findWrongUsage(old) === null);
     if (wrongUsage !== null && isNew) throw new CommandError(exitCodes.usage, wrongUsage);
   }
+  const missingRoot = findMissingPeerRoot(files);
   // An operator can reload one half of a change of authorities. That raises an alarm.
-  if (peerCertificateAlarms(files).length > 0) return;
-  const objection = await tryPeerHandshake(files);
+  if (missingRoot === null && peerCertificateAlarms(files).length > 0) return;
+  const objection = missingRoot ?? (await tryPeerHandshake(files));
   if (objection === null || (await tryPeerHandshake(inForce)) !== null) return;
   throw new CommandError(exitCodes.usage, `cluster.tls: members could not connect with these files: ${objection}`);
 }

@@ -11,12 +11,14 @@ import {
   NodeNetwork,
   usableCores,
 } from '@lockstep/platform';
-import type { ClientSockets, ClientTls, ListenerLayers, ListenerState } from '@lockstep/platform';
+import type { ClientSockets, ListenerLayers, ListenerState } from '@lockstep/platform';
 import { NodeSecurity, ScryptHasher } from '@lockstep/security';
 import type { LoginServices } from '@lockstep/security';
 
 import { LdapDirectory } from '../logins/ldap-directory.ts';
 import { TokenIssuer } from '../logins/token-issuer.ts';
+import { listenerSection } from './certificates.ts';
+import type { Certificates } from './certificates.ts';
 
 /** Room in a WebSocket message for frames that arrive together with a STOMP frame of the maximum size. */
 const MORE_MESSAGE_BYTES = 64 * 1024;
@@ -30,27 +32,29 @@ export class ClientTransports {
   readonly #networks: ClientNetwork[] = [];
   #state: ListenerState;
 
-  /** `tls` is not null if a listener needs it. */
   constructor(
     settings: NodeSettings,
-    tls: ClientTls | null,
+    certificates: Pick<Certificates, 'listeners' | 'ofListeners'>,
     sockets: Required<ClientSockets>,
     log: Logger,
     clock: Clock,
   ) {
     this.security = new NodeSecurity(settings.security, new ScryptHasher(), clock, loginServices(log, clock));
-    this.#state = { tls, hasUsers: this.security.hasUsers };
-    this.security.onChange(() => this.#update(this.#state.tls));
+    this.#state = { tls: certificates.listeners, ownTls: certificates.ofListeners, hasUsers: this.security.hasUsers };
+    this.security.onChange(() => {
+      const { hasUsers } = this.security;
+      if (hasUsers !== this.#state.hasUsers) this.#update({ hasUsers });
+    });
     const { clientThreads, keepAliveMs } = settings;
     const count = countClientThreads(clientThreads, usableCores, settings.limits.processBytes);
     const common = { keepAliveMs, slots: sockets.slots, state: this.#state, clock, log };
     this.threads = count === 0 ? null : new ClientThreads({ count, canSharePorts: canSharePorts(), ...common });
     // At low rates, plain TCP would cost more in a thread than it saves, so it moves only on request.
     const isMoved = ({ kind }: ListenerSettings): boolean => clientThreads !== 'auto' || kind !== 'stomp';
-    this.listeners = settings.listeners.map((listener) => {
+    this.listeners = settings.listeners.map((listener, index) => {
       const { kind, listen, advertise, anonymous } = listener;
       const transport = this.#createTransport(
-        layersOf(listener, settings),
+        { ...layersOf(listener, settings), name: listenerSection(index) },
         isMoved(listener) ? this.threads : null,
         sockets,
         (remote, why) => {
@@ -62,15 +66,13 @@ export class ClientTransports {
     });
   }
 
-  /** Applies to new connections. */
-  renewTls(tls: ClientTls): void {
-    this.#update(tls);
+  /** Replaces the node's certificate, or the listeners' own ones, for new connections. */
+  renewTls(renewed: Partial<Pick<ListenerState, 'tls' | 'ownTls'>>): void {
+    this.#update(renewed);
   }
 
-  #update(tls: ClientTls | null): void {
-    const { hasUsers } = this.security;
-    if (tls === this.#state.tls && hasUsers === this.#state.hasUsers) return;
-    this.#state = { tls, hasUsers };
+  #update(change: Partial<ListenerState>): void {
+    this.#state = { ...this.#state, ...change };
     this.threads?.update(this.#state);
     for (const network of this.#networks) network.update(this.#state);
   }

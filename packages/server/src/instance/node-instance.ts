@@ -44,6 +44,7 @@ import type { AdminPortOptions } from './open-admin.ts';
 import { lookupAlarms, processAlarms } from './process-alarms.ts';
 import { Reloader } from './reload.ts';
 import type { ReloadOptions } from './reload.ts';
+import { unlistedMemberAlarms } from './unlisted-members.ts';
 import { followPermissions } from './witness-permissions.ts';
 
 /** Long enough for a greeting from a site that has taken over, with TLS on a line of 200 ms for a round trip. */
@@ -86,7 +87,8 @@ export class NodeInstance {
     this.#resources = resources;
     this.#clock = clock;
     this.logs = logs;
-    this.reloader = new Reloader(resources.certificates.files, resources.certificates.links);
+    const { files, links, ofListeners } = resources.certificates;
+    this.reloader = new Reloader(files, links, ofListeners);
     this.#certificateWatch = new CertificateWatch(clock, this.reloader);
   }
 
@@ -159,7 +161,7 @@ export class NodeInstance {
     const stored = await this.#readStoredSettings();
     const atStart = withStored(settings, stored);
     const exchangeNames = exchangesByHost(atStart.exchanges);
-    const clientTransports = new ClientTransports(atStart, certificates.listeners, sockets, log, clock);
+    const clientTransports = new ClientTransports(atStart, certificates, sockets, log, clock);
     this.#clientTransports = clientTransports;
     const { security } = clientTransports;
     security.follow(() => progressOf(this.#node, stored !== null, settings.cluster.witness === true));
@@ -238,6 +240,10 @@ export class NodeInstance {
       ...(threads?.alarms() ?? []),
       () => security.external.findAlarms(),
       () => this.#certificateWatch.alarms,
+      () => {
+        const { cluster } = this.reloader.local ?? this.settings;
+        return this.#node === null ? [] : unlistedMemberAlarms(cluster, this.#node.logStatus());
+      },
     ];
   }
 

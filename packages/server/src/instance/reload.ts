@@ -9,7 +9,7 @@ import {
   missingSecret,
   readSecret,
 } from '@lockstep/config';
-import type { NodeSettings, SettingsDocument } from '@lockstep/config';
+import type { ListenerSettings, NodeSettings, SettingsDocument } from '@lockstep/config';
 import type { SettingsRevision } from '@lockstep/core';
 import { exchangesByHost, formatAddress, isLoopback } from '@lockstep/kernel';
 import type { Address } from '@lockstep/kernel';
@@ -32,6 +32,7 @@ import type { CertificateFile } from './certificate-alarms.ts';
 import { sectionOf } from './certificate-watch.ts';
 import {
   filesOf,
+  listenerSection,
   readCertificates,
   readClusterTls,
   readLinkTrust,
@@ -42,6 +43,7 @@ import {
   requireIntact,
   requireUsable,
 } from './certificates.ts';
+import type { Certificates } from './certificates.ts';
 import type { AuditFile } from './logs.ts';
 
 export interface ReloadOptions {
@@ -85,11 +87,19 @@ export class Reloader implements SettingsFollower {
   #exchangeNames: ReturnType<typeof exchangesByHost> | null = null;
   #certificates: readonly CertificateFile[];
   #trust: LinkTrust;
+  /** The listeners of the start, with the paths of their own certificates from the last reload; null: there was none. */
+  #listeners: readonly ListenerSettings[] | null = null;
+  #ownTls: ReadonlyMap<string, ClientTls>;
   #refusal: string | null = null;
   #gaps: readonly string[] = [];
 
-  /** `certificates`, `trust`: those read at the start. */
-  constructor(certificates: readonly CertificateFile[], trust: LinkTrust = new Map()) {
+  /** The arguments are the `files`, `links` and `ofListeners` of the `Certificates` that the start has read. */
+  constructor(
+    certificates: readonly CertificateFile[],
+    trust: LinkTrust = new Map(),
+    ownTls: ReadonlyMap<string, ClientTls> = new Map(),
+  ) {
+    this.#ownTls = ownTls;
     this.#certificates = certificates;
     this.#trust = trust;
   }
@@ -172,6 +182,12 @@ export class Reloader implements SettingsFollower {
       const pem = readPem(section, tls!);
       return [filesOf(section, tls, pem), () => renewListeners(options, pem)];
     }
+    const listeners = this.#listeners ?? options.settings.listeners;
+    const own = listeners.find((_, index) => section === listenerSection(index))?.tls;
+    if (own !== undefined) {
+      const pem = readPem(section, own);
+      return [filesOf(section, own, pem), () => this.#renewOwnTls(new Map(this.#ownTls).set(section, pem))];
+    }
     if (section === 'cluster.tls') {
       const pem = readClusterTls({ ...options.settings, clusterTls })!;
       return [filesOf(section, clusterTls, pem), () => options.peers.renewTls(pem)];
@@ -183,6 +199,12 @@ export class Reloader implements SettingsFollower {
     const trust = readTrust(section, link);
     const use = (): void => options.links.renew((this.#trust = new Map(this.#trust).set(link.name, trust)));
     return [filesOf(section, link.tls, trust), use];
+  }
+
+  #renewOwnTls(ownTls: ReadonlyMap<string, ClientTls>): void {
+    if (ownTls.size === 0 && this.#ownTls.size === 0) return;
+    this.#ownTls = ownTls;
+    this.#options!.clientTransports.renewTls({ ownTls });
   }
 
   /** A revision is committed, so the node takes as much of it as it can. */
@@ -292,6 +314,19 @@ export class Reloader implements SettingsFollower {
       });
   }
 
+  /** The files in force still work, so even an unexpected error only refuses the reload. @throws CommandError */
+  async #readOwnCertificates(settings: NodeSettings): Promise<Certificates> {
+    try {
+      const certificates = readCertificates({ ...settings, links: [], loginFiles: [] });
+      requireIntact(certificates);
+      await requireConnectable(certificates.files, this.#certificates);
+      return certificates;
+    } catch (error) {
+      if (error instanceof CommandError) throw error;
+      throw new CommandError(exitCodes.usage, `the certificates cannot be used: ${(error as Error).message}`);
+    }
+  }
+
   async #reload(options: ReloadOptions): Promise<ReloadOutcome> {
     const { settings, read, clientTransports, peers, log, auditFile } = options;
     // Also if the configuration is invalid, because log rotation may have moved the old file.
@@ -300,10 +335,9 @@ export class Reloader implements SettingsFollower {
     try {
       const local = await read();
       const { broker, node } = settings;
+      const running = withFreshCertificates(this.#listeners ?? settings.listeners, local.listeners);
       // The node's own files come first, so that no revision of the settings can arrive between the later steps.
-      const certificates = readCertificates({ ...local, broker, node, links: [], loginFiles: [] });
-      requireIntact(certificates);
-      await requireConnectable(certificates.files, this.#certificates);
+      const certificates = await this.#readOwnCertificates({ ...local, broker, node, listeners: running });
       fresh = this.#combine(local);
       if (fresh.unprotected.length === 0) requireLogins(settings, fresh);
       else if ((this.#settings ?? settings).unprotected.length === 0)
@@ -314,6 +348,8 @@ export class Reloader implements SettingsFollower {
       log.setLevel(fresh.log.level);
       const { listeners, peers: ofPeers } = certificates;
       if (listeners !== null) renewListeners(options, listeners);
+      this.#listeners = running;
+      this.#renewOwnTls(certificates.ofListeners);
       if (ofPeers !== null) peers.renewTls(ofPeers);
       [this.#local, this.#certificates] = [local, certificates.files];
       warnIfOpened(log, (this.#settings ?? settings).security, fresh.security);
@@ -330,8 +366,25 @@ export class Reloader implements SettingsFollower {
 }
 
 function renewListeners({ clientTransports, https }: ReloadOptions, tls: ClientTls): void {
-  clientTransports.renewTls(tls);
+  clientTransports.renewTls({ tls });
   https?.replaceCertificate(tls);
+}
+
+/**
+ * The listeners change only at a start, but their certificates change with a reload. The file may have another order by
+ * then, so a running listener takes the certificate of the entry with its kind and address. Without one, it keeps its own.
+ */
+function withFreshCertificates(
+  running: readonly ListenerSettings[],
+  fresh: readonly ListenerSettings[],
+): readonly ListenerSettings[] {
+  const keyOf = ({ kind, listen }: ListenerSettings): string => `${kind} ${formatAddress(listen)}`;
+  const unmatched = [...fresh];
+  return running.map((listener) => {
+    // Several entries can have port 0, so each is used once.
+    const at = unmatched.findIndex((entry) => keyOf(entry) === keyOf(listener));
+    return at === -1 ? listener : unmatched.splice(at, 1)[0]!;
+  });
 }
 
 function warnIfOpened(log: ProgramLog, before: SecuritySettings, after: SecuritySettings): void {
@@ -377,7 +430,7 @@ const restartKeys: Readonly<Record<string, (settings: NodeSettings) => unknown>>
   broker: ({ broker }) => broker,
   node: ({ node }) => node,
   data: ({ data }) => data,
-  listeners: ({ listeners }) => listeners,
+  listeners: ({ listeners }) => listeners.map(({ tls: _reloaded, ...listener }) => listener),
   admin: ({ admin }) => admin,
   'admin.anonymous': ({ adminIsOpen }) => adminIsOpen,
   'admin.operatorsOnly': ({ adminIsForOperators }) => adminIsForOperators,

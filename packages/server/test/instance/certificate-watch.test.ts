@@ -39,7 +39,7 @@ t.test('changed certificates are used when they are whole, each section by itsel
   };
   reloader.begin({
     settings,
-    clientTransports: { renewTls: use('clients') },
+    clientTransports: { renewTls: ({ tls }: { tls: { cert: Buffer } }) => use('clients')(tls) },
     https: { replaceCertificate: use('admin') },
     peers: { renewTls: use('peers') },
     links: { renew },
@@ -95,7 +95,7 @@ t.test('changed certificates are used when they are whole, each section by itsel
   await isRefused({ 'tls.crt': client.cert, 'tls.key': client.key }, /lacks the extended key usage serverAuth/);
   await isRefused(
     { 'peer.crt': rootless.cert, 'peer.key': rootless.key, 'peer.ca': rootless.ca },
-    /members could not connect/,
+    /has no root: it has 'CN=between', but lacks 'CN=next'/,
   );
   await isRefused({ 'peer.key': old.key }, /is not the private key of/);
   rmSync(join(directory, 'peer.ca'));
@@ -103,4 +103,7 @@ t.test('changed certificates are used when they are whole, each section by itsel
   write({ 'tls.crt': server.cert, 'tls.key': server.key });
   t.same(await read(), ['clients false', 'admin false'], 'a listener is only a server');
   t.same(watch.alarms, []);
+
+  reloader.renewCertificates = () => Promise.reject(new TypeError('a field is missing'));
+  await isRefused({ 'tls.crt': old.cert }, /keeps the earlier ones: a field is missing/);
 });

@@ -45,4 +45,7 @@ t.test('an alarm reports that the own authorities have not signed the certificat
   const belowText = Buffer.from(below).toString();
   t.same(codesWith([belowText, intermediate.cert], [theirs.cert]), [], 'through an intermediate certificate');
   t.same(codesWith([belowText], [theirs.cert]), ['certificate-untrusted'], 'the intermediate certificate is missing');
+  t.same(codesWith([belowText], [intermediate.cert, theirs.cert]), [], 'the authorities have the whole chain');
+  t.same(codesWith([belowText], [intermediate.cert]), ['certificate-untrusted'], 'the root is missing');
+  t.same(codesWith([belowText], [intermediate.cert, ours.cert]), ['certificate-untrusted'], 'another root');
 });
