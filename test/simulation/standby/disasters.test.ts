@@ -161,7 +161,7 @@ for (const isFetched of [true, false])
     const { sites } = drill;
     const [a, d, e, f] = sites.all as [SiteNode, SiteNode, SiteNode, SiteNode];
     for (const { id } of [d, e]) sites.world.wires.cut('a', id);
-    // The leader fetches no change of the members.
+    // The leader of a takeover fetches a donor's entries only up to the next change of the members.
     if (!isFetched) await sites.settle('a change', a.node!.log.members.change({ addresses: { e: 'e:61619' } }));
     const bodies = [...numbered('m', 10), 'x'.repeat(700_000)];
     await drill.say(...sends('/queue/q', bodies));

@@ -49,7 +49,7 @@ export class SiteClients {
   readonly #process: SimProcess;
   readonly #host: string;
   readonly #channels: readonly Channel[];
-  /** Without them, the producer sends nothing again. */
+  /** Without duplicate ids, the producer sends nothing again. */
   readonly #hasDuplicateIds: boolean;
   readonly #transactionChance: number;
   /** Messages and transactions without a RECEIPT, by the number of their first message. */

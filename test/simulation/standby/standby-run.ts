@@ -81,7 +81,7 @@ export class StandbyRun {
     });
   }
 
-  /** Sends a burst without receipts. A master that is cut off next then has the longest log, but not the latest. */
+  /** Sends a burst without receipts. If the master is cut off next, it has the longest log, but an outdated term. */
   async #flood({ id }: SiteNode): Promise<void> {
     const { sites } = this;
     let isOpen = false;

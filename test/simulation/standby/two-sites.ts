@@ -78,7 +78,7 @@ export class TwoSites {
   readonly #options: SitesOptions;
   readonly #scenario: Scenario;
   #failure: Error | null = null;
-  /** That of the program, once the first site has been founded without this delay. */
+  /** The program's wait before a founding. It applies once the first site has been founded, which needs no wait. */
   #foundingWaitMs = 0;
 
   constructor(options: SitesOptions) {
@@ -149,7 +149,7 @@ export class TwoSites {
       this.world.simulation.schedule(0, 'exit', null, () => {
         if (one.process !== process) return;
         this.kill(one);
-        // As its advice says.
+        // The error advises another start.
         if (isOutdated) this.start(one);
       });
     };

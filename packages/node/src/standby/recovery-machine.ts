@@ -14,7 +14,7 @@ export interface RecoveryLosses extends LogLosses {
   readonly mayBeCopy?: boolean;
 }
 
-/** For `recover`. */
+/** What `restore`, `recover` and `import` assume: the end of the log is lost, and the data may be a copy. */
 export const lossesOfCopy: RecoveryLosses = { isEndLost: true, records: new Set(), mayBeCopy: true };
 
 /**

@@ -12,8 +12,9 @@ export interface SiteRolePorts {
 }
 
 /**
- * Keeps a standby member from attaching to the master, which would wait for it to confirm topic messages. A voter that
- * becomes one stays attached until its clients have left, so that their messages return to the queues at once.
+ * The master waits for all attached nodes to confirm a topic message, so a standby member must not attach to it. In a
+ * planned switch, a voter becomes a standby member while it has clients. It stays attached until it has ended their
+ * sessions, so that their unacknowledged messages return to the queues at once.
  */
 export class SiteRole {
   readonly #ports: SiteRolePorts;
@@ -31,7 +32,7 @@ export class SiteRole {
     return this.#state === 'leaving';
   }
 
-  /** The time since this node was a standby member, which misses no master. */
+  /** The time since this node ceased to be a standby member. Its wait for a master counts only from then. */
   get promotedMs(): number {
     return Math.round(this.#ports.monotonicMs() - this.#promotedAtMs);
   }

@@ -9,7 +9,7 @@ const downMs = 5000;
 /** All members have usually heard of a takeover after this time. */
 const takeoverMs = 10_000;
 
-/** Former nodes that are started with their data can elect a master before they are told to give way. */
+/** The nodes must return empty: with their data, they could elect a master before they are told to set it aside. */
 const returnEmpty =
   'bring their messages over with `lockstep restore DATA... --admin URL`, move their data directories away, and start them with empty ones; use `lockstep members add` for those that do not join by themselves';
 
@@ -63,7 +63,7 @@ function secondBroker({ by, cause }: NonNullable<SiteStatus['rival']>, isStandby
   return { code: 'two-takeovers', severity: 'critical', about: null, reason, remedy, afterMs };
 }
 
-/** The alarm of a restored node that does not serve. Those about members would advise another restore. */
+/** The alarm of a restored node that does not serve. It replaces `no-majority`, which would advise another restore. */
 export function gateAlarms(
   node: NodeId,
   { closedBy }: NonNullable<ReplicatedLogStatus['gate']>,

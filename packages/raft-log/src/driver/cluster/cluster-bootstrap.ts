@@ -103,7 +103,7 @@ export class ClusterBootstrap {
     return this.rejoin === null ? first : null;
   }
 
-  /** This node founds no cluster because of that one. */
+  /** `node` has data and counts this empty node as a member, so this node founds no cluster. */
   hold(node: NodeId, endsWithSilence: boolean): void {
     this.#heldUntilMs.set(node, endsWithSilence ? this.#context.clock.monotonicMs() + holdMs : Infinity);
   }
@@ -118,7 +118,7 @@ export class ClusterBootstrap {
     if (this.rejoin !== null) return;
     this.rejoin = rejoin;
     this.#loggedAtMs = Number.NEGATIVE_INFINITY;
-    // Not within the handshake.
+    // The caller is in the middle of a handshake, during which the peers must not change.
     clock.atTurnEnd(() => void (this.state === 'founded' || members.rejoin(rejoin)));
     writeStandbyFile(options.disk, 'rejoin', this.rejoin).catch(this.#context.fail);
   }

@@ -13,8 +13,10 @@ interface GreeterParts {
 }
 
 /**
- * Dials nodes that are no peers: those that this node's takeover has left behind, or those that have not joined it since
- * its restore. A firewall may let only one side connect, and a rival does not dial this node.
+ * After a takeover or a restore, this node's former members are no peers, so the transport does not dial them. They may
+ * not dial this node either: a firewall may block that direction, or they may have become a broker of their own. This
+ * class therefore dials them. The nodes that a takeover has left behind learn of it in this way, and a restored node
+ * finds out whether a node that it awaits serves as a second broker.
  */
 export class Greeter {
   readonly #context: DriverContext;

@@ -21,7 +21,7 @@ export function judgeMeeting(own: OwnSide, meeting: Meeting): MeetingVerdict {
   const effects = meeting.type === 'inquiry' ? judgeInquiry(own, meeting.hello) : judgeHello(own, meeting);
   const refusal = findRefusal(own, meeting);
   const hasRival = effects.some((effect) => effect.type === 'noteRival' && effect.rival !== null);
-  // The rival may never dial this node, and must raise the alarm too.
+  // Without this node's proof the rival would not read its hello, and it may never dial this node. Both must raise the alarm.
   const sendsProof = hasRival && serves(own.local) && serves(meeting.hello);
   return { refusal: refusal !== null && sendsProof ? { ...refusal, sendsProof } : refusal, effects };
 }
@@ -44,7 +44,10 @@ function isGated({ condition }: LocalIdentity): boolean {
   return condition?.restore === 'waiting' || condition?.restore === 'closed';
 }
 
-/** An empty node of version 0.6 or earlier takes the id of the cluster from any member that accepts it. */
+/**
+ * Whether this restored node will add the other one. That node is usually empty. With version 0.6 or earlier, it may
+ * already have this cluster's id, which it takes from any member that accepts it.
+ */
 function isAwaited({ awaited, local }: OwnSide, hello: PeerHello): boolean {
   return awaited.includes(hello.node) && !areOfTwoClusters(local, hello);
 }
@@ -106,13 +109,14 @@ function refuseNonPeer(own: OwnSide, hello: PeerHello): HelloRefusal {
 function provesRemoval(own: OwnSide, { hello, history }: RefusalMeeting): boolean {
   if (!areOfOneCluster(own.local, hello)) return false;
   if (hello.condition === undefined || history === null) {
-    // A removed node of version 0.6 or earlier refuses everybody in this way.
+    // A node of version 0.6 or earlier also sends this refusal when it was removed itself, so one refusal proves nothing.
     const refusers = [...own.refusers, hello.node];
     return own.configuration !== null && !new Majorities(own.configuration).agree((id) => !refusers.includes(id));
   }
   if (own.hasCaughtUp && hasCommittedOwnConfiguration(history, own)) return true;
   if (hello.condition.role !== 'leader') return false;
-  // A leader has all additions up to its term. Terms of contradicting histories can't be compared (ADR 0025).
+  // A leader in this node's term or a later one would have its addition. If the histories contradict each other, their
+  // terms can't be compared, and the side with the leader goes on (ADR 0025).
   return history.last.term >= own.term || findDivergence(own.history, history) !== null;
 }
 
@@ -130,7 +134,7 @@ function judgeHello(own: OwnSide, meeting: HelloMeeting): readonly MeetingEffect
   if (local.state !== 'founded') return [...effects, ...judgeAsEmptyNode(meeting)];
   if (isGated(local)) return effects;
   if (areOfOneCluster(local, hello)) effects.push({ type: 'beginTrial' });
-  // A node that only answers may be waiting for the broker of which this one is a rehearsal.
+  // Only a caller is added. This node may be a rehearsal, and a node that merely answers may be waiting for the real broker.
   if (meeting.type === 'call' && isAwaited(own, hello)) effects.push({ type: 'add', witness: hello.witness });
   return [...effects, ...judgeClusters(own, meeting)];
 }
@@ -158,7 +162,8 @@ function judgeAsEmptyNode({ type, hello, isPeer }: HelloMeeting): readonly Meeti
     return [{ type: 'awaitAddition', rejoin: { formerClusterId: formers.at(-1)!.clusterId, addresses } }];
   }
   if (kind !== 'raft' || (type === 'answer' && isPeer)) return [];
-  // A broker that serves may only be cut off, and a standby member is silent while it takes over.
+  // Silence usually shows that the other node has stopped. But a node with a leader may merely be cut off, and a standby
+  // member is silent while it takes over.
   return [{ type: 'holdFounding', endsWithSilence: condition?.role === 'leaderless' && !condition.isStandby }];
 }
 
@@ -169,7 +174,7 @@ function judgeClusters(own: OwnSide, { type, hello }: HelloMeeting): readonly Me
   if (type === 'answer' && mustGiveWay(own, hello)) return [{ type: 'tellToGiveWay', clusterId: hello.clusterId! }];
   const rival: Rival | null =
     kept === null ? findRival(own, hello) : { by: hello.node, cause: 'removed', position: kept };
-  // A caller of another cluster may be a rehearsal with the id of a standby member.
+  // A caller of another cluster may be a rehearsal with a standby member's id. It says nothing about the real member's takeover.
   if (type === 'call' && areOfTwoClusters(own.local, hello)) return [{ type: 'noteRival', rival }];
   return [{ type: 'noteRival', rival }, { type: 'noteNoTakeover' }];
 }
@@ -186,7 +191,7 @@ function judgeTakeover(
 
 /** This cluster has gone on after the takeover's position, and has removed the member that has taken over. */
 function isFromRemovedMember(own: OwnSide, { node, kind, takeover }: PeerHello, kept: number): boolean {
-  // If the notice does not name that member: it alone greets nodes that are not its peers.
+  // Versions before 0.5 do not name that member in the notice. But only it sends greetings, which are not of the kind `raft`.
   const leader = takeover!.leader?.id ?? (kind === 'raft' ? null : node);
   if (leader === null || takeover!.formers.at(-1)!.clusterId !== own.local.clusterId) return false;
   return own.configurationIndex > kept && !own.members.includes(leader);
@@ -198,7 +203,7 @@ function mustGiveWay(own: OwnSide, hello: PeerHello): boolean {
   if (!own.members.includes(hello.node) || !areOfTwoClusters(local, hello)) return false;
   if (hello.condition?.restore === 'closed') return local.condition?.restore === 'open';
   if (keptPosition(identity.takeover, hello.clusterId) !== null) return true;
-  // The site was founded anew before this node took over from it.
+  // The first site had lost its disks, and its empty nodes had founded a new cluster, when this node took over.
   if (hello.takeover === undefined && isLeftBehind(own, hello)) return true;
   return own.formerClusters.includes(hello.clusterId!);
 }
@@ -207,7 +212,7 @@ function isLeftBehind({ identity: { leftBehind } }: OwnSide, { node }: PeerHello
   return leftBehind !== undefined && node in leftBehind.addresses;
 }
 
-/** For a hello whose notice, if any, has not replaced this node's cluster. */
+/** Returns the second broker that the hello reveals; null: none. The hello must report no takeover of this node's cluster. */
 function findRival(own: OwnSide, hello: PeerHello): Rival | null {
   const { node: by, kind, clusterId, takeover } = hello;
   const ownTakeover = own.identity.takeover;
@@ -230,9 +235,11 @@ function judgeInquiry({ local, formerClusters }: OwnSide, hello: PeerHello): rea
     return mayServe ? [{ type: 'noteRival', rival: { by: hello.node, cause: 'founded', position: 0 } }] : [];
   }
   const restore = hello.condition?.restore;
-  // The node with the higher id may have found this node's port shut a moment ago, and be about to serve.
+  // Of two waiting nodes, the lower id wins. It still waits for the other one's decision: if b has found the port of a shut
+  // a moment ago, b is about to serve.
   if (restore === 'waiting') return [{ type: hello.node > local.node ? 'askAgain' : 'stayClosed' }];
-  // The lost cluster may stem from an earlier restore. Any other one without a leader may just be electing one.
+  // A node of the lost cluster is `open` too if that cluster stems from an earlier restore. Without a leader, it is no rival.
+  // A leaderless node of any other restored cluster is one, because it may be in an election.
   const isLost = formerClusters.includes(hello.clusterId!) && !serves(hello);
   return restore === 'open' && !isLost ? [{ type: 'stayClosed' }] : [];
 }

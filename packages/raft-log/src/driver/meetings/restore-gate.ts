@@ -48,7 +48,7 @@ export class RestoreGate {
     this.#timer?.cancel();
   }
 
-  /** That node serves instead of this one, or comes first. */
+  /** `winner` is another restored node that may serve, or that also waits and has a lower id. */
   stayClosed(winner: NodeId): void {
     this.#winner ??= winner;
   }
@@ -85,7 +85,7 @@ export class RestoreGate {
     if (context.raft !== null) context.requestTurn();
   }
 
-  /** This lasts beyond a restart, because a lost broker is as silent as one that restarts. */
+  /** The node stays closed after a restart. If the winner did not answer then, it might merely be restarting too. */
   #close(closedBy: NodeId): Promise<void> {
     return this.#context.storage.changeIdentity((identity) => ({ ...identity, restore: 'closed', closedBy }));
   }

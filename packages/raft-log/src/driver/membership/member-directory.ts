@@ -60,7 +60,7 @@ const partingMs = 5000;
 
 /** How long to try one address of a member before its other one. */
 const tryOthersMs = 500;
-/** How long a node waits for a leader, or for a member's hint, before it puts a listed node on trial. */
+/** How long a node must have been without a leader before it puts a node on trial (`beginTrial`). */
 const trialAfterMs = 5000;
 
 /**
@@ -230,8 +230,9 @@ export class MemberDirectory {
   }
 
   /**
-   * Handles a connection from a node of this cluster. If the operator lists it and the configuration lacks it, it was
-   * removed, or added while this node was down. No other member may be left to say which, so its announcement is heard.
+   * Handles a connection from a node of this cluster that `cluster.members` lists, but that this node's configuration
+   * lacks. Either that node was removed, or it was added while this node was down. The other members may be gone, and
+   * cannot say which. So the node becomes a peer *on trial*: only its announcement is read, and `endTrial` decides.
    */
   beginTrial(id: NodeId): void {
     const isUnknown = this.#configured.has(id) && !this.#known.peers.has(id) && !this.#trials.has(id);
@@ -245,7 +246,10 @@ export class MemberDirectory {
     return this.#trials.get(id) === true;
   }
 
-  /** `later`: the node's configuration, if it has committed this node's. It stays a peer if it is a member there. */
+  /**
+   * `later`: the configuration of the node on trial, if that node has committed this node's configuration; otherwise null.
+   * The node stays a peer if `later` contains both nodes.
+   */
   endTrial(id: NodeId, later: Configuration | null): void {
     this.#trials.set(id, false);
     if (later !== null && membersOf(later).includes(id)) this.hint(later, id, 0);
@@ -275,7 +279,10 @@ export class MemberDirectory {
     this.#judgeRemoval(raft);
   }
 
-  /** A member that was down announces nodes that have been removed since. Without a leader, any hint may be needed. */
+  /**
+   * A member that was down announces nodes that have been removed since. Their hints are dropped when this node has a later
+   * committed configuration without them. Without a leader, all hints stay: the next leader may be among them.
+   */
   #dropOutdatedHints({ leader, configuration, configurationCommitted }: RaftStatus): void {
     if (leader === null || !configurationCommitted) return;
     for (const [id, { committedIndex }] of this.#hinted) {
@@ -335,7 +342,10 @@ export class MemberDirectory {
     return peers;
   }
 
-  /** A removed member that still leads has been added again, or is about to hand over. */
+  /**
+   * Ends the connections with members that were removed `partingMs` ago. The leader is exempt: it has been added again, or
+   * is about to transfer its leadership.
+   */
   #part(leader: NodeId | null): void {
     const now = this.#ports.clock.monotonicMs();
     const gone = [...this.#parting].filter(([id, { sinceMs }]) => id !== leader && now - sinceMs >= partingMs);
@@ -343,7 +353,6 @@ export class MemberDirectory {
     if (gone.length > 0) this.#update();
   }
 
-  /** Detects the removal of this node. */
   #judgeRemoval({ configurationCommitted, role }: RaftStatus): void {
     const { node } = this.#options;
     const removed = !this.#isMember && configurationCommitted && role === 'follower' && !this.#parting.has(node);

@@ -19,7 +19,7 @@ const duplicateMs = 5000;
 const witnessText =
   'it runs as a witness: start it without `--witness`, or add it with that option, after `lockstep members remove` if it is a member';
 
-/** The option counts only until the node has joined. */
+/** Whether an empty node asks to be a witness. Once a node has joined, its role no longer depends on `--witness`. */
 function isNewWitness({ witness, state }: PeerHello): boolean {
   return witness && state === 'blank';
 }
@@ -85,7 +85,10 @@ export class MembershipDriver {
     return explainLevelObstacle(this.#recentLevels.of(id), this.#context.members.level);
   }
 
-  /** See `PeerEvents.misfit`. A member without a state would otherwise count as a copy, and could become the leader. */
+  /**
+   * See `PeerEvents.misfit`. Refuses an ordinary member that returns with an empty disk and `--witness`. It would keep no
+   * messages, but the others would count it as a copy, and could elect it.
+   */
   misfit(hello: PeerHello): string | null {
     const { configuration } = this.#context.members;
     const needsState = configuration !== null && membersOf(configuration).includes(hello.node);

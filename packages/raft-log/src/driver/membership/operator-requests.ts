@@ -302,7 +302,7 @@ export class OperatorRequests {
     };
   }
 
-  /** A reply from before the request does not show that a member is alive. Any answer does, also a refusal. */
+  /** Pings the members that seem alive, because one may have died since its last heartbeat. Even a refusal counts as an answer. */
   async #findSilentMembers(): Promise<ReadonlySet<NodeId>> {
     const { node } = this.#context.options;
     // Members of the first level answer no questions.

@@ -5,8 +5,8 @@ import type { DriverContext } from '../context.ts';
 import type { OperatorRequests } from './operator-requests.ts';
 
 /**
- * A restored node is the only member of its cluster. It adds each node of its configuration once, when that connects with
- * an empty disk. Such a node connects again and again, which repeats a change that has failed.
+ * A restored node is the only member of its cluster. It adds each node of its `cluster.members` once, when that node
+ * connects with an empty disk. If the addition fails, the empty node's next attempt to connect repeats it.
  */
 export class RestoredMembers {
   readonly #context: DriverContext;
@@ -31,7 +31,7 @@ export class RestoredMembers {
   /** Adds an awaited node, unless that is not possible at the moment. */
   add(id: NodeId, witness: boolean): void {
     const { options, members, log } = this.#context;
-    // The new member must learn where this one is.
+    // The addition waits until this node's own address is in the log, from which the new member learns it.
     if (this.#isAdding || members.configuration?.addresses[options.node] === undefined) return;
     const configured = options.members.find((one) => one.id === id)!;
     this.#isAdding = true;
@@ -42,7 +42,7 @@ export class RestoredMembers {
     });
   }
 
-  /** Notes the members, so that a node that an operator removes stays away. */
+  /** Stores which nodes have become members, so that this node does not add one again after an operator has removed it. */
   tick(isCommitted: boolean): void {
     const { storage, options, members, fail } = this.#context;
     // An offline command does not know the configured nodes.

@@ -35,7 +35,8 @@ export class AbandonedTakeoverError extends Error {
 
 /**
  * Opens the data directory, after it has done what a crash has left undone: the rest of a takeover, or the jump after a
- * lost end of the log. `isTakingOver`: this process has just asked the first site.
+ * lost end of the log. `isTakingOver`: this process has just made the takeover itself, so it need not ask the first site
+ * again whether that runs.
  * @throws AbandonedTakeoverError, InterruptedRepairError; see also `openDataDirectory`
  */
 export async function openFinishedDirectory(
@@ -69,7 +70,7 @@ export async function openFinishedDirectory(
   }
   const abandoned = !isTakingOver && hasNeverLed(storage) ? await findObjection(options, storage) : null;
   if (abandoned === null) return directory;
-  // A supervisor starts the node again and again, and one of these starts may find the first site down.
+  // The decision is stored: a supervisor starts the node again and again, and a later start may not reach the first site.
   try {
     await storage.changeIdentity((stored) => ({ ...stored, abandoned }));
   } finally {
@@ -100,10 +101,10 @@ async function forgetCluster(disk: Disk): Promise<void> {
   await disk.syncDirectory('.');
 }
 
-/** Whether the log ends with the snapshot of this node's takeover, so that nothing depends on that yet. */
+/** Whether the log ends with the snapshot of this node's takeover. The node has then served no client, and can still give up. */
 function hasNeverLed({ identity, recovered }: Storage): boolean {
   if (identity?.leftBehind === undefined || identity.takeover?.clusterId !== identity.clusterId) return false;
-  // An earlier takeover of this node has left members behind, and it has followed a later one.
+  // `leftBehind` may stem from an earlier takeover by this node, which has since followed that of another member.
   if ((identity.takeover.leader?.id ?? identity.node) !== identity.node) return false;
   // The entry after the position is the new configuration.
   return recovered.lastIndex === identity.takeover.formers.at(-1)!.position + 1 + skippedEntries;

@@ -6,7 +6,7 @@ import { identityPath, readIdentity } from '../storage/identity-file.ts';
 import { readStandbyFile, writeStandbyFile } from './standby-files.ts';
 import type { AsideOrder, RejoinFile } from './takeover-notice.ts';
 
-/** Other files stay, such as an export or `lost+found`. */
+/** The files that are set aside. Others stay, such as an export or `lost+found`. */
 const nodeFiles =
   /^(?:journal|records|snapshot|hard-state|committed|damaged|samples|(?:settings|standby|formats)\.json)$/;
 
@@ -28,9 +28,9 @@ export function orderSetAside({ storage, members }: DriverContext, known: Partia
 }
 
 /**
- * Moves the data of a stopped node into a folder of its data directory, which may be a mount point, if its identity asks
- * for that. The identity moves last, so the next call finishes an interrupted one. Returns the folder; null: there was
- * nothing to do. @throws DiskError
+ * If the identity of a stopped node asks for it, moves the node's data into a folder of its data directory. The directory
+ * itself cannot be renamed, because it may be a mount point. The identity moves last, so the next call finishes an
+ * interrupted move. Returns the folder; null: there was nothing to do. @throws DiskError
  */
 export async function finishSetAside(disk: Disk, log: Pick<Logger, 'warn'>): Promise<string | null> {
   const names = await disk.list('.');

@@ -9,20 +9,29 @@ import type { StandbyLag } from './standby-lag.ts';
 import { keptPosition } from './takeover-notice.ts';
 import type { AsideOrder, TakeoverNotice } from './takeover-notice.ts';
 
+/** How long a starting voter waits for the hellos of the standby members. */
 const askMs = 5000;
 /** A rival that has not been heard for this long has been stopped. */
 const rivalMs = 30_000;
-/** A member that was left behind is greeted more often than this, and learns of the takeover from the first greeting. */
+/** `rivalMs` for a member that a takeover has left behind. It is greeted every 400 ms, and usually gives way at once. */
 const unreplacedMs = 5000;
-/** A member that gets the order to take over closes its connections well within this time after the agreements. */
+/** A takeover that begins at all does so well within this time after its followers have agreed. */
 const agreementMs = 20_000;
 /** The least time between two greetings that tell a member to set its data aside. */
 const tellMs = 1000;
 const findUnsavedMs = 5000;
 
 /**
- * Holds what this node has learned of other clusters (`judgeMeeting`). A member of a replaced cluster joins the new one
- * if it has agreed to that, and otherwise never serves again.
+ * A takeover makes the standby members a new cluster, which replaces the old one. The other nodes learn of that only from
+ * the notice in a hello, perhaps much later. `judgeMeeting` decides what a notice means, and this class keeps the result.
+ *
+ * A node of the replaced cluster joins the new one if it has agreed to that takeover beforehand. Any other node never
+ * serves again with its data. A voter that starts cannot know what has happened meanwhile, so it does not serve until it
+ * has heard each standby member, has found a leader that serves, or has waited for 5 s.
+ *
+ * Example: a, b and c vote, and d and e are standby members. The first site loses its power, and d takes over at entry
+ * 4711. Node e has agreed, so it stores the new cluster id when it meets d (`join`). An hour later a starts, and waits for
+ * d and e. The hello of d has the notice, so a stores it, stays closed, and passes it on to b and c (`beReplaced`).
  */
 export class SiteWatch {
   /** Called when `status` has changed in more than a lag. */
@@ -30,12 +39,13 @@ export class SiteWatch {
   readonly #context: DriverContext;
   readonly #lag: StandbyLag;
   readonly #isServing: (leader: NodeId) => Promise<boolean>;
+  /** The standby members for whose hellos this starting voter still waits. */
   #asking: readonly NodeId[] = [];
   #isAskingLeader = false;
   #askUntilMs = 0;
-  /** In force before it is on disk. */
+  /** The takeover that has replaced this node's cluster. The node stops serving before the notice is on disk. */
   #replacedBy: TakeoverNotice | null = null;
-  /** A takeover that a peer has reported for its own cluster, which this node is in or about to join. */
+  /** See `noteTakeover`. */
   #heard: TakeoverNotice | null = null;
   #rival: Rival | null = null;
   #rivalUntilMs = 0;
@@ -107,12 +117,15 @@ export class SiteWatch {
     return this.#isJoining;
   }
 
-  /** Another node's cluster stems from this takeover. This node stores it if that cluster is or becomes its own. */
+  /**
+   * Another node reports the takeover that has made its cluster. A member that was added later, or has lost its disk, lacks
+   * that notice. It stores the notice once it belongs to that cluster, and can then tell the replaced nodes too.
+   */
   noteTakeover(takeover: TakeoverNotice): void {
     this.#heard = takeover;
   }
 
-  /** That node has not replaced this node's cluster. */
+  /** The hello of `node` reports no takeover of this cluster, so this node need not wait for it any longer. */
   noteNoTakeover(node: NodeId): void {
     if (this.#asking.includes(node)) this.#stopAsking(this.#asking.filter((id) => id !== node));
   }
@@ -153,7 +166,10 @@ export class SiteWatch {
     this.onChange();
   }
 
-  /** Operators learn it only then, because they stop the node next, and `members rejoin` reads the notice. */
+  /**
+   * The status says "replaced" only when the notice is on disk. An operator who sees that stops the node, and
+   * `members rejoin` then needs the notice.
+   */
   get #isReplacedOnDisk(): boolean {
     return this.isReplaced && this.#context.storage.identity?.takeover === this.#replacedBy;
   }
@@ -165,7 +181,11 @@ export class SiteWatch {
     return context.members.standby.filter((id) => !context.isReachable(id));
   }
 
-  /** A connected member is in this cluster, so it has not begun the takeover, and a removed one replaces nobody. */
+  /**
+   * This node has agreed to follow a takeover, but the takeover never came. It forgets the agreement when no standby member
+   * can have begun that takeover: each is connected, which shows that it is still in this cluster, or has been removed.
+   * A removed member does not count, because the cluster ignores its takeover (`isFromRemovedMember`).
+   */
   #dropVoidAgreement(nowMs: number): void {
     if (this.#context.storage.identity?.joins === undefined || this.isReplaced || this.#isJoining) return;
     if (nowMs - this.#agreedAtMs < agreementMs || this.#awaited.length > 0) return;
@@ -173,7 +193,10 @@ export class SiteWatch {
     void this.#store(({ joins: _void, ...identity }) => identity);
   }
 
-  /** Only a leader is sure that the node has been added, and is no member of an outdated configuration. */
+  /**
+   * Tells a member that still has the data of the cluster `clusterId` to set that data aside. Only the leader does so: a
+   * follower's configuration may be outdated, and list a node that is no member any more.
+   */
   tellToGiveWay(node: NodeId, clusterId: string): void {
     const { clock, members, options, transport, leading } = this.#context;
     const address = members.addressOf(node);
@@ -185,7 +208,10 @@ export class SiteWatch {
     });
   }
 
-  /** The node's state belongs to its data, so it takes a new process to begin without them. */
+  /**
+   * The leader `node` has told this node to set its data aside. The state in memory stems from that data, so the process
+   * stores the order and ends. Its next start moves the data.
+   */
   async giveWay(node: NodeId, order: Partial<AsideOrder>): Promise<void> {
     const context = this.#context;
     await orderSetAside(context, order).catch(context.fail);
@@ -204,8 +230,8 @@ export class SiteWatch {
   }
 
   /**
-   * Waiting protects nobody while the site serves anyway. It would stop the broker if this node became the leader, as in
-   * a rolling restart.
+   * Ends the wait for the standby members if the leader serves. The wait then protects no client, and it would stop the
+   * broker if this node became the leader, as in a rolling restart.
    */
   async #askLeader(leader: NodeId): Promise<void> {
     if (this.#isAskingLeader) return;
@@ -232,7 +258,7 @@ export class SiteWatch {
     );
     this.#replacedBy = takeover;
     this.#stopAsking([]);
-    // Not within the handshake. The new hellos tell the other members of this site.
+    // The caller is in the middle of a handshake. The hellos of the new connections carry the notice to this site's members.
     clock.atTurnEnd(() => this.#reconnect());
     await this.#store((identity) => ({ ...identity, takeover }));
     if (!this.#context.isStopped) this.report(raft?.status ?? null);
@@ -253,7 +279,7 @@ export class SiteWatch {
     return this.#context.storage.changeIdentity(change).catch(this.#context.fail);
   }
 
-  /** Connections were accepted for the cluster as it was. */
+  /** Makes this node meet all peers again, because its cluster or its notice has changed. */
   #reconnect(): void {
     const { transport, members } = this.#context;
     transport?.setPeers(new Map());

@@ -23,7 +23,7 @@ class OpenMarks {
   }
 
   add(mark: SeenMark): void {
-    // A long absence costs precision, not memory.
+    // While a member is away, every second mark is dropped, so that the list stays short.
     if (this.#marks.length === marksMax) this.#marks = this.#marks.filter((_, at) => at % 2 === 0);
     this.#marks.push(mark);
   }
@@ -38,6 +38,10 @@ class OpenMarks {
 /**
  * Measures in time how far standby members are behind. Entries carry no time, so the leader notes its commit index
  * periodically, and sends these marks to them. Only entries on a member's disk count, not a snapshot on its way.
+ *
+ * Example: the leader marks entry 100 at 12:00:00, and entry 180 at 12:00:01. A member with 150 entries has reached the
+ * first mark, so a takeover would keep all that was confirmed until 12:00:00. At 12:00:04, the leader reports it as 3 s
+ * behind: that is the age of the oldest mark that it has not reached.
  */
 export class StandbyLag {
   /** On a standby member: it has everything that was committed until this mark; null: unknown. */
@@ -77,7 +81,7 @@ export class StandbyLag {
     return marks.oldest === undefined ? 0 : Math.round(this.#context.clock.monotonicMs() - marks.oldest.seenAtMs);
   }
 
-  /** On a standby member: the time since it last knew that it had everything, at most since it is one. */
+  /** On a standby member: the time since it last had all committed entries, or since it became a standby member. */
   get ownMs(): number {
     return Math.round(this.#context.clock.monotonicMs() - this.#reachedAtMs);
   }
@@ -123,7 +127,7 @@ export class StandbyLag {
     const { clock, options, log, appliedIndex, storage } = this.#context;
     const { lastIndex, hardState } = storage.recovered;
     const isAdmittedSinceStart = standing === 'voter' && (lastIndex === 0 || hardState.standing !== 'voter');
-    // The admission says as much as a mark, and the first site may be lost before it sends one.
+    // The leader ends an abstention only when the member has caught up. That counts like a first mark, which may never come.
     if (isAdmittedSinceStart) this.#firstIndex = Math.min(this.#firstIndex, commitIndex);
     this.hasCaughtUp ||= appliedIndex >= this.#firstIndex;
     const mark = this.#own.reach(Math.min(persistedIndex, commitIndex));

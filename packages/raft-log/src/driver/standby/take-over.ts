@@ -44,7 +44,7 @@ export interface TakeoverOrder {
  * With an `order`, which only a running standby member gets, the nodes of the old cluster stop serving when they meet
  * the new one. Without one, they are left alone, because the directory may be a copy.
  *
- * The first write decides. After a crash, the next start or another call does the rest.
+ * The write of the new identity decides. After a crash, the next start or another call does the rest.
  * @throws CorruptionError, NewerFormatError, DiskError; an Error when the directory does not belong to a cluster member
  */
 export async function takeOver(
@@ -148,7 +148,10 @@ function nextIdentity(storage: Storage, order: TakeoverOrder, incarnation: strin
   };
 }
 
-/** A recovered node replaces no cluster, except those that its own has replaced. */
+/**
+ * For a restore, which must not stop the cluster that it continues, and so adds no notice. If that cluster stems from a
+ * takeover, the restored one keeps its notice, so that the sites which the takeover has replaced stay replaced.
+ */
 function keepNotice(
   { clusterId: formerId, takeover, abandoned }: Identity,
   { clusterId }: TakeoverOrder,
@@ -187,7 +190,7 @@ async function appendConfiguration(storage: Storage): Promise<void> {
   await write(storage, { hardState: { term, votedFor: node, standing: 'voter' }, entries: [entry] });
 }
 
-/** They are committed entries of the node's own cluster, so a crash after this leaves an ordinary standby member. */
+/** Appends the donor's entries. They are committed in the old cluster, so a crash after this leaves an ordinary standby member. */
 async function appendFetched(storage: Storage, entries: readonly Entry[]): Promise<void> {
   const { hardState, lastIndex } = storage.recovered;
   if (entries[0]!.index !== lastIndex + 1) return;
@@ -247,7 +250,10 @@ export async function replay(storage: Storage, machine: StateMachine): Promise<L
   return live;
 }
 
-/** A snapshot arrives without the records that have died since it was taken, and the entries that say so may be lost. */
+/**
+ * Returns the live positions whose records this node lacks. For example, it has received a snapshot at entry 100 without
+ * the message at 40, because entry 120 had acknowledged that message. The first site was lost before entry 120 arrived.
+ */
 export function findMissing(storage: Storage, live: LiveSet): readonly LogPosition[] {
   const missing: LogPosition[] = [];
   for (let at = live.next(1); at !== null;) {

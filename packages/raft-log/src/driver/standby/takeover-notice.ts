@@ -25,12 +25,12 @@ export const skippedEntries = 1_000_000_000;
 const positionsFromMs = 1_764_547_200_000;
 /** More than a broker writes on average. */
 const positionsPerMs = 200;
-/** It lasts until 2048. A wrong clock must not lead to positions that leave no room for the marks above 2^48. */
+/** The clock reaches this position in 2048. A wrong clock must not lead to positions that leave no room for the marks above 2^48. */
 const clockPositionMax = 2 ** 47;
 
 /**
- * The position after which a log continues that has lost its end. It grows with the clock, because the same copy of the
- * data may have been continued before, and has used positions then.
+ * The position after which a log continues that has lost its end. It grows with the clock: if one copy of the data is
+ * restored on Monday and again on Friday, Friday's broker must not reuse the positions, and thus message ids, of Monday's.
  */
 export function positionAfterLoss(lastIndex: number, wallMs: number): number {
   const byClock = Math.floor(wallMs - positionsFromMs) * positionsPerMs;
@@ -38,14 +38,14 @@ export function positionAfterLoss(lastIndex: number, wallMs: number): number {
 }
 
 /**
- * Whether a log that ends at `lastIndex` has lost entries that its snapshot covers. It has not if a crash came between
- * the snapshot that skips entries and the reset of the log.
+ * Whether a log that ends at `lastIndex` has lost entries that its snapshot covers. A gap of `skippedEntries` or more is
+ * no loss: a takeover or restore has written its snapshot, and crashed before it reset the log.
  */
 export function lacksEntriesBefore(snapshotIndex: number, lastIndex: number): boolean {
   return lastIndex < snapshotIndex && snapshotIndex < lastIndex + skippedEntries;
 }
 
-/** As many as fit into a hello. */
+/** The number of replaced clusters that fit into a hello. */
 export const formersMax = 5;
 
 /** The notice of a takeover that replaces `former`, which itself stems from `previous`. */
@@ -58,15 +58,15 @@ export function nextNotice(
   return { number: (previous?.number ?? 0) + 1, clusterId, formers };
 }
 
-/** The last entry of that cluster that the takeover has kept; null: it has not replaced that cluster. */
+/** The last entry of the cluster `clusterId` that the takeover has kept; null: it has not replaced that cluster. */
 export function keptPosition(notice: TakeoverNotice | undefined, clusterId: string | null): number | null {
   const formers = notice?.formers ?? [];
   const at = formers.findIndex((former) => former.clusterId === clusterId);
-  // A later takeover can have kept less, if its members had not caught up with the one before.
+  // If y has replaced x at entry 500, and z has replaced y with a log that ended at 480, z has x's entries only up to 480.
   return at === -1 ? null : Math.min(...formers.slice(at).map(({ position }) => position));
 }
 
-/** The last entry that two clusters share if both have replaced the same one, and neither the other; otherwise null. */
+/** If two rival takeovers have replaced the same cluster, returns the last entry that both have kept; otherwise null. */
 export function sharedPosition(one: TakeoverNotice, other: TakeoverNotice): number | null {
   const isLine = keptPosition(one, other.clusterId) !== null || keptPosition(other, one.clusterId) !== null;
   const shared = one.formers.findLast(({ clusterId }) => keptPosition(other, clusterId) !== null);
@@ -81,7 +81,7 @@ export interface RejoinFile {
   readonly addresses: Readonly<Record<string, string>>;
   /** The cluster whose leader has told this node to give way. */
   readonly successorId?: string;
-  /** It need not become a standby member. */
+  /** The node may return as a voter. Otherwise it expects to be added as a standby member. */
   readonly mayVote?: boolean;
   /** The folders into which the node has moved its data by itself, so that the operator may not know of them. */
   readonly unsaved?: readonly string[];
@@ -97,8 +97,9 @@ export interface TakeoverIdentity {
   /** The members that the takeover left behind, with their addresses. They are told until `untilMs` (wall clock). */
   readonly leftBehind?: { readonly addresses: Readonly<Record<string, string>>; readonly untilMs: number };
   /**
-   * The cluster that this standby member has agreed to join if a takeover makes it. It may give up its entries up to
-   * `position`, which were never committed if they lie after the takeover's position.
+   * The cluster that this standby member has agreed to join if a takeover makes it. If its log ended in an older term than
+   * the leader's, `position` is the end of that log, and otherwise 0. Its entries between the takeover's position and
+   * `position` were never committed, so it may discard them.
    */
   readonly joins?: { readonly clusterId: string; readonly position: number };
   /** The number of messages whose records this node lacked when it took over. */

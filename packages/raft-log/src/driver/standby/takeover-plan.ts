@@ -139,7 +139,7 @@ export function chooseDonor(leader: StandbyReport, reports: readonly StandbyRepo
     .toSorted((one, other) => other.position - one.position)[0];
 }
 
-/** Returns the members with entries after this one that may be committed. */
+/** Returns the members whose logs go on after the entry `last`, with entries that may be committed. */
 export function findAhead(
   last: Pick<StandbyReport, 'position' | 'lastTerm'>,
   reports: readonly StandbyReport[],

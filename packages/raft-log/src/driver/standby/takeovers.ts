@@ -40,7 +40,7 @@ export interface TakeoverParts {
 const pingMs = 1500;
 /** After its start, a node needs this long to connect to all members that run. */
 const connectMs = 3000;
-/** A refused connection is tried again sooner than this. */
+/** A member whose handshake has failed within this time runs: this node dials it again every 2 s. */
 const rejectedMs = 4000;
 const answerMs = 8000;
 const checkEveryMs = 50;
@@ -59,6 +59,10 @@ const isOrder = withFields<Omit<TakeoverOrder, 'entries'>>({
  * Carries out an operator's takeover at a standby member. It asks all standby members for their reports, has the others
  * store that they will follow, and then tells the chosen one to lead. Nothing has changed until that member has stored
  * its new identity. From then on the takeover completes by itself, whichever process dies.
+ *
+ * Example: the operator asks e. The reports show that d has 4711 entries and e 4700, and that the first site answers
+ * neither. Node e stores the id of d's next cluster, and tells d to lead. Node d closes its log, runs `takeOver`, and opens
+ * the log again. Node e joins when it meets d, and then answers the operator.
  */
 export class Takeovers {
   readonly #context: DriverContext;
@@ -66,7 +70,7 @@ export class Takeovers {
   readonly #startedMs: number;
   /** Members that run, although no connection to them is accepted. */
   readonly #rejectedAtMs = new Map<NodeId, number>();
-  /** The same for all requests, so that two operators who act at once make one takeover. */
+  /** The id of the cluster that a takeover by this process makes. It is fixed, so two operators at once make one takeover. */
   #nextClusterId: string | null = null;
 
   constructor(context: DriverContext, parts: TakeoverParts) {
@@ -116,7 +120,10 @@ export class Takeovers {
     return isCount(answer) ? answer : null;
   }
 
-  /** See `TakeoverPlan.lacking`. It also has a damaged snapshot replaced, while the state is still in memory. */
+  /**
+   * See `TakeoverPlan.lacking`. It also checks the snapshot, and waits for a new one if that is damaged: the takeover must
+   * read a snapshot, and only the running node can still write one from its state.
+   */
   async #countLacking(): Promise<number | null> {
     const context = this.#parts.current();
     if (context === null) return null;
@@ -129,7 +136,7 @@ export class Takeovers {
     )
       await this.#pause();
     if ((await findMissingRecords(context, context.live)).size === 0) return 0;
-    // A restarted member has applied only its snapshot, and its log may remove these messages.
+    // A restarted member has applied only its snapshot. Later entries may remove the messages whose records are missing.
     const machine = options.recoveryMachine!();
     const live = await replay(storage, machine).catch(() => null);
     return live && machine.countMessages(findMissing(storage, live));
@@ -322,7 +329,7 @@ export class Takeovers {
       donor === undefined
         ? []
         : await fetchLaterEntries(this.#context, (asked) => this.#ask(donor, { entries: asked }));
-    // The same order has come before.
+    // The log has closed meanwhile, because a second request has brought the same order.
     if (this.#context.isStopped) return true;
     if (this.#site.length === 0) return this.#whyNoStandby;
     this.#parts.lead({ clusterId, term, followers, entries });
