@@ -76,7 +76,9 @@ export class BrokerConnector {
       const result = await this.#tryAll();
       if (result instanceof ClientConnection) return result;
       this.#failedAttempts++;
-      const isPassing = result.code === 'unreachable' || (attemptsMax !== 0 && isUncheckedLogin(result));
+      // A client that has been connected waits for a free place. A new one reports that all nodes are full.
+      const mayPass = isUncheckedLogin(result) || (!isFirst && isFullNode(result));
+      const isPassing = result.code === 'unreachable' || (attemptsMax !== 0 && mayPass);
       if (!isPassing) this.#refusals++;
       const isRefused = this.#refusals >= (isFirst ? 1 : REFUSED_RECONNECTS_MAX);
       // Without reconnects, this one follows an ERROR, and only a missing broker ends it.
@@ -94,8 +96,9 @@ export class BrokerConnector {
     this.#delayMs = this.#uri.initialReconnectDelayMs;
   }
 
+  /** Returns the last failure if no broker accepts. That is the refusal of a full node only if all nodes are full. */
   async #tryAll(): Promise<ProgramConnection | StompClientError> {
-    let failure = new StompClientError('unreachable', 'no address');
+    let failure: StompClientError | null = null;
     for (const broker of this.#orderedBrokers()) {
       this.#checkStopped();
       try {
@@ -106,13 +109,17 @@ export class BrokerConnector {
         return connection;
       } catch (error) {
         if (!(error instanceof StompClientError) || this.#isStopped) throw error;
-        failure = error;
         this.#lastFailure = error;
+        if (isFullNode(error)) {
+          failure ??= error;
+          continue;
+        }
+        failure = error;
         // The other brokers have the same users.
         if (error.code === 'refused' && !isUncheckedLogin(error)) break;
       }
     }
-    return failure;
+    return failure ?? new StompClientError('unreachable', 'no address');
   }
 
   #checkStopped(): void {
@@ -153,6 +160,11 @@ export class BrokerConnector {
 /** Whether the node could not check the login, because it cannot reach its directory or the issuer of tokens. */
 function isUncheckedLogin({ code, message }: StompClientError): boolean {
   return code === 'refused' && message.endsWith('try again later');
+}
+
+/** Whether the virtual host or the restricted user has reached its `maxConnections`, which each node counts for itself. */
+function isFullNode({ code, message }: StompClientError): boolean {
+  return code === 'refused' && /has reached its limit of \d+ connections at this node/.test(message);
 }
 
 /** The message with that of the network. */

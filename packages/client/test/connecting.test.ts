@@ -155,6 +155,29 @@ t.test('a node that cannot check the login counts as unreachable', async (t) => 
   await bench.until(() => two.frames.length === 30 && client.isConnected);
 });
 
+for (const message of [
+  'virtual host shop has reached its limit of 8 connections at this node (maxConnections)',
+  'user eve has reached its limit of 20 connections at this node',
+]) {
+  t.test(`the client tries the other nodes if ${message}`, async (t) => {
+    const bench = new ClientBench();
+    const [one, two] = [await bench.broker('one'), await bench.broker('two')];
+    one.onFrame = (_, session) => (session.refuse({ message }), true);
+    const client = await bench.connect(`${FAILOVER}&maxReconnectDelay=100`);
+    t.same(bench.events, ['connected two']);
+    two.onFrame = (_, session) => two.frames.length < 30 && (session.refuse({ message }), true);
+    two.session.refuse({ message: 'out' });
+    await bench.until(() => two.frames.length === 30 && client.isConnected);
+
+    two.onFrame = one.onFrame;
+    await t.rejects(bench.connect(FAILOVER), { code: 'refused', message });
+    t.equal(two.frames.length, 31, 'a first connect asks each node once');
+    const withAbsent = 'failover:(tcp://absent:61613,tcp://two:61613)?randomize=false&maxReconnectAttempts=3';
+    await t.rejects(bench.connect(withAbsent), { code: 'unreachable' });
+    t.equal(two.frames.length, 34, 'it goes on while a node has not answered');
+  });
+}
+
 t.test('the client leaves a broker that stops sending heart-beats', async (t) => {
   const bench = new ClientBench();
   const one = await bench.broker('one');
