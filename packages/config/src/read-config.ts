@@ -1,9 +1,9 @@
 import { existsSync, readFileSync } from 'node:fs';
-import { totalmem } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { getHeapStatistics } from 'node:v8';
 
 import { decodeFile, parseSettingsFile, programHeapBytes, settingsFileName } from '@lockstep/node';
+import { memoryKnownToRuntime, usableMemory } from '@lockstep/platform';
 import { CommandError, exitCodes } from '@lockstep/platform/program';
 import { hashPassword } from '@lockstep/security';
 
@@ -51,12 +51,13 @@ export function oldGenerationOf(limitBytes: number, memoryBytes: number): number
 }
 
 /** Returns the memory of the machine or container, and the heap that the program itself leaves. */
-export function measureMemory(): { readonly memoryBytes: number; readonly heapBytes: number } {
-  // Zero, or a value above the machine's memory, means that the process has no limit.
-  const memoryBytes = Math.min(totalmem(), process.constrainedMemory() || Infinity);
+export function measureMemory(memoryBytes: number = usableMemory()): {
+  readonly memoryBytes: number;
+  readonly heapBytes: number;
+} {
   const options = [process.env['NODE_OPTIONS'], ...process.execArgv].join(' ');
   const [, mebibytes] = [...options.matchAll(/--max[-_]old[-_]space[-_]size=([1-9]\d*)/g)].at(-1) ?? [];
-  const limit = oldGenerationOf(getHeapStatistics().heap_size_limit, memoryBytes);
+  const limit = oldGenerationOf(getHeapStatistics().heap_size_limit, memoryKnownToRuntime());
   // By itself, Node.js would give a container of 256 MiB a heap of the same size, and an option can ask for more.
   const wanted = mebibytes === undefined ? memoryBytes / 2 : Number(mebibytes) * 2 ** 20;
   const heapBytes = Math.min(wanted, limit, 0.75 * memoryBytes);

@@ -1,5 +1,6 @@
 /** What Linux reports about the control group of this process. */
 import { readFileSync } from 'node:fs';
+import { totalmem } from 'node:os';
 
 /** Returns the text of a file; empty if it cannot be read. */
 export type ReadFile = (path: string) => string;
@@ -14,8 +15,36 @@ export function readIfPresent(path: string): string {
 
 /** Returns the folders of the process's group (cgroup v2) and of those above it, its own last. */
 export function controlGroupFolders(read: ReadFile): readonly string[] {
-  const steps = (/^0::(.*?)\/?$/m.exec(read('/proc/self/cgroup'))?.[1] ?? '').split('/');
-  return steps.map((_, i) => `/sys/fs/cgroup${steps.slice(0, i + 1).join('/')}`);
+  return foldersDownTo('/sys/fs/cgroup', /^0::(.*?)\/?$/m.exec(read('/proc/self/cgroup'))?.[1] ?? '');
+}
+
+function foldersDownTo(root: string, group: string): readonly string[] {
+  const steps = group.split('/');
+  return steps.map((_, i) => root + steps.slice(0, i + 1).join('/'));
+}
+
+/** Returns the memory that Node.js takes the process to have. It sizes its heap by this figure. */
+export function memoryKnownToRuntime(): number {
+  // Zero, or a value above the machine's memory, means that the process has no limit.
+  return Math.min(totalmem(), process.constrainedMemory() || Infinity);
+}
+
+/**
+ * Returns the memory of the machine, or the lowest limit of the process's group and of those above it, such as a systemd
+ * slice. Node.js reads only the process's own group. With cgroup v1, it also takes the soft limit, which is a
+ * reservation that the process may exceed.
+ */
+export function usableMemory(read: ReadFile = readIfPresent): number {
+  const lowestOf = (paths: readonly string[]): number =>
+    Math.min(...paths.map((path) => Number(read(path)) || Infinity));
+  const groupV1 = /^\d+:(?:\w+,)*memory(?:,\w+)*:(.*?)\/?$/m.exec(read('/proc/self/cgroup'))?.[1];
+  if (groupV1 === undefined) {
+    const files = controlGroupFolders(read).flatMap((folder) => [`${folder}/memory.max`, `${folder}/memory.high`]);
+    return Math.min(memoryKnownToRuntime(), lowestOf(files));
+  }
+  // A container sees its own group as the root, and the folders below it do not exist.
+  const folders = foldersDownTo('/sys/fs/cgroup/memory', groupV1);
+  return Math.min(totalmem(), lowestOf(folders.map((folder) => `${folder}/memory.limit_in_bytes`)));
 }
 
 /** Returns the memory that the kernel holds in the sockets of the process's own group; 0: it is not reported. */

@@ -6,6 +6,7 @@ export { LinkDialler } from './clients/dial-broker.ts';
 export type { ClientTrust, LinkTrust } from './clients/dial-broker.ts';
 export { ClientThreads } from './clients/threads/client-threads.ts';
 export { canSharePorts, countClientThreads, usableCores } from './clients/threads/machine.ts';
+export { memoryKnownToRuntime, usableMemory } from './control-group.ts';
 export { DataLockedError, DataLockLostError, lockDataDirectory, requireUnlocked } from './data-lock.ts';
 export type { DataLock } from './data-lock.ts';
 export { EventLoopDelay } from './event-loop-delay.ts';

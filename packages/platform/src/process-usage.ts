@@ -1,7 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { readdir, readFile } from 'node:fs/promises';
-import { totalmem } from 'node:os';
 import { getHeapStatistics } from 'node:v8';
+
+import { usableMemory } from './control-group.ts';
 
 export interface Usage {
   readonly used: number;
@@ -29,7 +30,7 @@ export async function readProcessUsage(): Promise<ProcessUsage> {
   const { used_heap_size: used, heap_size_limit: max } = getHeapStatistics();
   return {
     heap: { used, max },
-    memory: { used: process.memoryUsage.rss(), max: Math.min(totalmem(), process.constrainedMemory() || Infinity) },
+    memory: { used: process.memoryUsage.rss(), max: usableMemory() },
     files: usageOf(files, openFilesMax()),
     threads: usageOf(threads, Math.min(ofUser, ofSystem)),
     uptimeMs: Math.round(process.uptime() * 1000),
