@@ -59,6 +59,7 @@ t.test('a name belongs to its destination and host, needs only `write`, and wait
     await run('root', slave, 'jobs'),
     /\/queue\/reports +\d+-02-29 00:00:00 UTC +cron 0 9 29 2 \* \(Asia\/Tokyo\) +leap$/m,
   );
+  t.match(await run('root', slave, 'jobs'), /^Time zone data: .*\d{4}[a-z] at node \w+ \(master\)/m);
   for (const headers of [leapDay, removal]) {
     t.match(await send('app', '/', '/queue/other', headers), 'no write permission');
     t.match(await send('web', '/', '/queue/reports', headers), 'closed to restricted users');

@@ -11,6 +11,10 @@ const clock: z.ZodType<ClockView> = z
     isMaster: z.boolean().meta({ description: 'Whether the broker’s time follows this node’s clock' }),
     clockMs: timestampSchema('Time of the machine'),
     brokerMs: timestampSchema('The broker’s time, as known by the node'),
+    timeZoneData: z
+      .string()
+      .exactOptional()
+      .meta({ description: 'Version of the node’s time zone data, such as 2025c' }),
   })
   .meta({ id: 'Clock' });
 

@@ -11,7 +11,7 @@ import type {
   TopicDropView,
   TopicView,
 } from '@lockstep/node';
-import { jsonText, printText, textTable } from '@lockstep/platform/program';
+import { CommandError, jsonText, printText, textTable } from '@lockstep/platform/program';
 
 import { adminUrlOf, askAdmin } from '../admin-client.ts';
 import { connectionOrder, connectionRow, connectionTitles } from './connection-columns.ts';
@@ -36,7 +36,7 @@ async function showItems<Item>(
   flags: StatusFlags,
   path: string,
   none: string,
-  format: (items: readonly Item[]) => string,
+  format: (items: readonly Item[]) => string | Promise<string>,
   order?: (one: Item, other: Item) => number,
 ): Promise<void> {
   const url = adminUrlOf(flags);
@@ -47,7 +47,7 @@ async function showItems<Item>(
     })) as Item[];
     if (order !== undefined) items.sort(order);
     if (flags.json === true) return jsonText(items);
-    const text = items.length === 0 ? none : format(items);
+    const text = items.length === 0 ? none : await format(items);
     if (missing.length === 0) return text;
     return `${text}\n\nThis list is incomplete: ${missing.length === 1 ? 'node' : 'nodes'} ${formatList(missing)} did not answer.`;
   });
@@ -166,16 +166,37 @@ function repetitionText({ delayMs, periodMs, repeat, cron, timeZone }: JobView):
   return [`cron ${cron} (${timeZone || 'UTC'})`, ...(repetition === '' ? [] : [repetition])].join(', ');
 }
 
+/**
+ * Returns a line with the version of each node's time zone data, from which a master calculates the runs. Null: the nodes
+ * are too old to report it, or the user may see only a virtual host.
+ */
+async function describeTimeZoneData(flags: StatusFlags): Promise<string | null> {
+  const nodes = (await askAdmin(adminUrlOf(flags), 'GET', '/api/v1/clocks').catch((error: unknown) => {
+    if (error instanceof CommandError) return [];
+    throw error;
+  })) as readonly ClockView[];
+  if (nodes.every(({ timeZoneData }) => timeZoneData === undefined)) return null;
+  const versions = nodes.map(({ node, isMaster, timeZoneData = 'unknown' }) => {
+    return `${timeZoneData} at node ${node}${isMaster ? ' (master)' : ''}`;
+  });
+  return `Time zone data: ${versions.join(', ')}. If a zone's rules have changed since, update Node.js.`;
+}
+
 /** Shows the schedules. */
 export async function jobs(flags: StatusFlags): Promise<void> {
   const head = ['id', 'destination', 'next', 'repeated', 'name'];
-  await listClients<JobView>(flags, 'jobs', head, 'there are no schedules', (job) => [
-    job.id,
-    job.destination,
-    job.nextMs === null ? 'now' : formatTimestamp(job.nextMs),
-    repetitionText(job),
-    job.name || '-',
-  ]);
+  await showItems<JobView>(flags, 'jobs', 'there are no schedules', async (items) => {
+    const rows = items.map((job) => [
+      job.id,
+      job.destination,
+      job.nextMs === null ? 'now' : formatTimestamp(job.nextMs),
+      repetitionText(job),
+      job.name || '-',
+    ]);
+    const hasZones = items.some(({ timeZone }) => timeZone && timeZone !== 'UTC');
+    const note = hasZones ? await describeTimeZoneData(flags) : null;
+    return textTable(head, rows) + (note === null ? '' : `\n\n${note}`);
+  });
 }
 
 export async function removeJob(id: string, flags: StatusFlags): Promise<void> {

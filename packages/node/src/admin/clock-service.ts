@@ -45,7 +45,9 @@ export class ClockService {
 
   get #localClock(): ClockView {
     const { node, clock, broker } = this.#ports;
-    return { node, isMaster: broker.isMaster, clockMs: clock.wallMs(), brokerMs: broker.time.now() };
+    const times = { clockMs: clock.wallMs(), brokerMs: broker.time.now() };
+    const timeZoneData = process.versions['tz'];
+    return { node, isMaster: broker.isMaster, ...times, ...(timeZoneData !== undefined && { timeZoneData }) };
   }
 
   #setTime({ force }: ClockRequest): ClockOutcome {

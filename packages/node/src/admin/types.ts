@@ -218,6 +218,8 @@ export interface ClockView {
    */
   readonly clockMs: number;
   readonly brokerMs: number;
+  /** The version of the time zone data of the node's Node.js, such as `2025c`. Absent in the answers of older nodes. */
+  readonly timeZoneData?: string;
 }
 
 export interface ClockRequest {

@@ -347,11 +347,12 @@ export const isDepartures: JsonCheck<Departures> = withFields({
 
 // Clocks, disks and users
 
-export const isClock: JsonCheck<admin.ClockView> = withFields({
+export const isClock: JsonCheck<admin.ClockView> = withFields<admin.ClockView>({
   node: isNodeId,
   isMaster: isFlag,
   clockMs: isNumber,
   brokerMs: isNumber,
+  timeZoneData: orAbsent(isText),
 });
 export const isClockRequest: JsonCheck<admin.ClockRequest> = withFields({ force: isFlag });
 export const isClockOutcome: JsonCheck<admin.ClockOutcome> = outcomeWith('byMs');
