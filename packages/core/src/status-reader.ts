@@ -45,6 +45,8 @@ type BoundByQueue = ReturnType<ReplicatedLinkState['describeBound']>;
 const noConsumers = { consumers: 0, inFlight: 0 };
 /** Dead letters are counted among this many of a queue's oldest messages. */
 const countedMax = 10_000;
+/** A feed reads a queue with delayed messages each time if it is this long. Shorter ones must cost nothing while idle. */
+const rereadDepthMin = 1000;
 const noTraffic = { inPerSecond: 0, outPerSecond: 0, consumedPerSecond: 0, destroyedPerSecond: 0 };
 
 /**
@@ -78,6 +80,7 @@ export class StatusReader {
     const follower = state.messages.changes.follow();
     if (this.#ports.master() === null) follower.close();
     let isFirst = true;
+    let withDelayed = new Set<string>();
     return {
       isOpen: () => follower.isOpen,
       read: () => {
@@ -87,14 +90,17 @@ export class StatusReader {
           // The end of a transfer does not change the queue.
           state.messages.changes.noteName(name);
         }
+        for (const name of withDelayed) changed.add(name);
         const names = isFirst ? state.queues.keys() : changed;
         isFirst = false;
-        return this.#countersOf(names, bound);
+        withDelayed = new Set();
+        return this.#countersOf(names, bound, withDelayed);
       },
     };
   }
 
-  *#countersOf(names: Iterable<string>, bound: BoundByQueue): ReturnType<QueueFeed['read']> {
+  /** Adds the long queues that have delayed messages to `withDelayed`. */
+  *#countersOf(names: Iterable<string>, bound: BoundByQueue, withDelayed: Set<string>): ReturnType<QueueFeed['read']> {
     for (const name of names) {
       if (isInternal(name)) continue;
       const queue = this.#ports.state().queues.get(name);
@@ -102,7 +108,10 @@ export class StatusReader {
       const { consumers } = this.#consumersOf(name);
       const depth = (queue?.list.length ?? 0) + inTransfer;
       const paused = queue?.paused === true && ({ isPaused: true } as const);
-      yield [name, queue && { depth, consumers, isStream: queue.isStream, ...paused, ...queue.traffic.totals }];
+      const delayed = this.#countDelayed(name);
+      if (delayed > 0 && depth >= rereadDepthMin) withDelayed.add(name);
+      const state = { depth, ...(delayed > 0 && { delayed }), consumers, ...paused };
+      yield [name, queue && { ...state, isStream: queue.isStream, ...queue.traffic.totals }];
     }
   }
 
@@ -133,7 +142,7 @@ export class StatusReader {
     return (name) => {
       const queue = this.#ports.state().queues.get(name);
       const { consumers, inFlight } = this.#consumersOf(name);
-      const { depth, bytes, paused, topic, account = null, stream, oldestAgeMs } = this.#describe(name, bound);
+      const { depth, delayed, bytes, paused, topic, account = null, stream, oldestAgeMs } = this.#describe(name, bound);
       const unsettled = depth - (queue?.list.length ?? 0) + inFlight;
       return {
         name,
@@ -141,6 +150,7 @@ export class StatusReader {
         bytes,
         consumers,
         unsettled,
+        ...(delayed !== undefined && { delayed }),
         paused,
         topic,
         account,
@@ -199,11 +209,19 @@ export class StatusReader {
 
   /** Null: the queue has no messages, apart from those that are bound to links. */
   oldestOf(queue: string): OldestMessage | null {
-    const { queues, messages } = this.#ports.state();
-    const list = queues.get(queue)?.list;
-    if (list?.findFrom(0) !== true) return null;
-    const { position } = list;
-    const sentMs = messages.streams.messageTimeOf(position);
+    const list = this.#ports.state().queues.get(queue)?.list;
+    return list?.findFrom(0) === true ? this.#describeAge(list.position) : null;
+  }
+
+  /** Like `oldestOf`, among the messages that are due. */
+  oldestDueOf(queue: string): OldestMessage | null {
+    const list = this.#ports.state().queues.get(queue)?.list;
+    const position = list?.firstDuePosition(this.#ports.wallMs()) ?? Infinity;
+    return position === Infinity ? null : this.#describeAge(position);
+  }
+
+  #describeAge(position: number): OldestMessage {
+    const sentMs = this.#ports.state().messages.streams.messageTimeOf(position);
     return { position, ageMs: sentMs === null ? null : Math.max(0, Math.round(this.#ports.wallMs() - sentMs)) };
   }
 
@@ -294,6 +312,10 @@ export class StatusReader {
     return this.#ports.master()?.dispatcher.countConsumers(name) ?? noConsumers;
   }
 
+  #countDelayed(name: string): number {
+    return this.#ports.state().queues.get(name)?.list.countDelayed(this.#ports.wallMs()).count ?? 0;
+  }
+
   #describe(name: string, all: BoundByQueue): Omit<QueueDetails, 'dispatch'> {
     const { queues, declarations, copies, accounts } = this.#ports.state();
     const queue = queues.get(name);
@@ -305,9 +327,11 @@ export class StatusReader {
     const { bytes, paused } = queue ?? { bytes: 0, paused: false };
     const rates = queue?.traffic.rates ?? noTraffic;
     const oldestAgeMs = this.oldestOf(name)?.ageMs ?? null;
+    const delayed = this.#countDelayed(name);
     return {
       name,
       depth: (queue?.list.length ?? 0) + boundMessages + copies.countFor(name),
+      ...(delayed > 0 && { delayed }),
       bound,
       bytes: bytes + boundBytes,
       known,

@@ -13,6 +13,8 @@ export interface QueueStatus extends TrafficRates {
   readonly consumers: number;
   /** Delivered and not acknowledged. */
   readonly unsettled: number;
+  /** Messages that are not due yet; every node knows them. Absent: there are none, or an older node has answered. */
+  readonly delayed?: number;
   /** An operator has paused the delivery of its messages. */
   readonly paused: boolean;
   /** The topic name or pattern to which the queue is bound; null: none. */
@@ -95,6 +97,8 @@ export interface BoundMessageDetails {
 export interface QueueDetails extends TrafficRates {
   readonly name: string;
   readonly depth: number;
+  /** See `QueueStatus.delayed`. */
+  readonly delayed?: number;
   /** Those of its messages that are bound to links. */
   readonly bound: readonly BoundMessageDetails[];
   readonly bytes: number;
@@ -149,9 +153,7 @@ export interface DispatchDetails {
   readonly isBarredFromNamed?: true;
   /** Messages that are not delivered. */
   readonly ready: number;
-  /**
-   * Those of them whose delivery time has not come, as far as the master has found them, and when the next one is due.
-   */
+  /** The part of `ready` whose delivery time has not come, and when the first of these messages is due. */
   readonly delayed: number;
   readonly nextDueMs: number | null;
   /** With `strictGroupOrder`: the groups in which messages wait for an earlier one. Absent: there are none. */
@@ -200,7 +202,7 @@ export interface ConsumerDetails {
   readonly settledAtMs?: number;
   /** Empty: it has none. */
   readonly selector: string;
-  /** True if it has examined all waiting messages and its selector matches none. */
+  /** True if it has examined all messages that are due, and its selector matches none. */
   readonly selectsNone: boolean;
   /** Undelivered messages that wait for this consumer alone, because it has their groups. */
   readonly reserved: number;
@@ -271,7 +273,7 @@ export interface SubscriberDetails extends SubscriptionDetails {
 }
 
 /** A queue with the numbers of messages that this process has added to it and removed from it. */
-export interface QueueCounters extends Pick<QueueStatus, 'depth' | 'consumers'> {
+export interface QueueCounters extends Pick<QueueStatus, 'depth' | 'delayed' | 'consumers'> {
   readonly isStream: boolean;
   readonly isPaused?: true;
   readonly added: number;
@@ -287,7 +289,8 @@ export interface QueueFeed {
   isOpen(): boolean;
   /**
    * Yields all queues the first time, also empty ones, and then those that have changed since the last call. Undefined: the
-   * queue is gone. The caller can pause between them.
+   * queue is gone. A long queue with delayed messages counts as changed, because they become due without an event. The
+   * caller can pause between the queues.
    */
   read(): Iterable<readonly [name: string, counters: QueueCounters | undefined]>;
 }

@@ -1,3 +1,5 @@
+import { deepEqual } from 'node:assert/strict';
+
 import { fc } from '@lockstep/testkit';
 import t from 'tap';
 import type { Test } from 'tap';
@@ -131,6 +133,42 @@ t.test('a message list equals a simple model after random changes', async (t) =>
       else for (let i = 0; i < run; i++) pair[what as 'insert' | 'remove' | 'count'](at + i * gap);
     }
     pair.check();
+  });
+  const result = fc.check(property, { numRuns: 100 });
+  t.notOk(result.failed, fc.defaultReportMessage(result) ?? 'no counterexample');
+});
+
+t.test('the count of delayed messages is exact after any changes, also when the time goes back', async (t) => {
+  const delayChange = fc.record({
+    what: fc.constantFrom('insert', 'insert', 'remove', 'delay', 'capture', 'wait'),
+    at: fc.integer({ min: 1, max: 1000 }),
+    run: fc.integer({ min: 1, max: 300 }),
+    gap: fc.integer({ min: 1, max: 4 }),
+    timeMs: fc.nat(20),
+  });
+  const property = fc.property(fc.array(delayChange, { maxLength: 25, size: 'max' }), (changes) => {
+    const epochs = { snapshot: 0, mastership: 1 };
+    const list = new MessageList(epochs);
+    const times = new Map<number, number>();
+    let nowMs = 10;
+    for (const { what, at, run, gap, timeMs } of changes) {
+      if (what === 'capture') epochs.snapshot++;
+      if (what === 'wait') nowMs = timeMs;
+      for (let position = at; position < at + run * gap; position += gap) {
+        const notBeforeMs = timeMs + (position % 3);
+        const isPresent = list.find(position);
+        if (what === 'insert' && !isPresent) list.insert(position, 1, 0, { ...noTraits, notBeforeMs });
+        else if (what === 'delay' && isPresent) list.setNotBefore(notBeforeMs);
+        else if (what === 'remove' && isPresent) list.removeFound();
+        else continue;
+        if (what === 'remove') times.delete(position);
+        else times.set(position, notBeforeMs);
+      }
+      const later = [...times.values()].filter((one) => one > nowMs);
+      const due = [...times.keys()].filter((position) => times.get(position)! <= nowMs);
+      const { count, nextDueMs } = list.countDelayed(nowMs);
+      deepEqual([count, nextDueMs, list.firstDuePosition(nowMs)], [later.length, Math.min(...later), Math.min(...due)]);
+    }
   });
   const result = fc.check(property, { numRuns: 100 });
   t.notOk(result.failed, fc.defaultReportMessage(result) ?? 'no counterexample');

@@ -36,7 +36,6 @@ export class DelayedMessages {
   #times = new Map<number, number>();
   /** The messages from here on have no entries; null: all have. */
   #horizon: DueOrder | null = null;
-  #beyondHorizon = 0;
   #cancel: Cancel | null = null;
   /** Approximate broker time at which the timer fires. */
   #timerMs = Infinity;
@@ -47,18 +46,13 @@ export class DelayedMessages {
     this.#ports = ports;
   }
 
-  /** An upper bound: some messages may have been removed. */
-  get size(): number {
-    return Math.min(this.#heap.size + this.#beyondHorizon, this.#ports.list?.length ?? Infinity);
-  }
-
   /** When the next message is due; Infinity: none is waiting. */
   get nextDueMs(): number {
     return this.#heap.size === 0 ? Infinity : this.#heap.earliestMs;
   }
 
   add(position: number, notBeforeMs: number): void {
-    if (this.#horizon !== null && !isBefore(notBeforeMs, position, this.#horizon)) return void this.#beyondHorizon++;
+    if (this.#horizon !== null && !isBefore(notBeforeMs, position, this.#horizon)) return;
     if (this.#times.get(position) === notBeforeMs) return;
     this.#times.set(position, notBeforeMs);
     this.#heap.push(notBeforeMs, position);
@@ -85,7 +79,6 @@ export class DelayedMessages {
       this.#heap.push(timeMs, position);
       this.#times.set(position, timeMs);
     }
-    this.#beyondHorizon += all.size;
     this.#horizon = { timeMs: all.earliestMs, position: all.pop() };
   }
 
@@ -112,7 +105,8 @@ export class DelayedMessages {
     }
     const horizon = this.#horizon;
     if (this.#heap.size > 0 || horizon === null) return this.#setTimer();
-    [this.#horizon, this.#beyondHorizon, this.#isSearching] = [null, 0, true];
+    this.#horizon = null;
+    this.#isSearching = true;
     this.#search(horizon, 0);
   }
 

@@ -11,9 +11,6 @@ export interface MessageHolder {
 /** Returns the wall-clock time of a delivery by its number; null: unknown. */
 type TimeOf = (delivery: number) => number | null;
 
-/** Messages examined for one request, which keeps it to about a millisecond. */
-const examinedMax = 10_000;
-
 function stateOf(consumer: DispatchConsumer): ConsumerDetails['state'] {
   const { receiver, isClosing, isServed, queue } = consumer;
   if (!receiver.isAttached) return 'away';
@@ -40,8 +37,7 @@ function consumerDetails(consumer: DispatchConsumer, timeOf: TimeOf): ConsumerDe
     oldestDelivery,
     ...(consumer.settledAtMs > 0 && { settledAtMs: consumer.settledAtMs }),
     selector: consumer.attributes.selector,
-    // Delayed messages have not been matched against the selector yet.
-    selectsNone: consumer.view.filter !== null && consumer.view.isDry && queue.delayed.count === 0,
+    selectsNone: consumer.view.filter !== null && consumer.view.isDry,
     reserved: queue.picker.countReserved(consumer),
   };
 }
@@ -51,36 +47,17 @@ export function describeDispatch(
   dispatch: QueueDispatch | undefined,
   depth: number,
   timeOf: TimeOf,
-): Omit<DispatchDetails, 'awaited' | 'sinceMs'> {
+): Omit<DispatchDetails, 'awaited' | 'sinceMs' | 'delayed' | 'nextDueMs'> {
   if (dispatch === undefined) {
-    return { ready: depth, delayed: 0, nextDueMs: null, settling: 0, setAside: 0, consumers: [] };
+    return { ready: depth, settling: 0, setAside: 0, consumers: [] };
   }
   const clients = [...dispatch.consumers].filter(({ isClient }) => isClient);
   const consumers = clients.map((consumer) => consumerDetails(consumer, timeOf));
   const { inFlight, settling, setAside } = dispatch;
-  const { count: delayed, nextMs } = dispatch.delayed;
-  const nextDueMs = nextMs === Infinity ? null : nextMs;
   const blockedGroups = dispatch.picker.heads?.countBlocked() ?? 0;
-  const details = { ready: depth - inFlight, delayed, nextDueMs, settling, setAside, consumers };
+  const details = { ready: depth - inFlight, settling, setAside, consumers };
   const reachedLimit = dispatch.limit?.findReached(dispatch.unacknowledged) ?? null;
   return { ...details, ...(blockedGroups > 0 && { blockedGroups }), ...(reachedLimit !== null && { reachedLimit }) };
-}
-
-/**
- * Counts delayed messages among the first ones of a queue that has no consumers, so that the dispatcher has not found
- * them itself.
- */
-export function describeDelayed(list: QueueMessages, nowMs: number): Pick<DispatchDetails, 'delayed' | 'nextDueMs'> {
-  let delayed = 0;
-  let nextDueMs: number | null = null;
-  for (let from = 0, examined = 0; examined < examinedMax && list.findFrom(from); examined++) {
-    const { position, notBeforeMs } = list;
-    from = position + 1;
-    if (notBeforeMs <= nowMs) continue;
-    delayed++;
-    nextDueMs = Math.min(nextDueMs ?? Infinity, notBeforeMs);
-  }
-  return { delayed, nextDueMs };
 }
 
 /**

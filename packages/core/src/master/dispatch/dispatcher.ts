@@ -17,7 +17,8 @@ import { AckTimeout } from './ack-timeout.ts';
 import { AwaitedLinks } from '../links/awaited-links.ts';
 import { checkDispatch } from './check-dispatch.ts';
 import { beforeAllDeliveries, ConnectionProgress } from './connection-progress.ts';
-import { describeDelayed, describeDispatch, describeHolder } from './describe-dispatch.ts';
+import { noneDelayed } from '../../state/messages/trait-columns.ts';
+import { describeDispatch, describeHolder } from './describe-dispatch.ts';
 import type { MessageHolder } from './describe-dispatch.ts';
 import { DeliveryLimits } from './delivery-limit.ts';
 import { DeliveryTimes } from './delivery-times.ts';
@@ -370,9 +371,8 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
     const details = describeDispatch(this.#queues.get(destination), depth, (delivery) =>
       this.#deliveryTimes.timeOf(delivery),
     );
-    const queue = this.#state.queues.get(destination);
-    if (details.consumers.length > 0 || queue === undefined) return details;
-    return { ...details, ...describeDelayed(queue.list, this.now()) };
+    const { count, nextDueMs } = this.#state.queues.get(destination)?.list.countDelayed(this.now()) ?? noneDelayed;
+    return { ...details, delayed: count, nextDueMs: count === 0 ? null : nextDueMs };
   }
 
   /** Returns the holder of the message that the queue's list has just found. */

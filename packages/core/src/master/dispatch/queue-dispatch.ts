@@ -185,15 +185,6 @@ export class QueueDispatch implements QueueListener {
     return this.picker.groupOwner(found) as DispatchConsumer | null;
   }
 
-  /**
-   * The approximate number of delayed messages found so far, and when the next of them is due; Infinity: there is none.
-   */
-  get delayed(): { readonly count: number; readonly nextMs: number } {
-    const count = (this.#delayed?.size ?? 0) + (this.#examinedLater?.size ?? 0);
-    const nextMs = Math.min(this.#delayed?.nextDueMs ?? Infinity, this.#examinedLater?.nextDueMs ?? Infinity);
-    return { count, nextMs };
-  }
-
   /** Adds a consumer, which receives nothing before `setServed`. */
   add(consumer: DispatchConsumer): void {
     this.consumers.add(consumer);

@@ -2,7 +2,8 @@ import { assert } from '@lockstep/kernel';
 import type { MessageAttributes } from '../../model/attributes.ts';
 import type { DeadLetter } from '../../model/effects.ts';
 import type { MessageTraits } from './message-traits.ts';
-import { TraitColumns } from './trait-columns.ts';
+import { noneDelayed, TraitColumns } from './trait-columns.ts';
+import type { DelayedCount } from './trait-columns.ts';
 import type { StoredKey } from '../../model/message-key.ts';
 
 /** Size of an empty slot, whose message was removed. */
@@ -167,6 +168,18 @@ export class MessageChunk {
     }
   }
 
+  countDelayed(nowMs: number): DelayedCount {
+    return this.#traits?.countDelayed(nowMs) ?? noneDelayed;
+  }
+
+  /** Returns the position of the first message that is due; Infinity: there is none. */
+  firstDuePosition(nowMs: number): number {
+    if (this.countDelayed(nowMs).count === this.live) return Infinity;
+    for (let slot = 0; slot < this.used; slot++)
+      if (this.sizes[slot] !== removedSlot && this.notBeforeMs(slot) <= nowMs) return this.positions[slot]!;
+    return Infinity;
+  }
+
   setNotBefore(slot: number, timeMs: number): void {
     if (timeMs !== 0) this.#traits ??= new TraitColumns(this.capacity);
     this.#traits?.setNotBefore(slot, timeMs);
@@ -239,7 +252,7 @@ export class MessageChunk {
 
   /** Drops the slots from `slot` on. */
   truncate(slot: number): void {
-    for (let i = slot; i < this.used; i++) if (this.sizes[i] !== removedSlot) this.live--;
+    for (let i = slot; i < this.used; i++) if (this.sizes[i] !== removedSlot) this.remove(i);
     this.used = slot;
   }
 

@@ -14,6 +14,8 @@ import {
   lostConnectionUnit,
 } from './message-chunk.ts';
 import type { MessageTraits } from './message-traits.ts';
+import { addDelayed, noneDelayed } from './trait-columns.ts';
+import type { DelayedCount } from './trait-columns.ts';
 import type { StoredKey } from '../../model/message-key.ts';
 
 /**
@@ -246,6 +248,20 @@ export class MessageList {
     const index = this.#chunkIndex(from);
     this.#chunks[index]!.findDelayed(nowMs, delayed);
     return this.#chunks[index + 1]?.positions[0] ?? Infinity;
+  }
+
+  /** It takes one step for each chunk, and reads the chunks in which a delivery time has changed or come. */
+  countDelayed(nowMs: number): DelayedCount {
+    return this.#chunks.reduce((sum, chunk) => addDelayed(sum, chunk.countDelayed(nowMs)), noneDelayed);
+  }
+
+  /** Returns the position of the oldest message that is due; Infinity: there is none. */
+  firstDuePosition(nowMs: number): number {
+    for (const chunk of this.#chunks) {
+      const position = chunk.firstDuePosition(nowMs);
+      if (position !== Infinity) return position;
+    }
+    return Infinity;
   }
 
   /** See `groupKeyOf`; 0: no group. */

@@ -4,6 +4,20 @@ import type { MessageTraits } from './message-traits.ts';
 import type { Forward, ForwardWay } from '../../links/forwarded-message.ts';
 import type { StoredKey } from '../../model/message-key.ts';
 
+/** The messages whose delivery time has not come. */
+export interface DelayedCount {
+  readonly count: number;
+  /** When the first of them is due; Infinity: there is none. */
+  readonly nextDueMs: number;
+}
+
+export const noneDelayed: DelayedCount = { count: 0, nextDueMs: Infinity };
+
+export function addDelayed(one: DelayedCount, other: DelayedCount): DelayedCount {
+  if (other.count === 0) return one;
+  return { count: one.count + other.count, nextDueMs: Math.min(one.nextDueMs, other.nextDueMs) };
+}
+
 /**
  * The traits and keys of a chunk's messages, with one array per kind. An array is allocated with the first message that needs
  * it.
@@ -23,6 +37,8 @@ export class TraitColumns {
   #arrivals: Float64Array | null = null;
   /** Lower bound for the expiry times in the chunk. The message that set it may be gone. */
   #earliestExpiryMs = Infinity;
+  /** The last result of `countDelayed`; null: a delivery time has changed since. Not part of the replicated state. */
+  #delayed: (DelayedCount & { readonly atMs: number }) | null = null;
 
   constructor(capacity: number) {
     this.#capacity = capacity;
@@ -92,7 +108,28 @@ export class TraitColumns {
 
   setNotBefore(slot: number, timeMs: number): void {
     if (timeMs !== 0) this.#notBefore ??= new Float64Array(this.#capacity);
-    if (this.#notBefore !== null) this.#notBefore[slot] = timeMs;
+    if (this.#notBefore === null || this.#notBefore[slot] === timeMs) return;
+    this.#notBefore[slot] = timeMs;
+    this.#delayed = null;
+  }
+
+  /** Reads the delivery times again only if one of them has changed or come since the last call. */
+  countDelayed(nowMs: number): DelayedCount {
+    const times = this.#notBefore;
+    if (times === null) return noneDelayed;
+    const known = this.#delayed;
+    // An operator can set the broker's time back.
+    if (known !== null && known.atMs <= nowMs && nowMs < known.nextDueMs) return known;
+    let count = 0;
+    let nextDueMs = Infinity;
+    for (let slot = 0; slot < times.length; slot++) {
+      const timeMs = times[slot]!;
+      if (timeMs <= nowMs) continue;
+      count++;
+      if (timeMs < nextDueMs) nextDueMs = timeMs;
+    }
+    this.#delayed = { count, nextDueMs, atMs: nowMs };
+    return this.#delayed;
   }
 
   /** Sets all traits of a slot; null: it has none. It has no key afterwards. */
@@ -131,6 +168,7 @@ export class TraitColumns {
     this.#deadLetters?.copyWithin(slot + 1, slot, used);
     this.#expires?.copyWithin(slot + 1, slot, used);
     this.#notBefore?.copyWithin(slot + 1, slot, used);
+    this.#delayed = null;
     this.#groups?.copyWithin(slot + 1, slot, used);
   }
 }

@@ -4,6 +4,8 @@ import type { DeadLetter } from '../../model/effects.ts';
 import { MessageList } from '../messages/message-list.ts';
 import type { Epochs, MessageListView } from '../messages/message-list.ts';
 import type { MessageTraits } from '../messages/message-traits.ts';
+import { addDelayed, noneDelayed } from '../messages/trait-columns.ts';
+import type { DelayedCount } from '../messages/trait-columns.ts';
 import type { StoredKey } from '../../model/message-key.ts';
 
 export interface QueueEpochs extends Epochs {
@@ -78,6 +80,16 @@ export class QueueMessages {
   /** Counts the messages at or after the position. */
   countFrom(position: number): number {
     return this.priorities.reduce((count, priority) => count + this.list(priority)!.countFrom(position), 0);
+  }
+
+  /** Counts the messages that wait for their first delivery time, or for a redelivery delay. */
+  countDelayed(nowMs: number): DelayedCount {
+    return this.priorities.reduce((sum, one) => addDelayed(sum, this.list(one)!.countDelayed(nowMs)), noneDelayed);
+  }
+
+  /** Returns the position of the oldest message that is due; Infinity: there is none. */
+  firstDuePosition(nowMs: number): number {
+    return Math.min(...this.priorities.map((priority) => this.list(priority)!.firstDuePosition(nowMs)));
   }
 
   /**

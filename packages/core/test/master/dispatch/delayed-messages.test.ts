@@ -45,7 +45,7 @@ t.test('each message is reported once, in the order of time and position, and ne
   fc.assert(
     fc.property(someTimes, (times) => {
       const bench = new Bench(times);
-      t.same([bench.delayed.size, bench.delayed.nextDueMs], [times.length, Math.min(...times)]);
+      t.equal(bench.delayed.nextDueMs, Math.min(...times));
       bench.runToEnd();
       const expected = times.map((_, i) => i + 1).sort((one, other) => times[one - 1]! - times[other - 1]!);
       t.equal(bench.due.map(([position]) => position).join(), expected.join());
