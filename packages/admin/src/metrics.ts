@@ -5,6 +5,7 @@ import {
   hostOf,
   isTemporary,
   plainName,
+  topicOfRetained,
   withoutTemporarySecrets,
 } from '@lockstep/kernel';
 import { Counter, Gauge, Registry } from 'prom-client';
@@ -33,6 +34,13 @@ import type { DelayHistogram } from './process-metrics.ts';
 import type { AdminNode, TypedServer } from './typed-server.ts';
 
 type NameTest = (canonical: string) => boolean;
+/** True if a destination gets no series. `messages`: those that wait in it, or for counters those that it has destroyed. */
+type Omission = (canonical: string, messages: string | number) => boolean;
+
+interface Omissions {
+  readonly topics: Omission;
+  readonly queues: Omission;
+}
 
 export interface MeasuredProcess {
   /** Total since the process started. */
@@ -50,13 +58,13 @@ export interface MeasuredProcess {
  * million queues.
  */
 const seriesMax = 1000;
-const largestFirst = (sort: string, isOfOneClient: NameTest): LocalListQuery => ({
+const largestFirst = (sort: string, omits: Omission): LocalListQuery => ({
   limit: seriesMax,
   after: null,
   search: '',
   sort,
   descending: true,
-  omits: (name, messages) => messages === 0 && isOfOneClient(name),
+  omits,
 });
 const roles = ['master', 'slave', 'candidate', 'learner', 'witness', 'standby', 'replaced'] as const;
 
@@ -72,15 +80,27 @@ function labelsOf(label: string, canonical: string): Record<string, string> {
 }
 
 /**
- * Finds a user's own topics, and temporary ones. Like temporary queues, they come and go with the visitors of a web page,
- * so they have series only while messages wait in them.
+ * Temporary destinations and the users' own topics are as many as the visitors of a web page, and would displace the
+ * series of the services. They therefore have series only while messages wait in them. The retained messages of a user's
+ * topic have none, because it is normal that they stay, and that newer ones displace them.
  */
+function createOmissions(permissions: readonly PermissionRule[]): Omissions {
+  const isOwnTopic = createOwnTopicTest(permissions);
+  return {
+    topics: (name, messages) => messages === 0 && (isTemporary(name) || isOwnTopic(name)),
+    queues(name, messages) {
+      const topic = topicOfRetained(name);
+      return topic === null ? messages === 0 && isTemporary(name) : isOwnTopic(topic);
+    },
+  };
+}
+
+/** Finds the topics that the permissions give to a single user, such as `/topic/user.{user}.>`. */
 function createOwnTopicTest(permissions: readonly PermissionRule[]): NameTest {
   const entries = permissions
     .filter(({ match }) => match.includes(USER_PLACEHOLDER))
     .map((rule) => ({ rule, pattern: DestinationPattern.parse(withUserLevel(rule.match, '*')) }));
   return (name) =>
-    isTemporary(name) ||
     entries.some(({ rule, pattern }) => appliesToHost(rule, hostOf(name)) && pattern?.covers(plainName(name)));
 }
 
@@ -121,20 +141,20 @@ export function addMetricsRoute(server: TypedServer, measured: MeasuredProcess):
   const processRegistry = createProcessRegistry(measured.times?.eventLoop.recent ?? null);
   server.get('/metrics', { schema }, async ({ node, hostScope }, reply) => {
     const metrics = new Metrics();
-    const topicQuery = largestFirst('waitingMessages', createOwnTopicTest(measured.permissions?.() ?? []));
+    const omits = createOmissions(measured.permissions?.() ?? []);
     if (hostScope !== null) {
-      await addMetricsOfHosts(metrics, node, topicQuery);
+      await addMetricsOfHosts(metrics, node, omits);
       return reply.type(metrics.registry.contentType).send(await metrics.registry.metrics());
     }
     const hosts = node.services.hosts.list();
     if (hosts.length > 1) addHosts(metrics, hosts);
     addStatus(metrics, node.status());
     // A new node does not know yet who may see the queues that it has received.
-    const queues = await node.services.queueAdmin.listLocal(largestFirst('depth', isTemporary));
+    const queues = await node.services.queueAdmin.listLocal(largestFirst('depth', omits.queues));
     addQueues(metrics, node.appliedSettings.isKnown ? queues : { ...queues, items: [] });
     // While a node replays its log, its counts are lower than before the restart, and would seem to be reset.
     if (node.appliedSettings.isCaughtUp)
-      addAccounts(metrics, await node.services.queueAdmin.localAccounts(seriesMax, undefined, isTemporary));
+      addAccounts(metrics, await node.services.queueAdmin.localAccounts(seriesMax, undefined, omits.queues));
     const { counts, times, amounts, stateBytes, duplicateWindowMs, expired, refused } = node.measurements();
     metrics.gauge('messages', 'Messages in all queues and durable subscriptions.').set(amounts.messages);
     metrics.gauge('message_bytes', 'Size of the headers and bodies of these messages.').set(amounts.bytes);
@@ -142,7 +162,7 @@ export function addMetricsRoute(server: TypedServer, measured: MeasuredProcess):
     const windowHelp =
       'How far back a repeated duplicate-id is detected, in the virtual host with the shortest window.';
     metrics.gauge('duplicate_window_seconds', windowHelp).set(duplicateWindowMs / 1000);
-    const { connections, topics } = await node.services.clients.local(topicQuery);
+    const { connections, topics } = await node.services.clients.local(largestFirst('waitingMessages', omits.topics));
     addClients(metrics, connections);
     addTopics(metrics, topics);
     addTopicDrops(metrics, node.services.topicDrops.local);
@@ -169,15 +189,16 @@ export function addMetricsRoute(server: TypedServer, measured: MeasuredProcess):
 async function addMetricsOfHosts(
   metrics: Metrics,
   { services, appliedSettings }: AdminNode,
-  topicQuery: LocalListQuery,
+  omits: Omissions,
 ): Promise<void> {
   addHosts(metrics, services.hosts.list());
-  addQueues(metrics, await services.queueAdmin.listLocal(largestFirst('depth', isTemporary)));
+  addQueues(metrics, await services.queueAdmin.listLocal(largestFirst('depth', omits.queues)));
   const accounts = appliedSettings.isCaughtUp
-    ? await services.queueAdmin.localAccounts(seriesMax, undefined, isTemporary)
+    ? await services.queueAdmin.localAccounts(seriesMax, undefined, omits.queues)
     : null;
   if (accounts !== null) addQueueAccounts(metrics, accounts.queues);
-  addTopics(metrics, (await services.clients.local(topicQuery)).topics);
+  const { topics } = await services.clients.local(largestFirst('waitingMessages', omits.topics));
+  addTopics(metrics, topics);
   addDestinationAlarms(metrics, services.alarms.local);
 }
 
@@ -304,6 +325,9 @@ function addQueues(metrics: Metrics, { items, matched }: Page<QueueStatus>): voi
   add('bytes', 'Size of the headers and bodies of these messages.', (queue) => queue.bytes);
   add('consumers', 'Consumers of the queue; reported by the master.', (queue) => queue.consumers);
   add('unsettled', 'Unacknowledged messages of consumers; reported by the master.', (queue) => queue.unsettled);
+  add('delayed', 'Messages of the queue that are not due yet; streams are omitted.', ({ stream, delayed = 0 }) =>
+    stream === undefined ? delayed : null,
+  );
   add(
     'paused',
     '1 for a queue that an operator has paused; other queues are omitted.',

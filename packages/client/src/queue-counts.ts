@@ -26,6 +26,7 @@ export async function readCounts(
   const running = read('inflightCount');
   return {
     waiting: read('size') - running,
+    delayed: read('delayedCount') || 0,
     running,
     consumers: read('consumerCount'),
     entered: read('enqueueCount'),

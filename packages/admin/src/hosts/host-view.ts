@@ -88,8 +88,8 @@ function listsOfHosts(services: OperatorServices, scope: HostScope): ServicesVie
           ...(hosts[0] !== defaultHost || hosts.length > 1 ? { prefixes: [''] } : {}),
         }),
       listLocal: (query) => queueAdmin.listLocal({ ...query, hosts }),
-      async localAccounts(limit, _hosts, isMinor) {
-        const accounts = await queueAdmin.localAccounts(limit, hosts, isMinor);
+      async localAccounts(limit, _hosts, omits) {
+        const accounts = await queueAdmin.localAccounts(limit, hosts, omits);
         return accounts && { total: emptyAccount(), queues: accounts.queues };
       },
     },

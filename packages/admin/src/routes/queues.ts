@@ -37,6 +37,7 @@ const status = {
   bytes: countSchema('Size of their headers and bodies'),
   consumers: countSchema('Number of consumers; only the master knows it, and the number of unacknowledged messages'),
   unsettled: countSchema('Messages delivered to consumers and not yet acknowledged'),
+  delayed: countSchema('Messages that are not due yet; absent: there are none').exactOptional(),
   paused: z.boolean().describe('Whether an operator has paused deliveries'),
   topic: z.string().nullable().describe('Topic or topic pattern that the queue is bound to'),
   account: accountSchema.nullable().exactOptional().describe('Null or absent below feature level 5'),

@@ -4,6 +4,8 @@ export interface DestinationFigures {
   readonly messages: number;
   readonly bytes: number;
   readonly unsettled: number;
+  /** The part of `messages` that is not due yet. */
+  readonly delayed: number;
   readonly consumers: number;
   /** From the account of a queue: the messages that have entered it and left it, and two parts of the latter. */
   readonly entered: number;

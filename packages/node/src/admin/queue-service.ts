@@ -241,18 +241,18 @@ export class QueueService {
 
   /**
    * Returns this node's account of all queues together, and up to `limit` of single ones, empty queues included: first
-   * those that have destroyed the most messages, then the busiest. Null below feature level 5. A queue that
-   * `isMinor` is listed only if it has destroyed messages.
+   * those that have destroyed the most messages, then the busiest. Null below feature level 5. `omits` gets each
+   * queue with the number of its destroyed messages.
    */
   async localAccounts(
     limit: number,
     hosts?: readonly string[],
-    isMinor: (queue: string) => boolean = () => false,
+    omits: (queue: string, destroyed: number) => boolean = () => false,
   ): Promise<{ readonly total: QueueAccount; readonly queues: readonly NamedAccount[] } | null> {
     const { broker, pager } = this.#ports;
     const query = { limit, after: null, search: '', sort: '', descending: true, ...(hosts && { hosts }) };
     const kind = { keyOf: ({ name }: NamedAccount) => name, textsOf: () => [], sortedBy: rankAccount };
-    const { items } = await pager.page<NamedAccount>(query, kind, accountsOf(broker.status, isMinor));
+    const { items } = await pager.page<NamedAccount>(query, kind, accountsOf(broker.status, omits));
     const total = broker.status.totalAccount;
     const queues = items.map((account) => ({ ...account, isStream: broker.replica.isStream(account.name) }));
     return total === null ? null : { total, queues };
@@ -302,12 +302,12 @@ function rankAccount(account: QueueAccount): number {
 
 function* accountsOf(
   status: Pick<StatusReader, 'accountNames' | 'accountOf'>,
-  isMinor: (queue: string) => boolean,
+  omits: (queue: string, destroyed: number) => boolean,
 ): RowSource<NamedAccount> {
   // A copy, because the accounts can change their order between turns.
   for (const name of Array.from(status.accountNames())) {
     const account = status.accountOf(name);
-    if (account !== null && (!isMinor(name) || countLeft(account, destroyingReasons) > 0)) yield { name, ...account };
+    if (account !== null && !omits(name, countLeft(account, destroyingReasons))) yield { name, ...account };
     yield statusCost;
   }
 }

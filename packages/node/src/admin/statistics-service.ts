@@ -27,7 +27,7 @@ export interface StatisticsServicePorts {
 }
 
 type IsVisible = (name: string) => boolean;
-type QueueState = Pick<QueueStatus, 'depth' | 'bytes' | 'unsettled' | 'consumers'>;
+type QueueState = Pick<QueueStatus, 'depth' | 'bytes' | 'unsettled' | 'delayed' | 'consumers'>;
 
 /** The cost of matching a name and checking its permission, in the units of `Steps`. */
 const checkCost = 8;
@@ -87,7 +87,7 @@ export class StatisticsService implements StatisticsSource {
 }
 
 function toFigures(name: string, queue: QueueState, account: QueueAccount | null): NamedFigures {
-  const { depth: messages, bytes, unsettled, consumers } = queue;
+  const { depth: messages, bytes, unsettled, delayed = 0, consumers } = queue;
   const count = (reasons?: Parameters<typeof countLeft>[1]): number =>
     account === null ? 0 : countLeft(account, reasons);
   return {
@@ -95,6 +95,7 @@ function toFigures(name: string, queue: QueueState, account: QueueAccount | null
     messages,
     bytes,
     unsettled,
+    delayed,
     consumers,
     entered: account?.entered ?? 0,
     left: count(),
@@ -120,7 +121,8 @@ function* findTopics(text: string, topics: readonly TopicView[], isVisible: IsVi
 }
 
 function* addUp(queues: readonly DestinationFigures[]): Steps<DestinationFigures> {
-  const total = { messages: 0, bytes: 0, unsettled: 0, consumers: 0, entered: 0, left: 0, acknowledged: 0, expired: 0 };
+  const present = { messages: 0, bytes: 0, unsettled: 0, delayed: 0, consumers: 0 };
+  const total = { ...present, entered: 0, left: 0, acknowledged: 0, expired: 0 };
   const keys = Object.keys(total) as readonly (keyof DestinationFigures)[];
   for (const queue of queues) {
     for (const key of keys) total[key] += queue[key];

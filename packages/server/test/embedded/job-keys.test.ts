@@ -184,7 +184,10 @@ t.test('the client counts a queue, and gives the runs of a schedule a key', asyn
   const messages = await client.subscribe(destination, { prefetch: 1 });
   await (await messages.next()).value!.ack();
   await messages.next();
-  t.same(await client.counts(destination), { waiting: 2, running: 1, consumers: 1, entered: 4, left: 1, done: 1 });
+  const counts = { waiting: 2, delayed: 0, running: 1, consumers: 1, entered: 4, left: 1, done: 1 };
+  t.same(await client.counts(destination), counts);
+  await client.send(destination, 'tomorrow', { delayMs: 86_400_000 });
+  t.same(await client.counts(destination), { ...counts, waiting: 3, delayed: 1, entered: 5 });
   await client.schedule('tick', { destination: '/queue/ticks', periodMs: 50, key: 'tick' });
   t.equal((await (await client.subscribe('/queue/ticks')).next()).value!.key, 'tick');
   await client.unschedule('tick', { destination: '/queue/ticks' });

@@ -3,7 +3,17 @@ import t from 'tap';
 import { errorOf, SessionBench } from './support.ts';
 import type { Headers } from './support.ts';
 
-const figures = { messages: 2, bytes: 9, unsettled: 1, consumers: 1, entered: 5, left: 3, acknowledged: 3, expired: 0 };
+const figures = {
+  messages: 2,
+  bytes: 9,
+  unsettled: 1,
+  delayed: 0,
+  consumers: 1,
+  entered: 5,
+  left: 3,
+  acknowledged: 3,
+  expired: 0,
+};
 const request = { destination: '/queue/ActiveMQ.Statistics.Destination.a', 'reply-to': '/queue/r', receipt: 'r' };
 
 /** A session whose source finds these names. */

@@ -46,7 +46,9 @@ export function brokerEntries(
 }
 
 function commonEntries(broker: string, figures: DestinationFigures): readonly MapEntry[] {
-  const { messages, bytes, unsettled } = figures;
+  const { messages, bytes, unsettled, delayed } = figures;
+  // ActiveMQ has no such key, because its delayed messages are in no queue.
+  const ofDelayed: readonly MapEntry[] = delayed === 0 ? [] : [['delayedCount', 'long', delayed]];
   return [
     ['brokerName', 'string', broker],
     ['brokerId', 'string', broker],
@@ -59,6 +61,7 @@ function commonEntries(broker: string, figures: DestinationFigures): readonly Ma
     ['consumerCount', 'long', figures.consumers],
     ['averageMessageSize', 'long', messages === 0 ? 0 : Math.round(bytes / messages)],
     ...UNMEASURED,
+    ...ofDelayed,
   ];
 }
 
