@@ -23,6 +23,7 @@ async function stageConsumers(site: Site, slave: number, producer: SiteClient): 
     subscribeFrame('/queue/stuck', oneAtATime),
     subscribeFrame('/queue/held'),
     subscribeFrame('/queue/held-and-delayed'),
+    subscribeFrame('/queue/held-and-unselected', 'ack:client-individual\nselector:kind IS NULL\n'),
     subscribeFrame('/queue/groups', oneAtATime),
     subscribeFrame('/queue/exclusive', `${oneAtATime}activemq.exclusive:true\n`),
     subscribeFrame('/queue/exclusive', oneAtATime, 'standby'),
@@ -35,6 +36,7 @@ async function stageConsumers(site: Site, slave: number, producer: SiteClient): 
     'stuck',
     'held',
     'held-and-delayed',
+    'held-and-unselected',
     'exclusive',
     'picky',
     'lonely',
@@ -45,6 +47,7 @@ async function stageConsumers(site: Site, slave: number, producer: SiteClient): 
   const frames = [
     ...filled.map((name) => sendFrames(`/queue/${name}`, 3)),
     sendFrames('/queue/held-and-delayed', 1, later),
+    sendFrames('/queue/held-and-unselected', 1, 'kind:other\n'),
     sendFrames('/queue/groups', 3, 'JMSXGroupID:g\n'),
     sendFrames('/topic/behind', 3),
     sendFrames('/topic/deaf', 12, '', 1_000_000),
@@ -60,7 +63,8 @@ async function stageConsumers(site: Site, slave: number, producer: SiteClient): 
     { subject: '/queue/stuck', reasons: ['windows-full'], ...stuck },
     { subject: '/queue/held', reasons: ['all-held'], ...stuck },
     { subject: heldId, about: '/queue/held', reasons: ['held'], ...stuck },
-    { subject: '/queue/held-and-delayed', reasons: ['held'], ...stuck },
+    { subject: '/queue/held-and-delayed', reasons: ['all-held'], ...stuck },
+    { subject: '/queue/held-and-unselected', reasons: ['held'], ...stuck },
     { subject: '/queue/groups', reasons: ['group-held'], ...stuck },
     { subject: '/queue/exclusive', reasons: ['exclusive'], ...stuck },
     { subject: '/queue/deaf', reasons: ['slow-socket'], alarm: 'consumer-stuck' },
@@ -97,6 +101,7 @@ const clients: Scene = {
       { match: '/queue/stream.>', stream: true },
       { match: '/queue/full', maxMessages: 3 },
       { match: '/queue/limited', rateLimit: 1, rateLimitPeriod: '1h', alarmAfter: '1m' },
+      { match: '/queue/strict', strictGroupOrder: true },
       { match: '/queue/later', alarmAfter: 0 },
       { match: '/queue/long-job', alarmAfter: '1h' },
       ...limitWaits('picky', 'lonely', 'paused', 'outpaced'),
@@ -111,10 +116,15 @@ const clients: Scene = {
     const subscriptions = [...busy, '/queue/outpaced', '/queue/long-job', '/queue/dying'].map((name) =>
       subscribeFrame(name, oneAtATime),
     );
-    await complete(site, worker, subscriptions.join('') + subscribeFrame('/queue/draining'));
+    await complete(
+      site,
+      worker,
+      subscriptions.join('') + subscribeFrame('/queue/draining') + subscribeFrame('/queue/strict'),
+    );
     await complete(site, worker, subscribeFrame('/queue/limited', ''));
     const backlogs = [
       sendFrames('/queue/draining', 3000),
+      sendFrames('/queue/strict', 1000, 'JMSXGroupID:g\n'),
       sendFrames('/queue/long-job', 2),
       sendFrames('/queue/delayed', 3, later),
       sendFrames('/queue/later', 1000),
@@ -123,7 +133,7 @@ const clients: Scene = {
     ];
     await complete(site, producer, backlogs.join(''));
     await site.until('the message that dies', () => messagesOf(worker, '/queue/dying').length > 0);
-    const acknowledgers = [...busy, '/queue/outpaced', '/queue/draining'].map((name) =>
+    const acknowledgers = [...busy, '/queue/outpaced', '/queue/draining', '/queue/strict'].map((name) =>
       createAcknowledger(worker, name),
     );
     const [dying] = messagesOf(worker, '/queue/dying');
@@ -135,6 +145,7 @@ const clients: Scene = {
         ...incidents,
         { subject: '/queue/outpaced', reasons: ['windows-full'], alarm: 'consumers-slow' },
         { subject: '/queue/limited', reasons: ['delivery-limit'], alarm: 'consumers-slow' },
+        { subject: '/queue/strict', reasons: ['group-order'], alarm: 'consumers-slow' },
         { subject: '/queue/dying', reasons: ['died'], ...dead },
         { subject: dead.about, reasons: ['dead-letters'], ...dead },
         { subject: dying!['message-id']!, reasons: ['dead-letter'], ...dead },
@@ -145,7 +156,7 @@ const clients: Scene = {
         producer.say(
           [...busy, '/queue/later'].map((name) => sendFrames(name)).join('') + sendFrames('/queue/outpaced', 3),
         );
-        producer.say(sendFrames('/queue/limited', 3));
+        producer.say(sendFrames('/queue/limited', 3) + sendFrames('/queue/strict', 3, 'JMSXGroupID:g\n'));
         for (const acknowledge of acknowledgers) acknowledge();
       },
     };

@@ -10,7 +10,7 @@ import { backlogMin, faultAlarmMs, formatLongerWait } from './alarm-policy.ts';
 import type { AlarmPolicies } from './alarm-policy.ts';
 import { keepLargest } from './keep-largest.ts';
 import type { Ranked } from './keep-largest.ts';
-import { LastingReasons } from './reason-alarms.ts';
+import { alarmsOf, LastingReasons } from './reason-alarms.ts';
 import type { AlarmCheck, AlarmCondition } from './types.ts';
 
 const checkIntervalMs = 10_000;
@@ -94,7 +94,7 @@ export class SubscriberAlarms {
       // A subscriber that is far behind must catch up. For others it is enough to get messages.
       const backlog = { level: depth >= backlogMin ? depth : -progress, isGrowing };
       const [lasting] = reasons.update(
-        explainer.examineSubscriber(subscriber),
+        alarmsOf(explainer.examineSubscriber(subscriber)),
         ({ alarm }) => (alarm === 'subscriber-slow' ? backlog : null),
         nowMs,
         alarmAfterMs(name) ?? faultAlarmMs,
@@ -128,7 +128,7 @@ export function createWaitingClientsCheck(
   return () => {
     const { committed, applied } = positions();
     const lasting = reasons.update(
-      explainer.examineNode(committed),
+      alarmsOf(explainer.examineNode(committed)),
       // A node under full load holds back its producers most of the time.
       ({ alarm, reason }) => (alarm === 'clients-wait' ? { level: Number(reason['behind'] ?? -applied) } : null),
       clock.monotonicMs(),

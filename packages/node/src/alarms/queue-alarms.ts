@@ -3,6 +3,7 @@ import { runInTurns } from '@lockstep/kernel';
 import type { Steps } from '@lockstep/kernel';
 
 import { formatCommand, formatQuantity } from '../explain/wording.ts';
+import { countBacklog } from '../history/backlog-growth.ts';
 import { backlogMin, faultAlarmMs, formatLongerWait } from './alarm-policy.ts';
 import { keepLargest } from './keep-largest.ts';
 import { StalledQueues } from './stalled-queues.ts';
@@ -37,8 +38,8 @@ interface GrownQueue extends QueueCounters {
 export class QueueAlarms {
   readonly #ports: QueueAlarmsPorts;
   #feed: QueueFeed | null = null;
-  /** The depths of the queues that may cause an alarm. */
-  readonly #depths = new Map<string, number>();
+  /** The backlogs of the queues that may cause an alarm. All dead letters count, also delayed ones. */
+  readonly #backlogs = new Map<string, number>();
   readonly #grown = new Map<string, GrownQueue>();
   #stalled: StalledQueues;
   #findings: readonly AlarmCondition[] = [];
@@ -57,7 +58,7 @@ export class QueueAlarms {
     if (!isMaster() || this.#feed?.isOpen() === false) {
       if (this.#feed !== null) this.#stalled = new StalledQueues(this.#ports);
       this.#feed = null;
-      this.#depths.clear();
+      this.#backlogs.clear();
       this.#grown.clear();
       this.#findings = [];
     } else if (clock.monotonicMs() - this.#checkedAtMs >= checkIntervalMs) {
@@ -107,28 +108,30 @@ export class QueueAlarms {
   #observe(name: string, queue: QueueCounters | undefined, isFirst: boolean, now: number): void {
     const holdsDeadLetters = this.#ports.isForDeadLetters(name);
     if (queue === undefined || queue.depth === 0 || !(holdsDeadLetters || isAbandoned(queue))) {
-      this.#depths.delete(name);
+      this.#backlogs.delete(name);
       return void this.#grown.delete(name);
     }
     // Queues of dead letters are observed as long as they hold any, so an unknown one was empty.
-    const before = this.#depths.get(name) ?? (holdsDeadLetters && !isFirst ? 0 : Infinity);
-    const grewAtMs = queue.depth > before ? now : this.#grown.get(name)?.grewAtMs;
-    this.#depths.set(name, queue.depth);
+    const before = this.#backlogs.get(name) ?? (holdsDeadLetters && !isFirst ? 0 : Infinity);
+    const backlog = holdsDeadLetters ? queue.depth : countBacklog(queue);
+    const grewAtMs = backlog > before ? now : this.#grown.get(name)?.grewAtMs;
+    this.#backlogs.set(name, backlog);
     if (grewAtMs !== undefined) this.#grown.set(name, { name, grewAtMs, ...queue });
   }
 }
 
-function isAbandoned({ depth, consumers, isStream }: QueueCounters): boolean {
-  return consumers === 0 && depth >= backlogMin && !isStream;
+function isAbandoned(queue: QueueCounters): boolean {
+  return queue.consumers === 0 && countBacklog(queue) >= backlogMin && !queue.isStream;
 }
 
-function noConsumerAlarm({ name, depth }: GrownQueue, ports: QueueAlarmsPorts): AlarmCondition {
-  const longerWait = formatLongerWait(ports, name, ports.oldestOf(name)?.ageMs ?? 0);
+function noConsumerAlarm(queue: GrownQueue, ports: QueueAlarmsPorts): AlarmCondition {
+  const { name } = queue;
+  const longerWait = formatLongerWait(ports, name, ports.oldestDueOf(name)?.ageMs ?? 0);
   return {
     code: 'no-consumer',
     severity: 'warning',
     about: name,
-    reason: `${name} grows and has no consumer: ${formatQuantity(depth, 'message')} ${depth === 1 ? 'waits' : 'wait'}`,
+    reason: `${name} grows and has no consumer: ${formatQuantity(countBacklog(queue), 'message')} wait`,
     remedy: `start a consumer, or stop the senders and purge or delete the queue${longerWait}`,
   };
 }

@@ -1,7 +1,7 @@
 import type { Reason, ReasonCode } from '../explain/types.ts';
 import type { AlarmCode } from './types.ts';
 
-/** Why a reason needs no alarm. */
+/** Why a reason raises no alarm by itself. A backlog that grows has an alarm with any reason (`StalledQueues`). */
 type Harmless =
   | 'nothing blocks the messages'
   | 'the sender or the policy has asked for it'
@@ -38,6 +38,7 @@ export const reasonAlarms: Readonly<Record<ReasonCode, readonly AlarmCode[] | Ha
   held: ['consumer-stuck'],
   outpaced: ['consumers-slow'],
   'delivery-limit': ['consumers-slow'],
+  'group-order': ['consumers-slow'],
   'slow-socket': ['consumer-stuck', 'subscriber-slow'],
   'subscriber-behind': ['subscriber-slow'],
   'reader-behind': ['subscriber-slow'],
@@ -68,7 +69,6 @@ export const reasonAlarms: Readonly<Record<ReasonCode, readonly AlarmCode[] | Ha
   'unknown-destination': 'nothing blocks the messages',
   'unknown-message': 'nothing blocks the messages',
   'not-stored': 'nothing blocks the messages',
-  'group-order': 'the sender or the policy has asked for it',
   delayed: 'the sender or the policy has asked for it',
   scheduled: 'the sender or the policy has asked for it',
   collects: 'the sender or the policy has asked for it',
@@ -119,18 +119,18 @@ export class LastingReasons {
   }
 
   /**
-   * Takes the present reasons, and returns the first one of each alarm that has had a reason, and no progress, for
+   * Takes the alarms of the present reasons (`alarmsOf`), and returns the first one of each alarm that has had a reason, and no progress, for
    * `waitMs`. `measure` returns null for alarms that the caller does not raise.
    */
   update(
-    reasons: readonly Reason[],
+    present: readonly AlarmingReason[],
     measure: (found: AlarmingReason) => ProgressMeasure | null,
     nowMs: number,
     waitMs: number,
   ): readonly AlarmingReason[] {
     const waits = new Map<AlarmCode, Wait>();
     const lasting: AlarmingReason[] = [];
-    for (const found of reasons.flatMap(alarmsOf)) {
+    for (const found of present) {
       const backlog = waits.has(found.alarm) ? null : measure(found);
       if (backlog === null) continue;
       const { level, mustRise = false, isGrowing = false } = backlog;
@@ -150,7 +150,10 @@ export class LastingReasons {
   }
 }
 
-function alarmsOf(reason: Reason): readonly AlarmingReason[] {
-  const alarms = reasonAlarms[reason.code];
-  return typeof alarms === 'string' || reason['isNormal'] === true ? [] : alarms.map((alarm) => ({ alarm, reason }));
+/** Pairs each reason with the alarms that it raises when it lasts. */
+export function alarmsOf(reasons: readonly Reason[]): readonly AlarmingReason[] {
+  return reasons.flatMap((reason) => {
+    const alarms = reasonAlarms[reason.code];
+    return typeof alarms === 'string' || reason['isNormal'] === true ? [] : alarms.map((alarm) => ({ alarm, reason }));
+  });
 }

@@ -2,15 +2,16 @@ import type { ConsumerDetails, OldestMessage, QueueCounters, QueueDetails } from
 import { isForwardQueue } from '@lockstep/kernel';
 import type { Clock, Steps } from '@lockstep/kernel';
 
-import { takeoverMs } from '../explain/consumer-text.ts';
+import { formatGrowth, takeoverMs } from '../explain/consumer-text.ts';
 import type { QueueWithTrend } from '../explain/explain-input.ts';
 import type { Explainer } from '../explain/explainer.ts';
 import type { NodeClientsView, Reason } from '../explain/types.ts';
 import { formatCommand, formatDuration } from '../explain/wording.ts';
+import { countBacklog } from '../history/backlog-growth.ts';
 import { backlogMin, faultAlarmMs, formatLongerWait } from './alarm-policy.ts';
 import type { AlarmPolicies } from './alarm-policy.ts';
 import { keepLargest } from './keep-largest.ts';
-import { LastingReasons } from './reason-alarms.ts';
+import { alarmsOf, LastingReasons } from './reason-alarms.ts';
 import type { AlarmingReason, ProgressMeasure } from './reason-alarms.ts';
 import type { AlarmCode, AlarmCondition } from './types.ts';
 
@@ -40,6 +41,7 @@ export interface StalledQueuesPorts extends AlarmPolicies {
   readonly clock: Clock;
   readonly explainer: Pick<Explainer, 'examineQueue' | 'viewClients'>;
   readonly oldestOf: (queue: string) => OldestMessage | null;
+  readonly oldestDueOf: (queue: string) => OldestMessage | null;
   readonly isForDeadLetters: (queue: string) => boolean;
 }
 
@@ -94,7 +96,7 @@ export class StalledQueues {
   /** Takes a change from a `QueueFeed`. */
   observe(name: string, queue: QueueCounters | undefined): void {
     const waits = queue !== undefined && queue.depth > 0 && (!queue.isStream || queue.isPaused === true);
-    const own = !waits ? null : queue.consumers > 0 || queue.depth >= backlogMin ? this.#inUse : this.#unused;
+    const own = !waits ? null : queue.consumers > 0 || countBacklog(queue) >= backlogMin ? this.#inUse : this.#unused;
     for (const rotation of [this.#inUse, this.#unused]) {
       if (rotation === own) rotation.names.add(name);
       else rotation.names.delete(name);
@@ -145,14 +147,13 @@ export class StalledQueues {
 
   /** Null: its messages may still wait. */
   #timesOf(name: string): Times | null {
-    const oldest = this.#ports.oldestOf(name);
     const limitMs = isForwardQueue(name) ? null : this.#ports.alarmAfterMs(name);
     const afterMs = limitMs ?? faultAlarmMs;
-    const ageMs = oldest?.ageMs ?? null;
+    const ageMs = this.#ports.oldestOf(name)?.ageMs ?? null;
     const waitMs = ageMs === null ? afterMs : Math.min(afterMs / 2, lastingMsMax);
     return afterMs === Infinity || (ageMs ?? 0) < afterMs - waitMs
       ? null
-      : { oldest, waitMs, ageMinMs: afterMs - waitMs, hasLimit: limitMs !== null };
+      : { oldestDue: this.#ports.oldestDueOf(name), waitMs, ageMinMs: afterMs - waitMs, hasLimit: limitMs !== null };
   }
 
   /** Returns its cost. */
@@ -167,29 +168,31 @@ export class StalledQueues {
     }
     const { queue, reasons, nowMs: wallMs } = explainer.examineQueue(name, suspect.clients ?? []);
     const kinds: AlarmCode[] = [];
-    const measure = ({ alarm }: AlarmingReason): ProgressMeasure | null => {
+    const measure = (found: AlarmingReason): ProgressMeasure | null => {
       // Dead letters wait for an operator, and have an alarm of their own.
-      const backlog = alarm === 'no-consumer' && isForDeadLetters(name) ? null : backlogOf(alarm, queue, times, wallMs);
-      if (backlog !== null) kinds.push(alarm);
-      return backlog;
+      if (found.alarm === 'no-consumer' && isForDeadLetters(name)) return null;
+      const progress = measureProgress(found, queue, times, wallMs);
+      if (progress !== null) kinds.push(found.alarm);
+      return progress;
     };
     const taken = countTaken(queue);
     const hasMoved = taken !== (suspect.taken ?? taken);
     const blocking = hasMoved ? reasons.filter(({ code }) => !passingCodes.has(code)) : reasons;
     suspect.taken = taken;
-    const lasting = suspect.reasons.update(blocking, measure, nowMs, times.waitMs);
+    const present = [...alarmsOf(blocking), ...alarmOfGrowth(queue, reasons)];
+    const lasting = suspect.reasons.update(present, measure, nowMs, times.waitMs);
     const [cause] = lasting.toSorted((a, b) => causeOrder.indexOf(a.alarm) - causeOrder.indexOf(b.alarm));
-    suspect.depth = queue.depth;
+    suspect.depth = countBacklog(queue);
     suspect.kind = kinds[0] === undefined ? '' : `${kinds[0]} ${suspect.reasons.isStill(kinds[0])}`;
-    suspect.findings = cause === undefined ? [] : [queueAlarm(queue, cause, this.#ports)];
+    suspect.findings = cause === undefined ? [] : [queueAlarm(queue, cause, times, this.#ports)];
     if (!hasStuckConsumer(suspect)) suspect.clients = null;
-    // The delayed messages of a queue without consumers are counted one by one.
+    // The count of the delayed messages takes longer in a long queue.
     return reasonsCost + Math.min(queue.depth, 10_000) / 10 + 10 * (queue.dispatch?.consumers.length ?? 0);
   }
 }
 
 interface Times {
-  readonly oldest: OldestMessage | null;
+  readonly oldestDue: OldestMessage | null;
   readonly ageMinMs: number;
   readonly waitMs: number;
   /** The policy sets `alarmAfter`, so any message that waits too long raises an alarm. */
@@ -205,8 +208,24 @@ function countTaken({ account }: QueueDetails): number {
   return acknowledged + autoAcknowledged + forwarded;
 }
 
+/**
+ * A large backlog that grows in front of consumers raises an alarm whatever its reasons are, also if they are harmless or
+ * normal. The first reason only gives the advice. Without a consumer here, `QueueAlarms` or the link raises the alarm.
+ */
+function alarmOfGrowth(queue: QueueWithTrend, [first]: readonly Reason[]): readonly AlarmingReason[] {
+  const { growth, dispatch } = queue;
+  const hasConsumers = dispatch !== null && dispatch.consumers.length > 0;
+  if (growth === undefined || first === undefined || !hasConsumers || countBacklog(queue) < backlogMin) return [];
+  return [{ alarm: 'consumers-slow', reason: { ...first, text: `${first.text}. ${formatGrowth(growth)}` } }];
+}
+
 /** Says for each alarm about a queue what counts as progress. Null: the alarm does not apply. */
-function backlogOf(alarm: AlarmCode, queue: QueueWithTrend, times: Times, wallMs: number): ProgressMeasure | null {
+function measureProgress(
+  { alarm, reason }: AlarmingReason,
+  queue: QueueWithTrend,
+  times: Times,
+  wallMs: number,
+): ProgressMeasure | null {
   const { consumers = [], sinceMs = 0 } = queue.dispatch ?? {};
   const isGrowing = queue.growth !== undefined;
   // The alarms about links report all other causes for which topic messages wait for a broker.
@@ -216,14 +235,17 @@ function backlogOf(alarm: AlarmCode, queue: QueueWithTrend, times: Times, wallMs
     const oldest = holders.reduce((lowest, { oldestDelivery = 0 }) => Math.min(lowest, oldestDelivery), Infinity);
     return holders.length === 0 ? null : { level: -oldest };
   }
-  if (alarm === 'queue-blocked') return { level: -(times.oldest?.position ?? 0) };
+  if (alarm === 'queue-blocked') return { level: -(times.oldestDue?.position ?? 0) };
   if (alarm === 'queue-full') return { level: 0 };
   if (!causeOrder.includes(alarm)) return null;
-  // The others say only that messages wait.
-  const growth = { level: queue.depth, mustRise: true, isGrowing } as const;
-  if (!times.hasLimit) {
+  // The other alarms say only that messages wait. Delayed messages are meant to wait, and can be much older than the rest.
+  const backlog = countBacklog(queue);
+  if (backlog === 0 || (times.oldestDue?.ageMs ?? Infinity) < times.ageMinMs) return null;
+  const growth = { level: backlog, mustRise: true, isGrowing } as const;
+  // A strict group waits on purpose during a redelivery delay, which can be longer than `alarmAfter`.
+  if (!times.hasLimit || reason.code === 'group-order') {
     // `QueueAlarms` reports a growing queue without any consumer.
-    return queue.depth < backlogMin || (alarm === 'no-consumer' && consumers.length === 0) ? null : growth;
+    return backlog < backlogMin || (alarm === 'no-consumer' && consumers.length === 0) ? null : growth;
   }
   if (alarm === 'consumers-slow') return growth;
   // Some programs connect for each message.
@@ -244,8 +266,14 @@ function stuckSinceMs(
   return longestSinceMs < masterSinceMs + takeoverMs ? -Infinity : longestSinceMs;
 }
 
-function queueAlarm(queue: QueueDetails, { alarm, reason }: AlarmingReason, policies: AlarmPolicies): AlarmCondition {
-  const { name, oldestAgeMs } = queue;
+function queueAlarm(
+  queue: QueueDetails,
+  { alarm, reason }: AlarmingReason,
+  times: Times,
+  policies: AlarmPolicies,
+): AlarmCondition {
+  const { name } = queue;
+  const oldestAgeMs = times.oldestDue?.ageMs ?? queue.oldestAgeMs;
   const age = oldestAgeMs === undefined ? '' : ` has messages from ${formatDuration(oldestAgeMs)} ago`;
   const connection = alarm === 'consumer-stuck' ? sessionOf(reason) : null;
   const first =

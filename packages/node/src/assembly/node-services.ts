@@ -41,9 +41,7 @@ export function createNodeServices(node: Omit<NodeParts, 'requests'>): NodeServi
   });
   const parts = { ...node, requests };
   const linking = createNodeLinking(parts);
-  const explainer: Explainer = createExplainer(parts, linking.nodeLinks, (queue, depth) =>
-    watch.history.growthOf(queue, depth),
-  );
+  const explainer: Explainer = createExplainer(parts, linking.nodeLinks, (queue) => watch.history.trendOf(queue));
   const watch = createMonitoring(parts, linking, explainer);
   const users = memberUsersOf(parts);
   const handover = new DiskHandover({

@@ -9,11 +9,7 @@ import type { ExplainerPorts } from './explainer.ts';
 import type { AskableLinks } from './explain-input.ts';
 
 /** Creates the explainer of a node. */
-export function createExplainer(
-  parts: NodeParts,
-  links: AskableLinks,
-  growthOf: ExplainerPorts['growthOf'],
-): Explainer {
+export function createExplainer(parts: NodeParts, links: AskableLinks, trendOf: ExplainerPorts['trendOf']): Explainer {
   const { options, log, requests, broker, runner, status, readiness } = parts;
   const { node, clock, journal, limits } = options;
   return new Explainer({
@@ -22,7 +18,7 @@ export function createExplainer(
     broker,
     requests,
     links,
-    growthOf,
+    trendOf,
     topicBacklogBytes: limits.topicBacklogBytes,
     topicDrops: () => parts.topicDrops.list(),
     readRecords: (positions) => log.readPayloads(positions),

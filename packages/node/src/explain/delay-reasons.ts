@@ -8,7 +8,7 @@ import type { ExplainInput } from './explain-input.ts';
 import type { Reason } from './types.ts';
 import { formatQuantity, formatDuration, formatTimestamp } from './wording.ts';
 
-/** Messages that are not due yet, as far as the master has encountered them. */
+/** Messages that are not due yet. */
 export function delayedReason({ delayed, nextDueMs }: DispatchDetails, { nowMs }: ExplainInput): readonly Reason[] {
   if (delayed === 0 || nextDueMs === null) return [];
   const inMs = Math.max(0, nextDueMs - nowMs);

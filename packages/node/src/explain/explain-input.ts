@@ -2,7 +2,7 @@ import type { RemoteCapacity, LinkDetails, LinkRefusal, LostDemand, OversizedMes
 import type { QueueDetails, ReachedBound, RemoteBacklog, SeriesId } from '@lockstep/core';
 import type { DiskState } from '@lockstep/raft-log';
 
-import type { BacklogGrowth } from '../history/backlog-growth.ts';
+import type { QueueTrend } from '../history/broker-history.ts';
 import type { LinkObstacle } from '../links/link-obstacle.ts';
 import type { NodeSubscription, NodeClientsView } from './types.ts';
 
@@ -24,10 +24,7 @@ export interface ExplainInput {
 }
 
 /** A queue with its trend. Its own rates cover only a few seconds. */
-export interface QueueWithTrend extends QueueDetails {
-  /** Absent: its backlog does not grow. */
-  readonly growth?: BacklogGrowth;
-}
+export interface QueueWithTrend extends QueueDetails, QueueTrend {}
 
 /** Links by which a message has gone to other brokers. */
 export interface DepartedMessage {

@@ -11,6 +11,7 @@ import { isJobQueue, isNamedTopic, retainedQueueName } from '@lockstep/kernel';
 import type { Clock, NodeId, SessionId } from '@lockstep/kernel';
 
 import type { ClientFacts } from '../clients/client-sessions.ts';
+import { countBacklog } from '../history/backlog-growth.ts';
 import type { BrokerHistory } from '../history/broker-history.ts';
 import type { NodeRequests } from '../requests/node-requests.ts';
 import { declined } from '../requests/request-router.ts';
@@ -90,7 +91,7 @@ export interface ExplainerPorts {
   readonly leaseLeftMs: (node: string) => number | null;
   readonly intake: () => IntakeUsage;
   readonly links: AskableLinks;
-  readonly growthOf: BrokerHistory['growthOf'];
+  readonly trendOf: BrokerHistory['trendOf'];
   /** Bytes of messages that may wait for one topic subscriber. */
   readonly topicBacklogBytes: number;
   readonly topicDrops: () => readonly TopicDropView[];
@@ -318,12 +319,11 @@ export class Explainer {
 
   /** Only a backlog that somebody takes messages from can shrink and still grow. */
   #readQueue(name: string): QueueWithTrend {
-    const { broker, links, growthOf } = this.#ports;
+    const { broker, links, trendOf } = this.#ports;
     const queue = broker.status.describeQueue(name);
     const consumers = queue.dispatch?.consumers.length ?? 0;
-    const hasTrend = queue.depth > consumers && (consumers > 0 || links.remoteDemand(name).length > 0);
-    const growth = hasTrend ? growthOf(name, queue.depth) : null;
-    return growth === null ? queue : { ...queue, growth };
+    const hasTrend = countBacklog(queue) > consumers && (consumers > 0 || links.remoteDemand(name).length > 0);
+    return hasTrend ? { ...queue, ...trendOf(queue) } : queue;
   }
 
   #findSimilarName(name: string, isVisible = anyQueue): string | null {

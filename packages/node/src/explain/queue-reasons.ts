@@ -1,6 +1,7 @@
 import type { ConsumerDetails, DispatchDetails, QueueDetails, DeadLetterCounts } from '@lockstep/core';
 import { bareName, hostOf, inHostOf, isForwardQueue, mentionsExchange, plainName, suggestName } from '@lockstep/kernel';
 
+import { countBacklog } from '../history/backlog-growth.ts';
 import { formatWhereabouts } from './account-reasons.ts';
 import {
   formatHeldMessages,
@@ -60,13 +61,13 @@ export function queueReasons(queue: QueueWithTrend, input: ExplainInput, nearest
     ...heldReasons(queue, dispatch, input),
     ...unreadableReason(dispatch),
   ];
-  const all = reasons.length > 0 ? reasons : [idleReason(queue, dispatch)];
+  const isUnexplained = queue.growth !== undefined && reasons.every(({ code }) => incidentalCodes.has(code));
+  const all = reasons.length === 0 || isUnexplained ? [idleReason(queue, dispatch), ...reasons] : reasons;
   if (!keepsUp(queue, dispatch, input)) {
     const namesHolder = all.some(({ code }) => holderCodes.has(code));
     if (!namesHolder) all.unshift(...hangingReason(dispatch, input));
   } else markNormal(all, workingCodes);
-  if (dispatch.delayed > 0 && dispatch.delayed >= Math.min(dispatch.ready, delayedCountMax))
-    markNormal(all, demandCodes);
+  if (dispatch.delayed > 0 && countDue(dispatch) === 0) markNormal(all, demandCodes);
   return withLinkGrowth(queue, all);
 }
 
@@ -95,8 +96,9 @@ const holderCodes: ReadonlySet<Reason['code']> = new Set(['windows-full', 'all-h
 
 /** Reasons that do not matter while no message is due. */
 const demandCodes: ReadonlySet<Reason['code']> = new Set(['no-consumer', 'far-consumers', 'far-consumers-lost']);
-/** The master counts the delayed messages among this many. */
-const delayedCountMax = 10_000;
+
+/** Reasons that do not say why the messages that are due pile up in front of a consumer. */
+const incidentalCodes: ReadonlySet<Reason['code']> = new Set(['delayed', 'link-down']);
 
 /** Reasons that also apply for moments while consumers work as they should. */
 const workingCodes: ReadonlySet<Reason['code']> = new Set([
@@ -118,15 +120,21 @@ function keepsUp(
 ): boolean {
   if (consumers.some(({ longestSinceMs }) => longestSinceMs !== null && nowMs - longestSinceMs >= hangMs)) return false;
   const flow = flowOf(queue, consumers);
+  const backlog = countBacklog(queue);
   // At low rates, a single message makes one rate exceed the other.
-  if (queue.depth <= consumers.length) return true;
+  if (backlog <= consumers.length) return true;
   // So does a burst that the consumers finish within a second.
-  if (queue.depth <= flow.outPerSecond && flow.inPerSecond <= 2 * flow.outPerSecond) return true;
+  if (backlog <= flow.outPerSecond && flow.inPerSecond <= 2 * flow.outPerSecond) return true;
   if (queue.growth !== undefined) return false;
   // Nothing leaves until the next period of a rate limit, so every arrival adds to the backlog.
   if (reachedLimit?.policy === 'rateLimit' && flow.outPerSecond === 0) return flow.inPerSecond === 0;
   const remedy = chooseFlowRemedy(flow);
   return remedy === 'none' || remedy === 'acknowledge';
+}
+
+/** The messages that are due, and that no consumer holds. */
+function countDue({ ready, delayed }: DispatchDetails): number {
+  return Math.max(0, ready - delayed);
 }
 
 function formatWaiting(messages: number): string {
@@ -161,9 +169,13 @@ export function pausedReason({ name, paused, depth }: QueueDetails): readonly Re
   return [{ code: 'paused', text, depth }];
 }
 
-/** Messages that expire or are displaced say nothing about the speed of the consumers. */
+/**
+ * Messages that expire or are displaced say nothing about the speed of the consumers. A delayed message counts as
+ * arriving when it becomes due.
+ */
 function flowOf(queue: QueueWithTrend, consumers: readonly ConsumerDetails[]): QueueFlow {
-  const { growth, inPerSecond, consumedPerSecond: outPerSecond = queue.outPerSecond } = queue;
+  const { growth, delayedPerSecond = 0, consumedPerSecond: outPerSecond = queue.outPerSecond } = queue;
+  const inPerSecond = Math.max(0, queue.inPerSecond - delayedPerSecond);
   const held = consumers.reduce((sum, { messages }) => sum + messages, 0);
   const flow = { inPerSecond, outPerSecond, consumers: consumers.length, held };
   if (growth === undefined) return flow;
@@ -222,7 +234,7 @@ function waitingReasons(
   }
   const served = consumersInState(dispatch, 'served');
   // The advice to start more consumers would be wrong.
-  if (dispatch.reachedLimit !== undefined) return [];
+  if (dispatch.reachedLimit !== undefined || countDue(dispatch) === 0) return [];
   if (served.every(({ runsAlone }) => runsAlone !== undefined) || served.some(({ isFull }) => !isFull)) return [];
   const named = describeConsumers(input, dispatch, served);
   const subject = consumers.length === 1 ? 'its only consumer' : 'the only consumer that may get them';
@@ -231,7 +243,7 @@ function waitingReasons(
       ? `${subject}, ${formatClient(named[0]!)}, holds ${formatHeldMessages(named[0]!)}`
       : `each of its ${served.length} consumers has reached its limit of unacknowledged messages; ${formatOldestHolder(named[0]!, served.length)}`;
   const { inPerSecond, outPerSecond } = queue;
-  const text = `${formatWaiting(ready)}: ${holding}. ${formatFlowAdvice(flowOf(queue, served))}`;
+  const text = `${formatWaiting(countDue(dispatch))}: ${holding}. ${formatFlowAdvice(flowOf(queue, served))}`;
   const rates = { inPerSecond, outPerSecond };
   return [{ code: 'windows-full', text, ready, count: served.length, consumers: named, ...rates }];
 }
@@ -240,7 +252,7 @@ function waitingReasons(
 function exclusiveReason(dispatch: DispatchDetails, input: ExplainInput): readonly Reason[] {
   const exclusive = dispatch.consumers.find((one) => one.exclusive);
   const standby = consumersInState(dispatch, 'standby').length;
-  if (exclusive === undefined || standby === 0 || dispatch.ready === 0) return [];
+  if (exclusive === undefined || standby === 0 || countDue(dispatch) === 0) return [];
   const named = describeConsumer(input, dispatch, exclusive);
   const { node, session, client } = named;
   const others = `${formatQuantity(standby, 'other consumer')} ${standby === 1 ? 'is' : 'are'} on standby`;
@@ -269,11 +281,11 @@ function joiningReason(dispatch: DispatchDetails): readonly Reason[] {
   return [{ code: 'consumer-joining', text, count: joiningConsumers.length }];
 }
 
-/** No message is ready: all are held by consumers or being settled. */
+/** No message is ready: all that are due are held by consumers or being settled. */
 function heldReasons(queue: QueueWithTrend, dispatch: DispatchDetails, input: ExplainInput): readonly Reason[] {
   const { depth } = queue;
-  const { ready, settling, consumers } = dispatch;
-  if (depth === 0 || ready > 0) return [];
+  const { settling, consumers } = dispatch;
+  if (depth === 0 || countDue(dispatch) > 0) return [];
   const holding = consumers.filter(({ messages }) => messages > 0);
   const held = holding.reduce((sum, { messages }) => sum + messages, 0);
   const reasons: Reason[] = [];
@@ -319,12 +331,13 @@ function slowReasons({ consumers }: DispatchDetails, input: ExplainInput): reado
   );
 }
 
-function idleReason(queue: QueueWithTrend, { ready, consumers, expired = 0 }: DispatchDetails): Reason {
+function idleReason(queue: QueueWithTrend, dispatch: DispatchDetails): Reason {
+  const { ready, consumers, expired = 0 } = dispatch;
   const { name, depth, inPerSecond, outPerSecond } = queue;
   const consumerText = formatQuantity(consumers.length, 'consumer');
   const flow = flowOf(queue, consumers);
   if (depth > 0 && (queue.growth !== undefined || chooseFlowRemedy(flow) === 'consumers')) {
-    const text = `${formatWaiting(ready)}, and ${consumerText} ${consumers.length === 1 ? 'falls' : 'fall'} behind. ${formatFlowAdvice(flow)}`;
+    const text = `${formatWaiting(countDue(dispatch))}, and ${consumerText} ${consumers.length === 1 ? 'falls' : 'fall'} behind. ${formatFlowAdvice(flow)}`;
     return { code: 'outpaced', text, ready, count: consumers.length, inPerSecond, outPerSecond };
   }
   if (depth > 0) {
@@ -358,9 +371,10 @@ function groupReasons(dispatch: DispatchDetails, input: ExplainInput): readonly 
 }
 
 /** Consumers could take more, but each group has only one open message. */
-function groupOrderReason({ blockedGroups: count = 0, ready, consumers }: DispatchDetails): readonly Reason[] {
+function groupOrderReason({ blockedGroups: count = 0, ready, delayed, consumers }: DispatchDetails): readonly Reason[] {
   if (count === 0 || ready === 0 || !consumers.some(hasRoom)) return [];
-  const text = `messages of ${formatQuantity(count, 'group')} (JMSXGroupID) wait until an earlier one of their group has left the queue, because the policy has strictGroupOrder. More consumers do not help; more groups or shorter jobs do`;
+  const backOff = delayed === 0 ? '' : '. A message that has failed also holds its group during its redelivery delay';
+  const text = `messages of ${formatQuantity(count, 'group')} (JMSXGroupID) wait until an earlier one of their group has left the queue, because the policy has strictGroupOrder. More consumers do not help; more groups or shorter jobs do${backOff}`;
   return [{ code: 'group-order', text, count }];
 }
 
@@ -371,18 +385,18 @@ function deliveryLimitReason({ reachedLimit: reached, ready, delayed }: Dispatch
     reached.policy === 'rateLimit'
       ? `${reached.limit} ${reached.limit === 1 ? 'delivery' : 'deliveries'} in ${formatDuration(reached.periodMs)}, and the next period begins in ${formatDuration(reached.forMs)}`
       : `${formatQuantity(reached.limit, 'unacknowledged message')} for all consumers together`;
-  const text = `${formatWaiting(ready)}: the policy allows ${allowed}. More consumers do not help; a higher ${reached.policy} does`;
+  const text = `${formatWaiting(ready - delayed)}: the policy allows ${allowed}. More consumers do not help; a higher ${reached.policy} does`;
   return [{ code: 'delivery-limit', text, ready, ...reached }];
 }
 
 /** Consumers that could take more have selectors that match none of the waiting messages. */
 function notSelectedReason(
   { name }: QueueDetails,
-  { ready, consumers, blockedGroups }: DispatchDetails,
+  { ready, delayed, consumers, blockedGroups }: DispatchDetails,
 ): readonly Reason[] {
   // The consumers may select the messages that wait in those groups.
   if (blockedGroups !== undefined) return [];
-  let unreservedCount = ready;
+  let unreservedCount = ready - delayed;
   for (const { reserved } of consumers) unreservedCount -= reserved;
   const free = consumers.filter(hasRoom);
   if (unreservedCount <= 0 || free.length === 0 || free.some(({ selectsNone }) => !selectsNone)) return [];

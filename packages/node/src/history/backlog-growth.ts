@@ -1,3 +1,5 @@
+import type { QueueStatus } from '@lockstep/core';
+
 /** The messages that waited at one time. Samples are about ten seconds apart. */
 export interface DepthSample {
   readonly atMs: number;
@@ -8,6 +10,11 @@ export interface DepthSample {
 export interface BacklogGrowth {
   readonly messages: number;
   readonly spanMs: number;
+}
+
+/** A queue's backlog is its messages that are due, whether they wait or a consumer holds them. */
+export function countBacklog({ depth, delayed = 0 }: Pick<QueueStatus, 'depth' | 'delayed'>): number {
+  return depth - delayed;
 }
 
 const minuteMs = 60_000;

@@ -1,14 +1,14 @@
-import type { QueueCounters, QueueFeed } from '@lockstep/core';
+import type { QueueCounters, QueueFeed, QueueStatus } from '@lockstep/core';
 import { hostOf, runInTurns } from '@lockstep/kernel';
 import type { Clock, Disk, Steps, Timer } from '@lockstep/kernel';
 
 import type { NodeRequests } from '../requests/node-requests.ts';
 import type { FiguresEvent } from '../watch/events.ts';
-import { findGrowth, growthSpanMs } from './backlog-growth.ts';
+import { countBacklog, findGrowth, growthSpanMs } from './backlog-growth.ts';
 import type { BacklogGrowth } from './backlog-growth.ts';
 import { SampleStore } from './sample-store.ts';
 import type { StoredSample } from './sample-store.ts';
-import { decodeSample, encodeRows, encodeSample, keyOf, noFigures, unconsumedKeyOf } from './sample.ts';
+import { decodeSample, delayedKeyOf, encodeRows, encodeSample, keyOf, noFigures, unconsumedKeyOf } from './sample.ts';
 import type { QueueFigures, Sample } from './sample.ts';
 
 /** The whole broker during the `spanMs` before `atMs`. Rates are averages. */
@@ -23,6 +23,14 @@ export interface FiguresSample extends Pick<
 export interface QueueSample extends StoredSample {
   readonly consumedPerSecond: number;
   readonly destroyedPerSecond: number;
+}
+
+/** What the recent samples say about a queue. */
+export interface QueueTrend {
+  /** Absent: its backlog does not grow. */
+  readonly growth?: BacklogGrowth;
+  /** How fast the number of its delayed messages rises, or falls. Absent: it does not change. */
+  readonly delayedPerSecond?: number;
 }
 
 export interface BrokerHistoryPorts {
@@ -47,6 +55,8 @@ interface SeenQueue extends QueueCounters {
 const intervalMs = 10_000;
 /** Slaves ask this long after the master takes a sample, and try again this soon if there is no master. */
 const delayMs = 1000;
+/** The rates of a queue cover this time. */
+const rateSpanMs = 5000;
 const bytesMax = 32 * 1024 * 1024;
 /** Further queues have no history. A sample then fits into one answer between nodes. */
 const queuesMax = 150_000;
@@ -120,11 +130,24 @@ export class BrokerHistory {
     });
   }
 
-  /** The trend of a queue that has `depth` messages now; null: its backlog does not grow. */
-  growthOf(name: string, depth: number): BacklogGrowth | null {
+  /** Compares the present state of a queue with its samples. */
+  trendOf(queue: Pick<QueueStatus, 'name' | 'depth' | 'delayed'>): QueueTrend {
     const nowMs = this.#ports.clock.wallMs();
-    const samples = this.#store.historyOf(keyOf(this.#idOf(name)), nowMs - growthSpanMs);
-    return findGrowth([...samples, { atMs: nowMs, depth }], nowMs);
+    const key = keyOf(this.#idOf(queue.name));
+    const ofDelayed = this.#store.historyOf(delayedKeyOf(key), nowMs - growthSpanMs);
+    const delayedAt = new Map(ofDelayed.map(({ atMs, depth }) => [atMs, depth]));
+    const samples = this.#store
+      .historyOf(key, nowMs - growthSpanMs)
+      .map(({ atMs, depth }) => ({ atMs, depth, delayed: delayedAt.get(atMs) ?? 0 }));
+    const backlogs = [...samples, { ...queue, atMs: nowMs }].map((one) => ({
+      atMs: one.atMs,
+      depth: countBacklog(one),
+    }));
+    const growth = findGrowth(backlogs, nowMs);
+    const before = samples.findLast(({ atMs }) => atMs <= nowMs - rateSpanMs);
+    const delayedPerSecond =
+      before === undefined ? 0 : (1000 * ((queue.delayed ?? 0) - before.delayed)) / (nowMs - before.atMs);
+    return { ...(growth !== null && { growth }), ...(delayedPerSecond !== 0 && { delayedPerSecond }) };
   }
 
   /** The queues of a virtual host that is added again have new histories. No name contains a line feed. */
@@ -172,14 +195,16 @@ export class BrokerHistory {
       if (seen !== undefined && (counters === undefined || seen.id !== id)) {
         this.#seen.delete(name);
         if (seen.depth + seen.consumers > 0) rows.set(seen.key, noFigures);
+        if (seen.delayed !== undefined) rows.set(delayedKeyOf(seen.key), noFigures);
       }
       if (counters === undefined || (!this.#seen.has(name) && this.#seen.size >= queuesMax)) continue;
       const key = seen?.id === id ? seen.key : keyOf(id);
       addRows(rows, key, counters, this.#seen.get(name), spanMs);
       this.#seen.set(name, { id, key, ...counters });
     }
-    for (const { key, depth, consumers } of this.#needsComplete ? this.#seen.values() : []) {
+    for (const { key, depth, delayed, consumers } of this.#needsComplete ? this.#seen.values() : []) {
       if (depth + consumers > 0 && !rows.has(key)) rows.set(key, { ...noFigures, depth, consumers });
+      if (delayed !== undefined) rows.set(delayedKeyOf(key), { ...noFigures, depth: delayed });
       yield 2;
     }
     return rows;
@@ -240,6 +265,7 @@ function addRows(
   const [inPerSecond, outPerSecond] = [perSecond('added'), perSecond('removed')];
   if (inPerSecond + outPerSecond > 0 || depth !== (seen?.depth ?? 0) || consumers !== (seen?.consumers ?? 0))
     rows.set(key, { depth, consumers, inPerSecond, outPerSecond });
+  if (now.delayed !== seen?.delayed) rows.set(delayedKeyOf(key), { ...noFigures, depth: now.delayed ?? 0 });
   const unconsumed = { inPerSecond: perSecond('moved'), outPerSecond: perSecond('destroyed') };
   if (unconsumed.inPerSecond + unconsumed.outPerSecond > 0)
     rows.set(unconsumedKeyOf(key), { ...noFigures, ...unconsumed });

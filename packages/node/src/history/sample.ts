@@ -43,6 +43,11 @@ export function unconsumedKeyOf(key: number): number {
   return key + 2 ** 48;
 }
 
+/** The key of a third row, whose `depth` is the number of the queue's messages that are not due yet. */
+export function delayedKeyOf(key: number): number {
+  return key + 2 * 2 ** 48;
+}
+
 export function* encodeRows(queues: ReadonlyMap<number, QueueFigures>): Steps<DataView> {
   const rows = new DataView(new ArrayBuffer(queues.size * rowBytes));
   let at = 0;

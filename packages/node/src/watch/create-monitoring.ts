@@ -189,6 +189,7 @@ function createStallChecks(
     followQueues: () => broker.status.followQueues(),
     hasRemoteDemand: (queue) => links.remoteDemand(queue).length > 0,
     oldestOf: (queue) => broker.status.oldestOf(queue),
+    oldestDueOf: (queue) => broker.status.oldestDueOf(queue),
     isForDeadLetters: (queue) =>
       isDefaultDeadLetterQueue(queue) || options.destinations?.isForDeadLetters(queue) === true,
   });

@@ -19,6 +19,7 @@ t.test('new dead letters raise an alarm, but those from before this mastership d
       feedOf(() => [...depths].map(([name, depth]) => ({ name, depth, consumers: 0 }) as NamedCounters)),
     explainer: { examineQueue: () => assert.fail(), viewClients: () => assert.fail() },
     oldestOf: () => ({ position: 1, ageMs: 0 }),
+    oldestDueOf: () => ({ position: 1, ageMs: 0 }),
     alarmAfterMs: () => 60_000,
     adviseAlarmAfter: () => null,
     isForDeadLetters: (queue) => queue.startsWith('/queue/DLQ'),

@@ -28,6 +28,7 @@ class Bench {
         viewClients: async () => [],
       },
       oldestOf: () => ({ position: 1, ageMs: 600_000 }),
+      oldestDueOf: () => ({ position: 1, ageMs: 600_000 }),
       alarmAfterMs: (name) => (name.startsWith('/forward/') ? Infinity : 60_000),
       adviseAlarmAfter: () => null,
       isForDeadLetters: () => false,

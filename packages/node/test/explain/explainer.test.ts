@@ -32,7 +32,7 @@ async function start(more: Partial<ExplainerPorts> = {}, pool: Partial<OutputPoo
     node: a,
     clock,
     broker: bench.broker,
-    growthOf: () => null,
+    trendOf: () => ({}),
     requests: network.join(a, () => [
       member(a),
       member(b),

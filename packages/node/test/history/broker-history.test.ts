@@ -175,3 +175,24 @@ t.test('a virtual host that is added again starts without history, on all nodes'
   t.same(depths(shop), [[1], [1]]);
   t.same(depths(lab)[0], [20_000, 1]);
 });
+
+t.test('the trend of a queue leaves out its delayed messages, also at a new master', async (t) => {
+  const nodes = new Nodes();
+  const queuesAt = (seconds: number): readonly NamedCounters[] => {
+    const count = Math.floor(seconds);
+    return [
+      { ...idle, name: 'reminders', depth: 5 + count, delayed: 1 + count },
+      { ...idle, name: 'ripening', depth: 1000, delayed: 1000 - count },
+    ];
+  };
+  nodes.queues = queuesAt;
+  const [, history] = [nodes.start('a'), nodes.start('b')];
+  await nodes.pass(200_000);
+  nodes.kill('a');
+  nodes.network.master = 'b';
+  await nodes.pass(40_000);
+  const [reminders, ripening] = queuesAt(240).map((queue) => history.trendOf(queue));
+  t.equal(reminders!.growth, undefined);
+  t.equal(Math.round(reminders!.delayedPerSecond!), 1);
+  t.match(ripening!.growth, { messages: Number });
+});
