@@ -343,7 +343,7 @@ function addQueues(metrics: Metrics, { items, matched }: Page<QueueStatus>): voi
   add('lag_messages', 'Messages that the slowest of them has not received.', ({ stream }) => stream?.lag ?? null);
 }
 
-/** All nodes have the same counts. A queue has series only for the reasons that it has used. */
+/** All nodes have the same counts. A queue has a series for a reason only after a message has left it for that reason. */
 function addAccounts(
   metrics: Metrics,
   accounts: Awaited<ReturnType<RunningNode['services']['queueAdmin']['localAccounts']>>,

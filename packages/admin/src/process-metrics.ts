@@ -3,7 +3,7 @@ import { collectDefaultMetrics, Gauge, Registry } from 'prom-client';
 /** Bucket bounds for garbage collection, in seconds. */
 const collectionBounds = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 5];
 /**
- * Node's own sampling of the event loop would wake an idle process often. This interval, in milliseconds, never ends.
+ * Node's own sampling of the event loop would wake an idle process often. This interval, in milliseconds, is almost 25 days.
  */
 const never = 0x7fffffff;
 /** Used when the process does not measure the delay of its event loop. */
@@ -30,7 +30,7 @@ const delays: Readonly<Record<string, (histogram: DelayHistogram) => number>> = 
   p99: (histogram) => histogram.percentile(99),
 };
 
-/** By sampling interval. Their observers can't be stopped, so the brokers that a process starts share them. */
+/** The default metrics of prom-client, by sampling interval. They can't be stopped, so all brokers of a process share them. */
 const defaultMetrics = new Map<number, Registry>();
 
 /** Metrics of memory, CPU time, garbage collection and the event loop. Every read of the metrics resets `eventLoop`. */

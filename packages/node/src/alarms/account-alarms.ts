@@ -4,9 +4,9 @@ import type { Clock } from '@lockstep/kernel';
 import type { AlarmCondition } from './types.ts';
 
 const checkIntervalMs = 10_000;
-/** The steps of one check, about a millisecond. A queue takes two. */
+/** The steps of one check, which take about a millisecond. A queue takes two steps. */
 const stepsPerCheck = 2000;
-/** A round ends with this many queues that do not balance. */
+/** A round ends early when it has found this many queues that do not balance. */
 const alarmsMax = 20;
 
 /**

@@ -14,7 +14,7 @@ import { alarmsOf, LastingReasons } from './reason-alarms.ts';
 import type { AlarmCheck, AlarmCondition } from './types.ts';
 
 const checkIntervalMs = 10_000;
-/** In the units of `Steps`: the work of one check, and the prices of a subscriber that holds messages and of its samples. */
+/** In the units of `Steps`: the work of one check, the cost of a subscriber that holds messages, and that of each sample. */
 const checkCost = 20_000;
 const subscriberCost = 10;
 const sampleCost = 0.2;
@@ -30,7 +30,7 @@ export interface SubscriberAlarmsPorts extends AlarmPolicies {
 
 interface LaggingSubscriber {
   readonly reasons: LastingReasons;
-  /** Since it has been far behind. The broker's history has only queues. */
+  /** The subscriber's backlog at each check since it reached `backlogMin`. `BrokerHistory` has samples only of queues. */
   readonly samples: readonly DepthSample[];
 }
 
@@ -91,7 +91,7 @@ export class SubscriberAlarms {
       const earlier = before?.samples.filter(({ atMs }) => nowMs - atMs < growthSpanMs) ?? [];
       const samples = depth < backlogMin ? [] : [...earlier, { atMs: nowMs, depth }];
       const isGrowing = samples.length > 0 && findGrowth(samples, nowMs) !== null;
-      // A subscriber that is far behind must catch up. For others it is enough to get messages.
+      // A subscriber that is far behind must catch up. Any other subscriber makes progress by getting a message.
       const backlog = { level: depth >= backlogMin ? depth : -progress, isGrowing };
       const [lasting] = reasons.update(
         alarmsOf(explainer.examineSubscriber(subscriber)),
@@ -129,7 +129,7 @@ export function createWaitingClientsCheck(
     const { committed, applied } = positions();
     const lasting = reasons.update(
       alarmsOf(explainer.examineNode(committed)),
-      // A node under full load holds back its producers most of the time.
+      // A node under full load holds back its producers most of the time, so applied entries count as progress.
       ({ alarm, reason }) => (alarm === 'clients-wait' ? { level: Number(reason['behind'] ?? -applied) } : null),
       clock.monotonicMs(),
       nodeWaitMs,

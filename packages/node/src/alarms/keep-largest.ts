@@ -1,6 +1,6 @@
 import { hostOf } from '@lockstep/kernel';
 
-/** The most items of one kind in a virtual host, and of all together. */
+/** The limit for the items of one kind in one virtual host, and the limit for all items. */
 const ofHostMax = 20;
 const totalMax = 500;
 
@@ -11,7 +11,10 @@ export interface Ranked {
   readonly kind?: string;
 }
 
-/** Bounds the alarms about destinations. The deepest stay, and no virtual host displaces those of another. */
+/**
+ * Limits the number of alarms about destinations. It keeps the deepest destinations of each virtual host and kind. If
+ * these are still too many, the hosts and kinds take turns, so that one host cannot displace the alarms of another.
+ */
 export function keepLargest<Item extends Ranked>(items: readonly Item[]): readonly Item[] {
   const counts = new Map<string, number>();
   return items

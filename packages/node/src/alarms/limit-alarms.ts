@@ -48,7 +48,8 @@ export function storeAlarms(usage: StoreUsage): readonly AlarmCondition[] {
     const reason = `the index of waiting messages takes ${indexBytes} bytes; SENDs are refused at limits.indexBytes (${indexBytesMax})`;
     findings.push({ code: 'index-filling', severity: 'warning', reason, ...common });
   }
-  // Refused producers may have given up. A few very large messages say nothing about the next one.
+  // Refused producers may have given up, so the store also counts as full if an average message would not fit. That size
+  // is capped, because a few very large messages say nothing about the next message.
   const nextBytes = recordOverheadBytes + Math.min(usage.messageBytes ?? 0, storeBytesMax / 10);
   if ((refusing.has('store-full') || storeBytes + nextBytes > storeBytesMax) && disk.pressure !== 'hard') {
     const reason = `SENDs are refused: waiting messages have reached journal.hardLimitBytes (${formatByteCount(storeBytes)} of ${formatByteCount(storeBytesMax)})`;
@@ -69,7 +70,7 @@ export function storeAlarms(usage: StoreUsage): readonly AlarmCondition[] {
   return [...findings, ...streamAlarms(usage), ...forwardAlarms(usage.reached ?? [])];
 }
 
-/** One for the broker, and one for each virtual host, whichever resources have run out. */
+/** Returns at most one alarm for the broker and one for each virtual host, even if several resources have run out. */
 function forwardAlarms(reached: readonly ReachedBound[]): readonly AlarmCondition[] {
   const byHost = new Map(reached.filter(({ owner }) => owner === 'forwards').map((bound) => [bound.host, bound]));
   return [...byHost].map(([about, bound]) => ({

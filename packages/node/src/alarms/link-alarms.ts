@@ -9,11 +9,11 @@ import { describeRefusal, describeReplaced } from '../links/link-views.ts';
 import type { LinkView } from '../links/link-views.ts';
 import type { AlarmCondition } from './types.ts';
 
-/** A failover on the other side takes less time. */
+/** A link may be down this long without an alarm, which covers a fail-over of the other broker. */
 const downMs = 10_000;
 /** A queue that is full for a moment is no problem. */
 const refusedMs = 10_000;
-/** A restart of the other broker takes less time. */
+/** The other broker may be away this long without an alarm, which covers its restart. */
 const awayMs = 60_000;
 
 /** Alarms for links that should be up. */
@@ -68,7 +68,7 @@ function awayAlarm({ broker, messages, bytes }: RemoteBacklog): AlarmCondition {
   };
 }
 
-/** Alarms for brokers whose durable subscriptions have ended because they have started without their data. */
+/** Alarms for brokers that have started without their data, which has ended their durable subscriptions. */
 export function endedSubscriptionAlarms(ended: readonly EndedSubscriptions[]): readonly AlarmCondition[] {
   return ended.map(({ broker, topics }) => ({
     code: 'subscriptions-ended',
@@ -79,7 +79,7 @@ export function endedSubscriptionAlarms(ended: readonly EndedSubscriptions[]): r
   }));
 }
 
-/** Alarms for full queues that have missed topic messages from links, which their producers cannot notice. */
+/** Alarms for full queues that have missed topic messages from links. The producers of those messages get no error. */
 export function overflowAlarms(overflows: readonly LinkOverflow[]): readonly AlarmCondition[] {
   return overflows.map(({ queue, broker, messages }) => ({
     code: 'link-overflow',
@@ -101,7 +101,7 @@ export function refusalAlarms(refusals: readonly LinkRefusal[]): readonly AlarmC
   }));
 }
 
-/** Alarms for messages that stay here while later ones pass. */
+/** Alarms for messages that are too large for a link, and stay here while later messages pass. */
 export function oversizeAlarms(oversized: readonly OversizedMessages[]): readonly AlarmCondition[] {
   return oversized.map(({ destination, broker, messages, bytesMax }) => ({
     code: 'link-refused',
@@ -115,7 +115,7 @@ export function oversizeAlarms(oversized: readonly OversizedMessages[]): readonl
   }));
 }
 
-/** Alarms for messages that a link to another product leaves where they are. One names all causes of a destination. */
+/** Alarms for messages that a link to another product leaves where they are. A destination has one alarm for each direction, with all causes. */
 export function obstacleAlarms(obstacles: readonly LinkObstacle[]): readonly AlarmCondition[] {
   const alarms = new Map<string, AlarmCondition>();
   for (const obstacle of obstacles) {

@@ -11,7 +11,7 @@ import type { StalledQueuesPorts } from './stalled-queues.ts';
 import type { AlarmCondition } from './types.ts';
 
 const checkIntervalMs = 10_000;
-/** To check a queue, in the units of `Steps`. */
+/** The cost of checking a queue, in the units of `Steps`. */
 const queueCost = 5;
 /** How long an alarm lasts after its queue has grown. */
 const growthAlarmMs = 600_000;
@@ -19,7 +19,7 @@ const growthAlarmMs = 600_000;
 export interface QueueAlarmsPorts extends StalledQueuesPorts {
   /** Whether this node is the master. Other nodes know no consumers. */
   readonly isMaster: () => boolean;
-  /** Whether a link takes messages of the queue. Its backlog then raises `link-stuck`. */
+  /** Whether a link takes messages of the queue. The queue's backlog then raises `link-stuck`. */
   readonly hasRemoteDemand: (queue: string) => boolean;
   readonly followQueues: () => QueueFeed;
 }
@@ -32,8 +32,9 @@ interface GrownQueue extends QueueCounters {
 }
 
 /**
- * Detects queues that grow without a consumer, growing dead letter queues, and `StalledQueues`. Every ten seconds, it reads
- * the queues that have changed.
+ * Raises the alarms about queues, on the master. Every ten seconds, it reads the queues that have changed. It reports
+ * backlogs that grow without a consumer, and new dead letters. `StalledQueues` finds all other alarms, and its alarm wins
+ * if both have one for a queue.
  */
 export class QueueAlarms {
   readonly #ports: QueueAlarmsPorts;
@@ -93,7 +94,7 @@ export class QueueAlarms {
       const afterMs = alarmAfterMs(queue.name) ?? faultAlarmMs;
       if (now - queue.grewAtMs >= growthAlarmMs || afterMs === Infinity) this.#grown.delete(queue.name);
       else if (isForDeadLetters(queue.name)) withDeadLetters.push(queue);
-      // A longer time says that the queue is filled for later.
+      // An `alarmAfter` above a minute says that the queue is meant to fill while no consumer runs.
       else if (afterMs <= faultAlarmMs && isAbandoned(queue) && !hasRemoteDemand(queue.name))
         withoutConsumer.push(queue);
       yield queueCost;
@@ -111,7 +112,8 @@ export class QueueAlarms {
       this.#backlogs.delete(name);
       return void this.#grown.delete(name);
     }
-    // Queues of dead letters are observed as long as they hold any, so an unknown one was empty.
+    // Queues of dead letters are observed as long as they hold any, so an unknown queue was empty. At the first
+    // check of a mastership, its dead letters may be old.
     const before = this.#backlogs.get(name) ?? (holdsDeadLetters && !isFirst ? 0 : Infinity);
     const backlog = holdsDeadLetters ? queue.depth : countBacklog(queue);
     const grewAtMs = backlog > before ? now : this.#grown.get(name)?.grewAtMs;

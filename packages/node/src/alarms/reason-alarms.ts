@@ -86,29 +86,48 @@ export interface AlarmingReason {
   readonly reason: Reason;
 }
 
-/** Tells a jam from work in progress. */
+/** A number by which `LastingReasons` tells whether the work behind a reason advances, such as the size of a backlog. */
 export interface ProgressMeasure {
-  /** It falls when there is progress. A count of finished work is therefore negated. */
+  /** A lower level means progress. A count of finished work is therefore negated. */
   readonly level: number;
-  /** The alarm needs a higher level than at the start. */
+  /** A level that merely stays the same raises no alarm: it must be higher than when the wait began. */
   readonly mustRise?: true;
   /** The backlog has grown for minutes, so a falling level is no progress. */
   readonly isGrowing?: boolean;
 }
 
+/** The time for which one alarm has had a reason and no progress. */
 interface Wait {
   readonly sinceMs: number;
   readonly firstLevel: number;
   readonly lastLevel: number;
+  /** The last update found no progress. False: the wait began with that update. */
   readonly goesOn: boolean;
+  /** The alarm is raised. */
   readonly hasLasted: boolean;
 }
 
-/** Follows the reasons of one queue, subscriber or node over time. */
+/**
+ * Decides when the reasons of one queue, subscriber or node have lasted long enough for an alarm. Most reasons also apply
+ * for moments in a healthy broker, so a reason counts only while there is no progress, and progress restarts the wait.
+ *
+ * For example, the level is a backlog, and `waitMs` is 30 s:
+ *
+ * ```text
+ *   time   level
+ *    0 s   1,200   the wait begins
+ *   10 s   1,100   progress: the wait begins again
+ *   20 s   1,150
+ *   30 s   1,200
+ *   40 s   1,300   30 s without progress: the alarm begins
+ *   50 s   1,250   the alarm stays, because the level is not below that of the wait's beginning
+ *   60 s   1,050   the alarm ends
+ * ```
+ */
 export class LastingReasons {
   #waits: ReadonlyMap<AlarmCode, Wait> = new Map();
 
-  /** True if no reason is on its way to an alarm. */
+  /** True if the last update had no reason that can raise an alarm. */
   get isEmpty(): boolean {
     return this.#waits.size === 0;
   }
@@ -119,8 +138,8 @@ export class LastingReasons {
   }
 
   /**
-   * Takes the alarms of the present reasons (`alarmsOf`), and returns the first one of each alarm that has had a reason, and no progress, for
-   * `waitMs`. `measure` returns null for alarms that the caller does not raise.
+   * Takes the present reasons with their alarms (`alarmsOf`). Returns the alarms that have had a reason, and no progress,
+   * for `waitMs`, each with its first reason. `measure` returns null for alarms that the caller does not raise.
    */
   update(
     present: readonly AlarmingReason[],
@@ -135,7 +154,7 @@ export class LastingReasons {
       if (backlog === null) continue;
       const { level, mustRise = false, isGrowing = false } = backlog;
       const before = this.#waits.get(found.alarm);
-      // A small dip does not end an alarm, which would then come and go.
+      // A raised alarm compares with the first level, so that a small dip does not make it come and go.
       const goesOn =
         before !== undefined && (isGrowing || level >= (before.hasLasted ? before.firstLevel : before.lastLevel));
       const sinceMs = goesOn ? before.sinceMs : nowMs;

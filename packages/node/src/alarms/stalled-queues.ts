@@ -15,18 +15,21 @@ import { alarmsOf, LastingReasons } from './reason-alarms.ts';
 import type { AlarmingReason, ProgressMeasure } from './reason-alarms.ts';
 import type { AlarmCode, AlarmCondition } from './types.ts';
 
-/** A reason must last this long, or half of `alarmAfter`. The oldest message must have waited the rest before. */
+/** The longest `Times.waitMs`. */
 const lastingMsMax = 30_000;
-/** In the units of `Steps`: the work for each of the two lists in one check, and its prices. */
+/**
+ * In the units of `Steps`: the work that one check may spend on each `Rotation`, the cost of reading a queue's age, and
+ * the cost of finding its reasons.
+ */
 const checkCost = 20_000;
 const ageCost = 5;
 const reasonsCost = 100;
 /** The nodes are asked for the names of this many consumers in one check. */
 const namedMax = 20;
-/** In a busy queue, these apply at any moment, each time to other messages or consumers. */
+/** A busy queue has these reasons at any moment, each time for other messages or consumers. */
 const passingCodes: ReadonlySet<Reason['code']> = new Set(['settling', 'consumer-joining']);
 
-/** A queue has one alarm: the first of these that applies, because it causes the later ones. */
+/** A queue has one alarm: the first in this list that applies, because its problem can cause the later alarms. */
 const causeOrder: readonly AlarmCode[] = [
   'queue-paused',
   'queue-blocked',
@@ -50,12 +53,15 @@ interface Suspect {
   readonly name: string;
   readonly reasons: LastingReasons;
   depth: number;
-  /** The messages that consumers had taken when it was examined last; null: it is new. */
+  /** The messages that consumers and links had taken when the queue was examined last; null: it has not been examined. */
   taken: number | null;
-  /** The alarm to which its reasons lead, and whether it stands still: queues with progress must not displace it. */
+  /**
+   * The group in which `keepLargest` ranks the queue: the alarm that its reasons can raise, and whether it has made
+   * progress. Deep queues that make progress therefore cannot displace a short queue that is stuck.
+   */
   kind: string;
   findings: readonly AlarmCondition[];
-  /** What the nodes have said about its stuck consumer; null: they have not been asked. */
+  /** What the nodes have said about its stuck consumer; null: the nodes have not been asked. */
   clients: readonly NodeClientsView[] | null;
 }
 
@@ -75,12 +81,26 @@ class Rotation {
 }
 
 /**
- * Asks `explain` about the queues whose oldest message has waited too long, and turns lasting reasons into alarms. Empty
- * queues cost nothing, and a check does a fixed amount of work on the others. Only the master uses it.
+ * Raises the alarms for queues whose messages do not move. It runs on the master, every ten seconds.
+ *
+ * Asking `explain` about every queue would take too long. A check therefore reads only the age of the oldest message, for
+ * a fixed number of queues in turn; empty queues cost nothing. A queue whose oldest message is old becomes a *suspect*.
+ * Every check asks `explain` about the suspects, and a reason that lasts without progress raises its alarm.
+ *
+ * For example, the only consumer of `/queue/orders` hangs, and the queue has no `alarmAfter`:
+ *
+ * ```text
+ *    0 s   a message arrives, and the consumer gets it
+ *   30 s   the message is 30 s old, so the queue becomes a suspect; its reason is `all-held`
+ *   60 s   the consumer has settled nothing for another 30 s: the alarm `consumer-stuck` begins
+ * ```
  */
 export class StalledQueues {
   readonly #ports: StalledQueuesPorts;
-  /** Very many absent subscribers must not delay the alarm for a queue that is in use. */
+  /**
+   * Queues with consumers or a large backlog take turns apart from the other queues. Otherwise the durable subscriptions
+   * of very many absent clients would delay their alarms.
+   */
   readonly #inUse = new Rotation();
   readonly #unused = new Rotation();
   #suspects: ReadonlyMap<string, Suspect> = new Map();
@@ -123,13 +143,14 @@ export class StalledQueues {
     }
     const waiting = [...suspects.values()].filter(({ reasons }) => !reasons.isEmpty);
     const isNew = ({ name }: Suspect): boolean => !this.#suspects.has(name) && this.#inUse.names.has(name);
-    // Only the next check shows whether the consumers of a new one make progress. The cost of a check limits their number.
+    // A new suspect that is in use always stays, because only the next check shows whether its consumers make progress.
+    // `checkCost` limits the number of new suspects.
     const largest = new Set(keepLargest(waiting.filter((one) => !isNew(one))));
     const kept = waiting.filter((one) => isNew(one) || largest.has(one));
     this.#suspects = new Map(kept.map((suspect) => [suspect.name, suspect]));
   }
 
-  /** Only the node of a consumer knows its user and its `client-id`. */
+  /** Adds the user and the `client-id` of a stuck consumer to its alarm. Only the consumer's node knows them. */
   async nameConsumers(): Promise<void> {
     const { clock, explainer } = this.#ports;
     const unnamed = [...this.#suspects.values()].filter((one) => one.clients === null && hasStuckConsumer(one));
@@ -145,7 +166,7 @@ export class StalledQueues {
     }
   }
 
-  /** Null: its messages may still wait. */
+  /** Null: the queue's oldest message is too young for an alarm, or its policy allows none. */
   #timesOf(name: string): Times | null {
     const limitMs = isForwardQueue(name) ? null : this.#ports.alarmAfterMs(name);
     const afterMs = limitMs ?? faultAlarmMs;
@@ -156,7 +177,7 @@ export class StalledQueues {
       : { oldestDue: this.#ports.oldestDueOf(name), waitMs, ageMinMs: afterMs - waitMs, hasLimit: limitMs !== null };
   }
 
-  /** Returns its cost. */
+  /** Updates the reasons and the alarm of the suspect. Returns the cost of that work. */
   #examine(suspect: Suspect, nowMs: number): number {
     const { explainer, isForDeadLetters } = this.#ports;
     const { name } = suspect;
@@ -191,6 +212,10 @@ export class StalledQueues {
   }
 }
 
+/**
+ * The time until a queue's alarm has two parts. With `alarmAfter: 5m`, the oldest message must be 4.5 minutes old
+ * (`ageMinMs`), and a reason must then last for 30 s (`waitMs`).
+ */
 interface Times {
   readonly oldestDue: OldestMessage | null;
   readonly ageMinMs: number;
@@ -228,7 +253,7 @@ function measureProgress(
 ): ProgressMeasure | null {
   const { consumers = [], sinceMs = 0 } = queue.dispatch ?? {};
   const isGrowing = queue.growth !== undefined;
-  // The alarms about links report all other causes for which topic messages wait for a broker.
+  // A forward queue has an alarm here only while it grows. `link-alarms.ts` reports why its messages wait otherwise.
   if (isForwardQueue(queue.name) && (alarm !== 'link-stuck' || !isGrowing || queue.paused)) return null;
   if (alarm === 'consumer-stuck') {
     const holders = consumers.filter((one) => wallMs - stuckSinceMs(one, times, sinceMs) >= times.ageMinMs);
@@ -248,13 +273,16 @@ function measureProgress(
     return backlog < backlogMin || (alarm === 'no-consumer' && consumers.length === 0) ? null : growth;
   }
   if (alarm === 'consumers-slow') return growth;
-  // Some programs connect for each message.
+  // Some programs connect for each message, so a queue without consumers makes progress while messages are taken.
   if (alarm === 'no-consumer') return { level: consumers.length === 0 ? -countTaken(queue) : 0 };
   if (alarm === 'link-stuck') return queue.account ? { level: -countTaken(queue), isGrowing } : null;
   return { level: 0 };
 }
 
-/** Without a limit, a consumer is stuck only while it settles nothing. `masterSinceMs`: the start of the mastership. */
+/**
+ * Returns since when the consumer counts as stuck. With `alarmAfter`, that is the delivery of the oldest message that it
+ * holds. Without, any settlement restarts the time. `masterSinceMs`: the start of the mastership.
+ */
 function stuckSinceMs(
   { longestSinceMs, settledAtMs = 0 }: ConsumerDetails,
   times: Times,

@@ -7,7 +7,7 @@ import { formatList } from '../explain/wording.ts';
 import type { NodeAccess } from '../assembly/node-options.ts';
 import type { AlarmCondition } from './types.ts';
 
-/** Operators change the configuration on one node after the other. */
+/** Members may differ this long without an alarm, because operators change the configuration on one node after the other. */
 const changeMs = 300_000;
 
 export interface UserAlarmPorts extends AskingNode {
@@ -21,7 +21,7 @@ export interface UserAlarmPorts extends AskingNode {
  * Reports members whose users or permissions differ from those of the master. Each node has its own configuration, so
  * one of them could refuse clients that all others accept.
  *
- * Members exchange an HMAC of their users, with the cluster's secret as the key. What it reveals:
+ * Members exchange an HMAC of their users, with the cluster's secret as the key. The HMAC reveals this much:
  *
  * - An observer of an unencrypted connection without the secret learns whether two nodes agree, and when a
  * configuration changes.

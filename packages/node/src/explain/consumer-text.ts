@@ -9,8 +9,8 @@ import { formatByteCount, formatQuantity, formatDuration } from './wording.ts';
 /** Maximum number of consumers in a reason. */
 const consumersMax = 20;
 /**
- * Messages that consumers hold at the start of a master's term were delivered earlier, at an unknown time. They are
- * found within this time after the start.
+ * A new master learns within this time which messages the consumers hold, and notes that moment as their delivery. A
+ * delivery time this close to the start of the mastership therefore means that the real time is unknown.
  */
 export const takeoverMs = 2000;
 
@@ -110,7 +110,7 @@ export interface QueueFlow {
   readonly consumers: number;
   /** Messages that these consumers hold together. */
   readonly held: number;
-  /** With it, `inPerSecond` is the average of its time. */
+  /** If present, `inPerSecond` is the average over `growth.spanMs`. */
   readonly growth?: BacklogGrowth;
 }
 
@@ -120,9 +120,9 @@ export type FlowRemedy = 'acknowledge' | 'none' | 'prefetch' | 'consumers';
 /** Rates vary by this factor between measurements. */
 const growthTolerance = 1.1;
 /**
- * Time for an acknowledgement to reach a majority's disks and for the next message to arrive. Consumers that hold a
- * message no longer than this wait for messages. If they hold it longer, they are processing it, and a larger prefetch
- * count would only make them hold more.
+ * Time for an acknowledgement to reach a majority's disks and for the next message to arrive. If consumers hold each
+ * message for at most this time, they are mostly idle, and a larger prefetch count helps. If they hold it longer, they
+ * are processing it, and a larger prefetch count would only make them hold more.
  */
 const roundTripMs = 20;
 

@@ -26,13 +26,13 @@ export function messageDelay({ notBeforeMs, count }: MessageDetails, { nowMs }: 
   return [{ code: 'delayed', text, count: 1, nextMs: notBeforeMs, inMs }];
 }
 
-/** Reads where a job sends its message. */
+/** Reads where a schedule sends its message. */
 export interface JobPorts {
   readonly broker: { readonly replica: Pick<Replica, 'scheduledJobs'> };
   readonly readRecords: (positions: readonly LogPosition[]) => Promise<readonly PayloadRead[]>;
 }
 
-/** Maximum number of jobs checked for one question, in the order of their next run. */
+/** Maximum number of schedules checked for one question, in the order of their next run. */
 const jobsMax = 1000;
 
 /** Messages that are sent to the destination repeatedly or at a later time, and are in no queue until then. */

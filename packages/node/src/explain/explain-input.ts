@@ -23,7 +23,7 @@ export interface ExplainInput {
   readonly left: DepartedMessage;
 }
 
-/** A queue with its trend. Its own rates cover only a few seconds. */
+/** A queue with its trend. The rates in `QueueDetails` cover only a few seconds. */
 export interface QueueWithTrend extends QueueDetails, QueueTrend {}
 
 /** Links by which a message has gone to other brokers. */
@@ -66,7 +66,7 @@ export interface IntakeUsage {
   readonly indexBytes: number;
   readonly indexBytesMax: number;
   readonly disk: DiskState;
-  /** Asks the master's admission: the bounds that keep a message of this size out, or have just kept others out. */
+  /** Asks the master's admission: the bounds that would refuse a message of this size, or have just refused other messages. */
   readonly boundsFor: (destination: string, size: number) => readonly ReachedBound[];
 }
 

@@ -141,7 +141,7 @@ export class Explainer {
     const visible = explanation.reasons.filter(({ code, queue }) => !namingCodes.has(code) || isVisible(String(queue)));
     const reasons = visible.map((reason) => {
       const { code, nearest } = reason;
-      // The master has searched all queues for a similar name.
+      // The master has searched all queues for a similar name, including those that the user may not see.
       if (code !== 'unknown-destination' || typeof nearest !== 'string' || isVisible(nearest)) return reason;
       return unknownDestinationReason(subject.name, this.#findSimilarName(subject.name, isVisible));
     });
@@ -149,7 +149,7 @@ export class Explainer {
   }
 
   /**
-   * For alarms, on the master: the reasons of a queue, without those about dead letters, which take long to count. It asks
+   * For alarms, on the master: the reasons of a queue, without the reasons about dead letters, which take long to count. It asks
    * no node: `nodes` are earlier results of `viewClients`, or none.
    */
   examineQueue(name: string, nodes: readonly NodeClientsView[]): ExaminedQueue & { readonly nowMs: number } {
@@ -185,7 +185,7 @@ export class Explainer {
     const scheduled = subject.kind === 'message' ? [] : await scheduledReason(subject.name, this.#ports, input.nowMs);
     const left = position === null ? notLeft : await findDeparture(position, broker.replica, links, requests);
     const { reasons, ...rest } = this.#describeSubject(subject, { ...input, left }, '');
-    // Scheduled messages show that the name is not misspelt.
+    // If messages are scheduled for the destination, its name is not misspelt.
     const others = scheduled.length === 0 ? reasons : reasons.filter(({ code }) => code !== 'unknown-destination');
     const trace = message === null ? null : await readMessageTrace(message, this.#ports.readRecords);
     const explanation = { ...rest, reasons: [...others, ...scheduled], by: this.#ports.node, confirmed: true };
@@ -317,7 +317,10 @@ export class Explainer {
     return { queue, summary: summarizeQueue(queue), reasons };
   }
 
-  /** Only a backlog that somebody takes messages from can shrink and still grow. */
+  /**
+   * Adds the trend from the history if consumers or links take messages from the queue. Such a backlog goes up and down,
+   * so its present rates do not show whether it grows.
+   */
   #readQueue(name: string): QueueWithTrend {
     const { broker, links, trendOf } = this.#ports;
     const queue = broker.status.describeQueue(name);

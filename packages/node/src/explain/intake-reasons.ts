@@ -23,7 +23,7 @@ export function describeForwardShare({ limit, host }: ReachedBound): { reason: s
   };
 }
 
-/** Null: the state of the disk gives the reason. */
+/** Null for a full disk, whose reason `intakeReasons` takes from the state of the disk. */
 function boundReason(bound: ReachedBound, intake: IntakeUsage): Reason | null {
   const { storeBytes, storeBytesMax, indexBytes, indexBytesMax } = intake;
   const { limit, host } = bound;

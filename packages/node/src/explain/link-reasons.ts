@@ -113,7 +113,7 @@ export function forwardReasons(queue: string, dispatch: DispatchDetails, input: 
   return [{ code: 'far-consumers-lost', text, link, broker }, ...linkReasons(queue, dispatch, input)];
 }
 
-/** Returns the reason `link-down` without the link's last error. The master, of any version, has made its text. */
+/** Returns the reason `link-down` without the link's last error. It cuts the text, because the master that wrote it may be older. */
 export function withoutLinkError(reason: Reason): Reason {
   const start = reason.text.indexOf(': ', `link ${String(reason['link'])}`.length);
   return start === -1 ? reason : { ...reason, text: reason.text.slice(0, start) + beyondLink };

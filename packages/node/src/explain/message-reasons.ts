@@ -27,7 +27,7 @@ function lostConnectionsReasons({ position, count, lostConnections = 0, holder }
   return [{ code: 'lost-connections', text, lostConnections, deliveries: count }];
 }
 
-/** Names the workers that could take waiting messages, but for a job that may have killed other workers. */
+/** Names the workers that get no waiting message because they have a job that runs alone. */
 export function runsAloneReasons(dispatch: DispatchDetails, input: ExplainInput): readonly Reason[] {
   const { ready, delayed, consumers } = dispatch;
   if (ready <= delayed) return [];
@@ -84,8 +84,8 @@ export function unknownMessageReason(id: number, newest: number, mayHaveLeft: bo
 }
 
 /**
- * Why the message does not move. The reasons of its queue follow. `dispatch` belongs to its queue; null if it is
- * unknown here.
+ * Why the message does not move. The caller adds the reasons of its queue. `dispatch` describes that queue; null on a
+ * slave.
  */
 export function messageReasons(
   message: MessageDetails,

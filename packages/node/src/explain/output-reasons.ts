@@ -6,7 +6,7 @@ import { formatDuration, formatQuantity } from './wording.ts';
 /** A message can wait this long in a busy node whose clients all read. */
 const noticeableMs = 250;
 
-/** These reasons take a consumer for busy with messages that it may not have received. */
+/** These reasons say that a consumer holds messages, although those messages may not have left the node yet. */
 const holderCodes: ReadonlySet<Reason['code']> = new Set(['windows-full', 'all-held', 'held']);
 
 /**

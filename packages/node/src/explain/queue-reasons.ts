@@ -71,7 +71,7 @@ export function queueReasons(queue: QueueWithTrend, input: ExplainInput, nearest
   return withLinkGrowth(queue, all);
 }
 
-/** If the backlog for another broker grows, that reason gets the trend, and comes before the messages in transit. */
+/** If the backlog for another broker grows, the reason `far-consumers` says so, and becomes the first reason. */
 function withLinkGrowth({ growth, paused }: QueueWithTrend, reasons: readonly Reason[]): readonly Reason[] {
   const far = reasons.find(({ code, isNormal }) => code === 'far-consumers' && isNormal !== true);
   if (growth === undefined || paused || far === undefined) return reasons;
@@ -83,7 +83,7 @@ function markNormal(reasons: Reason[], codes: ReadonlySet<Reason['code']>): void
   for (const [i, reason] of reasons.entries()) if (codes.has(reason.code)) reasons[i] = { ...reason, isNormal: true };
 }
 
-/** A consumer with room for more messages can hang too. */
+/** Names the consumer that has held a message longest, if it may hang. `windows-full` misses one that has room for more. */
 function hangingReason(dispatch: DispatchDetails, input: ExplainInput): readonly Reason[] {
   const [consumer] = describeConsumers(input, dispatch, dispatch.consumers);
   if (consumer === undefined || (consumer.longestMs ?? 0) < hangMs) return [];
@@ -123,7 +123,7 @@ function keepsUp(
   const backlog = countBacklog(queue);
   // At low rates, a single message makes one rate exceed the other.
   if (backlog <= consumers.length) return true;
-  // So does a burst that the consumers finish within a second.
+  // A burst that the consumers finish within a second is no backlog either.
   if (backlog <= flow.outPerSecond && flow.inPerSecond <= 2 * flow.outPerSecond) return true;
   if (queue.growth !== undefined) return false;
   // Nothing leaves until the next period of a rate limit, so every arrival adds to the backlog.
@@ -218,7 +218,7 @@ function waitingReasons(
 ): readonly Reason[] {
   const { name, known } = queue;
   const { ready, consumers, awaited } = dispatch;
-  // Consumers of the nodes that have not attached yet may follow.
+  // The nodes that have not attached to the new master yet may have consumers.
   if (consumers.length === 0 && awaited.length > 0) return [];
   if (consumers.length === 0 && queue.depth === 0 && !known) {
     return [unknownDestinationReason(name, nearest)];
@@ -233,7 +233,7 @@ function waitingReasons(
     return [{ code: 'no-consumer', text, ready }];
   }
   const served = consumersInState(dispatch, 'served');
-  // The advice to start more consumers would be wrong.
+  // More consumers do not help at a limit of the policy, or while no message is due.
   if (dispatch.reachedLimit !== undefined || countDue(dispatch) === 0) return [];
   if (served.every(({ runsAlone }) => runsAlone !== undefined) || served.some(({ isFull }) => !isFull)) return [];
   const named = describeConsumers(input, dispatch, served);
@@ -394,7 +394,7 @@ function notSelectedReason(
   { name }: QueueDetails,
   { ready, delayed, consumers, blockedGroups }: DispatchDetails,
 ): readonly Reason[] {
-  // The consumers may select the messages that wait in those groups.
+  // A selector also finds nothing while the messages that it matches wait in strict groups.
   if (blockedGroups !== undefined) return [];
   let unreservedCount = ready - delayed;
   for (const { reserved } of consumers) unreservedCount -= reserved;

@@ -3,7 +3,7 @@ import { formatCommand } from './wording.ts';
 
 const obstaclesMax = 3;
 
-/** Why `lockstep retry` does not return the dead letter, and what to do instead; null: it does. */
+/** Why `lockstep retry` does not return the dead letter, and what to do instead; null: the command returns it. */
 export function retryObstacleText({
   originalDestination: origin,
   obstacle,
@@ -20,7 +20,7 @@ export function retryObstacleText({
   }
 }
 
-/** Says what `lockstep retry QUEUE` does with these dead letters. `all`: the words after "returns" if it returns all. */
+/** Says what `lockstep retry QUEUE` does with these dead letters. `all` names them in the text, if the command returns every one. */
 export function retryText(queue: string, counts: DeadLetterCounts['counts'], all: string): string {
   const retry = `Retry (${formatCommand('retry', queue)})`;
   const left = counts.filter(({ obstacle }) => obstacle !== undefined);

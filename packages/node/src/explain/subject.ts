@@ -27,7 +27,7 @@ export function parseSubject(text: string, exchanges?: ExchangeNames): Subject |
   return parseDestination(text, exchanges);
 }
 
-/** Parses a destination as an operator writes it. A listed name stays as it is, also without `/queue/`. Null if it is invalid. */
+/** Parses a destination as an operator writes it. A name from the list of queues, such as `/dsub/NAME`, stays as it is. Null if it is invalid. */
 export function parseDestination(
   text: string,
   exchanges?: ExchangeNames,

@@ -42,7 +42,7 @@ interface TopicStorage {
   readonly isRetained?: boolean;
   /** Its durable subscriptions and bound queues. */
   readonly queues?: readonly QueueStatus[];
-  /** One of these is full, and refuses the topic's messages for all subscribers. */
+  /** One of these queues is full, and refuses the topic's messages for all subscribers. */
   readonly isRefused?: boolean;
 }
 
@@ -128,7 +128,7 @@ export function storedReasons(queues: readonly QueueStatus[]): readonly Reason[]
 
 function behindReason(subscriber: Subscriber, backlogBytesMax: number, policy: WhenSlow): Reason {
   const { node, session, client, waitingMessages, waitingBytes, unsettled, unsentBytes, droppedMessages } = subscriber;
-  // Under this policy, only a subscriber with `activemq.maximumPendingMessageLimit` loses messages.
+  // With the policy `disconnect`, dropped messages show that the subscriber has set `activemq.maximumPendingMessageLimit`.
   const whenSlow = policy === 'disconnect' && droppedMessages > 0 ? 'drop-oldest' : policy;
   const subscriberText = formatClient(subscriber);
   const backlog = { waitingMessages, waitingBytes, droppedMessages, unsettled, unsentBytes };

@@ -1,6 +1,6 @@
 import type { QueueStatus } from '@lockstep/core';
 
-/** The messages that waited at one time. Samples are about ten seconds apart. */
+/** The size of a backlog at one time. Samples are about ten seconds apart. */
 export interface DepthSample {
   readonly atMs: number;
   readonly depth: number;
@@ -18,19 +18,22 @@ export function countBacklog({ depth, delayed = 0 }: Pick<QueueStatus, 'depth' |
 }
 
 const minuteMs = 60_000;
-/** With it, each period has the last sample before a batch, also if one of them is late. */
+/**
+ * Batches often come at whole minutes, and a backlog is lowest just before one. A period is longer by this margin, so
+ * that it includes that low point even if the batch or a sample is late.
+ */
 const marginMs = 15_000;
-/** A short period finds fast growth soon. A long one finds slow growth, and that from rare batches. */
+/** A short period finds fast growth soon. A long period finds slow growth, and growth from rare batches. */
 const periodsMs = [1, 2, 5, 15].map((minutes) => minutes * minuteMs + marginMs);
 /** `findGrowth` needs no older samples. */
 export const growthSpanMs: number = 3 * periodsMs.at(-1)!;
-/** The next batch may be late by this factor. */
+/** The next peak is overdue after this multiple of the longest time between two peaks. */
 const lateness = 1.5;
 
 /**
  * Returns the trend of a backlog; null: it does not grow. `samples`: the oldest first.
  *
- * Between two batches every backlog shrinks, so this compares its lowest levels in three successive periods. With 1,000
+ * Between two batches every backlog shrinks, so this function compares the lowest levels in three successive periods. With 1,000
  * messages each minute and a worker that takes 600, they are 400, 800 and 1,200. After a single batch they are 0, 400 and 0.
  */
 export function findGrowth(samples: readonly DepthSample[], nowMs: number): BacklogGrowth | null {
@@ -48,7 +51,7 @@ export function findGrowth(samples: readonly DepthSample[], nowMs: number): Back
   return null;
 }
 
-/** Of equal ones, the latest. */
+/** Of samples with the same depth, it returns the latest. */
 function findLowest(samples: readonly DepthSample[]): DepthSample | undefined {
   const lowest = Math.min(...samples.map(({ depth }) => depth));
   return samples.findLast(({ depth }) => depth === lowest);

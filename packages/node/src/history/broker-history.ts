@@ -53,14 +53,14 @@ interface SeenQueue extends QueueCounters {
 }
 
 const intervalMs = 10_000;
-/** Slaves ask this long after the master takes a sample, and try again this soon if there is no master. */
+/** A slave asks for a sample this long after the master takes it. Without a master, it asks again after the same time. */
 const delayMs = 1000;
 /** The rates of a queue cover this time. */
 const rateSpanMs = 5000;
 const bytesMax = 32 * 1024 * 1024;
-/** Further queues have no history. A sample then fits into one answer between nodes. */
+/** Only this many queues have a history, so that a sample fits into one answer between nodes. */
 const queuesMax = 150_000;
-/** To read a queue, in the units of `Steps`. */
+/** The cost of reading a queue, in the units of `Steps`. */
 const queueCost = 10;
 /** An answer ends with the sample that exceeds this size. */
 const answerBytes = 256 * 1024;
@@ -69,7 +69,7 @@ const brokerKey = 0;
 
 /**
  * The past of the broker and its queues. Only the master knows the consumers, so it takes a sample every ten seconds,
- * and the other nodes copy those that they lack. The history therefore outlives any single node.
+ * and the other nodes copy the samples that they lack. The history therefore outlives any single node.
  */
 export class BrokerHistory {
   readonly #ports: BrokerHistoryPorts;
@@ -78,7 +78,7 @@ export class BrokerHistory {
   #feed: QueueFeed | null = null;
   /** Null: this master has not read the queues yet. */
   #scannedAt: { readonly wallMs: number; readonly monotonicMs: number } | null = null;
-  /** Whether the next sample must name all queues, because the previous one may be of another master. */
+  /** Whether the next sample must name all queues, because another master may have taken the previous sample. */
   #needsComplete = true;
   #timer: Timer | null = null;
   /** The latest work with files. */
@@ -123,7 +123,7 @@ export class BrokerHistory {
     const unconsumed = new Map(this.#store.historyOf(unconsumedKeyOf(key), sinceMs).map((one) => [one.atMs, one]));
     return this.#store.historyOf(key, sinceMs).map((sample) => {
       const { inPerSecond: moved, outPerSecond: destroyed } = unconsumed.get(sample.atMs) ?? noFigures;
-      // Three rounded rates can leave a remainder.
+      // The three rates are rounded to 0.001, so a difference of that size does not mean that messages were consumed.
       const rest = Math.round((sample.outPerSecond - moved - destroyed) * 1000);
       const consumedPerSecond = moved > 0 && destroyed > 0 && rest <= 1 ? 0 : Math.max(0, rest) / 1000;
       return { ...sample, consumedPerSecond, destroyedPerSecond: destroyed };
@@ -150,7 +150,10 @@ export class BrokerHistory {
     return { ...(growth !== null && { growth }), ...(delayedPerSecond !== 0 && { delayedPerSecond }) };
   }
 
-  /** The queues of a virtual host that is added again have new histories. No name contains a line feed. */
+  /**
+   * Returns the name under which the queue's samples are kept. If a virtual host is removed and added again, its queues
+   * begin new histories. The id cannot be another queue's name, because no name contains a line feed.
+   */
   #idOf(name: string): string {
     const generation = this.#ports.generationOf(hostOf(name));
     return generation === 0 ? name : `${name}\n${generation}`;
@@ -164,7 +167,7 @@ export class BrokerHistory {
     if (!this.#isStopped) this.#timer = clock.setTimer(pauseMs, () => void this.#update());
   }
 
-  /** Returns the time until the next sample. The first call of a master only reads the counters. */
+  /** Returns the time until the next sample. A new master's first call only reads the counters, because a rate needs two readings. */
   async #takeSample(): Promise<number> {
     const { clock, readFigures, isMaster } = this.#ports;
     if (this.#feed?.isOpen() !== true) this.#forgetQueues();
@@ -228,7 +231,7 @@ export class BrokerHistory {
 
   #encodeSamplesAfter(afterMs: number): readonly string[] {
     const { samples } = this.#store;
-    // The other node has samples of a clock that was ahead, and starts again.
+    // A time in the future stems from a master whose clock was ahead. The asking node then gets all samples again.
     const sinceMs = afterMs > this.#ports.clock.wallMs() + intervalMs ? 0 : afterMs;
     const answer: Sample[] = [];
     let bytes = 0;

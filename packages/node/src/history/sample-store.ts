@@ -14,13 +14,13 @@ const directory = 'samples';
 const detailMs = 3_600_000;
 const outlineStepMs = 300_000;
 const keptMs = 24 * 3_600_000;
-/** Bounds the work of one `add`. Each one adds a sample, so the merges keep up. */
+/** Bounds the work of one `add`. Each call adds only one sample, so the merges keep up. */
 const mergesMax = 4;
 
 /**
  * Keeps the samples of a day in memory, and each of them in a file. Samples older than an hour are merged into steps of
- * five minutes, and further ones when all together exceed `bytesMax`. The files are not synced and their errors are
- * ignored: a gap in a chart must neither slow down nor end a node.
+ * five minutes. When the samples together approach `bytesMax`, more of them are merged. The files are not synced and
+ * their errors are ignored: a chart is not worth slowing down or ending a node.
  */
 export class SampleStore {
   readonly #disk: Disk;
@@ -54,7 +54,7 @@ export class SampleStore {
       if (sample.fromMs >= (this.#samples.at(-1)?.toMs ?? -Infinity)) this.#samples.push(sample);
   }
 
-  /** Adds the newest sample. It replaces later ones, which stem from a clock that was ahead. */
+  /** Adds the newest sample. Stored samples with a later time stem from a clock that was ahead, and are dropped. */
   *add(sample: Sample): Steps {
     const samples = this.#samples.filter(({ toMs }) => toMs < sample.toMs);
     samples.push({ ...sample, fromMs: Math.max(sample.fromMs, samples.at(-1)?.toMs ?? -Infinity) });
@@ -65,7 +65,7 @@ export class SampleStore {
       const [older, newer] = [samples[i]!, samples[i + 1]!];
       samples.splice(i, 2, yield* mergeSamples(older, newer, i > 0 || newer.toMs > sample.toMs - keptMs));
     }
-    // Only if a few samples alone are too large.
+    // Samples are dropped only if the merges have not freed enough.
     while (samples.length > 1 && this.#bytes > this.#bytesMax) samples.shift();
   }
 
@@ -82,7 +82,7 @@ export class SampleStore {
     }
   }
 
-  /** The samples after `sinceMs`, oldest first, from the first one that knows the queue. */
+  /** The samples after `sinceMs`, oldest first, beginning with the first sample that has a row with this key. */
   historyOf(key: number, sinceMs: number): readonly StoredSample[] {
     const history: StoredSample[] = [];
     let last: QueueFigures | null = null;
@@ -111,7 +111,7 @@ export class SampleStore {
       if (older.toMs <= nowMs - keptMs) continue;
       const isInOneStep = Math.floor(older.toMs / outlineStepMs) === Math.floor(newer.toMs / outlineStepMs);
       if (isInOneStep && newer.toMs <= nowMs - detailMs) return i;
-      // A long span hurts the less, the longer ago it was.
+      // A merge loses detail. The loss matters less if the merged span is short, and if it lies far in the past.
       const cost = (newer.toMs - older.fromMs) / Math.sqrt(nowMs - older.fromMs);
       if (cost < bestCost) [best, bestCost] = [i, cost];
     }
@@ -155,7 +155,7 @@ function fileNameOf({ fromMs, toMs }: Sample): string {
   return `${fromMs}-${toMs}`;
 }
 
-/** A single message in five minutes is still visible. */
+/** Three decimals still show a rate of one message in five minutes. */
 function rounded(perSecond: number): number {
   return Math.round(perSecond * 1000) / 1000;
 }

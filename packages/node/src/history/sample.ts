@@ -22,7 +22,7 @@ export interface Sample {
   readonly toMs: number;
   /** The sample does not depend on earlier ones: a queue without a row is empty and has no consumer. */
   readonly isComplete: boolean;
-  /** Ordered by key. Each has the key (f64), depth and consumers (u32), and both rates (f32); little-endian. */
+  /** Ordered by key. Each row has the key (f64), depth and consumers (u32), and both rates (f32); little-endian. */
   readonly rows: DataView;
 }
 
@@ -30,7 +30,10 @@ export const noFigures: QueueFigures = { depth: 0, consumers: 0, inPerSecond: 0,
 
 const rowBytes = 24;
 
-/** 48 bits of a hash, so that rows have a fixed size and nobody can choose a name that shows another queue's history. */
+/**
+ * Returns the key of a queue's row: 48 bits of a hash of its name, so that rows have a fixed size. The hash is
+ * cryptographic, so that a user cannot easily choose a name that shows another queue's history.
+ */
 export function keyOf(name: string): number {
   return createHash('sha256').update(name).digest().readUIntLE(0, 6);
 }
@@ -102,7 +105,7 @@ const version = 1;
 /** CRC-32 of all that follows, version, `isComplete`, two unused bytes, `fromMs` and `toMs` (f64). */
 const headerBytes = 24;
 
-/** The form in files and between nodes. */
+/** Encodes a sample for a file, or for another node. */
 export function encodeSample({ fromMs, toMs, isComplete, rows }: Sample): Buffer {
   const bytes = Buffer.alloc(headerBytes + rows.byteLength);
   bytes.set([version, Number(isComplete)], 4);
