@@ -1,5 +1,7 @@
 /** Time and timers. Callbacks never run inside the call that set them. */
 export interface Clock {
+  /** The version of the runtime's time zone data, such as `2025c`; undefined: unknown. */
+  readonly timeZoneData?: string | undefined;
   /** Milliseconds since the epoch, by the machine's clock, which may jump forwards or backwards. */
   wallMs(): number;
   /**

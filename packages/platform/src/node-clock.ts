@@ -57,6 +57,7 @@ class NodeTimer implements Timer {
 
 /** Clocks of the machine and timers of Node.js. */
 export class NodeClock implements Clock {
+  readonly timeZoneData: string | undefined = process.versions['tz'];
   /** Length of the chain of turn-end callbacks so far. A turn's end lasts until its microtasks have run. */
   #step = NOT_AT_TURN_END;
   #isInCallback = false;

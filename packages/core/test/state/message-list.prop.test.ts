@@ -1,5 +1,3 @@
-import { deepEqual } from 'node:assert/strict';
-
 import { fc } from '@lockstep/testkit';
 import t from 'tap';
 import type { Test } from 'tap';
@@ -167,7 +165,9 @@ t.test('the count of delayed messages is exact after any changes, also when the 
       const later = [...times.values()].filter((one) => one > nowMs);
       const due = [...times.keys()].filter((position) => times.get(position)! <= nowMs);
       const { count, nextDueMs } = list.countDelayed(nowMs);
-      deepEqual([count, nextDueMs, list.firstDuePosition(nowMs)], [later.length, Math.min(...later), Math.min(...due)]);
+      const found = [count, nextDueMs, list.firstDuePosition(nowMs)].join();
+      const expected = [later.length, Math.min(...later), Math.min(...due)].join();
+      if (found !== expected) throw new Error(`found ${found} instead of ${expected}`);
     }
   });
   const result = fc.check(property, { numRuns: 100 });

@@ -9,7 +9,7 @@ import type { ClockOutcome, ClockRequest, ClockView } from './types.ts';
 export interface ClockServicePorts {
   readonly node: NodeId;
   readonly requests: NodeRequests;
-  readonly clock: Pick<Clock, 'wallMs'>;
+  readonly clock: Pick<Clock, 'wallMs' | 'timeZoneData'>;
   readonly broker: {
     readonly isMaster: boolean;
     readonly setTime: Broker['setTime'];
@@ -46,7 +46,7 @@ export class ClockService {
   get #localClock(): ClockView {
     const { node, clock, broker } = this.#ports;
     const times = { clockMs: clock.wallMs(), brokerMs: broker.time.now() };
-    const timeZoneData = process.versions['tz'];
+    const { timeZoneData } = clock;
     return { node, isMaster: broker.isMaster, ...times, ...(timeZoneData !== undefined && { timeZoneData }) };
   }
 
