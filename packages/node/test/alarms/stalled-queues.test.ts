@@ -127,3 +127,19 @@ t.test('topic messages for another broker raise an alarm only while their backlo
   bench.add('/forward/away', depth, 0);
   t.same(bench.check(4), ['link-stuck /forward/slow']);
 });
+
+t.test('a growing backlog of 1,000 messages raises an alarm although its reason raises none', async (t) => {
+  let delivery = 0;
+  const bench = new Bench((name) => {
+    const ready = name === '/queue/long' ? 1000 : 900;
+    const consumers = [consumer({ messages: 1, longestSinceMs: nowMs, oldestDelivery: ++delivery })];
+    // The only reason is `consumer-joining`, which raises no alarm while consumers take messages.
+    consumers.push(consumer({ consumer: 8, state: 'joining' }));
+    const { entered, left } = emptyAccount();
+    const account = { entered, left: { ...left, acknowledged: delivery } };
+    return { ...queue(ready + 1, { ready, consumers }), account, growth: { messages: 500, spanMs: 150_000 } };
+  });
+  bench.add('/queue/long', 1001, 2);
+  bench.add('/queue/short', 901, 2);
+  t.same(bench.check(6), ['consumers-slow /queue/long']);
+});

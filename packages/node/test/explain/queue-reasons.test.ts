@@ -265,3 +265,16 @@ t.test('a consumer is suspected only when it has held a message for long', async
   t.match(after(900, { inPerSecond: 0.4, outPerSecond: 0.2 }), normal, 'one message is no backlog');
   t.match(after(10_000), [{ code: 'all-held', isNormal: undefined, text: /If it hangs, stop it/ }]);
 });
+
+t.test('a delayed message counts as arriving when it becomes due', async (t) => {
+  const reminders = { ready: 1005, delayed: 1000, nextDueMs: nowMs + 60_000 };
+  const reasonsWith = (worker: ReturnType<typeof consumer>, trend: object) => {
+    const details = queue(1006, { ...reminders, consumers: [worker] });
+    return queueReasons({ ...details, delayed: 1000, inPerSecond: 3, outPerSecond: 1, ...trend }, facts(), null);
+  };
+  const busy = consumer({ messages: 1, isFull: true, longestSinceMs: nowMs });
+  t.match(reasonsWith(busy, { delayedPerSecond: 2 })[0], { isNormal: true, text: /^5 messages wait: .*keep up/ });
+  t.match(reasonsWith(busy, {})[0], { text: /start 2 more consumers/ });
+  const growth = { messages: 500, spanMs: 150_000 };
+  t.same(codes(reasonsWith(consumer({ messages: 1 }), { growth })), ['outpaced', 'delayed']);
+});
