@@ -7,6 +7,7 @@ import { AlarmRegistry } from '../alarms/alarm-registry.ts';
 import { AlarmService } from '../alarms/alarm-service.ts';
 import { ClockAlarms, clockDifferenceAlarms } from '../alarms/clock-alarms.ts';
 import { createWaitingClientsCheck, SubscriberAlarms } from '../alarms/client-alarms.ts';
+import { ConnectionAlarms } from '../alarms/connection-alarms.ts';
 import { LargestQueues } from '../alarms/largest-queues.ts';
 import { createMemoryCheck } from '../memory/memory-alarm.ts';
 import { diskAlarms, createClientLimitChecks, storeAlarms } from '../alarms/limit-alarms.ts';
@@ -93,6 +94,7 @@ function createAlarms(
   const accounts = new AccountAlarms(clock, () => broker.status.checkAccounts());
   const clocks = new ClockAlarms(clock);
   const asking = { node, requests, members: () => log.status.members };
+  const connections = new ConnectionAlarms({ ...asking, isMaster, askMaster: () => log.members.view() });
   const users = access === undefined ? null : new UserAlarms({ ...asking, access, secret: cluster.secret, isMaster });
   const lookups = options.alarms?.lookups ?? (() => []);
   return new AlarmService({
@@ -123,6 +125,7 @@ function createAlarms(
         });
       },
       () => standbyAlarms(log.status, broker.isMaster, cluster.standbyLagMs, cluster.witness),
+      () => connections.check(),
       () => lostEndAlarms(log.status),
       lookups,
       createSpaceCheck(parts),
