@@ -176,6 +176,26 @@ t.test('one click is one order, although the service and the source of tokens ar
   await disconnectPage();
 });
 
+t.test('a page with another library learns that its correlation-id must be random', async (t) => {
+  const connectFrame = `CONNECT\naccept-version:1.2\npasscode:${await tokenOf('lee')}\n\n\0`;
+  const order = (id: string): Promise<unknown> => {
+    const subscribe = 'SUBSCRIBE\nid:r\ndestination:/temp-queue/r\n\n\0';
+    const send = `SEND\ndestination:/queue/commands\nreply-to:/temp-queue/r\ncorrelation-id:${id}\n\n{"item":"jam"}\0`;
+    return page.evaluate(`new Promise((resolve) => {
+      const socket = new WebSocket('ws://127.0.0.1:${slave.wsPort}', 'v12.stomp');
+      socket.onopen = () => socket.send(${JSON.stringify(connectFrame)});
+      socket.onmessage = async ({ data }) => {
+        const frame = await new Blob([data]).text();
+        if (frame.startsWith('CONNECTED')) return socket.send(${JSON.stringify(subscribe + send)});
+        socket.close();
+        resolve(frame);
+      };
+    })`);
+  };
+  t.match(await order('1'), /reply-error:true[^]*correlation-id must be random/);
+  t.match(await order(crypto.randomUUID()), '{"ordered":"jam"}');
+});
+
 t.test('the commands of a customer never become dead letters beside those of the services', async (t) => {
   await using eve = await connect(tcpUri, { passcode: await tokenOf('eve') });
   await eve.send('/queue/commands', {}, { headers: { expires: 1 } });
