@@ -8,7 +8,7 @@ import type { NodeOutbox } from './nodes/node-outbox.ts';
 import type { MergeRoom } from './streams/stream-merge.ts';
 
 export interface EdgeOptions extends BrokerOptions {
-  /** A connection to the master is open, on which it will report the time. */
+  /** A connection to the master is open, on which the master will report the time. */
   readonly onAttach: () => void;
   /** The master has reported the logical broker's time. */
   readonly onMasterTime: (timeMs: number) => void;
@@ -18,7 +18,7 @@ export interface EdgeOptions extends BrokerOptions {
 export interface EdgeContext {
   readonly options: EdgeOptions;
   readonly names: DestinationNames;
-  /** Another one after a snapshot has replaced it, so parts must not keep it. */
+  /** Installing a snapshot replaces this object, so parts must not keep a reference to it. */
   readonly state: ReplicatedState;
   readonly outbox: NodeOutbox;
   readonly turns: TurnList<BrokerEffect[]>;

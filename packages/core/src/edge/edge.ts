@@ -45,7 +45,7 @@ export class Edge {
   readonly #parts: EdgeParts;
   readonly #sessions: EdgeSessions;
   readonly #attachment: MasterAttachment;
-  /** The number of the last attachment of which a delivery was held back. */
+  /** The number of the last attachment during which `holdsBack` has voided a delivery. */
   #heldBackIn = -1;
 
   constructor(state: ReplicatedState, names: DestinationNames, options: EdgeOptions) {
@@ -79,8 +79,8 @@ export class Edge {
   }
 
   /**
-   * Settles topic messages with `ack:auto`, if that only frees space in a window for which no message waits. It needs no
-   * reply and no `flush`. False: nothing has changed.
+   * A shortcut that settles topic messages with `ack:auto`, without a reply or a `flush`. It applies only if no message
+   * waits for room in the subscription's window. Otherwise it changes nothing and returns false.
    */
   releaseCopies(session: SessionId, subscription: number, tags: readonly number[]): boolean {
     const consumer = this.#sessions.findSubscription(session, subscription);
@@ -89,7 +89,7 @@ export class Edge {
     return true;
   }
 
-  /** Another turn must follow a change. */
+  /** Applies the node's memory pressure. If the pressure has changed, the caller must run another turn. */
   setPressure({ freezesWindows, refusesConsumers }: NodePressure): void {
     const { freeze, topics, localCopies } = this.#parts;
     if (freeze.isOn === freezesWindows && this.#parts.refusesConsumers === refusesConsumers) return;
@@ -126,8 +126,8 @@ export class Edge {
   }
 
   /**
-   * Treats the largest of the subscribers in that scope as slow, if they take more than `keptBytes` together.
-   * Another turn must follow.
+   * If the subscribers in `scope` together hold more than `keptBytes`, treats those that hold the most as slow
+   * subscribers. Another turn must follow.
    */
   relieveTopics(scope: ReliefScope, keptBytes: number, effects: BrokerEffect[]): void {
     this.#parts.topics.relieve(scope, keptBytes, effects);
@@ -138,7 +138,9 @@ export class Edge {
     this.#sessions.closeOverloaded(session, { code: 'refused', message }, effects);
   }
 
-  /** Permissions have changed. Call it at once; `recheckAccess` for each session can follow in later turns. */
+  /**
+   * Call this method as soon as permissions have changed. `recheckAccess` for each session can follow in later turns.
+   */
   noteAccessChange(): void {
     this.#parts.multiQueue.noteAccessChange();
   }
@@ -150,8 +152,8 @@ export class Edge {
 
   /**
    * Confirms a delivery right before it is written to its client, which then holds the message. False: the delivery is
-   * void. Its attachment or subscription has ended, it is revoked, the message does not match, or it has expired. The caller drops it;
-   * the next `flush` may deliver other messages.
+   * void, because its attachment or subscription has ended, it is revoked, or the message has expired or does not
+   * match. The caller then drops the delivery; the next `flush` may deliver other messages.
    */
   confirmDelivery(delivery: StoredDelivery, record: Uint8Array): boolean {
     const { attachment, consumer: key, priority, position, expiresAtMs, deliveryCount } = delivery;
@@ -285,8 +287,8 @@ export class Edge {
   }
 
   /**
-   * Handles the master's messages in order. A message that this node has not applied enough for, or has no time for in
-   * this turn, waits for a `flush`, and so do all that follow it.
+   * Handles the master's messages in order. A message waits for a later `flush` if this node has not applied the log up
+   * to the message's `applied`, or if the turn's budget is spent. All later messages then wait behind it.
    */
   handleMasterMessage(message: MasterMessage, effects: BrokerEffect[]): void {
     if (message.type === 'time') return this.#options.onMasterTime(message.timeMs);
@@ -364,8 +366,9 @@ export class Edge {
   }
 
   /**
-   * A snapshot has replaced the state. Sessions with requests that it covers are abandoned, because their outcome is
-   * unknown; if the epoch is not open in it, all sessions are. It does not show which topic messages it skips.
+   * A snapshot has replaced the state. If it covers requests in flight, their outcome is unknown, so their sessions are
+   * abandoned. If this node's epoch is not open in the snapshot, all sessions are abandoned. Subscribers of topics are
+   * disconnected, because a snapshot does not show which topic messages the node has skipped.
    */
   handleRestored(state: ReplicatedState, effects: BrokerEffect[]): void {
     this.#parts.state = state;
@@ -403,8 +406,9 @@ export class Edge {
   }
 
   /**
-   * Whether messages for `/topic/A::Q` must go to that topic: no client has bound `/queue/A::Q`, or some subscribers do
-   * not consume it. These are at nodes of earlier versions, or have durable subscriptions.
+   * Whether messages for `/topic/A::Q` must go to the topic of that name, and not to `/queue/A::Q`. This is the case if
+   * no client has bound the queue, or if some subscribers of the topic may not consume the queue: subscribers at nodes
+   * of earlier versions, and durable subscriptions.
    */
   needsLiteralName(destination: string): boolean {
     const { options, state } = this.#parts;

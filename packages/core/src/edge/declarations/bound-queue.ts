@@ -10,13 +10,14 @@ type BoundQueue = Pick<ConsumerRequest, 'destination' | 'attributes' | 'binding'
 
 /**
  * Whether the queue is bound to a topic that the session's client may not read. Another client can bind a queue after a
- * SUBSCRIBE was checked, or before this node knew it, so ask before the client gets messages.
+ * SUBSCRIBE was checked, or just before, while this node did not know the binding yet, so ask before the client gets
+ * messages.
  */
 export function isBoundToHiddenTopic({ state, options }: EdgeContext, { id }: EdgeSession, queue: string): boolean {
   return state.declarations.bindingOf(queue) !== undefined && !options.mayRead(id, queue);
 }
 
-/** Returns the last queue `A::Q` that the subscription binds to its topic, of those that have no binding yet. */
+/** Returns the last of the subscription's queues `A::Q` that has no binding yet, if the subscription will bind it. */
 export function findNewlyBound({ state }: EdgeContext, { destination, options }: SubscribedSource): string | undefined {
   if (options?.bindsQualified !== true) return undefined;
   return splitComposite(destination).findLast(

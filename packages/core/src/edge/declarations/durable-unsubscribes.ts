@@ -33,8 +33,8 @@ export class DurableUnsubscribes {
   }
 
   /**
-   * Sends the requests to another master. Returns those that can be answered already: their binding has ended, even if
-   * a new one exists.
+   * Sends the requests again to a new master. A request whose binding is already deleted is not sent but returned, for
+   * the caller to answer. This also holds if the queue has a new binding by now, which the request must not delete.
    */
   resendAll(bindingOf: (queue: string) => Stored | undefined): readonly PendingTopicRequest[] {
     const completed: PendingTopicRequest[] = [];

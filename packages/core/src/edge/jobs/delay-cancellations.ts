@@ -18,18 +18,24 @@ interface Cancellation {
   readonly session: EdgeSession;
   readonly request: CancelRequest;
   readonly epoch: number;
-  /** The number in the node's sequence for which it waits. */
+  /** The number, in the node's sequence, of the command that must be applied before the next step. */
   number: number;
-  /** Yields the next messages of a queue, or null. Null: the earlier commands are not applied yet. */
+  /**
+   * The search for delayed messages. Each step yields a group to cancel, or null if it has found none. The field is
+   * null until the empty command is applied.
+   */
   search: Iterator<PendingSettlements | null, void> | null;
-  /** The session's last topic message before the request. */
+  /**
+   * The number of the session's last topic message before the request. The reply waits until that message is complete.
+   */
   published: number;
 }
 
 /**
- * Cancels the messages that wait for their first delay. The client's node searches them, because only it knows the
- * client's permissions. It first sends an empty command through the log: when that is applied, the node has every
- * message that was confirmed before, and none that the session sends afterwards.
+ * Cancels the messages that wait for their first delay. The client's node searches for them, because only this node
+ * knows the client's permissions. The node first sends an empty command through the log. When that command is applied,
+ * the state has every message that was confirmed before the request, and no message that the session sends after the
+ * request.
  */
 export class DelayCancellations {
   readonly #context: EdgeContext;

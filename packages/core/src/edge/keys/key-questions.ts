@@ -19,12 +19,13 @@ export interface KeyQuestion {
 }
 
 /**
- * The questions for keys that have no answer yet (ADR 0062). A question sees the earlier requests of its session and no
- * later ones, although it is not in the log, and holds up none of them.
+ * The questions for keys that have no answer yet (ADR 0062). A question does not go through the log, and delays no
+ * other request. Its answer still reflects all earlier requests of its session, and none of the later ones.
  *
- * For example, a client sends `keep`, `ask` and `remove` at once. The node proposes `keep` as number 7 and `remove` as 8,
- * and may apply both before it knows that it has caught up with the master. So it reads the answer just before it applies
- * 8. That state is recent enough: 8 was proposed after the question, and follows all that was confirmed by then.
+ * For example, a client sends `keep`, `ask` and `remove` at once. The node proposes `keep` as number 7 and `remove` as
+ * 8, and may apply both commands before it knows that it has caught up with the master. So the node reads the answer
+ * just before it applies 8. The state at that moment is recent enough: 8 was proposed after the question came, so it
+ * follows every command that was confirmed by then.
  */
 export class KeyQuestions {
   readonly #context: EdgeContext;
@@ -38,7 +39,7 @@ export class KeyQuestions {
     this.#sequence = sequence;
   }
 
-  /** The earlier requests of the session must have their numbers. */
+  /** The caller must have proposed the session's earlier requests, so that `after` covers them. */
   add(destination: string, key: string): KeyQuestion {
     const question = { destination, key, after: this.#sequence.lastNumber, result: null };
     this.#open.add(question);
@@ -51,7 +52,10 @@ export class KeyQuestions {
     return (question.result ??= askKey(this.#context.state.queues.get(question.destination), question.key));
   }
 
-  /** The node applies this command next. */
+  /**
+   * Call this method before the node applies `command`. If this node has proposed the command, the questions that came
+   * before the proposal get their answers now.
+   */
   answerBefore(command: Uint8Array): void {
     if (this.#open.size === 0 || command[1] !== commandType.sequenced) return;
     this.#input.start(command, 2);

@@ -17,7 +17,7 @@ import type { EdgeContext } from '../edge-context.ts';
 import { messageCommandBytesMax } from '../nodes/proposal-sequence.ts';
 import type { Sent } from '../sessions/send-routing.ts';
 
-/** Reserve for data that the master adds to a command: the queues of a topic, the next run of a job. */
+/** Reserve for data that the master adds to a command: the queues of a topic, the next run of a schedule. */
 const addedBytesMax = 64 * 1024;
 
 /** What follows from the name of a message's destination. */
@@ -61,7 +61,10 @@ export class RequestLimits {
     return commandBytes > commandBytesMax ? tooLarge(destination, commandBytes, commandBytesMax) : null;
   }
 
-  /** A master of version 0.4.0 leaves `maxBytes` of virtual hosts to the nodes. Later ones check it themselves. */
+  /**
+   * A master of version 0.4.0 leaves `maxBytes` of virtual hosts to the nodes. Later masters check this limit
+   * themselves.
+   */
   refusalOfHost(destination: string, { headerBlock, body, attributes }: NewMessage): Refusal | null {
     const { state, options } = this.#context;
     if (!this.describe(destination).isHosted || hasFeature(options, 'hostAdmission')) return null;

@@ -54,8 +54,9 @@ export class CommandArena {
   }
 
   /**
-   * Like `end`, for a command that ends with a large body, which `begin` has not counted. Such a command has memory of
-   * its own: that of the body, if its headroom is free. The log can keep it without a copy.
+   * Like `end`, for a command that ends with a large body, which `begin` has not counted. Such a command lies outside
+   * the chunks. Its head goes into the body's headroom if there is enough; otherwise head and body are copied to new
+   * memory. In both cases, the log can keep the command without another copy.
    */
   endWithBody(body: Uint8Array): Uint8Array {
     const head = this.end();

@@ -110,7 +110,8 @@ export class MasterAttachment {
     const waiting = this.#inbox;
     this.#inbox = new Fifo();
     for (let message = waiting.shift(); message !== undefined; message = waiting.shift()) {
-      // The messages behind it would overtake those in the log. They are unconfirmed, so they come again.
+      // This `confirm` waits for topic messages in the log, which later messages must not overtake. The later messages
+      // are not confirmed yet, so they will be sent again.
       if (message.type === 'confirm' && message.applied > this.#parts.state.applied) break;
       // Below feature level 3, no master repeats these messages.
       if (message.type === 'publish') topicMessages.publish(message, true);
@@ -152,7 +153,7 @@ export class MasterAttachment {
     return this.#inbox.size > 0;
   }
 
-  /** Each attachment begins without pressure. */
+  /** Tells the master this node's memory pressure. After each attachment, the master assumes that there is none. */
   reportPressure(): void {
     const { options, outbox, freeze, refusesConsumers } = this.#parts;
     if (hasFeature(options, 'memoryPressure'))
@@ -260,8 +261,9 @@ export class MasterAttachment {
   }
 
   /**
-   * Another client may have bound a queue `A::Q` to its topic since this consumer subscribed. It then needs the permission
-   * for the topic too, which its next SUBSCRIBE is checked for.
+   * Another client may have bound a queue `A::Q` to its topic since this consumer subscribed. The consumer then needs
+   * the permission for the topic too. If it lacks that permission, its session is abandoned, and the client's next
+   * SUBSCRIBE gets the full check.
    */
   #checkAccessAfterBinding(consumer: QueueSubscription | undefined, effects: BrokerEffect[]): void {
     if (consumer?.isOpen !== true || consumer.binding !== null) return;
@@ -301,13 +303,15 @@ export class MasterAttachment {
     } else if (consumer.isOpen) {
       if (message.refusal !== null && requestedDeclaration(consumer)?.kind === 'expiry')
         this.#sessions.gate.refuseExpiry(consumer.session, message.refusal, effects);
-      // The master has no room for a consumer of a pattern or a list, which would miss its queue.
+      // The master has no room for one consumer of a pattern or a list. The subscription would silently miss that
+      // queue, so its session ends.
       else if (message.refusal?.code === 'store-full' && consumer.parent !== null && consumer.token === null)
         this.#sessions.closeOverloaded(consumer.session.id, { ...message.refusal, code: 'refused' }, effects);
       // Another session was granted the client-id while this node was detached.
       else if (message.refusal !== null && consumer.token === null)
         this.#sessions.abandon(consumer.session, message.refusal.message, effects);
-      // Answer after this node has applied all durable subscriptions that earlier connections made with the client-id.
+      // The master has granted a client-id. Earlier connections with that id may have made durable subscriptions, so
+      // the answer waits until this node has applied them.
       const { session, token } = consumer;
       if (message.refusal === null && token !== null && isClientDestination(consumer.destination)) {
         consumer.token = null;

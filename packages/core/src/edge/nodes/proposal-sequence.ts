@@ -31,8 +31,8 @@ export function messageCommandBytesMax(destination: string, { attributes, header
 }
 
 /**
- * Session key of commands without a session. No session has it, so such commands are never refused with a session's
- * others.
+ * The session key of commands that belong to no session. No session has this key, so the refusal of a session's
+ * commands never includes such a command.
  */
 const noSession = 0;
 
@@ -48,7 +48,7 @@ interface CommandProposal {
   /** Null: no client waits for an answer. */
   readonly session: EdgeSession | null;
   readonly bytes: Uint8Array;
-  /** The destination and the size with which it counts in `queueAmounts`; null: it does not count. */
+  /** What the message adds to `queueAmounts`; null: the command is not counted there. */
   readonly counted: { readonly destination: string; readonly size: number } | null;
 }
 
@@ -76,7 +76,7 @@ interface CommitProposal {
 
 export type Proposal = CommandProposal | SettleProposal | CommitProposal;
 
-/** What the messages for a destination need of its name and policy. */
+/** The encoded name of a destination, and the time to live that its policy sets. */
 interface SendTerms {
   readonly destination: string;
   readonly name: Uint8Array;
@@ -108,7 +108,7 @@ export class ProposalSequence {
   #epoch = 0;
   #lastNumber = 0;
   #messageBytes = 0;
-  /** Those of the last message. Producers usually repeat their destination. */
+  /** The terms of the last message's destination. Producers usually repeat their destination. */
   #terms: SendTerms | null = null;
   #run: MessageRun | null = null;
   /** True if a client has begun to wait for `accepted` in this turn. */
@@ -186,7 +186,10 @@ export class ProposalSequence {
     this.#propose({ type: 'commit', number: ++this.#lastNumber, session, parts, groups, topicSends });
   }
 
-  /** Sends a command that can't wait if the last one can, since the master then writes both. */
+  /**
+   * If the last proposal is a settlement that waits for the next disk write, ends that wait. It proposes an empty
+   * settlement that cannot wait, so the master writes both at once.
+   */
   expedite(): void {
     const last = this.#inFlight.at(this.size - 1);
     if (last?.type === 'settle' && last.canWait) this.settle([], [], false);
@@ -197,7 +200,7 @@ export class ProposalSequence {
     this.#asksAccepted = true;
   }
 
-  /** Answers the SENDs that wait for no more than this. */
+  /** The master has accepted the commands up to `number` for its log. Answers the `EarlySend`s among them. */
   handleAccepted(number: number, effects: BrokerEffect[]): void {
     let first = this.size;
     while (first > 0 && this.#inFlight.at(first - 1)!.number > this.accepted) first--;
@@ -275,8 +278,9 @@ export class ProposalSequence {
   }
 
   /**
-   * Names the sessions whose requests in flight the master must refuse, and those whose requests from number `from` on
-   * it must accept. Neither the refusals of topic messages nor early receipts are in the log.
+   * Tells a new master two things that the log does not show. If a session has a gap, such as a refused topic message,
+   * the master must refuse its requests in flight. If a session's SENDs from number `from` on already have their early
+   * RECEIPT, the master must accept these SENDs.
    */
   #reportSessions(from: number, publications: readonly PendingPublication[]): void {
     const { options, outbox } = this.#context;

@@ -11,9 +11,11 @@ interface Extension {
 }
 
 /**
- * This node's subscriptions to one queue `Q`. As in Artemis, they also get the messages for `Q::Q`, and without a prefix
- * those for each `A::Q`. These stay in `/queue/A::Q`, where released versions put them and where its own subscribers expect them. A
- * subscription remains one to a single queue until such a queue has messages.
+ * This node's subscriptions to a single queue `Q`. As in Artemis, such a subscription also gets the messages for
+ * `Q::Q`. If the client has written `Q` without a prefix (a *bare* name), it also gets the messages for every `A::Q`.
+ *
+ * Those messages stay in `/queue/A::Q`, where released versions put them and where the subscribers of `A::Q` expect
+ * them. When such a queue has messages, the subscription is extended to consume that queue too.
  */
 export class BareSubscriptions {
   readonly #context: EdgeContext;
@@ -31,7 +33,10 @@ export class BareSubscriptions {
     this.recheck(consumer);
   }
 
-  /** Looks for queues that the subscription does not consume yet. Other consumers are ignored, as by `delete`. */
+  /**
+   * Extends the subscription to qualified queues that it does not consume yet. Has no effect for a consumer that was
+   * not added here.
+   */
   recheck(consumer: QueueSubscription): void {
     const queues = this.#context.state.messages.qualified.of(consumer.destination);
     const extension = this.#byQueue.get(consumer.destination)?.get(consumer);

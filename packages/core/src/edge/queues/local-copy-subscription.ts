@@ -70,9 +70,9 @@ export class LocalCopySubscription {
   /** The message to deliver as soon as the window has room. */
   #next: CopiedMessage | null = null;
   #isEnded = false;
-  /** True once the node has caught up with the master for it. */
+  /** True once the node has caught up with the master, so that deliveries may begin. */
   isStarted = false;
-  /** Set by the node while the subscription is in its list of those to dispatch. */
+  /** True while the subscription is in the list that `LocalCopySubscriptions.flush` serves. */
   isAwake = false;
   isGone = false;
 

@@ -46,7 +46,10 @@ export class LocalCopySubscriptions {
     return subscription;
   }
 
-  /** Calls back once the master has handled this node's messages so far, and the node has applied as much as it. */
+  /**
+   * Calls back once the master has handled this node's messages so far, and this node has applied the log as far as the
+   * master had by then.
+   */
   whenSynced(callback: (effects: BrokerEffect[]) => void): void {
     const key = ++this.#lastKey;
     this.#waiting.push({ key, callback });

@@ -27,9 +27,14 @@ import { selectorForLinks } from './selector-for-links.ts';
 /** Costs in the units of `Steps`: to match a name or check a permission, and to add or end a consumer. */
 const checkCost = 4;
 const consumerCost = 40;
-/** After this many queues have become empty, their consumers end; after `idleMin` if memory is short. */
+/**
+ * Idle consumers are ended once this many queues have become empty. While memory is short, `idleMin` queues suffice.
+ */
 const emptiedMax = 65_536;
-/** Each change of a pattern's subscribers repeats all their selectors. If these are longer, it asks for all messages. */
+/**
+ * Whenever a pattern's subscribers change, the node sends all their selectors to the master. If the selectors together
+ * are longer than this, the node sends none, and so asks for all messages.
+ */
 const selectorsLengthMax = 64 * 1024;
 
 /**
@@ -43,7 +48,7 @@ export class MultiQueueSubscriptions {
   readonly #localCopies: LocalCopySubscriptions;
   /** Subscriptions with patterns. */
   readonly #index = new DestinationIndex<MultiQueueSubscription>();
-  /** The same, with the result of `selectorForLinks` for each pattern. */
+  /** The subscriptions with patterns, each with the result of `selectorForLinks` for each of its patterns. */
   readonly #withPatterns = new Map<MultiQueueSubscription, readonly string[]>();
   /** Number of subscriptions by pattern and selector; empty: none. */
   readonly #patterns = new Map<string, Map<string, number>>();
@@ -55,8 +60,9 @@ export class MultiQueueSubscriptions {
   #isAddingConsumers = false;
   #isSweepingAll = false;
   /**
-   * The steps of a turn are on their way to the master. Without this wait, those of many turns would reach it together,
-   * and the requests of other clients would queue behind them.
+   * True from a turn that has spent its budget until the master has handled that turn's messages. No task runs
+   * meanwhile. Otherwise the messages of many turns would reach the master together, and the requests of other clients
+   * would queue behind them.
    */
   #awaitsMaster = false;
 
@@ -127,19 +133,25 @@ export class MultiQueueSubscriptions {
     this.#checked = new WeakSet();
   }
 
-  /** Call it before a delivery, which can overtake the steps of `recheckAccess`. False: the consumer has ended. */
+  /**
+   * Checks the consumer's permission before a delivery, because the steps of `recheckAccess` may not have reached the
+   * consumer yet. False: the check has ended the consumer.
+   */
   confirmAccess(consumer: QueueSubscription): boolean {
     const { parent } = consumer;
     if (parent === null || !parent.isOpen || this.#checked.has(consumer)) return true;
     this.#checked.add(consumer);
     if (this.#isKept(parent, consumer)) return true;
     this.#endConsumer(parent, consumer, 'clean');
-    // It may only need another selector.
+    // The client may still be allowed to read the queue, with another selector. The queue then gets a new consumer.
     this.addQueues(parent, [consumer.destination]);
     return false;
   }
 
-  /** The client's read permissions have changed. True: so has the interest in its patterns. */
+  /**
+   * The client's read permissions have changed. Returns true if this changes the interest in the subscription's
+   * patterns.
+   */
   recheckAccess(subscription: MultiQueueSubscription): boolean {
     this.#start(this.#followAccess(subscription));
     return this.#withPatterns.has(subscription) && this.#updateSelectors(subscription);
@@ -227,7 +239,7 @@ export class MultiQueueSubscriptions {
     if (this.#patterns.size === 0) this.#context.state.messages.newlyNonEmpty = null;
   }
 
-  /** Returns true if one of them has changed. */
+  /** Computes the selector for each pattern of the subscription. Returns true if a selector has changed. */
   #updateSelectors(subscription: MultiQueueSubscription): boolean {
     const before = this.#withPatterns.get(subscription);
     const selectors = subscription.patterns.map((pattern, i) => {
@@ -331,7 +343,7 @@ export class MultiQueueSubscriptions {
   ): Steps {
     const { consumers } = subscription;
     const holders = subscription.holders();
-    // The answer waits for the messages that this consumer returns, which are the last.
+    // The last consumer that returns messages gets the token, so the answer waits until all messages are returned.
     const answering = holders.findLast(({ unacknowledged }) => unacknowledged > 0);
     for (const part of [holders, consumers.values()]) {
       for (const consumer of part) {
@@ -350,7 +362,10 @@ export class MultiQueueSubscriptions {
     }
   }
 
-  /** The price of a queue includes its first match only while it has messages. Other queues then take its room. */
+  /**
+   * Ends the idle consumers of patterns after many queues have become empty. The cost of a queue covers one such
+   * consumer, but only while the queue has messages. Afterwards other queues may take that memory.
+   */
   #limitIdleConsumers(): void {
     const { state, options } = this.#context;
     const { newlyEmpty } = state.messages;
@@ -376,7 +391,8 @@ export class MultiQueueSubscriptions {
     for (const [queue, consumer] of subscription.consumers) {
       if (!subscription.isOpen) return;
       const isEmpty = (this.#context.state.queues.get(queue)?.list.length ?? 0) === 0;
-      // The consumer of a queue that has filled again is at the end of the map.
+      // If a swept queue fills again, its new consumer is at the end of the map, where this loop meets the queue a
+      // second time. `swept` leaves that consumer alone.
       const isIdle = isEmpty && consumer.isIdle && !subscription.names.has(queue) && !swept.has(queue);
       if (isIdle) swept.add(queue);
       yield isIdle ? this.#endConsumer(subscription, consumer, 'clean') : checkCost;
@@ -388,7 +404,10 @@ export class MultiQueueSubscriptions {
     return names.has(queue) || this.#context.options.mayRead(session.id, queue);
   }
 
-  /** Undefined: the subscription leaves the queue out. A queue that it neither names nor matches is a qualified one. */
+  /**
+   * Returns the attributes of the subscription's consumer for the queue; undefined: the subscription leaves the queue
+   * out. Only a qualified queue `A::Q`, which `BareSubscriptions` has added, gets a selector of its own.
+   */
   #attributesFor(
     { request, names, patterns }: MultiQueueSubscription,
     queue: string,
@@ -411,7 +430,8 @@ export class MultiQueueSubscriptions {
     const attributes = this.#attributesFor(subscription, queue);
     if (attributes === undefined) return checkCost;
     const part = { ...request, destination: queue, attributes };
-    // A link may have filled the queue of a virtual topic. Once bound here, it would get no more from the other broker.
+    // A link may have filled the queue of a virtual topic. If this consumer bound the queue here, the queue would get
+    // no more messages from the other broker.
     const { links, declarations } = this.#context.state;
     const isOfOtherBroker = links.hasLinked && isVirtualTopicQueue(queue) && !declarations.keeps(queue);
     const bound = isOfOtherBroker && !subscription.names.has(queue) ? null : boundQueueOf(part, session);

@@ -9,9 +9,9 @@ import type { TopicSubscription } from '../topics/topic-subscription.ts';
 /** Settlements of one consumer that this node has not applied yet. */
 export interface PendingSettlements extends SettlementGroup {
   readonly positions: number[];
-  /** The entries that the positions had in the ledger. They return there if the settlements are refused. */
+  /** The delivery count that each position had in the ledger. A refusal puts the positions back with these counts. */
   readonly counts: number[];
-  /** For a transaction of a multi-queue subscription: the tags by position, which return with the entries. */
+  /** For a transaction of a multi-queue subscription: the tags by position, which a refusal also restores. */
   tags?: ReadonlyMap<number, number>;
   /** `open`: not proposed yet, so that more can be added. */
   state: 'open' | 'proposed' | 'in-transaction';
@@ -26,7 +26,7 @@ export interface NewConsumer
 /** What becomes of settled messages. */
 export type LedgerAction = Pick<SettlementGroup, 'outcome' | 'delayMs' | 'error'>;
 
-/** In the place of a delivery count: the message has gone back to its queue: see `revoke`. */
+/** The ledger has this value instead of a delivery count if the message has gone back to its queue: see `revoke`. */
 const returned = 0;
 
 /** A subscription to a queue on its client's node, with the ledger of the client's unacknowledged messages. */
@@ -45,11 +45,23 @@ export class QueueSubscription {
   /** The client settles its messages itself. */
   readonly acknowledges: boolean;
   readonly isWorker: boolean;
-  /** Counts the calls of `revoke` and `revokeSome`. Each voids deliveries that have not been written yet. */
+  /**
+   * Counts the calls of `revoke` and `revokeSome`. A delivery can wait, for example for the disk, before it is written
+   * to the client, and the master may take its message back meanwhile. So each delivery carries the value that
+   * `revocations` had when it arrived, and is void if its message was revoked later.
+   *
+   * For example, the deliveries of positions 7 and 8 arrive while `revocations` is 2. Then `revokeSome` takes 7 back
+   * and records 3 for it. The waiting delivery of 7 is void, and that of 8 is written. A new delivery of 7 carries 3,
+   * and is valid.
+   */
   revocations = 0;
-  /** That count after the last `revoke`. */
+  /** The value of `revocations` after the last `revoke`. */
   #allRevokedAt = 0;
-  /** That count after the last `revokeSome` of each position; null once a later delivery has had its turn. */
+  /**
+   * By position: the value of `revocations` after the last `revokeSome` that took the position back. Deliveries are
+   * written in order, so `Edge.confirmDelivery` resets the map to null when it sees a delivery that arrived after all
+   * revocations.
+   */
   revokedAt: Map<number, number> | null = null;
   /** The multi-queue subscription to which this consumer belongs; null: it is a subscription of its own. */
   parent: MultiQueueSubscription | null = null;
@@ -148,7 +160,10 @@ export class QueueSubscription {
     this.parent?.noteWritten(tag, this, position);
   }
 
-  /** The client settles these messages. True if it has got any of them more than once, so that it may mean a lost delivery. */
+  /**
+   * The client settles these messages. Returns true if the client has got any of them more than once. The settlement
+   * may then be meant for an earlier delivery, which the master has taken back.
+   */
   takeRepeated(positions: readonly number[]): boolean {
     const repeated = this.#repeated;
     if (repeated === null) return false;
@@ -158,9 +173,10 @@ export class QueueSubscription {
   }
 
   /**
-   * Notes that the message is in flight to the client. Returns true if it follows a later one of its priority: it was
-   * in flight to another consumer meanwhile, which may or may not have received it. The client must then see it as
-   * redelivered, because it can't rely on the order of new messages.
+   * Notes that the message is in flight to the client. Returns true if a message with the same priority and a higher
+   * position was sent to this client before. The older message was then in flight to another consumer, which may or may
+   * not have received it. The client must see it as redelivered, because clients expect first deliveries to arrive in
+   * order.
    */
   isOutOfOrder(priority: number, position: number): boolean {
     if (position < (this.#newest[priority] ?? 0)) return true;
@@ -174,8 +190,9 @@ export class QueueSubscription {
   }
 
   /**
-   * True if the message is in the queue, and the delivery with that count is its last one. The master may have taken it
-   * back after an acknowledgement timeout, which counts a delivery.
+   * True if the client still holds the message: it is in the queue, and `count` is the count of its latest delivery.
+   * The counts differ if the master has taken the message back after an acknowledgement timeout, because a timeout
+   * counts a delivery.
    */
   holds(
     list: QueueMessages | undefined,
@@ -192,8 +209,9 @@ export class QueueSubscription {
   }
 
   /**
-   * Like `listHeld`, with the messages whose settlements are outstanding: see `AttachedConsumer`. These come first, or a
-   * new master's `AckTimeout` would conclude from their settlements that the client skips the others.
+   * Like `listHeld`, but includes the messages whose settlements are outstanding: see `AttachedConsumer`. Those
+   * messages come first in the list. Otherwise a new master's `AckTimeout` would see their settlements, and conclude
+   * that the client has skipped the other messages.
    */
   listForMaster(list: QueueMessages | undefined): number[] {
     const held: number[] = [];
@@ -223,8 +241,9 @@ export class QueueSubscription {
   }
 
   /**
-   * All its messages were returned to the queue, because it has stalled or the node's lease has expired. The client may
-   * still settle them, which the master accepts while no other consumer holds them.
+   * All messages of this consumer were returned to the queue, because the consumer has stalled or the node's lease has
+   * expired. The client may still settle such a message, and the master accepts the settlement unless another consumer
+   * holds the message.
    */
   revoke(): void {
     this.#allRevokedAt = ++this.revocations;
@@ -244,7 +263,7 @@ export class QueueSubscription {
       for (const [i, position] of group.positions.entries()) if (lost.has(position)) group.counts[i] = returned;
   }
 
-  /** Whether a delivery from the time of that many revocations is void. */
+  /** Whether the message was revoked after the arrival of a delivery that carries this value of `revocations`. */
   isRevokedSince(revocations: number, position: number): boolean {
     return revocations < (this.revokedAt?.get(position) ?? this.#allRevokedAt);
   }

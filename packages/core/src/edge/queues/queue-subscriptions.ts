@@ -29,7 +29,8 @@ export class QueueSubscriptions {
   #lastKey = 0;
   #namedCount = 0;
   /**
-   * Settlements that were applied while the master had not accepted the attachment, which lists their messages as held.
+   * Settlements that returned messages between the sending of an attachment and its acceptance. The attachment lists
+   * these messages as held, so `handleAttached` must withdraw them. Null: no attachment is on its way.
    */
   #settledSinceAttach:
     | { readonly number: number; readonly consumer: ConsumerKey; readonly positions: readonly number[] }[]
@@ -66,7 +67,10 @@ export class QueueSubscriptions {
     return { client: isWorker ? 'worker' : session.key };
   }
 
-  /** The node applies the policy, because it must know of the timeout as well as the master: see `holds`. */
+  /**
+   * Adds the `ackTimeout` of the queue's policy, unless the client has asked for a shorter one. The node does this, and
+   * not the master, because `QueueSubscription.holds` needs the timeout too.
+   */
   #withAckTimeout(request: NewConsumer): NewConsumer {
     const { destination, attributes, topic } = request;
     // The binding of a new durable subscription is not in the state yet.
@@ -174,7 +178,7 @@ export class QueueSubscriptions {
 
   /**
    * Completes the settlements of that number. `accepted` false: they were refused, and the client holds the messages as
-   * before. `onEnded` is called for subscriptions that have only waited for them.
+   * before. `onEnded` is called for each ended subscription that was waiting only for these settlements.
    */
   completeSettlements(
     number: number,

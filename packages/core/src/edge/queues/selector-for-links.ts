@@ -12,9 +12,10 @@ import { parseSelector, Selector } from '../../model/selector/selector.ts';
 import type { MultiQueueSubscription } from './queue-subscription.ts';
 
 /**
- * Returns the selector with which a pattern draws messages from linked brokers; empty: none. The permission for the
- * pattern does not include the topics of its queues, and the other brokers do not know the subscriber. So the selector
- * leaves out the queues of virtual topics, apart from those that the subscriber certainly may read.
+ * Returns the selector with which a pattern draws messages from linked brokers; empty: none. To read the queue of a
+ * virtual topic, a user also needs the permission for that topic, which the permission for the pattern does not
+ * include. Other brokers cannot check this, because they do not know the subscriber. So the selector leaves out the
+ * queues of virtual topics, apart from those that the subscriber certainly may read.
  */
 export function selectorForLinks(
   { session, request }: MultiQueueSubscription,
@@ -29,11 +30,12 @@ export function selectorForLinks(
     .grantedPrefixes(session.id)
     .filter((prefix) => prefix.startsWith(topicNamed(virtualTopicPrefix)))
     .flatMap((prefix) => [prefix, `${prefix}.>`].filter(mayRead));
-  // `%` also matches several levels. A queue with more of them before `VirtualTopic` is an ordinary one.
+  // `%` also matches several levels. A queue whose consumer name, before `VirtualTopic`, has several levels is an
+  // ordinary queue.
   const ordinary = [`NOT ${isQueueOf('%', allVirtualTopics)}`, isQueueOf('%.%', allVirtualTopics)];
   const permitted = [...ordinary, ...readable.map((topic) => isQueueOf('%', topic))].join(' OR ');
   const selector = own === '' ? permitted : `(${own}) AND (${permitted})`;
-  // It may exceed the limits of a selector.
+  // The combined selector may exceed the limits of the parser.
   return parseSelector(selector) instanceof Selector ? selector : own;
 }
 

@@ -51,7 +51,10 @@ export class SettlementBatch {
     return group !== null;
   }
 
-  /** Tells the master that the client works through deliveries that it has lost. The open ones wait behind them. */
+  /**
+   * The client has settled a delivery that it had already lost, for example by a timeout. Tells the master, because the
+   * client's open deliveries wait behind the lost ones, and the client is not stalled.
+   */
   #reportLate({ key, isOpen, acknowledges, attributes }: QueueSubscription): void {
     const { options, outbox } = this.#context;
     const isTimed = (attributes?.ackTimeoutMs ?? 0) > 0 && hasFeature(options, 'workers');
@@ -87,7 +90,9 @@ export class SettlementBatch {
     this.#sessions.push(session);
   }
 
-  /** A client waits for the outcome now, although its requests could wait. */
+  /**
+   * A client has begun to wait for the batch, so it must not wait for the next disk write, whatever its requests said.
+   */
   expedite(): void {
     this.#hasWaitingClient = true;
   }

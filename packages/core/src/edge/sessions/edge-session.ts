@@ -53,7 +53,7 @@ interface EarlySend {
   readonly token: number;
   /** Its number in the node's sequence. */
   readonly number: number;
-  /** It has no receipt, and is answered when it is applied. */
+  /** True if the SEND has no `receipt` header. It is then answered only when its command is applied. */
   readonly canWait: boolean;
 }
 
@@ -196,7 +196,9 @@ export class EdgeSession {
     this.topicOrder = { state: 'holding', requests };
   }
 
-  /** Removes the first request, which the log has completed. Returns its token; null: it has its reply already. */
+  /**
+   * Removes the first request, which the log has completed. Returns its token; null: the request was answered early.
+   */
   takeLogged(): number | null {
     const request = this.#requests.shift()!;
     if (typeof request === 'number') return request;

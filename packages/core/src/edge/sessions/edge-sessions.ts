@@ -112,7 +112,7 @@ export class EdgeSessions {
     else this.gate.pass(session, request, effects);
   }
 
-  /** Handles a request that has passed the gate, or that is no longer held. */
+  /** Handles a request that has passed the gate, or one that was held and is now released. */
   #handle(session: EdgeSession, request: Request, effects: BrokerEffect[]): void {
     if (session.topicOrder !== clearOrder && this.#mustHold(session, request)) {
       session.hold(request);
@@ -121,14 +121,15 @@ export class EdgeSessions {
     else if (request.type === 'settle') this.#settle(session, request, effects);
     else this.#handleOther(session, request, effects);
     if (session.lastPublished === 0) return;
-    // A client that waits for this answer also waits for those to its earlier topic messages.
+    // Replies keep their order. So a client that waits for this reply also waits for its earlier topic messages.
     const canWait = (request.type === 'send' || request.type === 'settle') && request.canWait === true;
     if (!canWait) this.#sequence.publications.markAwaited(session);
   }
 
   /**
-   * Topic messages of the session wait outside the log. If the request took another topic message into the log now, a
-   * subscriber could get that message before the waiting ones. Returns true in this case, and for all later requests.
+   * Called while topic messages of the session wait outside the log. If the request took another topic message into the
+   * log now, a subscriber could get that message before the waiting ones. Returns true for such a request, and for all
+   * requests behind it.
    */
   #mustHold(session: EdgeSession, request: Request): boolean {
     const order = session.topicOrder;
@@ -266,7 +267,7 @@ export class EdgeSessions {
     this.#close(consumer.session, 'slow-consumer', message, effects);
   }
 
-  /** Closes a session for lack of memory. It need not have made a request. */
+  /** Closes a session for lack of memory. The session may not have made a request yet, and is then unknown here. */
   closeOverloaded(id: SessionId, reason: Pick<CloseSession, 'code' | 'message'>, effects: BrokerEffect[]): void {
     const session = this.#sessions.get(id) ?? new EdgeSession(id, ++this.#lastKey, false);
     this.#endByBroker({ type: 'closeSession', session: id, ...reason }, session, effects);
@@ -442,7 +443,10 @@ export class EdgeSessions {
     this.#expedite(session);
   }
 
-  /** Settlements without a receipt wait for the next disk write. The session now waits for them, so this ends their wait. */
+  /**
+   * Settlements without a receipt wait for the next disk write. A later request of the session depends on them, so this
+   * method has them written at once.
+   */
   #expedite(session: EdgeSession): void {
     if (session.hasBatchedSettlements) this.#parts.settlements.expedite();
     else this.#sequence.expedite();

@@ -86,7 +86,10 @@ export class RequestGate {
     else gate.held.push(copyRequest(request));
   }
 
-  /** The master has no room for an expiry of the session. */
+  /**
+   * The master has no room to store an `x-expires` of the session. If a SEND outside a transaction waits for that
+   * expiry, the SEND is refused; otherwise the session ends.
+   */
   refuseExpiry(session: EdgeSession, { code, message }: Refusal, effects: BrokerEffect[]): void {
     const { expiry } = this.#gateOf(session);
     const refusal = { code, message: `x-expires: ${message}` };
@@ -99,7 +102,8 @@ export class RequestGate {
   }
 
   flush(effects: BrokerEffect[]): void {
-    // This loop also visits the gates that open while it runs, because nothing would ask for another turn for them.
+    // This loop also visits the gates that open while it runs, because nothing would ask for a later turn to serve
+    // those gates.
     for (const [session, refusal] of this.#opened) {
       const gate = this.#gateOf(session);
       const { first, held } = gate;
@@ -196,7 +200,10 @@ export class RequestGate {
     this.#parts.consumers.add(session, declaring, declaringSubscription).token = declaringToken;
   }
 
-  /** While memory is plentiful, no expiry is refused. A SEND to a new queue then saves a round through the log. */
+  /**
+   * Whether the SEND must wait for the master to accept its expiry. While memory is plentiful, the master refuses no
+   * expiry, so a SEND to a new queue need not wait, and saves a round through the log.
+   */
   #mayBeRefused({ queue, onlyIfNew }: ExpiryRequest): boolean {
     const { state, options } = this.#parts;
     const usedBytes = state.costs.all.heapBytes;
@@ -212,7 +219,7 @@ export class RequestGate {
     this.#parts.localCopies.whenSynced(() => this.#open(session, expiry.refusal));
   }
 
-  /** Refuses the SEND behind a refused expiry. */
+  /** The master has refused the expiry of a SEND. Refuses that SEND, which is the next held request. */
   #refuseExpiring(session: EdgeSession, refusal: Refusal, effects: BrokerEffect[]): void {
     const { held } = this.#gateOf(session);
     while (held.peek()?.type === 'expireQueue') held.shift();
@@ -302,7 +309,7 @@ export class RequestGate {
 
   /**
    * If a policy makes a queue a stream, the master declares the stream after its first message. That is too late for a
-   * reader and for a delayed message, so this returns the declaration for them.
+   * reader and for a delayed message, so this method returns the declaration that such a request needs first.
    */
   #findByPolicy(request: StreamRequest): Declaration<'stream'> | null {
     const { state, options, readers } = this.#parts;
@@ -321,7 +328,10 @@ export class RequestGate {
     return queue === undefined ? null : policyStream(queue);
   }
 
-  /** A stream can exist before its first reader, which binds it to its topic. `topic` empty: it is no named stream. */
+  /**
+   * A stream can exist before its first reader, which binds it to its topic. `topic` is empty unless the stream is that
+   * of a named subscription.
+   */
   #lacksBinding(queue: string, topic: string): boolean {
     return (topic !== '' || virtualTopicOf(queue) !== null) && this.#parts.state.declarations.get(queue) === undefined;
   }

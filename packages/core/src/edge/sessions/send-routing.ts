@@ -42,7 +42,8 @@ export function storedTopicsVersion({ declarations, links }: ReplicatedState): n
 
 /**
  * The index of the last message that the log stores for a topic; -1: there is none, or the broker has no links. Other
- * brokers get such a message from the log, so earlier topic messages must be there too, or it would overtake them.
+ * brokers get such a message from the log, so the earlier topic messages of the request must go into the log too.
+ * Otherwise the stored message would overtake them.
  */
 function findLastForwardable(sends: readonly Sent[], context: RoutingContext): number {
   if (!context.state.links.hasLinked) return -1;
@@ -65,7 +66,7 @@ export function splitSends(
     if (queues.length > 0) toLog.push({ destination: joinComposite(queues), message });
     for (const destination of parts) {
       if (!isTopic(destination)) continue;
-      // A scheduled message is sent when it is due, so each topic gets its own job.
+      // A scheduled message is sent when it is due, so each topic gets its own schedule.
       if (isJob(destination, message.attributes)) {
         toLog.push({ destination, message });
         continue;
@@ -79,7 +80,10 @@ export function splitSends(
   return { toLog, toTopics };
 }
 
-/** A duplicate id, a schedule and a key promise something beyond the message, which the disks must keep. */
+/**
+ * Whether a SEND may get its RECEIPT before it is on disk. The message must be non-persistent, and have no duplicate
+ * id, schedule or key: each of these is a promise that must survive a crash.
+ */
 export function needsNoDisk({ attributes }: NewMessage): boolean {
   return (
     attributes?.persistence === 'no' &&

@@ -38,7 +38,10 @@ export type SessionSubscription =
 
 /** Number of the subscriptions that claim the client-id or store a declaration. Sessions number theirs from 1. */
 const internalSubscription = 0;
-/** While memory is short, a session gets a pattern or a list of queues only if it has fewer subscriptions. */
+/**
+ * While memory is short, a session may subscribe to a pattern or a list of queues only if it has fewer subscriptions
+ * than this.
+ */
 const workerListsMax = 4;
 
 /** The subscriptions of sessions, of all kinds. Sessions pass their requests on when their turn has come. */
@@ -58,8 +61,8 @@ export class SessionSubscriptions {
   }
 
   /**
-   * Requests a client-id, which is answered by the master. The rest of the node handles it as a subscription that never
-   * receives a message.
+   * Asks the master for a client-id. The rest of the node treats the claim as a subscription that never receives a
+   * message.
    */
   claim(
     session: EdgeSession,
@@ -94,7 +97,7 @@ export class SessionSubscriptions {
     }
   }
 
-  /** Null: the request is answered once the master knows the subscription. */
+  /** Returns the refusal, or null. With null, the request is answered later, once the master knows the subscription. */
   subscribe(session: EdgeSession, request: SessionSubscribeRequest): Refusal | null {
     const { subscription, destination } = request;
     const parts = splitComposite(destination);
@@ -161,7 +164,8 @@ export class SessionSubscriptions {
 
   #read(session: EdgeSession, request: SessionSubscribeRequest, sources: readonly string[]): Refusal | null {
     if (request.refusalAsReader !== undefined) return streamRefusal(sources[0]!, request.refusalAsReader);
-    // The name of a subscription joins the client's name and the topic, so two pairs can have the same one.
+    // The name of a subscription's queue joins the name that the client gave and the topic. Two different pairs of name
+    // and topic can give the same queue.
     const topic = request.options?.durableName
       ? this.#parts.state.declarations.bindingOf(sources[0]!)?.topic
       : undefined;
@@ -181,8 +185,8 @@ export class SessionSubscriptions {
   }
 
   /**
-   * The master has refused the consumer, and its session may go on. The other consumers of a multi-queue subscription
-   * stay until the session ends that.
+   * The master has refused the consumer, and its session may go on. If the consumer belongs to a multi-queue
+   * subscription, the other consumers stay until the session ends the subscription.
    */
   forgetRefused(consumer: QueueSubscription): void {
     const { session, destination, parent } = consumer;
@@ -200,8 +204,9 @@ export class SessionSubscriptions {
   }
 
   /**
-   * Stores how the session declares the queue. The first declaration applies to its later subscriptions too. A queue
-   * with messages keeps its kind, because a master of an earlier version may not know declarations.
+   * Stores how the session declares the queue. The first declaration applies to its later subscriptions too. An
+   * undeclared queue that has messages stays an ordinary queue. This node checks that itself, because a master of an
+   * earlier version may not know declarations.
    */
   #declare(session: EdgeSession, { destination, options }: SessionSubscribeRequest): Refusal | null {
     const declares = options?.declares;
@@ -218,8 +223,8 @@ export class SessionSubscriptions {
   }
 
   /**
-   * Forgets the declaration of an auto-delete queue without subscriptions of the session. A queue of this name that is
-   * created later has its own declaration. An exclusive queue exists as long as the session.
+   * Forgets the declaration of an auto-delete queue once the session has no subscription to the queue. A queue of this
+   * name that is created later has its own declaration. An exclusive queue exists as long as the session.
    */
   #endDeclaration(session: EdgeSession, queue: string): void {
     const { declared } = session;
@@ -235,12 +240,16 @@ export class SessionSubscriptions {
   #registerOwner(session: EdgeSession, durable: string, owner: string): void {
     const { declarations } = this.#parts.state;
     if (declarations.ownersOf(durable).length > 0) return;
-    // An earlier version, which stored no owners, made the subscription: it may belong to a user.
+    // A subscription without an owner comes from an earlier version, which stored none. It may belong to a user, so an
+    // anonymous client must not become its owner.
     if (owner === '' && declarations.get(durable) !== undefined) return;
     this.#store(session, { kind: 'durable-owner', queue: durable, login: owner });
   }
 
-  /** Stores the time after which an unused queue is deleted. A producer cannot doom the messages of others with it. */
+  /**
+   * Stores the time after which an unused queue is deleted. The expiry of a SEND (`onlyIfNew`) applies only to a new
+   * queue, so that a producer cannot have the messages of others deleted.
+   */
   expireQueue(session: EdgeSession, { queue, unusedMs, onlyIfNew }: Extract<Request, { type: 'expireQueue' }>): void {
     const { declarations, queues } = this.#parts.state;
     const exists = queues.has(queue) || declarations.keeps(queue) || declarations.expiryOf(queue) !== undefined;
@@ -267,8 +276,8 @@ export class SessionSubscriptions {
   }
 
   /**
-   * Ends a subscription. Returns the token of a request that can be answered at once: of the subscribe request, or of
-   * this one if there is nothing to wait for.
+   * Ends a subscription. Returns a token that the caller must answer at once, or null. It is `token` if there is
+   * nothing to wait for, or the token of the SUBSCRIBE if that request is still unanswered.
    */
   unsubscribe(session: EdgeSession, number: number, token: number): number | null {
     const subscription = this.of(session).get(number);
@@ -286,7 +295,8 @@ export class SessionSubscriptions {
       case 'multi-queue':
         return this.#endMultiQueue(subscription, 'clean', token);
       case 'queue': {
-        // The answer to the subscribe request is also in flight. The master's first answer completes both requests.
+        // The SUBSCRIBE may still be unanswered. The caller then answers it, and the master's next answer about the
+        // consumer completes the UNSUBSCRIBE.
         const subscribeToken = subscription.token;
         subscription.token = token;
         this.#parts.consumers.end(subscription, 'clean');
@@ -296,7 +306,10 @@ export class SessionSubscriptions {
     }
   }
 
-  /** Ignores a subscription that the master has not confirmed: an attachment would confirm it without its binding. */
+  /**
+   * Stops the deliveries to a subscription. Has no effect if the master has not confirmed the subscription yet, because
+   * an attachment would then confirm it without its binding.
+   */
   drain(session: EdgeSession, { subscription: number, withdrawn }: Extract<Request, { type: 'drain' }>): void {
     if (!hasFeature(this.#parts.options, 'drainingConsumers')) return;
     const subscription = this.of(session).get(number);
@@ -361,7 +374,8 @@ export class SessionSubscriptions {
   #subscribeToTopics(session: EdgeSession, request: SessionSubscribeRequest, answers = true): TopicSubscription {
     const { topics, sequence } = this.#parts;
     const isRetroactive = request.options?.retroactive === true;
-    // The node's earlier messages may still be on their way to the log, so that the replay does not have them.
+    // A retroactive subscriber also gets this node's earlier messages as new ones. They may still be on their way to
+    // the log, and then the replay does not have them.
     const consumer = topics.subscribe(session, request, isRetroactive ? 0 : sequence.publications.lastNumber);
     this.#sendTopicInterest(consumer, answers ? { session, token: request.token } : null);
     if (isRetroactive) this.#replayRetained(session, request, consumer);
@@ -387,7 +401,8 @@ export class SessionSubscriptions {
     const topics = splitComposite(request.destination).filter(isTopic);
     if (topics.length > 0) {
       this.#sendPatternInterest(subscription, null);
-      // The master needs longer for a new binding than for the topics.
+      // The master needs longer for a new binding than for the topics, so the consumer that binds a queue answers the
+      // request.
       const binder = subscription.consumers.get(findNewlyBound(this.#parts, request) ?? '');
       if (binder !== undefined) binder.token = request.token;
       const ofTopics = { ...request, destination: joinComposite(topics) };

@@ -8,8 +8,9 @@ import type { Queue } from '../../state/queues/queue.ts';
 import type { EdgeContext } from '../edge-context.ts';
 
 /**
- * `/queue/A::A` for one reader of the stream `/queue/A`. No message moves out of a stream (`AliasForwarder`), so if
- * `A::A` is one, the reader merges it with its own. It makes no difference how a message has come there.
+ * The alias `/queue/A::A`, as one reader of the stream `/queue/A` sees it. `AliasForwarder` moves messages from an
+ * alias to its queue, but never out of a stream. So if `A::A` is a stream too, the reader reads both streams, merged by
+ * position. It makes no difference how a message has entered `A::A`.
  */
 export class AliasStream {
   readonly name: string;
@@ -22,7 +23,7 @@ export class AliasStream {
     this.name = name;
   }
 
-  /** Null: the source of the reader has no such name. */
+  /** Returns null if the source has no alias: it is no named queue, or its name is qualified already. */
   static of(context: EdgeContext, session: SessionId, source: string): AliasStream | null {
     const hasAlias = isNamedQueue(source) && !source.includes('::');
     return hasAlias ? new AliasStream(context, session, selfQualifiedName(source)) : null;
@@ -32,13 +33,16 @@ export class AliasStream {
     return this.#context.options.mayRead(this.#session, this.name);
   }
 
-  /** Null: it is empty, no stream, or not for this reader. */
+  /** The alias's queue; null if it is empty, is no stream, or the reader may not read it. */
   get queue(): Queue | null {
     const queue = this.#context.state.queues.get(this.name);
     return queue?.isStream === true && this.isReadable ? queue : null;
   }
 
-  /** The master declares the stream of a policy behind its first message. The reader must not pass that message. */
+  /**
+   * True if a policy makes the alias a stream, and the alias has a message but no declaration yet. The master declares
+   * such a stream only after its first message. The reader must wait meanwhile, or it would skip that message.
+   */
   get isUndeclared(): boolean {
     const { state, options } = this.#context;
     const { qualified, streams } = state.messages;
@@ -46,7 +50,7 @@ export class AliasStream {
     return !streams.isDeclared(this.name) && isStreamByPolicy(options, this.name);
   }
 
-  /** The position of the last message that it has removed; 0: there is none. */
+  /** The position of the last message that was removed from the alias; 0: there is none. */
   get removedThrough(): number {
     const { streams } = this.#context.state.messages;
     // Most streams never had an alias, so a forgotten record is no reason for a gap.
@@ -54,15 +58,17 @@ export class AliasStream {
     return position > 0 && this.isReadable ? position : 0;
   }
 
-  /** Whether a reader at this position may have passed one of its messages while it was an ordinary queue. */
+  /**
+   * Whether a reader at this position may have skipped a message of the alias, while the alias was an ordinary queue.
+   */
   hasHiddenBefore(position: number): boolean {
-    // A reader beyond the declaration has had its gap, or has started later.
+    // A reader beyond the declaration has been told of the gap already, or has started after the declaration.
     if (position > (this.#context.state.messages.streams.adopted.get(this.name)?.through ?? -1)) return false;
     const list = this.queue?.list;
     return (list?.findFrom(0) === true && list.position < position) || this.removedThrough > 0;
   }
 
-  /** Whether one of its messages is for the reader. */
+  /** Whether this message of the alias is for the reader. */
   selects(delivery: StoredDelivery, record: Uint8Array): boolean {
     const filter = this.#context.options.filterOf(aliasSelector);
     return this.isReadable && filter.matches(readMessage(record, delivery), false, 0);

@@ -2,7 +2,7 @@ import type { EdgeContext } from '../edge-context.ts';
 
 /** The broker counts as busy for this long after the log has grown. */
 const busyMs = 50;
-/** While it is busy, all replays of a node share this many messages in each interval. */
+/** While the broker is busy, all replays of a node share this many messages in each interval. */
 const sliceMessages = 200;
 const sliceMs = 4;
 /** A replay may read this many messages before it asks again, when it begins or while the broker is idle. */
@@ -19,7 +19,8 @@ export interface Replay {
 
 /**
  * Makes replays give way to other clients. At full speed, a replay and its client can occupy the cores that receipts
- * need. A replay also gets two messages for each one that enters a stream, so that it reaches the end of its own.
+ * need. A replay also gets two messages for each one that enters a stream, so that it catches up even while its stream
+ * grows.
  */
 export class ReplayPace {
   /** Counts the messages that enter streams. */
@@ -34,7 +35,7 @@ export class ReplayPace {
     this.#context = context;
   }
 
-  /** For a replay without an allowance. False: it must wait for `onAllowed`. */
+  /** A replay that has used up its allowance asks for more. False: it must wait for `onAllowed`. */
   request(replay: Replay): boolean {
     const { state, options, turns } = this.#context;
     const nowMs = options.monotonicMs();

@@ -9,16 +9,19 @@ import { StreamCursor } from './stream-cursor.ts';
 
 /**
  * Replays the retained messages of topics to a subscriber that asked for them (`retroactive`), in the order of the log.
- * New messages wait until the replay has ended. If too many wait, the replay takes over those that are retained. A message
- * that is both retained and new is delivered once.
+ * New messages wait until the replay has ended. If too many wait, the replay is *extended*: the waiting messages that
+ * are also retained leave memory, and the replay reads them from the stream. A message that is both retained and new is
+ * delivered once.
  */
 export class RetainedReplay implements CopySource {
   readonly #context: EdgeContext;
   readonly cursor: StreamCursor;
   #seeking: Steps | null = null;
-  /** The replay ends with this position; 0: it has not begun; Infinity: it ends when it has caught up. */
+  /**
+   * The last position to replay. 0: the replay has not begun. Infinity: it is extended, and ends when it has caught up.
+   */
   #through = 0;
-  /** The stored messages that wait at the subscription, which the replay leaves out. */
+  /** The positions of new messages that wait at the subscription. The replay leaves them out. */
   readonly #waiting = new Set<number>();
   #position = 0;
   #isExtended = false;
@@ -67,7 +70,10 @@ export class RetainedReplay implements CopySource {
     return true;
   }
 
-  /** Returns a test for the waiting messages, which is true for those that the replay takes over. Null: it takes none. */
+  /**
+   * Extends the replay. Returns a function that the caller applies to each waiting message: true means that the replay
+   * delivers the message, so the caller drops it. Returns null if the replay is extended already, or has ended.
+   */
   extend(): ((message: Message) => boolean) | null {
     if (this.#isExtended || this.#hasEnded) return null;
     this.#isExtended = true;
@@ -81,7 +87,10 @@ export class RetainedReplay implements CopySource {
     return position > since && position <= applied;
   }
 
-  /** The master removes the oldest messages after their successors have their receipts. */
+  /**
+   * Whether the message is older than the `retained` newest ones of its policy. A stream can briefly hold more than
+   * that number, because the master removes the oldest messages only after their successors have their receipts.
+   */
   #isSurplus({ destination, position }: CopiedMessage): boolean {
     const { state, options } = this.#context;
     const { list } = state.queues.get(destination)!;

@@ -32,33 +32,34 @@ export class StreamCursor implements CopySource, Replay, LaggingReader {
   readonly #places: readonly string[];
   readonly #patterns: readonly DestinationPattern[];
   readonly #merge: StreamMerge;
-  /** Adds the streams to the merge again, after it has left out some. */
+  /** The task that adds the streams to the merge again, after the merge has left out some to save memory. */
   #refilling: Steps | null = null;
   /** The position at which the search for the next message begins. */
   #from = 0;
   /** The client has got, or does not want, all messages below this position. */
   #offset = 0;
   /**
-   * The client misses messages somewhere in this range, and the first message behind each of its ends has the gap. The
-   * ends differ only if other messages lie between the missing ones. Infinity and -1: it misses none.
+   * The range of positions in which the client misses messages. The first delivery at or after `#gapFrom` has
+   * `gap:true`, and so has the first one at or after `#gapThrough`. For example, if 10 and 14 are gone and 12 and 15
+   * remain, both 12 and 15 have the header. Infinity and -1: the client misses nothing.
    */
   #gapFrom = Infinity;
   #gapThrough = -1;
-  /** The value of `SharedMarks.lapsed` that this range includes. */
+  /** The value of `SharedMarks.lapsed` that the range above already accounts for. */
   #lapsed = 0;
   /** The position of the message that `seek` has found; Infinity: it has found none. */
   #first = Infinity;
   #isCostDue = false;
-  /** False while it looks for its streams. */
+  /** False while the cursor looks for its streams. */
   isReady = false;
   readonly #pace: ReplayPace | null;
   allowance: number = freeMessages;
   addedBefore: number | null = null;
   onAllowed: () => void = () => {};
-  /** It waits while `AliasStream.isUndeclared` holds. */
+  /** Called when the cursor must wait, because `AliasStream.isUndeclared` holds. */
   onAwaitsAlias: () => void = () => {};
 
-  /** `pace` null: it reads old messages at full speed. */
+  /** `pace` null: the cursor reads old messages at full speed. */
   constructor(
     context: EdgeContext,
     sources: readonly string[],
@@ -74,7 +75,7 @@ export class StreamCursor implements CopySource, Replay, LaggingReader {
     this.#patterns = sources.filter(isPattern).flatMap((source) => DestinationPattern.parse(source) ?? []);
   }
 
-  /** As the client sees it. All other offsets here are positions of the log. */
+  /** The offset as the client sees it. All other offsets in this class are positions of the log. */
   get offset(): number {
     return this.#context.state.messages.streams.offsets.offsetOf(this.#offset);
   }
@@ -113,7 +114,7 @@ export class StreamCursor implements CopySource, Replay, LaggingReader {
       const [oldest, removed] = [queue.list.position, streams.records.knownRemovedThrough(queue.name)];
       if (start === 'first') first = Math.min(first, oldest);
       else last = Math.max(last, queue.list.lastPosition);
-      // These are holes whose places the state has not kept.
+      // The stream has removed messages behind its oldest one, and the state has not kept their exact positions.
       if (removed > oldest)
         [holesFrom, holesThrough] = [Math.min(holesFrom, oldest + 1), Math.max(holesThrough, removed)];
       this.#merge.add(queue.name, oldest);
@@ -121,7 +122,8 @@ export class StreamCursor implements CopySource, Replay, LaggingReader {
     // A message that has arrived during the search is new, and must not hide the ones before it.
     this.#from = this.#offset = this.#first = Math.min(last || first, end + 1);
     this.#noteRemoved(holesFrom, holesThrough);
-    // This client has started earlier, so it also misses what other streams have removed behind the first message.
+    // With `isGap`, the client has been reading before. So it also misses the messages that other streams have removed
+    // after the first message found.
     if (isGap) yield* this.#noteAllRemoved();
     this.isReady = true;
   }
@@ -143,29 +145,32 @@ export class StreamCursor implements CopySource, Replay, LaggingReader {
     this.handleAliasChanged();
   }
 
-  /** Counts the messages of one of its streams that the client has not got. */
+  /** Counts the messages of one of the cursor's streams that the client has not got. */
   countLagIn(queue: string): number {
     return this.#context.state.queues.get(queue)?.list.countFrom(this.#offset) ?? 0;
   }
 
-  /** One of its streams has new messages. */
+  /** One of the cursor's streams has new messages. */
   handleGrown(queue: string): void {
     const list = this.#context.state.queues.get(queue)?.list;
-    // The first offset may be yet to find.
+    // While `seek` runs, `#from` is not final, so the search starts at 0.
     if (list?.findFrom(this.isReady ? this.#from : 0) === true) this.#merge.add(queue, list.position);
   }
 
-  /** Its alias may have become a stream, with messages that it has passed while they were in an ordinary queue. */
+  /**
+   * The alias may have become a stream. If it has messages that the cursor skipped while the alias was an ordinary
+   * queue, the client has a gap.
+   */
   handleAliasChanged(): void {
     if (this.isReady && this.alias?.hasHiddenBefore(this.#from) === true) this.#noteGap(this.#from, this.#from);
   }
 
-  /** Frees its memory. It must not read any more. */
+  /** Frees the cursor's memory. The cursor must not be used afterwards. */
   close(): void {
     this.#merge.clear();
   }
 
-  /** One of its streams has removed messages. */
+  /** One of the cursor's streams has removed messages. */
   handleShrunk(queue: string): void {
     this.#noteRemoved(this.#merge.positionOf(queue), this.#records.removedThrough(queue));
   }
@@ -194,8 +199,9 @@ export class StreamCursor implements CopySource, Replay, LaggingReader {
     if (expiresAtMs !== 0 && expiresAtMs <= options.wallMs()) return 2;
     this.#isCostDue = isOld;
     const destination = queue.name;
-    // A message that comes again, from a lost site or over a link, has a new offset, so only its mark shows the repetition.
-    // The takeovers of version 0.5 have also marked the older ones.
+    // A message that comes again, from a lost site or over a link, has a new offset, so only `isReturned` shows that it
+    // is a repetition. A takeover by version 0.5 has also set `isReturned` on the messages that were stored before it,
+    // so the flag counts only after the first takeover's position.
     const redelivered = position > (state.recoveries.successions[0]?.position ?? 0) && queue.list.found.isReturned;
     return { position, destination, deadLetter, size, priority, expiresAtMs, redelivered, deliveryCount: 1 };
   }

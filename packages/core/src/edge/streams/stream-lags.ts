@@ -8,9 +8,9 @@ export interface LaggingReader {
   readonly sources: readonly string[];
   /** The client lacks the messages from this position of the log on. */
   readonly position: number;
-  /** The streams in which it is behind; null: it does not know all of them. */
+  /** The streams in which the reader has unread messages; null: the reader does not know all of them. */
   unreadStreams(): readonly (Queue | undefined)[] | null;
-  /** Yields null for each stream that it has examined in vain. */
+  /** Yields the reader's streams that have messages, and null for each other name that the search has examined. */
   filledStreams(): Iterable<Queue | null>;
 }
 
@@ -43,7 +43,8 @@ export function* countLags<Reader extends LaggingReader>(readers: readonly Reade
 
 /** Returns the number of messages from each of the ascending positions on. */
 function* countFromEach(streams: Iterable<Queue | null | undefined>, positions: readonly number[]): Steps<number[]> {
-  // Each count as the difference from the one before. Positions without a message between them have the same count.
+  // `counts` first holds the difference of each count from the previous one, and the last loop adds them up. Positions
+  // without a message between them have the same count, so the inner loop skips them.
   const counts = positions.map(() => 0);
   for (const stream of streams) {
     let cost = streamCost;

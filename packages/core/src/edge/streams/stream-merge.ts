@@ -18,7 +18,7 @@ export class MergeRoom {
     this.#countStreams = countStreams;
   }
 
-  /** The streams that each reader may keep. It halves when the number of readers doubles. */
+  /** The number of streams that each reader may keep. It halves when the number of readers doubles. */
   get share(): number {
     const halvings = 31 - Math.clz32(this.#merges.size || 1);
     return Math.max(ownStreams, Math.max(placesMin, this.#countStreams()) >> halvings);
@@ -35,13 +35,14 @@ export class MergeRoom {
 }
 
 /**
- * Orders the streams of a reader by their next messages, in bounded memory. If they exceed its share of the room, it keeps
- * those with the oldest messages. When these are read, the reader must add its streams again.
+ * Orders the streams of a reader by their next messages, in bounded memory. If the reader has more streams than its
+ * share of the `MergeRoom`, the merge keeps the streams with the oldest unread messages and leaves out the others. When
+ * the reader reaches a position at which an omitted stream may have a message, it must add all its streams again.
  */
 export class StreamMerge {
   readonly #room: MergeRoom;
   #merge = new QueueMerge();
-  /** The streams that it has left out have no unread message below this position; Infinity: it has left out none. */
+  /** The omitted streams have no unread message below this position; Infinity: no stream is omitted. */
   #horizon = Infinity;
   #isInRoom = false;
 
@@ -49,7 +50,7 @@ export class StreamMerge {
     this.#room = room;
   }
 
-  /** The streams with unread messages; null: it has left out some. */
+  /** The streams with unread messages; null: some are omitted. */
   get queues(): Iterable<string> | null {
     return this.#horizon === Infinity ? this.#merge.queues : null;
   }

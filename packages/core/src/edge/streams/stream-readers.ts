@@ -39,7 +39,7 @@ import { countLags } from './stream-lags.ts';
 interface Reader {
   readonly cursor: StreamCursor;
   readonly subscription: LocalCopySubscription;
-  /** Null: it replays the retained messages to a retroactive subscriber. */
+  /** Null: the cursor replays the retained messages to a retroactive subscriber. */
   readonly request: SessionSubscribeRequest | null;
   /** True once its request is answered. */
   isStarted: boolean;
@@ -113,7 +113,7 @@ export class StreamReaders implements StreamWatcher {
     this.#add({ cursor, subscription, request: null, isStarted: true });
   }
 
-  /** Has no effect for other subscriptions. */
+  /** Removes the reader of this subscription. Has no effect if the subscription reads no stream. */
   remove(subscription: LocalCopySubscription): void {
     const reader = this.#readers.get(subscription);
     if (reader === undefined) return;
@@ -186,7 +186,9 @@ export class StreamReaders implements StreamWatcher {
     }
   }
 
-  /** See `Edge.eachBusySubscriber`. The lag of a reader of several streams is that in the one for which it waits. */
+  /**
+   * See `Edge.eachBusySubscriber`. For a reader of several streams, the lag counts only the stream of its next message.
+   */
   *describeBusy(): Generator<SubscriberDetails | number, void> {
     for (const { cursor, subscription, request } of this.#readers.values()) {
       yield 2;
@@ -287,7 +289,8 @@ export class StreamReaders implements StreamWatcher {
     }
     const point = locate();
     if (asked === null) yield* cursor.seek(start, false);
-    // That command is not part of the log that the client has seen.
+    // The client's offset is unknown here, or beyond the end of the log. The comparison has no `+ 1`, because the empty
+    // command above has added a position that the client cannot have seen.
     else if (point === null || (mayBeBeyond && point.position > ports.state.applied)) yield* cursor.seek('first', true);
     else yield* cursor.seek({ offset: point.position }, !point.isCertain);
     reader.isStarted = true;
@@ -319,7 +322,10 @@ export class StreamReaders implements StreamWatcher {
     return null;
   }
 
-  /** Ends the readers of former streams and the consumers of former queues, which would wait for ever. */
+  /**
+   * Ends the readers of a queue that has stopped being a stream, and the consumers of a queue that has become a stream.
+   * Both would wait for ever.
+   */
   #checkChanged(): void {
     const changed = this.#changed;
     this.#changed = new Set();

@@ -4,19 +4,22 @@ import { splitComposite } from '../../model/destinations/composite.ts';
 import type { NodeOutbox } from '../nodes/node-outbox.ts';
 
 /**
- * Number of destinations of one session that are tracked, those that it used last. A responder sends each reply to
- * another queue, for as long as it stays connected.
+ * Only this many destinations of a session are tracked, the most recently used. The limit is needed because a responder
+ * may send each reply to another queue, for as long as it stays connected.
  */
 const destinationsMax = 1000;
-/** Memory for those of all sessions. Beyond it, each new destination of a session replaces its older ones. */
+/**
+ * The memory for the tracked destinations of all sessions. Beyond this limit, a session's new destination replaces the
+ * session's older ones.
+ */
 const bytesMax = 16 * 1024 * 1024;
 const bytesPerName = 160;
 
 const bytesOf = (to: string): number => 2 * to.length + bytesPerName * splitComposite(to).length;
 
 /**
- * Tells the master of this node's events for advisories, as long as there are subscribers. Tracks which sessions
- * send to which destinations, starting with the first SEND after that.
+ * Tells the master of this node's events for advisories, as long as there are subscribers. Tracks which sessions send
+ * to which destinations, starting with the first SEND after advisories have got a subscriber.
  */
 export class AdvisoryEvents {
   readonly #outbox: NodeOutbox;

@@ -3,20 +3,24 @@ import { copyBytes } from '../../model/copy-bytes.ts';
 import type { Message } from '../../model/effects.ts';
 import type { TopicSubscription } from './topic-subscription.ts';
 
-/** Memory of which a subscription needs less than this part is given up. */
+/** A subscription's messages move out of a buffer if they use less than this part of the buffer. */
 const denseShare = 1 / 3;
 const parts = ['headerBlock', 'body'] as const;
 
 /**
- * Moves the messages that subscriptions hold out of memory that they hardly use. `copyBytes` puts the short messages of all
- * topics side by side, so beside a busy topic each held message keeps a whole slab alive. Afterwards
- * `TopicSubscription.heldBytes` is about true again.
+ * Copies the messages that subscriptions hold out of buffers that are mostly unused. `copyBytes` puts the short
+ * messages of all topics side by side in slabs. If a quiet topic shares the slabs with a busy one, each held message of
+ * the quiet topic keeps a whole slab alive. After the compaction, `TopicSubscription.heldBytes` is close to the real
+ * memory again.
  */
 export function* compactMessages(subscriptions: Iterable<TopicSubscription>): Steps {
-  /** Subscribers of one topic share their messages, which need to move only once. */
+  /**
+   * The buffers that this run has copied into. Subscribers of a topic share their messages, which need to move only
+   * once.
+   */
   const filled = new Set<ArrayBufferLike>();
   for (const subscription of subscriptions) {
-    // One that only waits for the node's turn frees its messages anyway.
+    // A subscription with work only waits for the node's next turn, and then delivers its messages anyway.
     const messages = subscription.hasWork ? [] : subscription.listHeld();
     const sparse = findSparse(messages);
     for (const memory of sparse) if (filled.has(memory)) sparse.delete(memory);
@@ -38,7 +42,10 @@ function findSparse(messages: readonly Message[]): Set<ArrayBufferLike> {
   return sparse;
 }
 
-/** The message itself changes, so that all its holders gain. They notice nothing, because the bytes are equal. */
+/**
+ * Changes the message in place, so that every subscription that holds it lets go of the old buffer. The bytes stay
+ * equal.
+ */
 function moveOut(
   message: Record<(typeof parts)[number], Uint8Array>,
   sparse: ReadonlySet<ArrayBufferLike>,

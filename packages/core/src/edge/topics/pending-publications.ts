@@ -32,7 +32,7 @@ export class PendingPublications {
   #waiting = new Fifo<PendingPublication>();
   #lastNumber = 0;
   #bytes = 0;
-  /** The highest number that a client waits for, and the same at the last `flush`. */
+  /** `#awaited` is the highest number that a client waits for. `#reported` is its value at the last `flush`. */
   #awaited = 0;
   #reported = 0;
 
@@ -65,7 +65,7 @@ export class PendingPublications {
     return publication;
   }
 
-  /** The session's client waits for an answer, which follows those to its topic messages. */
+  /** The session's client waits for a reply, which can only follow the replies to the session's topic messages. */
   markAwaited({ lastPublished }: EdgeSession): void {
     if (lastPublished <= this.#awaited) return;
     this.#awaited = lastPublished;

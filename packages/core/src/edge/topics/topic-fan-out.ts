@@ -12,14 +12,20 @@ import { compactMessages } from './compact-messages.ts';
 import { TopicSubscription } from './topic-subscription.ts';
 import { TopicFilters } from './topic-filters.ts';
 
-/** The place of a message in the list of one subscription, which has spare room. */
+/** The memory for a message's slot in the list of one subscription, including the list's spare capacity. */
 const placeBytes = 12;
 /** A subscriber that has taken none of its messages for this long does not read. */
 const stallMs = 1000;
-/** Each relief frees this part of the messages in question, and the next measurement shows whether that was enough. */
+/**
+ * Each call of `relieve` frees this part of the chosen subscribers' memory. The next measurement shows whether that was
+ * enough.
+ */
 const relievedShare = 0.25;
 
-/** The subscribers that a relief may treat as slow: those that take no messages, also those that take too few, or all. */
+/**
+ * The subscribers that `relieve` may treat as slow. `stalled`: those that take no messages. `lagging`: also those that
+ * take too few. `all`: every subscriber.
+ */
 export type ReliefScope = 'stalled' | 'lagging' | 'all';
 
 /** A subscription, and its part of the memory that topic messages take. */
@@ -33,7 +39,10 @@ export class TopicFanOut {
   /** Consumers by the topic name or pattern to which they have subscribed. */
   readonly #topics = new Map<string, Set<TopicSubscription>>();
   readonly #index = new DestinationIndex<TopicSubscription>();
-  /** Only the names and patterns that bring advisories. The others need no permission for them. */
+  /**
+   * Only the names and patterns that bring advisories. Other patterns are not checked for the permission to read
+   * advisories, and so must not get any.
+   */
   readonly #advisoryIndex = new DestinationIndex<TopicSubscription>();
   readonly #filters: TopicFilters;
   /** Number of published messages. */
@@ -153,7 +162,11 @@ export class TopicFanOut {
     for (const consumers of this.#topics.values()) for (const one of consumers) if (one.hasWork) this.wake(one);
   }
 
-  /** The subscribers of a topic hold the same messages, so they divide what the one with the most would take alone. */
+  /**
+   * Estimates the memory of each subscription. The subscribers of a topic share their messages, so together they take
+   * as much as the largest holder. That amount is divided in proportion: if two subscribers hold 6 and 2 MB, they count
+   * 4.5 and 1.5 MB.
+   */
   holdings(): readonly TopicHolding[] {
     const all: TopicHolding[] = [];
     for (const [name, consumers] of this.#topics) {

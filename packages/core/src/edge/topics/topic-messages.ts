@@ -74,7 +74,10 @@ export class TopicMessages {
     return true;
   }
 
-  /** Delivers either the message of a transaction or the duplicate that takes its place, whichever arrives first. */
+  /**
+   * A producer may repeat a transaction whose topic message has a duplicate id. The repeated message then carries the
+   * position of the original. Delivers only the first of the two that arrives.
+   */
   #deliverOnce(published: Omit<Publication, 'type'>, owned: boolean): void {
     const { destination, message } = published;
     const id = message.attributes?.duplicateId ?? '';

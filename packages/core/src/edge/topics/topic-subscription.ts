@@ -13,7 +13,7 @@ import type { RetainedReplay } from '../streams/retained-replay.ts';
 import type { EdgeSession, SessionSubscribeRequest } from '../sessions/edge-session.ts';
 import type { TopicFilter } from './topic-filters.ts';
 
-/** From this length on, the list of delivered messages is given up if most of them are settled. */
+/** From this length on, if most delivered messages in the list are settled, the others move to `#stragglers`. */
 const sparseLengthMin = 1024;
 
 interface Delivery {
@@ -28,7 +28,10 @@ class DeliveredMessages {
   #firstTag: number;
   /** The messages in `#messages` that are not settled. */
   #listed = 0;
-  /** Earlier messages, by tag. In the list, one that is never settled would keep the places of all later ones. */
+  /**
+   * Unsettled messages below `#firstTag`, by tag. In `#messages`, a message that is never settled would keep the slots
+   * of all later messages alive.
+   */
   #stragglers: Map<number, Message> | null = null;
   /** Delivery counts of redelivered messages, by tag. */
   readonly #counts = new Map<number, number>();
@@ -110,7 +113,10 @@ export class TopicSubscription {
   readonly #window: PrefetchWindow;
   readonly #backlog = new Fifo<Message>();
   #backlogBytes = 0;
-  /** The waiting messages that exceed the limit alone; null: none. The first does not count towards it. */
+  /**
+   * The waiting messages that are each larger than the whole backlog limit; null: none. The first of them does not
+   * count towards the limit.
+   */
   #oversized: Message[] | null = null;
   #dropped = 0;
   readonly #onDrop: TopicDropListener;
@@ -160,7 +166,7 @@ export class TopicSubscription {
     return this.#backlogBytes - (this.#oversized === null ? 0 : memoryBytesOf(this.#oversized[0]!));
   }
 
-  /** The messages that wait for it, or that its client has not settled. */
+  /** The number of messages that wait for this subscription, or that its client has not settled. */
   get heldMessages(): number {
     return this.#window.messages + this.#backlog.size + this.#returned.size;
   }
@@ -180,8 +186,8 @@ export class TopicSubscription {
   }
 
   /**
-   * Returns how long its client has neither got nor settled a message, as far as the earlier calls show. The time in
-   * which it waits for the node's turn does not count.
+   * Returns for how many milliseconds the client has neither got nor settled a message, judging by the earlier calls of
+   * this method. Time in which the subscription waits for the node's turn does not count.
    */
   measureStall(nowMs: number): number {
     const progress = 2 * this.progress - this.unsettled;
@@ -280,7 +286,8 @@ export class TopicSubscription {
     const bytes = memoryBytesOf(message);
     this.#backlogBytes += bytes;
     if (bytes > bytesMax) (this.#oversized ??= []).push(message);
-    // Stored messages need not wait in memory.
+    // If the backlog passes half its limit during a replay, the replay takes over the retained messages, which then
+    // need not wait in memory.
     const isReplayed = this.#backlogBytes > bytesMax / 2 ? (this.#replay?.source.extend() ?? null) : null;
     for (let left = isReplayed === null ? 0 : this.#backlog.size; left > 0; left--) {
       const waiting = this.#backlog.shift()!;
