@@ -3,10 +3,13 @@ import type { Clock, InputBudget, Timer } from '@lockstep/kernel';
 
 /** Reservations fill only this part of the budget, so that frames which cannot wait still find room. */
 const reservedShare = 3 / 4;
-/** A frame up to this part of the budget overtakes larger ones, and has more room. */
+/** A frame is small up to this part of the budget. It overtakes larger frames, and may fill `reservedShareForSmall`. */
 const smallShare = 1 / 64;
 const reservedShareForSmall = 7 / 8;
-/** A frame keeps its reservation while it grows by this much in `stallMs`, so that a few bytes cannot buy the budget. */
+/**
+ * A frame keeps its reservation while it grows by this much in `stallMs`, so that a client cannot hold the budget by
+ * sending a few bytes.
+ */
 const progressBytes = 64 * 1024;
 const stallMs = 5000;
 /** The intervals of the checks. Other threads give back their parts of the budget without notice. */
@@ -15,11 +18,17 @@ const checkMs = { withWaiting: 10, withHolders: 1000 } as const;
 /** The connection whose frame is arriving. */
 export interface ReservationOwner {
   readonly clock: Pick<Clock, 'monotonicMs' | 'setTimer'>;
-  /** How long the frame may wait. It must be 0 while the connection holds any of the budget, or two could wait for each other. */
+  /**
+   * How long the frame may wait. The result must be 0 while the connection holds any of the budget, or two connections
+   * could wait for each other.
+   */
   waitMsMax(): number;
   /** Whether the node has stopped reading from the connection. */
   isPaused(): boolean;
-  /** The connection can be read again. It is not called during a call of the owner. */
+  /**
+   * The connection can be read again. This method is never called from inside one of the owner's calls to the
+   * reservation.
+   */
   onWaitEnded(): void;
 }
 
@@ -27,16 +36,16 @@ export interface ReservationOwner {
  * The part of the budget for the frame that a connection is receiving. Many large frames that arrive together would each
  * get a part of what they need, and some would fail. So a frame whose size is known reserves it all first, or waits.
  *
- * A frame without a reservation is charged as it grows, and fails when the budget is exhausted. That includes one that has
- * waited in vain, or has stalled.
+ * A frame without a reservation is charged as it grows, and fails when the budget is exhausted. So is a frame that has
+ * waited for its reservation in vain, or has lost it by stalling.
  */
 export class FrameReservation extends BudgetShare {
   readonly owner: ReservationOwner;
   readonly #budget: InputBudget;
   #state: 'undecided' | 'waiting' | 'reserved' | 'unreserved' = 'undecided';
-  /** The whole frame. */
+  /** The size of the whole frame. */
   #wantedBytes = 0;
-  /** The last `resize`. */
+  /** The size that the last `resize` asked for. */
   #usedBytes = 0;
   /** When the wait began, or when the frame last made progress, and its `#usedBytes` then. */
   #sinceMs = 0;
@@ -80,7 +89,7 @@ export class FrameReservation extends BudgetShare {
     super.release();
   }
 
-  /** For the line: takes the reservation, if no more than `ceilingBytes` of the budget are used with it. */
+  /** Called by `ReservationLine`. Takes the reservation, unless the used budget would then exceed `ceilingBytes`. */
   take(ceilingBytes: number): boolean {
     if (this.#budget.used + this.#wantedBytes > ceilingBytes || !super.resize(this.#wantedBytes)) return false;
     this.#state = 'reserved';
@@ -88,7 +97,10 @@ export class FrameReservation extends BudgetShare {
     return true;
   }
 
-  /** For the line: goes on without a reservation if the frame has waited too long, or has stalled. Returns whether it does. */
+  /**
+   * Called by `ReservationLine`. If the frame has waited too long or has stalled, it goes on without a reservation, and
+   * the result is true.
+   */
   giveUpIfLate(nowMs: number): boolean {
     if (!this.isWaiting && (this.#usedBytes >= this.#sinceBytes + progressBytes || this.owner.isPaused()))
       this.#restartClock();
@@ -126,7 +138,8 @@ class ReservationLine {
 
   add(frame: FrameReservation): void {
     if (!this.#grant(frame, this.#waiting.size === 0)) this.#waiting.add(frame);
-    // Small frames are frequent, and are watched only together with others.
+    // Small frames are frequent, so they start no timer. They are checked for stalling only while it runs for other
+    // frames.
     else if (frame.isSmall) return;
     const isFirstWaiting = frame.isWaiting && this.#waiting.size === 1;
     if (this.#timer === null || isFirstWaiting) this.#checkLater(frame.owner.clock);
@@ -147,7 +160,8 @@ class ReservationLine {
   }
 
   #ceilingFor(frame: FrameReservation, isFirst: boolean): number {
-    // Only transactions and parked frames hold the budget, perhaps for long. Any frame that fits goes ahead.
+    // Without holders, only transactions and parked frames use the budget, perhaps for long. So any frame that fits
+    // goes ahead.
     if (this.#holders.size === 0) return this.#bytesMax;
     if (frame.isSmall) return reservedShareForSmall * this.#bytesMax;
     return isFirst ? reservedShare * this.#bytesMax : 0;

@@ -8,7 +8,7 @@ const KEPT_PIECE_BYTES_MIN = 1024;
 const BLOCK_BYTES = 16 * 1024;
 
 /**
- * Collects a body with a content-length from several chunks, and copies it once, into memory of its own. That is
+ * Collects a body with a content-length from several chunks, and copies it once, into memory of its own. This memory is
  * allocated when half of the body has arrived, so that the content-length alone allocates little. Until then the
  * received chunks are kept.
  */
@@ -19,7 +19,7 @@ export class BodyBuffer {
   /** The headroom and the body; null while the received bytes are in `#pieces` and `#block`. */
   #memory: Buffer | null = null;
   #pieces: Uint8Array[] = [];
-  /** Begins with the `#blockBytes` that follow the pieces. */
+  /** The block that collects short pieces. Its first `#blockBytes` bytes are the part of the body after `#pieces`. */
   #block: Buffer = EMPTY;
   #blockBytes = 0;
 

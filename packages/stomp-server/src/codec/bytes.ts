@@ -11,25 +11,29 @@ export const ORDINARY: Uint8Array = Uint8Array.from({ length: 256 }, (_, octet) 
   octet > 0x7f || [NUL, LF, CR, COLON, BACKSLASH].includes(octet) ? 0 : 1,
 );
 
-/** The client also runs in browsers, which have no Buffer. The writer and the client reach it through these functions. */
+/**
+ * The client also runs in browsers, which have no Buffer. The writer and the client use Buffer only through these
+ * functions.
+ */
 const HAS_BUFFER = typeof Buffer === 'function';
 const encoder = /* @__PURE__ */ new TextEncoder();
 const decoder = /* @__PURE__ */ new TextDecoder('utf-8', { ignoreBOM: true });
 
-/** Memory with any content. */
+/** Returns memory that is not initialised. */
 export function allocateBytes(size: number): Uint8Array {
   return HAS_BUFFER ? Buffer.allocUnsafe(size) : new Uint8Array(size);
 }
 
-/** The most that a few bytes of `allocateKept` keep alive. */
+/** The size of the slabs of `allocateKept`, and so the most memory that a small allocation keeps alive. */
 const SLAB_BYTES = 8 * 1024;
 
 let slab: ArrayBufferLike | null = null;
 let slabUsed = 0;
 
 /**
- * Like `allocateBytes`, for bytes that may wait for long, such as output to a socket. Small Buffers share a pool, which
- * one of them keeps alive. The pool's size is a setting of the whole process, and has 64 KiB in new versions of Node.js.
+ * Like `allocateBytes`, for bytes that may wait for long, such as output to a socket. Small Buffers of Node.js share a
+ * pool, and a single waiting Buffer keeps the whole pool alive. The pool's size is a setting of the process, 64 KiB in
+ * new versions, so this function uses smaller slabs of its own.
  */
 export function allocateKept(size: number): Uint8Array {
   if (!HAS_BUFFER) return new Uint8Array(size);
@@ -59,7 +63,10 @@ export function joinKept(parts: readonly Uint8Array[]): Buffer {
 /** The subscribers of a topic get the same frame, one after the other, and share its copy. */
 let lastIsolated: { readonly bytes: Uint8Array; readonly copy: Uint8Array } | null = null;
 
-/** Copies a few immutable bytes that lie in much larger memory, and returns others as they are. Not for browsers. */
+/**
+ * Returns a copy of short, immutable bytes that lie in a much larger buffer, so that they do not keep the buffer alive.
+ * Returns other bytes unchanged. Not for browsers.
+ */
 export function isolateBytes(bytes: Uint8Array): Uint8Array {
   if (bytes.length >= SLAB_BYTES / 2 || bytes.length * 2 >= bytes.buffer.byteLength) return bytes;
   if (lastIsolated?.bytes !== bytes) {

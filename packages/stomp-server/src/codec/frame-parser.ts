@@ -38,7 +38,10 @@ const STRAY_BODY_BYTES_MAX = 1024;
  * An incomplete body with a content-length above this size is read into a buffer of its own instead of joined chunks.
  */
 const COLLECT_ABOVE_BYTES = 16 * 1024;
-/** The headroom of a collected body takes its headers, and this much for the fields of command and record. */
+/**
+ * The headroom of a collected body has room for the frame's headers, plus this much for the fields of command and
+ * record.
+ */
 const HEADROOM_FIELDS_BYTES = 512;
 /** The first octet of a TLS connection (RFC 8446, 5.1). */
 const TLS_HANDSHAKE = 0x16;
@@ -89,9 +92,9 @@ export class FrameParser {
   #error: StompError | null = null;
 
   /**
-   * `budget`: with a `FrameReservation`, a large SEND reserves its size first. `next` returns null while that `isWaiting`,
-   * and the caller must feed no more. `leavesHeadroom`: a large body that is joined from chunks gets headroom (see
-   * `withHeadroom`).
+   * `budget`: with a `FrameReservation`, a large SEND reserves its size first. While the reservation `isWaiting`,
+   * `next` returns null, and the caller must feed no more. `leavesHeadroom`: a large body that is joined from chunks
+   * gets headroom (see `withHeadroom`).
    */
   constructor(
     limits: CodecLimits,
@@ -266,7 +269,7 @@ export class FrameParser {
     const headBytes = bodyStart - this.#at;
     const headroomBytes = this.#leavesHeadroom ? this.#headroomBytes(headBytes) : 0;
     if (this.#reservation !== null && this.#command === 'SEND') {
-      // Its head alone reserves nothing.
+      // A frame reserves nothing until enough of it has arrived, so that a mere head cannot claim the budget.
       if (this.#end - this.#at <= UNCHARGED_BYTES_MAX) return this.#waitForMore();
       this.#hasAsked = true;
       if (!this.#reservation.reserve(headBytes + headroomBytes + this.#bodyLength)) return null;
@@ -279,8 +282,9 @@ export class FrameParser {
   }
 
   /**
-   * Headroom is small beside the body, because the log counts only the part that the record uses. And a frame takes no
-   * more of the budget with it than the largest frame does without.
+   * The size of the headroom has two limits. It is at most an eighth of the body, because the log counts only the part
+   * of the memory that the record uses. And frame plus headroom take no more of the budget than the largest allowed
+   * frame.
    */
   #headroomBytes(headBytes: number): number {
     const spareBytes = this.#frameBytesMax - headBytes - this.#bodyLength;
@@ -403,8 +407,8 @@ export class FrameParser {
   }
 
   /**
-   * The receipt that the faulty frame requested, if it can be determined. It may follow the fault if those headers have
-   * arrived.
+   * The receipt that the invalid frame requested, if it can be determined. The search includes the headers after the
+   * error, as far as they have arrived.
    */
   #findReceipt(): string | undefined {
     const hasCommand = this.#state !== COMMAND_LINE;

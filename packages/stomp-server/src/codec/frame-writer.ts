@@ -132,7 +132,10 @@ export class FrameWriter {
     this.end();
   }
 
-  /** Writes a whole frame that ends with its NUL. As a message it is passed on without a copy, so it must never change. */
+  /**
+   * Writes a whole frame that ends with its NUL. For a WebSocket, the frame is passed on without a copy, so it must
+   * never change.
+   */
   encodedFrame(frame: Uint8Array): void {
     if (this.#endsWithLf) {
       this.#reserve(frame.length + 1);
@@ -149,7 +152,7 @@ export class FrameWriter {
     if (!this.#endsWithLf) this.#endMessage();
   }
 
-  /** Like `take`, but grouped by frame. For frames that end with NUL alone, each of which is a message. */
+  /** Like `take`, but grouped by frame. For frames that end with NUL alone, each of which is a WebSocket message. */
   takeMessages(isContinued: boolean = false): Uint8Array[][] {
     const ends = this.#messageEnds ?? [];
     const chunks = this.take(isContinued);

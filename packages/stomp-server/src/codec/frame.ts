@@ -18,7 +18,7 @@ export interface FrameHead {
   readonly end: number;
   readonly hasBackslash: boolean;
   readonly hasCarriageReturn: boolean;
-  /** An unescaped one. */
+  /** Whether a header's value contains an unescaped colon. */
   readonly hasColonInValue: boolean;
   readonly isAscii: boolean;
 }
@@ -128,8 +128,9 @@ export class Frame {
   }
 
   /**
-   * Returns a value other than `allowed` ones that a receiver could take for this header; undefined: there is none. Some
-   * libraries use the last repetition, or trim names, and a receiver of 1.0 gets no empty header.
+   * Returns a value of this header that `allowed` rejects; undefined: there is none. It examines every line that a
+   * receiver could take for the header: some libraries use the last repetition or trim names, and a receiver of 1.0
+   * gets no empty header, so it sees the next repetition.
    */
   findOtherValue(name: string, allowed: (value: string) => boolean): string | undefined {
     const { bytes, base, lines, hasBackslash } = this.head;
@@ -186,7 +187,7 @@ export class Frame {
       while (start < end && bytes[end - 1] === BLANK) end--;
     }
     const mayBeUsual = usual?.length === end - start && !this.head.hasBackslash;
-    // Equal units mean equal text only if one side is ASCII.
+    // Comparing bytes with UTF-16 units proves equal text only if one side is ASCII.
     const isUsual = mayBeUsual && matchesAscii(bytes, start, usual) && (this.head.isAscii || isAscii(usual));
     return isUsual ? usual : this.#decode(bytes, start, end);
   }

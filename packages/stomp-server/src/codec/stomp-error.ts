@@ -34,8 +34,8 @@ export class StompError extends Error {
   /** The name of the affected header, sanitised and truncated. */
   readonly header: string | undefined;
   /**
-   * The `receipt` that the faulty frame requested, for the ERROR's `receipt-id`. Undefined if it follows the fault and
-   * has not arrived.
+   * The `receipt` that the invalid frame requested, for the ERROR's `receipt-id`. Undefined if the frame has none, or
+   * if that header had not arrived when the error was found.
    */
   readonly receipt: string | undefined;
   constructor(code: StompErrorCode, message: string, details: StompErrorDetails = {}) {

@@ -57,8 +57,9 @@ export class ClientAdmission {
   }
 
   /**
-   * Disconnects the client if it would have to wait too long: another node may accept it sooner. `contested`: why its
-   * client-id is not available yet, which takes longer to determine.
+   * Disconnects the client if it would have to wait too long: another node may accept it sooner. `contested`: given if
+   * the client waits for a client-id that another connection holds, and says so for the log. This wait may last longer,
+   * because the holder must be probed.
    */
   limitWait(contested?: string): void {
     const { clock, flow } = this.#options;
@@ -66,7 +67,7 @@ export class ClientAdmission {
       this.#log('info', 'CONNECT not accepted in time: connection closed', { reason });
       this.#session.drop('turned-away');
     };
-    // A node can open its listeners first, so its own start would use up the usual time.
+    // A starting node may open its listeners before it has recovered its data, which would use up the usual wait.
     const waitMs = this.#port.isStarting ? flow.connectWaitMsMax : flow.connectWaitMs;
     this.#waitTimer ??= clock.setTimer(waitMs, () => {
       if (contested === undefined || !this.#port.isAccepting) return leave(this.#port.blockedReason);

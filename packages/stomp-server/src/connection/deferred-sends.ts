@@ -11,7 +11,10 @@ export interface DeferringParts extends Pick<StompConnectionOptions, 'clock' | '
   readonly session: Session;
   readonly port: BrokerPort;
   readonly endpoint: SessionEndpoint;
-  /** Called at intervals while the client is blocked, so that its end may wait behind frames that are not read. */
+  /**
+   * Called at intervals while the client is blocked. The connection then checks whether the client has gone, because
+   * the end of its input may be hidden behind unread frames.
+   */
   readonly onStillBlocked: () => void;
 }
 
@@ -123,7 +126,11 @@ export class DeferredSends {
     for (const deferred of this.#frames) this.#remove(deferred);
   }
 
-  /** The end of a subscription would void the ACKs of a waiting COMMIT, and its id may name the next transaction. */
+  /**
+   * Whether the frame must wait until all deferred frames are done. A DISCONNECT always must. While a COMMIT is
+   * deferred, so must an UNSUBSCRIBE, which would void the COMMIT's ACKs, and a frame that reuses the id of that
+   * transaction.
+   */
   #followsAll(frame: Frame): boolean {
     if (frame.command === 'DISCONNECT') return true;
     if (this.#committing.size === 0) return false;
@@ -134,7 +141,10 @@ export class DeferredSends {
     return deferred.destinations.every((destination) => this.#lanes.get(destination)!.frames[0] === deferred);
   }
 
-  /** If it has none, the connection is resumed when it may have. */
+  /**
+   * Whether all queues of the frame have room. If a queue is full, asks the broker to resume the connection when that
+   * queue may have room again.
+   */
   #hasRoom(deferred: DeferredFrame): boolean {
     const { port, endpoint } = this.#parts;
     for (const destination of deferred.destinations) {

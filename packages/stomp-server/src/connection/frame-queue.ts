@@ -15,7 +15,7 @@ import type { StompConnectionOptions } from './stomp-connection-options.ts';
 
 interface FrameQueueParts extends DeferringParts, Pick<StompConnectionOptions, 'flow' | 'isOperator'> {
   readonly parser: FrameParser;
-  /** That of the parser. */
+  /** The reservation that the parser uses. */
   readonly reservation: FrameReservation;
   readonly turns: InputScheduler;
   readonly isWebSocket: boolean;
@@ -35,10 +35,10 @@ const budgetReason = 'other large frames and open transactions fill limits.halfS
 /**
  * Passes a client's frames to its session in order, while the broker accepts requests.
  *
- * While it does not, a client without unacknowledged messages is not read. Other clients are still read: their ACKs and
- * NACKs overtake the waiting frames, up to `limits.parkedBytes`, so that a blocked worker does not block others.
- * A WebSocket that consumes with `ack:auto` is read up to the same limit, so that its Close frame ends the deliveries.
- * With `on-refusal:continue`, a frame that waits for a full queue holds up no others (`DeferredSends`).
+ * While the broker accepts none, a client without unacknowledged messages is not read. Other clients are still read:
+ * their ACKs and NACKs overtake the waiting frames, up to `limits.parkedBytes`, so that a blocked worker does not block
+ * others. A WebSocket that consumes with `ack:auto` is read up to the same limit, so that its Close frame ends the
+ * deliveries. With `on-refusal:continue`, a frame that waits for a full queue holds up no others (`DeferredSends`).
  */
 export class FrameQueue {
   readonly #parts: FrameQueueParts;
@@ -102,7 +102,8 @@ export class FrameQueue {
     }
     this.#isProcessing = false;
     session.settlements.submitAcks();
-    // The frame that has waited for its reservation is still arriving.
+    // While the reservation holds bytes, a large frame is still arriving. Its RECEIPT must report the wait, so the
+    // reason stays.
     const isDone = step === EXHAUSTED && this.#waitingFrames.size === 0 && this.#parts.reservation.bytes === 0;
     if (isDone) this.#unanswered.waitReason = null;
     return step === EXHAUSTED;
@@ -188,8 +189,8 @@ export class FrameQueue {
   }
 
   /**
-   * A transaction waits at its start, because its end frees memory. A worker must be able to send the results of the
-   * messages that it holds.
+   * Whether the frame must wait because the node is short of memory. A transaction waits only at its BEGIN, because its
+   * COMMIT frees memory. A worker that holds messages never waits, because it must be able to send their results.
    */
   #waitsForMemory(frame: Frame): boolean {
     if (this.#memoryWait === null || this.#parts.isOperator === true) return false;
@@ -327,9 +328,9 @@ export class FrameQueue {
     // A client that is only read for its Close frame holds up no messages, so it may wait as long as any producer.
     const mayWait = this.#watchesForClose && !session.context.deliveries.hasUnacknowledged;
     const isFull = this.#waitingFrames.isFull && !mayWait;
-    // Deferred frames have their own time limit, and each makes room for the next when it ends.
+    // Deferred frames have their own time limit, and each that leaves makes room for the next frame.
     const followsDeferred = (this.#deferred?.size ?? 0) > 0 && port.isAccepting && !this.#hasTooManyInFlight;
-    // So has a reservation.
+    // A reservation has its own time limit too.
     const waitMs = followsDeferred || this.#parts.reservation.isWaiting ? Infinity : limits.sendWaitMs;
     const end = this.#blockedTimer.extend(reason, isFull && !followsDeferred, waitMs, flow.parkedFullMs);
     if (end === null) return this.#parts.onStillBlocked();

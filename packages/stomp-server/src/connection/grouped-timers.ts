@@ -28,7 +28,7 @@ export class GroupedTimers implements Pick<Clock, 'monotonicMs' | 'setTimer'> {
     return this.#clock.monotonicMs();
   }
 
-  /** `callback` must be another function for each timer. */
+  /** Each timer needs its own `callback` function, because a group keeps its callbacks in a set. */
   setTimer(delayMs: number, callback: () => void): Timer {
     // Powers of two, so that groups of different delays are due at the same times.
     const stepMs = Math.min(lateMsMax, 2 ** Math.floor(Math.log2(delayMs * lateShareMax)));

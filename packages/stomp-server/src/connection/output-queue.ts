@@ -6,7 +6,7 @@ import type { FrameWriter } from '../codec/index.ts';
 import type { Session } from '../session/session.ts';
 import type { Subscription, WrittenMessages } from '../session/subscribe/subscription.ts';
 
-/** The connection gets more output only while it has less than this. What it has can't be taken back. */
+/** The connection gets more output only while it holds less than this. Output that it has got cannot be withdrawn. */
 const WINDOW_BYTES = 512 * 1024;
 /** Messages that wait for the window are grouped up to this size. */
 const SEGMENT_BYTES = 128 * 1024;
@@ -39,13 +39,16 @@ export class OutputQueue {
   #passedBytes = 0;
   /** Messages with `ack:auto` that the connection has got. They are sent when `sentBytes` reaches `end`. */
   readonly #unsent = new Fifo<{ readonly end: number; readonly written: readonly WrittenMessages[] }>();
-  /** The subscription whose messages are the first `#ownedBytes` of the writer; null: they are mixed. */
+  /**
+   * The subscription whose messages are the first `#ownedBytes` of the writer; null: the writer's frames have no single
+   * owner.
+   */
   #owner: Subscription | null = null;
   #ownedBytes = 0;
   #state: 'open' | 'ending' | 'ended' = 'open';
   #endReason: string | undefined;
   #isClosed = false;
-  /** The `sentBytes` at the last flush if that has left output unsent; otherwise -1. */
+  /** The connection's `sentBytes` at the last flush, if that flush left output unsent; otherwise -1. */
   #stuckAtBytes = -1;
 
   constructor(connection: Connection, writer: FrameWriter, session: Session) {
@@ -160,7 +163,8 @@ export class OutputQueue {
       this.#connection.writeMessage === undefined ? [writer.take(isContinued)] : writer.takeMessages(isContinued);
     const written = this.#session.context.deliveries.takeWritten();
     if (this.#isClosed) return;
-    // These frames may wait for long, and each would keep a slab alive that other connections have filled.
+    // The client has read nothing since the last flush, so these frames may wait for long. They are copied, because
+    // each would keep alive a slab that other connections have filled.
     if (this.#stuckAtBytes === this.#connection.sentBytes)
       for (const [i, chunks] of messages.entries()) messages[i] = chunks.map(isolateBytes);
     this.#waiting.push({ messages, bytes, owner, written });

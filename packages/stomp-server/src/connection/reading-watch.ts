@@ -4,7 +4,10 @@ import type { Session } from '../session/session.ts';
 import type { OutputQueue } from './output-queue.ts';
 import type { ClientLog, FlowOptions } from './stomp-connection-options.ts';
 
-/** The slowest reader that gets all of its output without sending anything, within `FlowOptions.readingMsMax`. */
+/**
+ * The assumed speed of the slowest reader. A client that reads this fast gets all its output without sending anything,
+ * up to `FlowOptions.readingMsMax`.
+ */
 const READ_BYTES_PER_MS = 1;
 /** The client's machine takes this much output even if the client does not read. */
 const RECEIVE_WINDOW_BYTES = 64 * 1024;
@@ -44,19 +47,22 @@ export class ReadingWatch {
     this.#lastSignMs = this.#client.clock.monotonicMs();
   }
 
-  /** Must be called at intervals. Signs of life count only if messages are at stake, which the user may still read. */
+  /**
+   * Must be called at intervals. Signs of life count only if the client has got messages that no queue keeps, and its
+   * user still has the permission to read them.
+   */
   mayBeReading(): boolean {
     const { connection, output, session, clock, flow, expectsHeartBeats } = this.#client;
     const { context } = session;
     if (output.isClosed) return false;
     const isAtStake = context.deliveries.unrepeatable > 0 && findSessionObjection(context, context.access) === null;
     if (isAtStake && this.inputs + connection.sentBytes > this.#signs) this.restart();
-    // A client can promise heart-beats at any interval, so that alone must not keep the connection for ever.
+    // A client can promise heart-beats at any interval, so a promise alone must not keep the connection for ever.
     const neededMs = isAtStake && expectsHeartBeats() ? Infinity : output.totalBytes / READ_BYTES_PER_MS;
     return clock.monotonicMs() - this.#lastSignMs < Math.min(neededMs, flow.readingMsMax);
   }
 
-  /** An estimate of the most messages that the client can have yet to read, and that no queue keeps. */
+  /** An upper estimate of the messages that the client has not read yet, and that no queue keeps. */
   get messagesAtStake(): number {
     const { output, session } = this.#client;
     const share = Math.min(1, (SOCKET_BUFFERS_BYTES + output.unsentBytes) / output.totalBytes);

@@ -28,7 +28,8 @@ export class SessionDeadlines {
 
   /**
    * Ends the session if a transaction stays idle, because the messages acknowledged in it would stay locked forever.
-   * `isReading`: while the client's frames are not read, or wait, idleness is not its fault.
+   * Time counts as idle only while `isReading` returns true, that is, while the node processes the client's frames as
+   * they arrive.
    */
   watchTransactions(isReading: () => boolean): void {
     const { transactions, limits } = this.#session.context;
@@ -72,7 +73,7 @@ export class SessionDeadlines {
       if (isFinishing) this.limitFinishing();
     } else if (this.#reading.mayBeReading()) {
       this.#checkOutputLater();
-      // The wait can be long, and the messages of the other subscriptions need not share it.
+      // The wait can be long, so the subscriptions without pending output end now, and their messages return.
       if (isFinishing) subscribing.unsubscribeAll((subscription) => !subscription.awaitsOutput);
     } else {
       this.#reading.logReturn();

@@ -20,7 +20,7 @@ export interface IncomingLink {
 export interface StompConnectionOptions extends SessionOptions {
   /** Whether the connection has TLS below it; absent: no. */
   readonly usesTls?: boolean;
-  /** Its SENDs do not wait for memory; absent: they do. */
+  /** True for an operator's connection, whose SENDs do not wait for memory. Absent: false. */
   readonly isOperator?: boolean;
   readonly flow: FlowOptions;
   /** Shared by all connections of the node. */
@@ -65,7 +65,7 @@ export interface FlowOptions {
    * without an ERROR frame. php-stomp gives up after 2 s.
    */
   readonly connectWaitMs: number;
-  /** The same if the node is starting, or while the current holder of the client-id is probed. */
+  /** Replaces `connectWaitMs` while the node is starting, or while the current holder of the client-id is probed. */
   readonly connectWaitMsMax: number;
   /**
    * How long a client may be blocked with `limits.parkedBytes` of frames waiting, milliseconds, limited by

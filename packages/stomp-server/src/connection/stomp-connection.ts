@@ -47,7 +47,7 @@ export class StompConnection implements SessionEndpoint {
   readonly #reading: ReadingWatch;
   /** `finishing`: the session waits for replies or output before its last frame, which is written in `lingering`. */
   #state: 'serving' | 'finishing' | 'lingering' | 'closed' = 'serving';
-  /** Null until the client is connected, and if it uses none. */
+  /** Null until the client is connected, and if the client uses no heart-beats. */
   #heartBeats: HeartBeats | null = null;
   /** Null until another connection requests the client-id. */
   #probe: TakeoverProbe | null = null;
@@ -137,7 +137,10 @@ export class StompConnection implements SessionEndpoint {
     return this.#session.isConnected && this.inputBytes === 0 ? this.#options.limits.sendWaitMs : 0;
   }
 
-  /** A frame that the parser has begun may hold some of the budget. */
+  /**
+   * Tells the transport how long its next message may wait for the input budget. It must not wait while the parser is
+   * inside a frame, because that frame may already hold some of the budget.
+   */
   #limitMessageWait(): void {
     this.#connection.limitMessageWait?.(this.#parser.isMidFrame ? 0 : this.#budgetWaitMs);
   }
@@ -355,7 +358,10 @@ export class StompConnection implements SessionEndpoint {
     this.#probe.start();
   }
 
-  /** The client's timers may only be slow, as in a browser's hidden tab, so it learns why its session ends. */
+  /**
+   * Ends the session of a client without heart-beats. The client may be alive with slow timers, as in a browser's
+   * hidden tab, so it gets an ERROR with the reason.
+   */
   #endSilent(fault: FrameError, silentMs: number): void {
     this.#log('warn', 'client silent: connection closed', { silentMs: Math.round(silentMs) });
     this.#frameQueue.processRemaining();

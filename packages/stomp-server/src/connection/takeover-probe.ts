@@ -19,7 +19,7 @@ interface ProbedClient {
 /**
  * Decides whether a client keeps its client-id when another connection with the same login requests it. If the client's
  * machine does not respond, the other connection takes over. If it responds, the client keeps the id, unless its
- * heart-beats are overdue: then they decide.
+ * heart-beats are overdue. The probe then decides nothing, and the client loses the id if its heart-beats time out.
  */
 export class TakeoverProbe {
   readonly #client: ProbedClient;

@@ -21,7 +21,7 @@ import { declaresStream } from './stream-headers.ts';
 
 interface ArgumentUse extends Omit<HeaderUse<never, string>, 'treatments'> {
   readonly onSubscribe: Readonly<Record<SubscriptionKind, Treatment>>;
-  /** Null: on a SEND, the name belongs to another rule. */
+  /** Null: on a SEND, a header of this name is no queue argument, and has its rule in `send-headers.ts`. */
   readonly onSend: Readonly<Record<SendKind, Treatment>> | null;
 }
 
@@ -31,7 +31,10 @@ const endsWithConnection = noEffect('It belongs to the connection and ends with 
 const neverReturned = noEffect('No message is delivered again.');
 const withoutDeclaration = (_: string, frame: HeaderSource): boolean => !declaresStream(frame);
 
-/** An argument that a policy fulfils for queues. */
+/**
+ * The use of an argument that a queue obeys if its policy agrees. The parameters give its treatment in the other kinds
+ * of destination.
+ */
 function ofQueues(
   example: string,
   subscribers: Treatment,

@@ -1,4 +1,4 @@
-// The checks of a frame's headers against what it acts on: the kinds of its destinations, then their policies.
+// Checks a frame's headers in two steps: against the kind of each destination, and then against its policy.
 import type { DestinationPolicy } from '@lockstep/core';
 
 import type { FrameError } from '../session/frame-error.ts';
@@ -39,7 +39,11 @@ export function refuseRequestHeaders(
   return headerMatrices.SEND.findRefusal(frame, [{ destination, kind }]);
 }
 
-/** Returns the error, or the field that the request `subscribe` needs in case its queue becomes a stream meanwhile. */
+/**
+ * Returns the refusal, or a field for the `subscribe` request. The queue may have become a stream by the time the edge
+ * handles that request. If a stream would refuse one of the frame's headers, `refusalAsReader` has the text with which
+ * the edge then refuses the request.
+ */
 export function checkSubscribeHeaders(
   frame: HeaderSource,
   shape: SubscriptionShape,

@@ -1,5 +1,6 @@
-// What a frame acts on, after every translation of its names. Exchanges, aliases, `A::Q` and patterns of topics are
-// forms of the kinds here, and no kinds of their own.
+// The kinds of destination, by which `HeaderMatrix` decides what a header does. The kind is determined after every
+// translation of names. So exchanges, aliases, `A::Q` and patterns of topics have no kinds of their own: each is
+// another way to write one of the kinds here.
 import { hasWildcard, splitComposite } from '@lockstep/core';
 import {
   durableQueueName,
@@ -34,7 +35,10 @@ export type ReaderKind = 'stream' | 'namedStream' | 'topicStream';
 /** The kinds for SUBSCRIBE, and for the ACK, NACK and UNSUBSCRIBE of that subscription. */
 export type SubscriptionKind = ConsumerKind | SubscriberKind | ReaderKind | 'browser';
 
-/** The kinds for SEND. A topic has two: one for its subscribers, and one for the queues that store its messages. */
+/**
+ * The kinds for SEND. A topic has two kinds at once: `topic` for its subscribers, and `storedTopic` for the queues that
+ * store its messages.
+ */
 export type SendKind =
   | 'queue'
   | 'temporaryQueue'
@@ -53,7 +57,10 @@ export interface KindDescription {
   readonly form: string;
   /** For errors: what follows the name of the destination. */
   readonly predicate: string;
-  /** The frame is no message, so the reference names this kind only for the headers that concern it. */
+  /**
+   * True if a SEND of this kind is a command and not a message. The reference then names the kind only for headers that
+   * it obeys or refuses.
+   */
   readonly isCommand?: boolean;
 }
 
@@ -143,7 +150,7 @@ export interface SubscriptionShape {
   /** Canonical, without the further sources of `A::Q`. */
   readonly destination: string;
   readonly options: SubscriptionOptions | null;
-  /** It consumes a queue in place of the topics that the client has named. */
+  /** The subscription consumes a queue in place of the topics that the client has named. */
   readonly showsTopics?: boolean;
   /** `x-queue-name` names its durable subscription. */
   readonly hasQueueName?: boolean;
@@ -163,7 +170,10 @@ export function subscriptionTargets(shape: SubscriptionShape, streams: StreamDir
   });
 }
 
-/** The kind that a subscription has if its queue becomes a stream; undefined: it does not read that stream. */
+/**
+ * The kind that a subscription has if its queue becomes a stream; undefined: such a subscription never becomes a
+ * reader.
+ */
 export const kindsAsStream: Readonly<Partial<Record<SubscriptionKind, ReaderKind>>> = {
   queue: 'stream',
   virtualTopicQueue: 'stream',
@@ -201,7 +211,8 @@ function queueKind(
   if (!isListed && streams.isStream(queue)) return 'stream';
   if (isDurableQueue(queue)) return 'subscriptionQueue';
   if (isListed) return 'listedQueue';
-  // The broker decides whether it is one, because this node may not have the declaration yet.
+  // With a start offset, the queue counts as a stream here. The edge checks that later, because this node may not have
+  // the stream's declaration yet.
   if (options?.start !== undefined) return 'stream';
   if (showsTopics === true) return 'collectingQueue';
   return isVirtualTopicQueue(queue) ? 'virtualTopicQueue' : 'queue';

@@ -9,7 +9,7 @@ function documented(names: string | readonly string[], allowed: string, meaning:
 
 const receipt = documented('receipt', 'text', 'Requests a RECEIPT with this `receipt-id`.');
 
-/** Of SEND, ACK and NACK. */
+/** The header with which a SEND, ACK or NACK joins a transaction. */
 export const transactionHeaders: HeaderTable<{ transaction: unknown }> = {
   transaction: documented('transaction', 'text', 'The frame takes effect with the COMMIT of this transaction.'),
 };
@@ -62,7 +62,7 @@ export const envelopeHeaders: HeaderTable<Record<'replyTo' | 'userId' | 'timesta
   correlationId: documented('correlation-id', 'text', 'Forwarded. The replies to a request for statistics repeat it.'),
 };
 
-/** Of SUBSCRIBE. */
+/** The header with which a SUBSCRIBE chooses the format of statistics. */
 export const formatHeaders: HeaderTable<{ transformation: unknown }> = {
   transformation: documented(
     'transformation',
@@ -71,8 +71,8 @@ export const formatHeaders: HeaderTable<{ transformation: unknown }> = {
   ),
 };
 
-// The lists below have the headers that only address a frame or ask for its receipt. All others belong in a table, for
-// which `header-matrix.ts` says what they do in each kind of destination.
+// The lists below have the headers that only address a frame or ask for its receipt. Every other header belongs in a
+// `HeaderTable`, so that `header-matrix.ts` says what the header does in each kind of destination.
 
 export const sendFrame: readonly HeaderRule<unknown>[] = [
   documented('destination', 'one or more names, separated by commas', 'Where the message is sent. Required.'),

@@ -9,11 +9,14 @@ import { keyRows, sendRows } from './send-uses.ts';
 import { ackRows, nackRows, unsubscribeRows } from './settle-uses.ts';
 import { subscribeRows } from './subscribe-uses.ts';
 
-/** What each header of one frame does in each kind of destination. It is the only place that refuses for a kind. */
+/**
+ * What each header of one frame does in each kind of destination. No other code refuses a header because of the kind of
+ * destination.
+ */
 export class HeaderMatrix<Kind extends string> {
   readonly kinds: Readonly<Record<Kind, KindDescription>>;
   readonly rows: readonly HeaderRow<Kind>[];
-  /** A SEND looks only for the few headers that its kind refuses. */
+  /** The rows that each kind refuses, so that a frame is searched only for these few headers. */
   readonly #refusals = new Map<Kind, { readonly row: HeaderRow<Kind>; readonly remedy: string }[]>();
 
   constructor(kinds: Readonly<Record<Kind, KindDescription>>, rows: readonly HeaderRow<Kind>[]) {
@@ -49,7 +52,7 @@ export class HeaderMatrix<Kind extends string> {
   }
 }
 
-/** Returns the header, with its value, by which the frame asks for that use; null: it does not. */
+/** Returns the header as `name:value` if the frame asks for the row's use (`HeaderUse`); otherwise null. */
 export function findAsking(frame: HeaderSource, { rule, isAsked }: HeaderRow<never>): string | null {
   for (const name of rule.names) {
     const text = frame.header(name);

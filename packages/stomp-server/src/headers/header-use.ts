@@ -5,8 +5,9 @@ import type { HeaderRule, HeaderSource } from './header-rule.ts';
 export type Acceptance = { readonly is: 'obeyed' } | { readonly is: 'without effect'; readonly reason: string };
 
 /**
- * What the broker does with a header in one kind of destination. A header may be without effect only if its promise
- * holds anyway, has no meaning there, or the manual says so. `remedy`: the body of the ERROR.
+ * What the broker does with a header in one kind of destination. `without effect` is allowed in three cases only: what
+ * the header asks for holds anyway, it has no meaning in that kind, or the manual says that it is ignored. `remedy`:
+ * the body of the ERROR.
  */
 export type Treatment = Acceptance | { readonly is: 'refused'; readonly remedy: string };
 
@@ -20,20 +21,29 @@ export function refusedWith(remedy: string): Treatment {
   return { is: 'refused', remedy };
 }
 
-/** One thing that a header can ask for, and its treatment in every kind of destination. */
+/**
+ * One thing that a header can ask for, and its treatment in every kind of destination. Most headers have one use.
+ * `x-queue-type` has two, because `stream` and `quorum` ask for different things.
+ */
 export interface HeaderUse<Kind extends string, Value = unknown, Cell extends Treatment = Treatment> {
-  /** A value that asks for it. */
+  /** A value of the header that asks for this use. */
   readonly example: string;
   /** Headers without which the example asks for nothing, or for something else. */
   readonly others?: Readonly<Record<string, string>>;
-  /** Narrows the values that ask for it. The value of an absent header never does. */
+  /**
+   * Whether this value asks for this use. Absent: every value does. The header's default, `HeaderRule.absent`, never
+   * asks for anything.
+   */
   isAsked?(this: void, value: Value, frame: HeaderSource): boolean;
-  /** Unless the kind refuses it, the frame is accepted only if the destination's policy agrees. */
+  /**
+   * True if the destination's policy must also agree with the value, as for `x-max-length`. Otherwise the frame is
+   * refused.
+   */
   readonly needsPolicy?: boolean;
   readonly treatments: Readonly<Record<Kind, Cell>>;
 }
 
-/** The uses of each rule of a table. A rule without one does not compile, and neither does a use that omits a kind. */
+/** The uses of each rule of a table. The compiler rejects a rule without a use, and a use that omits a kind. */
 export type HeaderUses<Table, Kind extends string, Cell extends Treatment = Treatment> = {
   readonly [Key in keyof Table]: Table[Key] extends HeaderRule<infer Value>
     ? HeaderUse<Kind, Value, Cell> | readonly [HeaderUse<Kind, Value, Cell>, ...HeaderUse<Kind, Value, Cell>[]]
@@ -83,7 +93,10 @@ export function forSubscriptions<Cell extends Treatment>(all: Cell): Record<Subs
 
 const isCommand = noEffect('The command takes effect at once.');
 
-/** For the kinds of a SEND that carry a message. A command is carried out, whatever becomes of its message. */
+/**
+ * Gives the treatment `all` to every kind of SEND that carries a message. The exception is a scheduler command: it
+ * takes effect at once, so headers about the fate of its message have no effect.
+ */
 export function forMessages(all: Treatment): Record<Exclude<SendKind, 'request'>, Treatment> {
   const topics = { topic: all, storedTopic: all, listedTopic: all, temporaryTopic: all };
   return { queue: all, temporaryQueue: all, stream: all, ...topics, jobCommand: isCommand };

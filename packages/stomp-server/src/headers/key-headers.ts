@@ -5,7 +5,7 @@ import type { HeaderType } from './header-type.ts';
 
 const shortText = textType(255);
 
-/** Decoding replaces all bytes that are not UTF-8 by one character, which would make different keys the same. */
+/** A key must be valid UTF-8. Decoding turns every invalid byte into U+FFFD, so different keys would become equal. */
 const keyType: HeaderType<string> = {
   allowed: `${shortText.allowed} in UTF-8`,
   parse: (value) => (value.includes('\ufffd') ? undefined : shortText.parse(value)),
@@ -38,5 +38,7 @@ export const keyHeaders: HeaderTable<KeyHeaders> = {
   ),
 };
 
-/** A worker of Lockstep's client records the states of a job for the queue in this header. */
+/**
+ * This header names the queue of a job's handle. A worker of Lockstep's client records the job's states for that queue.
+ */
 export const jobQueueHeader = 'job-handle-queue';

@@ -50,7 +50,10 @@ function limit(key: string, field: 'timeToLiveMs' | 'messagesMax' | 'bytesMax'):
   return { hint: `The policy must have this number, above 0, as ${key}.`, demand };
 }
 
-/** The limit of a policy that makes the stream takes precedence, as it does over a declaration. */
+/**
+ * The demand for a limit of a stream. If a policy makes the stream and sets this limit, any value is accepted: the
+ * policy takes precedence over the argument, as it does over a declaration.
+ */
 function streamLimit(field: 'retainedMs' | 'retainedBytes', wanted: number | null, setting: string): Demand | null {
   if (wanted === null) return null;
   return {
@@ -197,7 +200,10 @@ export function readQueueExpiry(source: HeaderSource): number | null {
 
 const expiryHeaders = { unusedMs: headerRule('x-expires', millisecondsType, 0, effectiveArguments['x-expires'].hint) };
 
-/** For SUBSCRIBE only: on a SEND, another value makes it a header of the application. */
+/**
+ * Refuses an `x-expires` that is no number. Only for SUBSCRIBE: on a SEND, such a header counts as the application's
+ * own.
+ */
 export function refuseBadExpiry(source: HeaderSource): FrameError | null {
   const asked = readHeaders<{ unusedMs: number }>(source, expiryHeaders);
   return asked instanceof FrameError ? asked : null;

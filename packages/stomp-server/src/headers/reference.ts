@@ -9,7 +9,7 @@ import { effectiveArguments, idleArguments } from './queue-arguments.ts';
 
 const argumentRows = new Set<object>([...sendArgumentRows, ...subscribeArgumentRows]);
 
-/** The rules of a frame come from its matrix, so that the reference has none without its kinds. */
+/** Takes the rules of a frame from its matrix, so that every header in the reference has a treatment for each kind. */
 function rulesOf({ rows }: { readonly rows: readonly HeaderRow<never>[] }): readonly HeaderRule<unknown>[] {
   return [...new Set(rows.filter((row) => !argumentRows.has(row)).map(({ rule }) => rule))];
 }
@@ -111,7 +111,10 @@ function matrixTable<Kind extends string>({ kinds, rows }: HeaderMatrix<Kind>): 
   return `${table(['header', 'obeyed', 'refused', 'no effect'], lines)}\n\n${notes}`;
 }
 
-/** Lists the kinds with that treatment, grouped by the reason, which it adds to `reasons`. The largest group is "all others". */
+/**
+ * Lists the kinds with the treatment `is`, grouped by reason, and adds new reasons to `reasons`. The largest group is
+ * written as "all others".
+ */
 function listKinds(
   cells: readonly (readonly [kind: KindDescription, treatment: Treatment])[],
   is: Treatment['is'],
@@ -140,7 +143,7 @@ function abbreviate(labels: readonly string[]): string {
   return [...new Set(labels.map((label) => whole.find(([, group]) => group.includes(label))?.[0] ?? label))].join(', ');
 }
 
-/** Describes the headers of a frame, but only names those that an earlier frame has. */
+/** Describes the headers of a frame. A header that was described for an earlier frame is only named. */
 function clientHeaders(headers: readonly HeaderRule<unknown>[], earlier: readonly HeaderRule<unknown>[]): string {
   const rows = headers
     .filter((rule) => !earlier.includes(rule))

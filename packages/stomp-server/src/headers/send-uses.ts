@@ -65,7 +65,7 @@ const sendUses: HeaderUses<typeof sendHeaders, SendKind> = {
   removedSchedule: { example: 'report', treatments: namedSchedule },
   group: { example: 'g', treatments: grouping },
   duplicateId: { example: 'd', treatments: everyMessage },
-  // The value ends with the checksum of the id.
+  // The example must end with the checksum of its `duplicate-id`, `d`, or the broker ignores the header.
   copyOf: { example: '1-q-16ex4gc', others: { 'duplicate-id': 'd' }, treatments: everyMessage },
 };
 

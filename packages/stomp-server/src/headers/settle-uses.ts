@@ -1,5 +1,5 @@
-// What each header of ACK, NACK and UNSUBSCRIBE does in each kind of subscription. No kind refuses one: an ERROR would
-// close the connection, and return all its messages.
+// What each header of ACK, NACK and UNSUBSCRIBE does in each kind of subscription. No kind refuses any of these
+// headers, because an ERROR would close the connection, and return all of the client's unacknowledged messages.
 import type { SubscriptionKind } from './destination-kinds.ts';
 import { transactionHeaders } from './frame-headers.ts';
 import { forConsumers, forSubscribers, forSubscriptions, noEffect, obeyed, rowsOf } from './header-use.ts';

@@ -84,7 +84,8 @@ const subscribeUses: HeaderUses<typeof subscribeHeaders, SubscriptionKind> = {
     example: 'true',
     treatments: {
       ...amongConsumers,
-      // A successor would also need the offset of the reader that it replaces, and the broker stores none.
+      // An exclusive reader's successor would need the offset of the reader that it replaces, but the broker stores no
+      // offsets.
       ...forReaders(
         refusedWith('Every reader of a stream gets all messages. For one consumer at a time, use an ordinary queue.'),
       ),

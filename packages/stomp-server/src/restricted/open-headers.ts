@@ -9,7 +9,7 @@ import { FrameError } from '../session/frame-error.ts';
 import { withConsumerOptions } from '../session/names/destination.ts';
 import { NOT_STORED_NAMES } from '../session/send/attributes.ts';
 
-/** By the first name of each header. */
+/** The open headers of each frame. A header with aliases is listed by its first name. */
 const openHeaders: Readonly<Record<keyof typeof headerMatrices, readonly string[]>> = {
   SEND: [
     ...['transaction', 'reply-to', 'user-id', 'timestamp', 'correlation-id', 'persistent', 'priority'],
@@ -33,12 +33,15 @@ const closedRows: ReadonlyMap<string, readonly HeaderRow<never>[]> = new Map(
   }),
 );
 
-/** Receivers take these for the broker's word, and a MESSAGE would have them as the sender wrote them. */
+/**
+ * Headers that receivers trust to come from the broker, but that a MESSAGE would carry as the sender wrote them. A
+ * restricted user must not send them.
+ */
 const trustedHeaders: readonly string[] = [
   ...brokerFrames
     .flatMap(([frame, headers]) => (frame === 'MESSAGE' ? headers.map(([name]) => name) : []))
     .filter((name) => !NOT_STORED_NAMES.includes(name) && !openHeaders.SEND.includes(name))
-    // It is never stored, and a consumer may send it on.
+    // `lockstep-message-key` is never stored, and a consumer may copy it when it sends a received message on.
     .filter((name) => name !== 'lockstep-message-key'),
   ...['JMSXUserID', '_AMQ_VALIDATED_USER', 'JMSReplyTo', 'original-user-id'],
 ];

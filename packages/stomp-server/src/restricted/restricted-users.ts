@@ -9,7 +9,7 @@ import { refuseClosedHeaders } from './open-headers.ts';
 
 /** A user may be this far ahead of its rate. */
 const burstMs = 1000;
-/** The part of a frame that an ACK counts as. Its number depends on what others send. */
+/** An ACK counts as this fraction of a frame, because the number of ACKs depends on how much others send. */
 const ackShare = 0.1;
 const slowedWarning =
   'a restricted user is slowed to restricted.maxFramesPerSecond or maxBytesPerSecond: if it is a service, add its group to restricted.except';
@@ -26,7 +26,10 @@ interface CountedSession {
 /** What one user takes of this node. */
 interface Usage {
   readonly sessions: Set<CountedSession>;
-  /** The time at which the user's frames so far are within its rate. */
+  /**
+   * Each frame moves this time forward by its cost: at 100 frames per second, by 10 ms. The user must wait while this
+   * time is more than `burstMs` in the future.
+   */
   paidUntilMs: number;
 }
 
@@ -34,7 +37,9 @@ interface Usage {
 export class RestrictedUsers {
   readonly #clock: Clock;
   readonly #log: Logger;
-  /** An entry outlasts its connections until it is paid, so that a new connection brings no new burst. */
+  /**
+   * An entry outlasts its connections until its `paidUntilMs` has passed, so that a new connection brings no new burst.
+   */
   readonly #usage = new Map<string, Usage>();
   #sweepSize = 0;
 
@@ -121,7 +126,10 @@ export class RestrictedSession {
     this.#timer?.cancel();
   }
 
-  /** A session that is no longer restricted ends within a few turns. */
+  /**
+   * The user's current limits. If the user has stopped being restricted, the session ends within a few turns, and keeps
+   * its first limits until then.
+   */
   get #limits(): RestrictedLimits {
     return this.#context.access.restriction ?? this.#firstLimits;
   }

@@ -13,7 +13,7 @@ interface FrameErrorFields {
   readonly isTemporary?: boolean;
   /** The client may not create this queue, and the frame is valid if the master has it. */
   readonly unknownQueue?: string | undefined;
-  /** This node has not applied the log up to here, and the frame is valid if the master has. */
+  /** A position that this node has not applied yet. The frame is valid if the master has applied it. */
   readonly unknownPosition?: number | undefined;
 }
 

@@ -10,7 +10,7 @@ interface LookupParts {
   readonly master: MasterQuestions;
   /** Tries the frame again. */
   readonly handle: (frame: Frame) => FrameError | null;
-  /** Gets the fault that remains, before `SessionEvents.onWaitEnded`. */
+  /** Gets the refusal that remains after the retry, or null. It is called before `SessionEvents.onWaitEnded`. */
   readonly onDone: (frame: Frame, fault: FrameError | null) => void;
 }
 

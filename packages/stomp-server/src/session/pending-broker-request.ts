@@ -8,7 +8,7 @@ export interface PendingBrokerRequest {
   readonly bytes: number;
   /** The broker may delay the answer, because the client has not asked for one. */
   readonly canWait: boolean;
-  /** Why the frame had to wait, which its RECEIPT reports; null: it did not, or has none. */
+  /** Why the frame had to wait, which its RECEIPT reports; null: the frame did not wait, or asked for no receipt. */
   readonly waitReason: string | null;
   /**
    * Written when the request is answered. Later frames that need no request add theirs here, so that receipts stay in
@@ -41,7 +41,10 @@ export class PendingBrokerRequests {
   /** The token of the last request that can change where a SEND to a qualified name goes. */
   #reroutingToken = 0;
 
-  /** A request for several frames counts once for each of their receipts, so that a limit of this number bounds those. */
+  /**
+   * The number of unanswered requests. A request for several frames counts once for each receipt, so that a limit on
+   * this number also limits the waiting receipts.
+   */
   get count(): number {
     return this.#count;
   }

@@ -37,11 +37,11 @@ export interface SessionOptions {
   readonly restrictedUsers?: RestrictedUsers;
 }
 
-/** What only the master knows for sure. Null: none has answered. */
+/** Questions that only the master can answer for sure. Each resolves with null if no master has answered. */
 export interface MasterQuestions {
   /** Takes a canonical name. */
   hasQueue(queue: string): Promise<boolean | null>;
-  /** No message id is greater. */
+  /** The master's applied position. No message has a greater id. */
   appliedPosition(): Promise<number | null>;
 }
 
@@ -95,8 +95,8 @@ export class SessionContext {
   /** Set by CONNECT and unique among the connections; null if the client requested none. */
   clientId: string | null = null;
   /**
-   * Null unless CONNECT has `on-refusal:continue`, with which the session outlives a refusal. By token: what completes
-   * or undoes a request when its answer comes.
+   * Null unless CONNECT has `on-refusal:continue`, with which the session outlives a refusal. The map then has, by
+   * token, the function that completes or undoes a request when the answer comes.
    */
   completions: Map<number, (isAccepted: boolean) => void> | null = null;
   /** Set by CONNECT. */
@@ -173,7 +173,10 @@ export class SessionContext {
     });
   }
 
-  /** For the part of a frame that is left out, and not refused, if the client lacks the permission. */
+  /**
+   * Checks a single action. It serves those parts of a frame that are skipped, and not refused, if the permission is
+   * missing.
+   */
   permits(action: Action, destination: string | null): boolean {
     return this.access.denies(action, destination, this.temporaryOwner) === null;
   }
@@ -187,12 +190,16 @@ export class SessionContext {
     return () => findDenied(this.access, makePlan(), this.temporaryOwner)?.reason ?? null;
   }
 
-  /** The broker's refusal can name a queue behind the request's destination, such as a full one that collects a topic. */
+  /**
+   * Removes from a refusal the names that the user may not see. A refusal can name a queue that the client has not
+   * addressed, such as a full queue that collects the client's topic.
+   */
   withoutHiddenNames(refusal: string, { destination }: PendingBrokerRequest): string {
     return refusal.replace(/(?<=^|: )\/\S+(?=: )/g, (name) => {
       const start = name.replace(/\.{3}$/, '');
       const isOwn = start === name ? destination.split(',').includes(name) : destination.includes(start);
-      // The end of a shortened name might decide.
+      // The missing end of a shortened name could change the permission, so such a name needs `see` for the whole
+      // broker.
       return isOwn || this.permits('see', start === name ? name : null) ? name : 'a receiving queue';
     });
   }
@@ -205,8 +212,8 @@ export class SessionContext {
   }
 
   /**
-   * Writes the receipt after those of earlier requests, for frames that need no request but may repeat one that is not
-   * durable yet.
+   * Writes the receipt after those of earlier requests, for frames that need no request but may repeat an earlier
+   * request that is not durable yet.
    */
   writeReceiptInOrder(frame: Frame): null {
     const receipt = frame.header('receipt');

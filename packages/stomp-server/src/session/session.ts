@@ -84,7 +84,7 @@ interface Ending {
   /** The receipt of the frame that has ended the session. */
   readonly receipt: string | undefined;
   readonly how: Departure;
-  /** The delivery that counts, because it would cause the same ERROR again. */
+  /** The delivery that counts as failed, because its message would cause the same ERROR again. */
   readonly failed?: FailedDelivery;
 }
 
@@ -102,8 +102,8 @@ type DropCause =
  * requests (to the broker). It has no socket, timer or clock, never throws because of a client's input, and uses bounded
  * memory: open transactions are charged to the node's budget.
  *
- * Every frame that requests a receipt is answered by that RECEIPT or by an ERROR. An ERROR ends the session, except that
- * for a frame with a receipt if CONNECT had `on-refusal:continue`.
+ * Every frame that requests a receipt is answered by that RECEIPT or by an ERROR. An ERROR ends the session, unless
+ * CONNECT had `on-refusal:continue` and the refused frame has a receipt.
  */
 export class Session {
   readonly context: SessionContext;
@@ -268,7 +268,10 @@ export class Session {
     if (fault !== null) this.finish(fault);
   }
 
-  /** Call it before a delivery. The node tells its sessions of new permissions over several turns, which a message can overtake. */
+  /**
+   * Rechecks the permissions if they have changed. Call it before a delivery: the node tells its sessions of new
+   * permissions over several turns, so a message can arrive first.
+   */
   followAccess(): void {
     if (this.context.access.generation !== this.#checkedGeneration) this.recheckAccess();
   }
@@ -342,8 +345,8 @@ export class Session {
   }
 
   /**
-   * Writes the last frame without waiting any longer. A session that is not finishing yet ends only with `silence`: the
-   * ERROR for a client that may be dead, and whose connection counts as lost.
+   * Writes the last frame without waiting any longer. If the session is not finishing yet, the call has no effect
+   * without `silence`, which is the ERROR for a client that may be dead. The connection then counts as lost.
    */
   finishNow(silence?: FrameError): void {
     if (silence !== undefined) this.#ending ??= { fault: silence, receipt: undefined, how: 'lost' };
@@ -461,7 +464,10 @@ export class Session {
     this.#beginFinishing({ fault, receipt: request.receipts?.[0], how: 'clean', failed });
   }
 
-  /** Answers a refused request if the session can go on. The frames that have added their receipts to it succeed. */
+  /**
+   * Answers a refused request if the session can go on. Later frames that have attached their receipts to the request
+   * still get their RECEIPTs.
+   */
   #continuesAfter(request: PendingBrokerRequest, fault: FrameError, token = 0): boolean {
     if (!this.context.continuesAfterRefusals || !request.hasReceipt) return false;
     // A COMMIT without a completion cannot be undone: see `TransactionHandler.settlesCumulatively`.

@@ -1,9 +1,12 @@
 /**
- * Limit for exactly remembered runs of consecutive numbers. The lowest stay exact, because the messages that the client
- * had on an earlier connection lie between them.
+ * The most runs of consecutive positions that are remembered. Beyond the limit, the highest runs are merged. The lowest
+ * stay exact, because the messages that the client had on an earlier connection lie in the gaps between them.
  */
 const RUNS_MAX = 512;
-/** The same for copies. Each message of another topic ends a run, and thousands of clients can read one topic. */
+/**
+ * The limit for the runs of copies, such as topic messages. It is low, because each message of another topic ends a
+ * run, and thousands of clients can read one topic.
+ */
 const COPY_RUNS_MAX = 16;
 /** Number of masterships whose unstored messages are distinguished. */
 const MASTERSHIPS_MAX = 16;
@@ -115,7 +118,7 @@ export class DeliveredIds {
     (this.#individual ??= new NumberRuns(RUNS_MAX)).add(position);
   }
 
-  /** True only if the message cannot have been delivered in another way than by `addIndividual`. */
+  /** True only if the message was recorded by `addIndividual`, and certainly by no other method. */
   isIndividual(id: string): boolean {
     const position = Number(id);
     return this.#individual?.has(position) === true && !this.#hasOther(position);
@@ -163,8 +166,8 @@ export class DeliveredIds {
 const VOID_IDS_MAX = 10_000;
 
 /**
- * Remembers the latest messages of which the client may have a delivery that it can no longer settle: the message went
- * back to its queue, or was delivered again.
+ * Remembers the latest messages with a *void* delivery: one that the client may still have but can no longer settle,
+ * because the message went back to its queue or was delivered again.
  */
 export class VoidDeliveries {
   /** The number of the subscription by message id. */

@@ -19,7 +19,7 @@ const BROWSE_END_ID = 0;
 const REPLY_TO = new HeaderSearch('reply-to');
 /** What follows the message id in an `ack` value. */
 const SUFFIX = /\.\d{1,25}$/;
-/** The same with a `Subscription.stamp`. */
+/** Like `SUFFIX`, for an `ack` value with a `Subscription.stamp`. */
 const STAMPED_SUFFIX = /\.\d{10,25}$/;
 const NONE: readonly WrittenMessages[] = [];
 
@@ -161,7 +161,8 @@ export class Deliveries {
 
   /**
    * Writes the MESSAGE. Ignores deliveries for a subscription that has ended: the broker has already taken the message
-   * back. For one that drains, it does so at its end.
+   * back. Also ignores those for a draining subscription, whose messages the broker takes back at the latest when the
+   * subscription ends.
    */
   deliver(delivery: Delivery): void {
     const subscription = this.#byNumber.get(delivery.subscription);
@@ -301,8 +302,9 @@ export class Deliveries {
   }
 
   /**
-   * For a frame that `find` calls `void`: the subscription whose open messages have waited behind that delivery in the
-   * client's buffer. For a delivery of an earlier connection, it is the one with the oldest of them.
+   * For a frame for which `find` returns `void`: the subscription whose open messages have waited behind the void
+   * delivery in the client's buffer. If the delivery came over an earlier connection, the result is the subscription
+   * with the oldest open message.
    */
   findWaitingBehind(frame: Frame): Subscription | undefined {
     const messageId = this.#messageIdOf(frame);
@@ -315,8 +317,9 @@ export class Deliveries {
   }
 
   /**
-   * For a frame that `find` calls `void`: the last open message that came before the delivery which it names. With
-   * `ack:client` the frame covers that one, although its own message is gone.
+   * For a frame for which `find` returns `void`: the last open message that was delivered before the void delivery.
+   * With `ack:client`, the frame still settles that message and all earlier ones, although the message that it names is
+   * gone.
    */
   findCoveredBy(frame: Frame): UnacknowledgedMessage | undefined {
     const ackValue = this.#writer.version === '1.2' ? (frame.header('id') ?? '') : '';
@@ -330,7 +333,10 @@ export class Deliveries {
     return id.replace(SUFFIX, '');
   }
 
-  /** Whether the frame, for which `find` has returned the message, names a delivery of it that has ended. */
+  /**
+   * `held` is the result of `find` for the frame. True if the frame names an earlier delivery of that message, and not
+   * the latest.
+   */
   namesEarlierDelivery(frame: Frame, held: UnacknowledgedMessage): boolean {
     if (!held.repeated || this.#writer.version !== '1.2') return false;
     const id = frame.header('id');

@@ -7,8 +7,10 @@ import type { SessionContext } from '../session-context.ts';
 import type { UnacknowledgedMessage } from '../subscribe/subscription.ts';
 
 /*
- * An ERROR returns the messages that its client holds. If one of them has caused the refused frame, the next delivery
- * causes it again, for ever. A refusal that time does not cure therefore counts as a failed delivery.
+ * An ERROR ends the connection, so the client's unacknowledged messages return to their queues. One of these messages
+ * may have caused the refused frame, for example with a `reply-to` to which the worker may not write. Its next delivery
+ * would cause the same ERROR, for ever. So a permanent refusal counts as a failed delivery, and the message finally
+ * becomes a dead letter.
  */
 
 /** `oldest`: the cause is not known, so each subscription's oldest message counts, as after a lost connection. */
@@ -33,7 +35,10 @@ export function findFailedDelivery(
   return 'oldest';
 }
 
-/** The part of a settlement that gives a dead letter the text: one line, truncated. Empty if it cannot have one. */
+/**
+ * Returns the field `error` of a settlement, which becomes `dead-letter-error`: the text as one line, truncated.
+ * Returns no field if the text is empty, or the cluster lacks the feature.
+ */
 export function toSettlementError({ broker }: SessionContext, text: string): Pick<Settlement, 'error'> {
   const line = escapeControls(text.replace(/\s+/g, ' ').trim().slice(0, deadLetterErrorBytesMax));
   if (line === '' || !broker.hasFeature('deadLetterErrors')) return {};

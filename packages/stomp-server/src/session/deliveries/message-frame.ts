@@ -18,7 +18,7 @@ const ACK = Buffer.from('ack');
 const DESTINATION = Buffer.from('destination');
 const CONTENT_LENGTH = Buffer.from('content-length');
 const STREAM_OFFSET = Buffer.from('x-stream-offset');
-/** Headers of a sender that a reader would take for the broker's. */
+/** If a sender sets these headers, the reader of a stream would take them for the broker's. */
 const READER_LINES = [Buffer.from('x-stream-offset:'), Buffer.from('gap:')];
 
 type Delivery = Extract<Effect, { type: 'deliver' }>;
@@ -34,8 +34,8 @@ let last = {
 };
 
 /**
- * Encodes the headers that are the same for all subscribers of a topic and for all messages of a burst, and so are mostly
- * those of the previous call. None of them needs escaping.
+ * Encodes the headers that are equal for all subscribers of a topic and for all messages of a burst. The result of the
+ * previous call can therefore usually be reused. None of the headers needs escaping.
  */
 function deliveryLines({ message, redelivered, deliveryCount: count }: Delivery): Uint8Array {
   const timestampMs = hasOwnTimestamp(message.envelope) ? -1 : message.timestampMs;
@@ -97,7 +97,10 @@ export function writeMessageFrame(
   writer.end(body);
 }
 
-/** The `message-id` marks it, because no sender can choose that. */
+/**
+ * Writes the MESSAGE that tells a worker which deliveries it has lost. It is marked by `message-id:revoked`, because no
+ * sender can choose a message id.
+ */
 export function writeRevocation(writer: FrameWriter, subscription: Subscription, ackValues: readonly string[]): void {
   writer.begin('MESSAGE');
   writer.header(MESSAGE_ID, 'revoked');
@@ -106,7 +109,7 @@ export function writeRevocation(writer: FrameWriter, subscription: Subscription,
   writer.end(Buffer.from(ackValues.join('\n')));
 }
 
-/** A program that sends a received message on may have copied these headers. */
+/** Removes the `READER_LINES`, which a program may have copied when it sent a received message on. */
 function withoutReaderLines(block: Uint8Array): Uint8Array {
   for (let start = 0, end = 0; start < block.length; start = end) {
     end = block.indexOf(0x0a, start) + 1 || block.length;
@@ -176,7 +179,8 @@ export function messageHeaders(
   parser.version = version;
   for (const chunk of writer.take()) parser.feed(chunk);
   const headers = parser.next()?.headers() ?? [];
-  // The broker's headers come first: the second one is the subscription's id, and the first of two lengths applies.
+  // The broker's headers come first. Remove the second, which is `subscription`. The frame was written without its
+  // body, so correct the first `content-length`.
   headers.splice(1, 1);
   const length = headers.find(([name]) => name === 'content-length');
   if (length !== undefined) length[1] = String(message.body.length);

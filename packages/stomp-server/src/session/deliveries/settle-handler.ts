@@ -45,8 +45,8 @@ export class SettleHandler {
 
   /**
    * Whether the ACK or NACK may take effect before earlier frames that are waiting. It must not if it belongs to a
-   * transaction, or if the end of an open transaction could change which messages it settles. Frames that are faulty or
-   * settle nothing wait, too, which costs the client nothing.
+   * transaction, or if the end of an open transaction could change which messages it settles. A frame that is invalid
+   * or settles nothing waits too, which costs the client nothing.
    */
   mayOvertake(frame: Frame): boolean {
     if ((frame.command !== 'ACK' && frame.command !== 'NACK') || frame.header('transaction') !== undefined)
@@ -85,19 +85,21 @@ export class SettleHandler {
       });
     }
     const isAlone = this.#context.deliveries.namesEarlierDelivery(frame, held);
-    // The client means the earlier messages too, and its SENDs may answer them.
+    // The frame settles only `held`, but the client believes that it also settles the earlier messages. The
+    // transaction's SENDs may be the results of those messages, and would be sent again after their redelivery.
     if (isAlone && transaction !== null && held.subscription.hasOpenBefore(held)) transaction.addVoidSettlement();
     return this.#settleUpTo(frame, action, transaction, held, isAlone);
   }
 
-  /** Handles a frame whose own delivery has ended. */
+  /** Handles a frame that names a void delivery: see `Deliveries.find`. */
   #settleVoid(frame: Frame, action: SettlementAction, transaction: Transaction | null): null {
     const { deliveries } = this.#context;
     transaction?.addVoidSettlement();
     const covered = deliveries.findCoveredBy(frame);
     if (covered !== undefined) return this.#settleUpTo(frame, action, transaction, covered, false);
     this.submitAcks();
-    // The acknowledgement timeout must know that the client works through the copies in its buffer.
+    // An empty settlement tells the acknowledgement timeout that the client is working through void deliveries in its
+    // buffer.
     const subscription = deliveries.findWaitingBehind(frame);
     if (subscription !== undefined) this.#submit(frame.command, ACK, { subscription, tags: [], receipts: [] });
     return this.#confirm(frame, transaction);

@@ -21,8 +21,9 @@ let last: {
 } | null = null;
 
 /**
- * Like `writeMessageFrame`, for a topic message. Its subscribers get it one after the other, and a library gives all
- * its clients the same subscription id, so most of them need the very frame of the one before.
+ * Like `writeMessageFrame`, for a topic message. The subscribers get the message one after the other, and a client
+ * library gives all its clients the same subscription id. So most subscribers need exactly the same bytes as the
+ * previous one.
  */
 export function writeSharedFrame(
   writer: FrameWriter,

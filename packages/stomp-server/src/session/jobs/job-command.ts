@@ -12,7 +12,7 @@ const ACTION = 'AMQ_SCHEDULER_ACTION';
 const action = new HeaderSearch(ACTION);
 const job = new HeaderSearch('scheduledJobId');
 
-/** The jobs that the message deletes, by their positions in the log; null if it is not such a command. */
+/** The schedules that the message deletes, by their positions in the log; null if it is not such a command. */
 export function jobsDeletedBy({ headerBlock, envelope }: NewMessage): readonly number[] | 'all' | null {
   const version = versionOf(envelope);
   const asked = jobHeaders.action.type.parse(action.valueIn(headerBlock, version) ?? '') ?? null;
@@ -23,7 +23,7 @@ export function jobsDeletedBy({ headerBlock, envelope }: NewMessage): readonly n
 }
 
 /**
- * Why a job command is refused; null if it is valid or the SEND contains none. `destination` includes
+ * Why a command for the scheduler is refused; null if it is valid or the SEND contains none. `destination` includes
  * `jobCommandTopic`.
  */
 export function refuseJobCommand(frame: Frame, destination: string): FrameError | null {

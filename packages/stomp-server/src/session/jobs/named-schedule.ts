@@ -13,12 +13,15 @@ import type { HostBroker } from '../names/host-broker.ts';
 const NAME = 'lockstep-schedule';
 const REMOVAL = 'lockstep-unschedule';
 
-/** Clients give each SEND other values of these, so they are no part of a definition. */
+/** These headers differ from SEND to SEND, so the digest of a schedule's definition leaves them out. */
 const UNCOMPARED = ['duplicate-id', '_AMQ_DUPL_ID', 'timestamp'].map((name) => new HeaderSearch(name));
 
 const refuse = (problem: string, hint: string): FrameError => new FrameError({ message: `SEND: ${problem}`, hint });
 
-/** Such a SEND does not wait for a full queue, because its sender may be the worker that would drain it next. */
+/**
+ * Whether the frame defines or removes a named schedule. Such a SEND does not wait for a full queue, because its sender
+ * may be the worker that is about to drain the queue.
+ */
 export function namesSchedule(frame: HeaderSource): boolean {
   return frame.command === 'SEND' && (frame.header(NAME) ?? frame.header(REMOVAL)) !== undefined;
 }
@@ -27,7 +30,8 @@ export function namesSchedule(frame: HeaderSource): boolean {
 export function toNamedSchedule(frame: HeaderSource, headers: SendHeaders): MessageSchedule | null | FrameError {
   const { scheduleName, removedSchedule, timeZone: zone, periodMs, delayMs, dueAtMs, repeat } = headers;
   const cron = headers.cron.trim();
-  // Otherwise it would count as absent, and each start of a program would add a schedule or deliver a message.
+  // An empty name must not count as absent. Each start of the program would then add an unnamed schedule, or deliver a
+  // message.
   const empty = [NAME, REMOVAL].find((name) => frame.header(name) === '');
   if (empty !== undefined) return refuse(`${empty} is empty`, 'Write the name of the schedule.');
   if (zone !== '' && (scheduleName === '' || cron === ''))
@@ -45,7 +49,7 @@ export function toNamedSchedule(frame: HeaderSource, headers: SendHeaders): Mess
   return { delayMs: 0, periodMs, repeat: periodMs > 0 ? endlessRepeat : 0, cron, named: { name, zone, digest: '' } };
 }
 
-/** Adds the digest to a message with the result of `toNamedSchedule`. */
+/** Adds the digest of the definition to a message whose schedule comes from `toNamedSchedule`. */
 export function completeNamedSchedule(
   message: NewMessage,
   destination: string,
@@ -66,7 +70,8 @@ export function completeNamedSchedule(
   );
   const digest = hash.update(headers).update(body).digest().toString('base64url', 0, 15);
   const { name, zone } = schedule.named!;
-  // A program repeats its stored definition at each start, also one that an earlier version has accepted.
+  // An ambiguous zone is accepted only if this very definition is stored already. An earlier version may have accepted
+  // it, and programs repeat their definitions at each start.
   if (isAmbiguousTimeZone(zone) && broker.scheduleDigestOf(destination, name) !== digest) {
     const hint = 'Name the zone by a city, such as Europe/London, America/New_York or Asia/Kolkata.';
     return refuse(`lockstep-time-zone:${zone} is ambiguous`, hint);

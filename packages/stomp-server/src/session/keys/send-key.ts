@@ -21,7 +21,7 @@ const NO_BYTES = new Uint8Array(0);
 const statesOf = (queue: string): string => `${queue}.job-states`;
 const refuse = (problem: string, hint: string): FrameError => new FrameError({ message: `SEND: ${problem}`, hint });
 
-/** False: the frame has no header of a key or a handle. It decodes nothing. */
+/** A quick test that decodes nothing. False: the frame certainly has no header of a key or a handle. */
 export function mayHaveKey({ head: { bytes, base, lines } }: Frame): boolean {
   for (let i = 0; i < lines.length; i += 3) {
     const initial = bytes[base + lines[i]!];
@@ -40,8 +40,9 @@ export function asksOrRemoves(frame: Frame): boolean {
 }
 
 /**
- * For a user who may not send a message with that plan. A question or a removal creates no queue, and a reader may ask
- * too. Returns a permitted plan for this frame alone; null: there is none.
+ * Called if the user lacks a permission of `plan`. The actions `ask` and `remove` need less than a message: they create
+ * no queue, and the permission to read suffices for `ask`. Returns such a lesser plan, valid for this frame alone;
+ * null: the user may not do that either.
  */
 export function planKeyRequest(frame: Frame, plan: SendPlan, context: SessionContext): SendPlan | null {
   if (!asksOrRemoves(frame)) return null;
@@ -68,22 +69,26 @@ export function readKey(frame: Frame, destination: string, { broker }: SessionCo
   return key;
 }
 
-/** The lines that the frame needs besides those of its destination. */
+/** The lines of the plan that a key or a handle needs, besides those for the frame's destination. */
 export function planKey(frame: Frame, destination: string, key: KeyHeaders | null, context: SessionContext): Plan {
   const named = frame.header(jobQueueHeader);
   let ofHandle = planHandle(named, context);
-  // In a queue of jobs, another producer takes the alias of a kept message for its handle.
+  // If the queue has a stream of job states, an alias can become a handle: a later producer with the same key gets the
+  // alias in its RECEIPT, and follows the states under that id. So an alias needs the permission for a handle.
   if (key !== null && key.alias !== '' && named !== destination && context.broker.isStream(statesOf(destination)))
     ofHandle = [...ofHandle, ...planHandle(destination, context)];
   if (key?.action !== 'replace' && key?.action !== 'remove') return ofHandle;
   return [...ofHandle, { action: 'read', destination, createsNothing: true, role: `${ACTION}:${key.action}` }];
 }
 
-/** A worker records its result under the id that the sender names, so the sender must be allowed to do that itself. */
+/**
+ * The worker writes the job's states to `QUEUE.job-states`, under an id that the sender chooses. So the sender must
+ * itself have the permission to write there.
+ */
 function planHandle(queue: string | undefined, { exchanges }: SessionContext): Plan {
   if (queue === undefined || !isNamedQueue(queue)) return [];
   const states = resolveDestinations('SEND', statesOf(queue), { temporary: unresolvedTemporaryNames, exchanges });
-  // No worker can write there either.
+  // The name of the states' queue is invalid, so no worker can write there either.
   if (states instanceof FrameError) return [];
   return states.map((destination) => ({ action: 'write', destination, createsNothing: true, role: 'job-handle' }));
 }

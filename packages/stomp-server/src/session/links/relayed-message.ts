@@ -33,7 +33,7 @@ const transformation = new HeaderSearch('transformation');
 const expiration = new HeaderSearch('expiration');
 /**
  * Preserves a `reply-to` that the other broker does not know or would refuse, such as a temporary destination of this
- * one. It is restored if the message returns.
+ * broker. The header is restored if the message returns.
  */
 const savedReplyToHeader = 'lockstep-reply-to';
 /** Preserves the time of expiry at RabbitMQ, which knows only the lifetime. */
@@ -58,7 +58,10 @@ const rabbitHeaders = (
   .split(' ')
   .map((name) => ({ name, kept: `lockstep-${name}`, search: new HeaderSearch(name) }));
 
-/** These set a lifetime in a SEND here. In the MESSAGE of ActiveMQ or RabbitMQ they are the application's own. */
+/**
+ * In a SEND to Lockstep, these headers set a lifetime. In a MESSAGE from ActiveMQ or RabbitMQ, they may be the
+ * application's own.
+ */
 const lifetimeHeaders = new Set(['ttl', 'expiration', 'x-message-ttl', 'expires']);
 
 const NUL = 0;
@@ -69,8 +72,9 @@ const rabbitLifetimeMsMax = 315_360_000_000;
 
 /**
  * Reads another broker's MESSAGE. The result's bytes are views of the frame's. `nowMs`: wall clock. `rabbitReplyTo`
- * translates RabbitMQ's `reply-to`; null: the other broker is no RabbitMQ. `mayReach`: whether the link may bring messages to
- * a destination. A sender there can claim any origin for a dead letter, and a retry would take it there.
+ * translates RabbitMQ's `reply-to`; null: the other broker is no RabbitMQ. `mayReach`: whether the link may bring
+ * messages to a destination. That check is needed because a sender at the other broker can claim any origin for a dead
+ * letter, and a retry would move the message to that origin.
  */
 export function readRelayedMessage(
   frame: Frame,
@@ -109,9 +113,10 @@ function restoreHeaders(
 ): Uint8Array {
   const { version } = frame;
   let block = stripHeaders(frame, NOT_RELAYED);
-  // The mark only keeps the message from subscribers, so a sender there gains nothing by claiming it.
+  // `withheld` only keeps the message from some subscribers, so a sender at the other broker gains nothing by forging
+  // it.
   if (frame.header(routeHeader) === 'withheld') block = markWithheld(block);
-  // ActiveMQ repeats what the subscription has requested in the messages that it has not converted.
+  // ActiveMQ copies the subscription's `transformation` into the messages that it has not converted.
   if (frame.header('transformation') === 'jms-json') block = removeAll(transformation, block, version);
   const lines: Buffer[] = [];
   const add = (name: string, value: string | undefined): void => {
@@ -153,9 +158,9 @@ function readRelayedAttributes(frame: Frame, isRabbit: boolean, nowMs: number): 
 }
 
 /**
- * RabbitMQ delivers the whole lifetime of a message, however long it has waited, so the time of expiry follows from
- * when it was sent. RabbitMQ delivers no expired message: a time that would make it one is not that of sending.
- * Returns 0 if the message does not expire.
+ * Returns the time of expiry of a message from RabbitMQ; 0: it does not expire. RabbitMQ's `expiration` is the whole
+ * lifetime, however long the message has waited, so the time of sending is needed too. Several headers may give it.
+ * RabbitMQ delivers no expired message, so a candidate that would put the expiry in the past is wrong, and is skipped.
  */
 function rabbitExpiryOf(frame: Frame, nowMs: number): number {
   const lifetimeMs = numberIn(frame, 'expiration');
@@ -247,7 +252,7 @@ export function sendRelayedMessage(connection: RelayConnection, message: Relayed
     }
   }
   if (rabbitReplyTo !== null) {
-    // The sender's `expiration:0` means no limit here, and at once there.
+    // `expiration:0` means no limit in Lockstep, but immediate expiry in RabbitMQ.
     block = removeAll(expiration, block, version);
     for (const { kept, search } of rabbitHeaders) {
       const value = search.valueIn(block, version);

@@ -9,12 +9,12 @@ import type { DurableHeaders } from '../../headers/subscribe-headers.ts';
 const NO_CLIENT = '_';
 const ESCAPED_NO_CLIENT = '_5f';
 /**
- * Replace the client-id for named queues. A queue with the second prefix is deleted with its last consumer. See kernel's
- * `isSharedSubscription` and `queueOfNamedSubscription`.
+ * These two prefixes take the place of the client-id in a subscription with `x-queue-name`. With the second, the queue
+ * is deleted with its last consumer. See kernel's `isSharedSubscription` and `queueOfNamedSubscription`.
  */
 const NAMED_QUEUE = '~';
 const AUTO_DELETE_QUEUE = '~~';
-/** Characters. */
+/** The limit for the whole name, in characters. */
 const NAME_LENGTH_MAX = 255;
 
 /**

@@ -19,7 +19,10 @@ export interface ExchangeDestination {
   readonly topic: string;
 }
 
-/** How many of a session's latest destinations an ERROR can give with both names, besides those of its subscriptions. */
+/**
+ * An ERROR gives both names, address and topic, for the session's subscriptions and for this many of its latest
+ * destinations.
+ */
 const REMEMBERED_MAX = 64;
 
 /** Translates one session's addresses of declared exchanges into topics, and gives both names in its ERROR. */
@@ -32,7 +35,7 @@ export class ExchangeDestinations {
     this.#current = current;
   }
 
-  /** Another instance after each change of the settings. */
+  /** The declared exchanges. Each change of the settings replaces the object. */
   get declared(): ExchangeNames {
     return this.#current();
   }
@@ -72,7 +75,7 @@ export function unknownExchange(command: string, address: string): FrameError | 
   if (name === undefined) return null;
   const message = `${command}: no such exchange: ${quoteForError(address)}`;
   if (name === '') return new FrameError({ message, hint: 'In place of the default exchange, use /queue/NAME.' });
-  // The command must not declare a pattern, or be taken for an option.
+  // The hint suggests a command. A name that the command would take for a pattern or an option is replaced by `NAME`.
   const word = /^-|\*$/.test(name) || name.length > 255 ? 'NAME' : quoteForShell(name);
   const type = name === 'amq.headers' || name === 'amq.match' ? 'headers' : 'topic';
   return new FrameError({

@@ -7,9 +7,15 @@ import type { SessionContext } from '../session-context.ts';
 
 /** What `x-queue-name` means, which depends on `subscribeByName` in the policy of the queue with that name. */
 export interface NamedQueue {
-  /** The queue that the subscriber consumes in place of the topics; null: it collects none, so it only lends its name. */
+  /**
+   * The queue that the subscriber consumes in place of the topics; null: that queue collects no topics, so the
+   * subscription only borrows its name.
+   */
   readonly queue: string | null;
-  /** With the policy, all who use the name get the queue's messages, so they need its permission in any case. */
+  /**
+   * The permissions to check. With `subscribeByName`, every client that uses the name gets the queue's messages, and so
+   * needs the permission to read the queue.
+   */
   readonly lines: Plan;
 }
 
@@ -22,7 +28,8 @@ export function findNamedQueue(
   if (queueName === null || subscriptionName !== null || !destinations.every(isNamedTopic)) return null;
   const queue = queueNamed(queueName);
   const collected = context.broker.policyOf(queue).subscribedTopics?.map((topic) => DestinationPattern.parse(topic));
-  // The policy can change while the subscription lasts.
+  // The queue has no such policy. It may get one while the subscription lasts, so borrowing the name needs a permission
+  // too.
   if (collected === undefined) return { queue: null, lines: [{ action: 'borrowName', destination: queue }] };
   const lines: Plan = [{ action: 'read', destination: queue }];
   if (collected.length === 0) return { queue: null, lines };

@@ -1,5 +1,6 @@
-// Artemis' `A::Q` is the queue `Q` of the address `A`. Here that queue is `/queue/A::Q`. Programs also use such names as
-// ordinary ones, so only a routing type connects them with `A`.
+// Artemis' `A::Q` is the queue `Q` of the address `A`. Here that queue is `/queue/A::Q`. Programs also use names with
+// `::` as ordinary names. So a subscription to `A::Q` gets the messages for `A` only if its frame has a routing type,
+// such as `subscription-type:MULTICAST`.
 import { parseSelector, Selector, splitComposite } from '@lockstep/core';
 import {
   aliasTargetOf,
@@ -31,18 +32,23 @@ function targetOf(literal: string, parts: readonly string[], context: SessionCon
   return queue !== null && context.permits('write', queue) ? queue : literal;
 }
 
-/** The queue that takes the messages for a qualified name in its place; null: there is none. */
+/**
+ * The queue that gets the messages for a qualified name instead of the destination of that name; null: there is none.
+ */
 function findQueueBehind(literal: string, parts: readonly string[], { broker }: SessionContext): string | null {
   if (splitQualifiedName(literal) === null) return null;
   if (isNamedTopic(literal)) return broker.needsLiteralName(literal) ? null : queueNamed(bareName(literal));
   const queue = aliasTargetOf(literal);
   if (queue === null || broker.isStream(literal)) return null;
-  // With both names in one list, the consumers of `A` would get the message twice. The readers of a stream cannot take
-  // messages from an ordinary queue, as consumers do.
+  // `A::A` is an alias of `A`, and the message goes straight to `A` in two cases. If the list also names `A`, its
+  // consumers would get the message twice. If `A` is a stream, its readers could not take the message out of the
+  // ordinary queue `A::A`.
   return parts.includes(queue) || broker.isStream(queue) ? queue : null;
 }
 
-/** What a subscription needs to consume the queues `A::Q` beside its own one. `written`: its destination in the frame. */
+/**
+ * The fields with which a subscription to `Q` also consumes the queues `A::Q`. `written`: its destination in the frame.
+ */
 export function toQualifiedOptions(
   destination: string,
   written: string,
@@ -90,7 +96,10 @@ export function withQualifiedSources(
   return { ...extended, options: { ...(options ?? NO_OPTIONS), durableName: null, bindsQualified: true } };
 }
 
-/** A durable subscription that exists has messages for the client. One to several topics cannot be one queue. */
+/**
+ * Whether the request stays a durable subscription, instead of becoming a consumer of the queue `A::Q`. It stays if the
+ * subscription exists already, and so may hold messages, or if it has several topics, which cannot be one such queue.
+ */
 function keepsDurable(request: ParsedSubscribe, { broker, clientId }: SessionContext): boolean {
   if ((request.options?.durableName ?? null) === null) return false;
   if (splitComposite(request.destination).length > 1) return true;

@@ -33,8 +33,9 @@ export const NOT_STORED_NAMES: readonly string[] = (
 export const NOT_STORED: HeaderNameSet = new HeaderNameSet(NOT_STORED_NAMES, ['lockstep-']);
 
 /**
- * MESSAGE contains these as interpreted by the broker. They apply to one SEND only, not to one that a client derives
- * from the MESSAGE.
+ * These headers become attributes, and are not stored as lines. A MESSAGE has `priority` and `expires` as the broker
+ * has interpreted them. A delay or a schedule applies to one SEND only, and must not apply again when a client sends
+ * the MESSAGE on.
  */
 const ATTRIBUTE_NAMES = [
   'priority',

@@ -24,8 +24,8 @@ export interface RequestParts {
 
 export interface BrokerRequest {
   /**
-   * The form of the destination that `isAddress` gets. `written`: as in the frame, because the address need not be a
-   * valid name. `canonical`: resolved, because the address is a queue with several spellings.
+   * The form of the destination that `isAddress` gets. `written`: as in the frame, for an address that is not a valid
+   * name. `canonical`: resolved, for an address that is a queue with several spellings.
    */
   readonly form: 'written' | 'canonical';
   isAddress(destination: string, parts: RequestParts): boolean;
@@ -56,7 +56,7 @@ const brokerRequests: readonly BrokerRequest[] = [
   },
 ];
 
-/** The request whose address the destination is; null: it is an ordinary destination. */
+/** Returns the request that has this destination as its address; null: it is an ordinary destination. */
 export function findBrokerRequest(
   form: BrokerRequest['form'],
   destination: string,

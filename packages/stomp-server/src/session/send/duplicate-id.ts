@@ -74,7 +74,10 @@ function isBeyondAscii(octet: number): boolean {
   return octet > 0x7f;
 }
 
-/** Nothing but the id tells the repetition of a restricted client without a login from the same message of another. */
+/**
+ * Restricted clients without a login all count as one sender. Only the id tells a client's repetition from an equal
+ * message of another client, so a short id, which two clients could both choose, is refused.
+ */
 export function refuseAnonymousDuplicateKey(key: string): FrameError | null {
   if (key === '' || key.length >= ANONYMOUS_KEY_CHARACTERS_MIN) return null;
   return new FrameError({
@@ -98,7 +101,7 @@ export function shownDuplicateId(message: Message, version: StompVersion): strin
   const end = key.indexOf(SEPARATOR);
   if (key !== '') return end === -1 ? key : key.slice(0, end);
   if ((message.job ?? 0) === 0) return '';
-  // The messages of a scheduled job have its headers, but are not checked for duplicates.
+  // The runs of a schedule have the headers of its SEND, but are not checked for duplicates.
   return ID_HEADERS.map((search) => search.valueIn(message.headerBlock, version)).find(Boolean) ?? '';
 }
 

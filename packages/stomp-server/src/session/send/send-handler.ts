@@ -277,7 +277,10 @@ export class SendHandler {
     this.#noteNewStreams(destination);
   }
 
-  /** Returns the stream, whose declaration travels with a request of its own or with the message. */
+  /**
+   * Submits the plan's expiries. Returns the plan's stream, which the caller declares: with a request of its own in a
+   * transaction, and otherwise together with the message.
+   */
   #submitExpiries({ expiries, stream }: DeclarationPlan, isInTransaction: boolean): DeclarationPlan['stream'] {
     const { broker, unanswered } = this.#context;
     for (const request of expiries) {
@@ -310,7 +313,7 @@ export class SendHandler {
       unanswered.markRerouting();
   }
 
-  /** `REMOVEALL` deletes all jobs, and cancels delayed messages in the queues to which the client may write. */
+  /** `REMOVEALL` deletes all schedules, and cancels delayed messages in the queues to which the client may write. */
   #removeAll(message: NewMessage, receipt: string | undefined, bytes: number): null {
     const { id: session, broker, unanswered } = this.#context;
     const destination = jobCommandTopic;

@@ -10,9 +10,11 @@ type Expiry = Extract<Request, { type: 'expireQueue' }>;
 
 export function planSend(destination: string, { access, restricted }: SessionContext): SendPlan {
   const unqualified = planUnqualified('write', destination);
-  // The queues of a composite share one message. If only some of them would have to withhold it, it is refused.
+  // The queues of a composite share one message, which is withheld for all or for none. If the sender lacks the
+  // permission for only some `Q`, the SEND is refused.
   const isWithheld = unqualified.length > 0 && unqualified.every((line) => findDenied(access, [line]) !== null);
-  // The consumers of `Q` would get a message that the policy of `Q` has not bounded. That action is closed.
+  // Through `A::Q`, the consumers of `Q` would get a message that the policy of `Q` has not limited. A restricted user
+  // must not do that, so its plan gets the action `moveTo`, which is closed to such users.
   const onward: Plan = restricted === null ? unqualified : unqualified.map(() => ({ action: 'moveTo', destination }));
   const lines: Plan = [{ action: 'write', destination }, ...(isWithheld ? [] : onward)];
   return { destination, lines, isWithheld, dependsOnBinding: access.owner !== null && destination.includes('::') };

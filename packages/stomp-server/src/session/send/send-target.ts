@@ -41,7 +41,10 @@ export class SendTarget {
   /** The exchanges with which the destination was resolved; null: it does not depend on them. */
   readonly #usedExchanges: ExchangeNames | null;
 
-  /** `takesRequests`: with another header, the next frame for this destination would be a request to the broker, or no longer be one. */
+  /**
+   * `takesRequests`: the target holds for this frame only, because other headers could change what a frame for this
+   * destination means. For example, `reply-to` turns a SEND to a name for statistics into a request to the broker.
+   */
   constructor(
     frame: Frame,
     written: string,

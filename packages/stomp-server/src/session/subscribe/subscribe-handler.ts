@@ -50,8 +50,8 @@ export class SubscribeHandler {
   /** The names of the durable subscriptions. */
   readonly #durableNames = new Map<Subscription, string>();
   /**
-   * UNSUBSCRIBE requests that wait for the subscription's last messages to be sent, with their receipts. Submitted at
-   * once, they would return messages to the queue that the client gets, too.
+   * UNSUBSCRIBE requests that wait for the subscription's last messages to be sent, with their receipts. If such a
+   * request were submitted at once, these messages would return to the queue although the client gets them too.
    */
   readonly #unsubscribing = new Map<Subscription, string | undefined>();
 
@@ -70,7 +70,10 @@ export class SubscribeHandler {
     return false;
   }
 
-  /** The messages with `ack:auto` that the client is about to get, and that an end without a wait would also return. */
+  /**
+   * The number of messages with `ack:auto` that the client is about to get. If their subscriptions ended now, these
+   * messages would also return to their queues.
+   */
   get unsentMessages(): number {
     const all = [...this.#unsubscribing.keys(), ...this.#context.deliveries.all()];
     return all.reduce((sum, one) => sum + (one.awaitsOutput ? one.unsentMessages : 0), 0);
@@ -321,8 +324,9 @@ export class SubscribeHandler {
   }
 
   /**
-   * Gives a leaving subscription's messages to other consumers, except those in transit. Its end would do so later
-   * (`isEndDelayed`), and mark the withdrawn ones as redelivered.
+   * Gives a leaving subscription's messages to other consumers at once, except those in transit. The end of the
+   * subscription would return them too, but it may come much later (`isEndDelayed`), and it would mark the withdrawn
+   * messages as redelivered.
    */
   #drain(subscription: Subscription, isEndDelayed: boolean): void {
     const { mode, source, isDraining, number, withdrawnTags: withdrawn } = subscription;

@@ -37,8 +37,9 @@ function planContinuation({ destination, lines = [] }: Pick<ParsedSubscribe, 'de
 }
 
 /**
- * Gives a durable subscription its owner and its final name. Clients choose the names, so another user may have taken
- * this one for other topics. That must not keep the user out, who gets a subscription with a private name.
+ * Gives a durable subscription its owner and its final name. Clients choose the names, so another user may have a
+ * subscription of the same name to other topics. This user is not refused then, but gets a subscription with a private
+ * name.
  */
 export function withDurableOwner(request: ParsedSubscribe, context: SessionContext): ParsedSubscribe {
   const { options } = request;

@@ -180,7 +180,7 @@ function toSubscriptionOptions(
 ): SubscriptionOptions | null {
   const parts = splitComposite(destination);
   const hasTopic = parts.some(isTopic);
-  // A queue may be a stream.
+  // `retroactive` also stays for a queue, because the queue may be a stream.
   const retroactive = isRetroactive && (!hasTopic || parts.some(isNamedTopic));
   const isLimited = pendingMessagesMax > 0 && hasTopic && durableName === null;
   if (!browser && !noLocal && !retroactive && !isLimited && durableName === null && declares === null) return null;

@@ -20,7 +20,7 @@ export interface UnacknowledgedMessage {
   replyTo: string | null;
   /** Increases with each delivery of the session. Earlier deliveries are settled first. */
   readonly order: number;
-  /** The `order` of the first delivery that this one repeats; otherwise its own. */
+  /** The `order` of the message's first delivery. It equals `order` unless the message is `repeated`. */
   readonly firstOrder: number;
   /** Whether this is a redelivery of a message that the client had not settled yet. The client may acknowledge it twice. */
   readonly repeated: boolean;
@@ -45,7 +45,10 @@ export interface WrittenMessages {
  */
 export type MessageSource = 'queues' | 'copies' | 'both';
 
-/** A dot and nine digits. Earlier versions ignore an ACK whose id ends in a dot and up to 16 digits. */
+/**
+ * Returns a `Subscription.stamp`: a dot and nine digits. A client may reconnect to a node of an earlier version and
+ * acknowledge there. Such a node ignores an ACK whose id ends in a dot and up to 16 digits, hence this form.
+ */
 export function stampOf(session: string, subscription: number): string {
   return `.${1e8 + (crc32(`${session} ${subscription}`) % 9e8)}`;
 }
@@ -83,11 +86,14 @@ export class Subscription {
   hasEnded = false;
   /** The client has subscribed to topics and consumes the queue that collects them, so MESSAGE names the topic. */
   showsTopics = false;
-  /** Null unless the client has asked for `lockstep-worker`. Without a limit of its own, that of the policy applies. */
+  /** Null unless the client has asked for `lockstep-worker`. `maxDeliveries` null: the policy's limit applies. */
   worker: { readonly maxDeliveries: number | null } | null = null;
-  /** It can get the messages of topics that it does not name. */
+  /** True if the subscription can get messages of topics that it does not name, as through a pattern. */
   hasUnnamedTopics = false;
-  /** Whether the permissions of that generation keep some of the user's own topics from it; null: not asked yet. */
+  /**
+   * A cached check: `areClosed` is true if the permissions of `generation` deny `readOwn` for this destination, so that
+   * the topic of each message must be checked. Null: not checked yet.
+   */
   ownTopics: { readonly generation: number; readonly areClosed: boolean } | null = null;
   /** A gap came with a message that was left out, so the next message reports it. */
   owesGap = false;
@@ -176,7 +182,7 @@ export class Subscription {
     return held?.subscription === this && held.messageId === messageId ? held : this.#copiesOf(messageId)?.[0];
   }
 
-  /** Finds the delivery with that `order`, or the one that repeats it. */
+  /** Finds the message's delivery with this `order`, or a later delivery that has replaced it. */
   findDelivery(messageId: string, order: number): UnacknowledgedMessage | undefined {
     const candidates = [this.#byAckId.get(messageId), ...(this.#copiesOf(messageId) ?? [])];
     return candidates.find((held) => held?.subscription === this && held.firstOrder <= order && order <= held.order);

@@ -66,13 +66,17 @@ export class TransactionHandler {
   }
 
   /**
-   * Refuses a transaction that would send the result of a job again. The ERROR ends the connection, and a worker that
-   * waits for no receipt has begun its next job by then. It would get that job again, be refused again, and so on. Its
-   * ERROR therefore waits until it holds no message, or asks for a receipt.
+   * Refuses a transaction with SENDs and a void ACK. The job will be delivered again, so its result would be sent
+   * twice.
+   *
+   * The ERROR ends the connection. But a worker that waits for no receipt has already begun its next job. It would get
+   * that job again, be refused again, and so on for ever. So the ERROR is kept in `owedError` until the worker holds no
+   * message, or asks for a receipt.
    */
   #refuseRepetition(frame: Frame, transaction: Transaction): FrameError | null {
     const fault = new FrameError({ message: `COMMIT: ${notUnacknowledged().message}`, isTemporary: true });
-    // Only the end of the session returns the messages that the client believes to have settled.
+    // If the transaction also has valid ACKs, the ERROR cannot wait. The client believes these messages settled, and
+    // only the end of the session returns them.
     if (frame.header('receipt') !== undefined || !transaction.settlesNothing) return fault;
     this.#context.transactions.end(transaction);
     this.owedError = fault;
@@ -103,8 +107,8 @@ export class TransactionHandler {
   }
 
   /**
-   * For a session that outlives the refusal of the frame. A refused COMMIT aborts its transaction. Another frame makes
-   * the COMMIT of its transaction fail; true is then returned.
+   * Records the refusal of a frame in a session that goes on. A refused COMMIT aborts its transaction. Any other
+   * refused frame of a transaction makes the later COMMIT fail, and only then is the result true.
    */
   noteRefusal(frame: Frame, fault: FrameError): boolean {
     const { transactions } = this.#context;
@@ -118,7 +122,7 @@ export class TransactionHandler {
     return false;
   }
 
-  /** Checks the plans of the transaction again that may have changed since its SENDs. */
+  /** Checks the transaction's plans again, as far as permissions or bindings may have changed since the SENDs. */
   #findForbidden({ generation, plans }: Transaction): FrameError | null {
     const isCurrent = generation === this.#context.access.generation;
     const fault = this.#context.check(

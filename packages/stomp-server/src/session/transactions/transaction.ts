@@ -64,7 +64,10 @@ export class Transaction {
     this.#hasVoidSettlement = true;
   }
 
-  /** True if its messages would be sent although an ACK has no effect. Another delivery would send them again. */
+  /**
+   * True if the transaction has SENDs and a void ACK. The acknowledged message may be delivered again, and its consumer
+   * would then repeat the SENDs.
+   */
   get wouldRepeatSends(): boolean {
     return this.#hasVoidSettlement && this.sends.length > 0;
   }
@@ -87,15 +90,15 @@ export class Transaction {
   }
 
   /**
-   * Keeps its acknowledgements open until the returned function gets the outcome of the COMMIT. They must not pass for
-   * those of a later transaction with the same id.
+   * Keeps the transaction's acknowledgements open until the returned function gets the outcome of the COMMIT. Meanwhile
+   * they are marked `committing`, so that they are not confused with those of a later transaction with the same id.
    */
   awaitOutcome(): (isCommitted: boolean) => void {
     for (const { held } of this.#settled) for (const one of held) one.transaction = committing;
     return (isCommitted) => this.endSettlements(isCommitted);
   }
 
-  /** What its messages add to each of their destinations, less what it acknowledges there. */
+  /** By destination: the messages and bytes that the transaction sends, minus those that it acknowledges. */
   growthByDestination(): ReadonlyMap<string, MessageTotals> {
     const growth = new Map<string, MessageTotals>();
     const add = (destination: string, count: number, size: number): void => {
