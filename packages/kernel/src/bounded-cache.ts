@@ -27,8 +27,8 @@ function emptyAll(): void {
 }
 
 /**
- * A cache by keys that clients choose. It counts their lengths, and all caches are emptied when they are full together.
- * No behaviour may depend on whether an entry is still there.
+ * A cache by keys that clients choose. The size of an entry includes the length of its key. When all caches together
+ * reach their limit, all are emptied. No behaviour may depend on whether an entry is still there.
  */
 export class BoundedCache<Value, Key extends string | number = string> {
   readonly #byKey = new Map<Key, Value>();
@@ -54,7 +54,7 @@ export class BoundedCache<Value, Key extends string | number = string> {
     this.#byKey.set(key, value);
   }
 
-  /** The entry goes on counting until the cache is emptied. */
+  /** The memory of the deleted entry still counts until the cache is emptied. */
   delete(key: Key): void {
     this.#byKey.delete(key);
   }

@@ -22,7 +22,10 @@ export function withHeadroom(memory: Uint8Array, headroomBytes: number): Uint8Ar
   return memory.subarray(headroomBytes);
 }
 
-/** The number of bytes that `extendFront` can add. 0 for other memory, and when the bytes before these are taken. */
+/**
+ * The number of bytes that `extendFront` can add. It is 0 if the memory has no headroom, or if another view has already
+ * taken the bytes before this one.
+ */
 export function headroomOf(bytes: Uint8Array): number {
   return bytes.length >= headroomBodyBytesMin && starts.get(bytes.buffer) === bytes.byteOffset ? bytes.byteOffset : 0;
 }

@@ -4,9 +4,9 @@
  */
 export const memorySteps = {
   /**
-   * What waiting producers would not free is limited here: prefetch windows shrink, topic messages are compacted, and
-   * virtual hosts with `maxBytes` get no new subscriptions. If connections and subscriptions take much of the memory, only
-   * workers get further ones of these.
+   * This step limits the memory that making producers wait would not free: prefetch windows shrink, topic messages are
+   * compacted, and virtual hosts with `maxBytes` get no new subscriptions. If connections and subscriptions take much
+   * of the memory, only workers get new connections and subscriptions.
    */
   limitingHosts: 0.65,
   /** Producers wait, as long as that frees memory. */
@@ -21,7 +21,7 @@ export const memorySteps = {
 export interface MemoryAmount {
   /** In the JavaScript heap of the node's thread. */
   readonly heapBytes: number;
-  /** In that heap and outside of it. */
+  /** In the heap and outside of it together. */
   readonly totalBytes: number;
 }
 
@@ -29,17 +29,22 @@ export interface MemoryAmount {
 export interface MemoryReading extends MemoryAmount {
   /** Increases with each exact measurement. In between, a reading can be too low by less than a step. */
   readonly number: number;
-  /** The operating system counts nearly the whole budget as resident, which it can also do in an empty broker. */
+  /**
+   * True if the operating system counts nearly the whole budget as resident. That can also happen in an empty broker.
+   */
   readonly isResidentHigh: boolean;
 }
 
 /** Measures the memory of a node. */
 export interface MemoryGauge {
-  /** Cheap enough for each turn. `unseen`: what the node needs besides the result, which brings the next step nearer. */
+  /**
+   * Cheap enough for each turn. `unseen`: memory that the node needs but that no reading includes. The gauge counts it
+   * when it decides how near the next step is.
+   */
   read(unseen: MemoryAmount): MemoryReading;
   /**
-   * Returns what the kernel holds in sockets, if that brings the node near its budget; otherwise 0. It is in no reading,
-   * because waiting producers would not free it. Absent: it is unknown.
+   * Returns the bytes that the operating system holds in sockets, if they bring the node near its budget; otherwise 0.
+   * Readings leave these bytes out, because making producers wait would not free them. Absent: the amount is unknown.
    */
   findHighSocketBytes?(): number;
 }

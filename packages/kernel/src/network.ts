@@ -162,7 +162,7 @@ export function formatAddress(address: Address): string {
   return address.host.includes(':') ? `[${address.host}]:${address.port}` : `${address.host}:${address.port}`;
 }
 
-/** Reached from this machine alone. A name other than `localhost` may point anywhere, so it is not. */
+/** Reached from this machine alone. A name other than `localhost` may point anywhere, so it does not count. */
 export function isLoopback(host: string): boolean {
   return host === 'localhost' || host === '::1' || /^127(?:\.\d{1,3}){3}$/.test(host);
 }

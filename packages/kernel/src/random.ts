@@ -6,6 +6,8 @@ export interface Random {
   below(bound: number): number;
   /** Unpredictable in production, so suitable for ids and challenges. */
   bytes(length: number): Uint8Array;
-  /** Returns a source for one purpose. In the simulation, its draws leave the sequence of this one unchanged. */
+  /**
+   * Returns a source for one purpose. In the simulation, its draws do not change the numbers that this source returns.
+   */
   fork(label: string): Random;
 }

@@ -20,12 +20,15 @@ export function escapeControlsInLines(text: string): string {
   return text.replace(controlsInLine, (character) => `\\u{${codeOf(character)}}`);
 }
 
-/** Escapes these characters in JSON without changing its meaning. */
+/** Escapes control and bidirectional characters in JSON, without changing its meaning. */
 export function escapeControlsInJson(json: string): string {
   return json.replace(controlsInLine, (character) => `\\u${codeOf(character).padStart(4, '0')}`);
 }
 
-/** An operator copies the command into a shell, and its words come from a client. */
+/**
+ * Quotes a word for a suggested command. The word may come from a client, and an operator copies the command into a
+ * shell.
+ */
 export function quoteForShell(word: string): string {
   return /^[\w./=-]+$/.test(word) ? word : `'${word.replaceAll(/\p{Cc}/gu, '?').replaceAll("'", "'\\''")}'`;
 }

@@ -19,8 +19,8 @@ export class TurnBudget {
   }
 
   /**
-   * The budget must be renewed in the next turn. Above half of it no renewal is needed, so that an idle process can
-   * sleep.
+   * True if more than half of the budget is spent, so that it must be renewed in the next turn. Smaller use needs no
+   * renewal, so that an idle process can sleep.
    */
   get isLow(): boolean {
     return this.#remaining * 2 < this.#max;
@@ -99,8 +99,8 @@ export class TurnQueue {
 }
 
 /**
- * Work that can pause at each `yield`, which tells the cost of the step before it. Looking at one name costs 1, which
- * is about 0.2 µs.
+ * Work that can pause at each `yield`, whose value is the cost of the step just done. Looking at one name costs 1,
+ * which is about 0.2 µs.
  */
 export type Steps<Result = void> = Generator<number, Result, void>;
 

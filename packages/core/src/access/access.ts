@@ -8,13 +8,16 @@ export type Permission = 'read' | 'write' | 'create' | 'watch' | 'admin';
 export type Action =
   | 'read'
   | 'write'
-  /** Learn that it exists, and its size. */
+  /** Learn that the destination exists, and its size. */
   | 'see'
   /** Consume a durable subscription together with other clients. */
   | 'share'
   /** Use the name of this queue as `x-queue-name`. */
   | 'borrowName'
-  /** Get the user's own topics among those of this pattern, which `read` does not check. */
+  /**
+   * Get, through this pattern, all of the user's own topics that it matches, such as those of `{user}`. The action
+   * `read` checks only the pattern itself.
+   */
   | 'readOwn'
   /** Get what this queue collects from its virtual topic. */
   | 'readSource'
@@ -28,7 +31,7 @@ export type Action =
   | 'declare'
   /** Choose the kind, limits or lifetime of a queue that does not exist yet. */
   | 'define'
-  /** The same for a queue that exists. */
+  /** Choose the kind, limits or lifetime of a queue that exists. */
   | 'redefine'
   /** Get, as a subscriber of `Q`, the messages that the queue `A::Q` has from a topic. */
   | 'inherit';
@@ -43,7 +46,9 @@ export interface Denial {
   readonly destination: string | null;
   /** The destination belongs to another user. Its owner needs no permission. */
   readonly isOwned?: true;
-  /** The level that stands for the user in destinations like this one, if it differs from the name. */
+  /**
+   * How `{user}` is spelled for this user in a destination, if that differs from the user's name: see `levelOfUser`.
+   */
   readonly userLevel?: string;
   /** No permission would help, because this is closed to restricted users. */
   readonly isRestricted?: true;
@@ -106,7 +111,10 @@ export interface Access {
    * destinations (`temporaryName`); absent: it has none.
    */
   denies(action: Action, destination: string | null, temporaryOwner?: string): Denial | null;
-  /** The plain name of each queue of the host that the client may see starts with one of these texts. Absent or null: not known. */
+  /**
+   * Returns prefixes such that every queue of the host that the client may see has a plain name that starts with one of
+   * them. Absent or null: they are not known.
+   */
   grantedPrefixes?(host?: string): readonly string[] | null;
   /** Whether the user may use the virtual host, and administers it. Absent: both hold for all hosts. */
   roleIn?(host: string): 'none' | 'user' | 'administrator';

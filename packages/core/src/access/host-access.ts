@@ -3,7 +3,7 @@ import type { Access, Action, Denial, RenewableToken, RestrictedLimits } from '.
 
 const namedHostsMax = 5;
 
-/** The permissions of a client, of which a subclass narrows some. */
+/** A wrapper around the permissions of a client. Each subclass restricts some of them. */
 export abstract class NarrowedAccess implements Access {
   protected readonly whole: Access;
 
@@ -57,7 +57,9 @@ export class HostAccess extends NarrowedAccess {
   readonly token?: RenewableToken;
   readonly #needsRole: boolean;
 
-  /** `access` takes canonical names. `needsRole`: it is revoked when the user loses the right to use the host. */
+  /**
+   * `access` takes canonical names. `needsRole`: this access is revoked when the user loses the right to use the host.
+   */
   constructor(access: Access, host: string, needsRole: boolean = host !== defaultHost) {
     super(access instanceof HostAccess ? access.whole : access);
     this.#needsRole = needsRole;

@@ -18,7 +18,8 @@ const openActions: ReadonlySet<Action> = new Set(['read', 'write', 'readOwn', 'r
 /** Whether the permissions may grant this line of a plan to a restricted user. See `Access.denies`. */
 export function isOpenToRestricted(action: Action, destination: string | null, temporaryOwner: string | null): boolean {
   if (destination === null || !openActions.has(action) || isComposite(destination)) return false;
-  // No permission would limit what the user stores in a temporary queue of its own.
+  // A restricted user may read only its own temporary destinations, and write only to those of others. No permission
+  // would limit what the user stores in a temporary queue of its own.
   if (isTemporary(destination)) return (action === 'write') !== (temporaryOwnerOf(destination) === temporaryOwner);
   // `A::A` has the permissions and the consumers of `A`, but not its policy.
   if (action === 'write' && aliasTargetOf(destination) !== null) return false;

@@ -1,5 +1,6 @@
-// The owner of the law of rights (ADR 0034). A frame, or a request to the admin API, first becomes a plan: what it would
-// do to which destinations, after every translation of names. It takes effect only if `findDenied` accepts each line.
+// All checks of permissions go through this file (ADR 0034). A frame, or a request to the admin API, first becomes a
+// plan: what it would do to which destinations, after every translation of names. It takes effect only if `findDenied`
+// accepts each line.
 import { bareName, isNamedTopic, unqualifiedQueueOf, virtualTopicOf } from '@lockstep/kernel';
 import { explainDenial } from './access.ts';
 import type { Access, Action, Denial } from './access.ts';
@@ -24,7 +25,7 @@ export interface SendPlan {
   readonly lines: Plan;
   /** The sender may not write to `Q`, so the message is only for the subscribers of `A::Q`. */
   readonly isWithheld: boolean;
-  /** It must be checked at each use, because a subscriber can bind `A::Q` to a topic at any time. */
+  /** True if the plan must be checked at each use, because a subscriber can bind `A::Q` to a topic at any time. */
   readonly dependsOnBinding: boolean;
 }
 
@@ -62,10 +63,13 @@ export function mayRead(access: Access, queue: string): boolean {
 }
 
 /**
- * Whether a message that a pattern has brought must be left out. The plan checks a pattern by its levels, but
- * `/topic/*.x` also matches `/topic/A::q.x`, which needs the permission for `/topic/A`. Nor does it check the user's
- * own topics in a pattern for all users. The same holds for the pattern in the name of a virtual topic's queue. `topic`: the one from which the queue `destination` has the message.
- * `checksAll`: false if the subscription has the permission `readOwn`.
+ * Whether a message that has arrived through a pattern must be kept from the client. The plan of a SUBSCRIBE checks
+ * only the pattern, which leaves two cases open. First, `/topic/*.x` also matches `/topic/A::q.x`, which needs the
+ * permission for `/topic/A`. Second, a pattern for all users can match topics of the user's own that are closed to it.
+ * Both cases also arise with a pattern in the name of a virtual topic's queue.
+ *
+ * `topic`: the topic from which the queue `destination` has the message. `checksAll`: false if the subscription has the
+ * permission `readOwn`, so that only names with `::` need the check.
  */
 export function isHiddenTopic(access: Access, destination: string, topic: string | null, checksAll: boolean): boolean {
   if (isNamedTopic(destination)) return (checksAll || destination.includes('::')) && !mayRead(access, destination);

@@ -2,7 +2,7 @@ import type { Clock, Logger } from '@lockstep/kernel';
 
 /** A producer whose frames the broker does not accept at the moment. */
 export interface BlockedProducer {
-  /** Where it sends; empty if unknown. */
+  /** Where the producer sends; empty if unknown. */
   readonly destination: string;
   /** Text for display. */
   readonly reason: string;

@@ -70,7 +70,7 @@ export interface SessionEndpoint {
 
 /**
  * How a SUBSCRIBE changes the durable subscription that it names. `replaced`: its selector differs, so its stored
- * messages would be deleted. `moved`: the same for its topic.
+ * messages would be deleted. `moved`: its topic differs, with the same consequence.
  */
 export type DurableChange = 'new' | 'none' | 'replaced' | 'moved';
 
@@ -106,7 +106,10 @@ export interface BrokerPort {
   checkMemory(): string | null;
   /** Calls the endpoint's `resume` once when `checkMemory` returns null again. */
   callWhenMemoryFree(endpoint: SessionEndpoint): void;
-  /** The offset of the last log entry that this node has applied. It has delivered no greater message id. */
+  /**
+   * The offset of the last log entry that this node has applied. No message that this node has delivered has a greater
+   * id.
+   */
   readonly appliedPosition: number;
   /** False if no queue has a limit, so that `sendStatusOf` need not be called. */
   readonly hasQueueLimits: boolean;

@@ -7,7 +7,10 @@ export interface DestinationFigures {
   /** The part of `messages` that is not due yet. */
   readonly delayed: number;
   readonly consumers: number;
-  /** From the account of a queue: the messages that have entered it and left it, and two parts of the latter. */
+  /**
+   * From the account of a queue: the messages that have entered it and left it, and how many of those that left were
+   * acknowledged or have expired.
+   */
   readonly entered: number;
   readonly left: number;
   readonly acknowledged: number;

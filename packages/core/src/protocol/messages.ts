@@ -49,8 +49,9 @@ export interface ConsumerRequest {
    */
   readonly binding: DeclarationTexts | null;
   /**
-   * How the client works through its messages. A session: one after the other, together with those of the session's other
-   * consumers. `worker`: side by side (`lockstep-worker`). Absent: with `ack:auto`, and below feature level 8.
+   * How the client works through its messages. A session key: one message after the other, in one line with the
+   * messages of that session's other consumers. `worker`: side by side (`lockstep-worker`). Absent: with `ack:auto`,
+   * and below feature level 8.
    */
   readonly client?: SessionKey | 'worker' | undefined;
 }
@@ -70,7 +71,9 @@ export interface AttachedConsumer extends ConsumerRequest {
 export interface TopicInterest {
   readonly topic: string;
   readonly consumers: number;
-  /** Those of a pattern's subscribers, if each has one. Needs the feature `patternSelectors`. */
+  /**
+   * The selectors of a pattern's subscribers, if every subscriber has a selector. Needs the feature `patternSelectors`.
+   */
   readonly selectors?: readonly string[];
 }
 
@@ -94,8 +97,8 @@ export interface Publication extends PublishedMessage {
 
 /**
  * Messages from a node to the master. Numbers are those of the node's proposal sequence: one for each command, without
- * gaps. `lastCompleted`: the node knows the outcome of every command up to this number. From here on it sends nothing of
- * a session that was refused at or below it.
+ * gaps. `lastCompleted`: the node knows the outcome of every command up to this number. If a command up to this number
+ * was refused, the node sends no further messages of that command's session.
  */
 export type NodeMessage =
   /** Requests a proposal sequence: the node has none, or the master has sent `stale`. */
@@ -144,8 +147,9 @@ export type NodeMessage =
   /** Like `drain`, for a consumer that acknowledges: it keeps its groups and its exclusive place. Needs feature level 7. */
   | { readonly type: 'drainWorker'; readonly consumer: ConsumerKey; readonly held: readonly number[] }
   /**
-   * The client of a consumer with an acknowledgement timeout has settled another delivery of a message that it had
-   * settled before. Needs feature level 7.
+   * The client of a consumer with an acknowledgement timeout has settled a delivery that it had already lost. Needs
+   * feature level 7. From level 8 on, it is also sent for a consumer without a timeout, because another subscription of
+   * the same client may have one.
    */
   | { readonly type: 'settledLate'; readonly consumer: ConsumerKey }
   /**
@@ -153,19 +157,23 @@ export type NodeMessage =
    * `unbound` repeats.
    */
   | { readonly type: 'unbind'; readonly number: number; readonly queue: string }
-  /** Holds until the next one, or until the node attaches again. */
+  /** Holds until the next `pressure`, or until the node attaches again. */
   | ({ readonly type: 'pressure' } & NodePressure)
   /** The client that owns this client-id (see `ClientIds`) is connected. */
   | { readonly type: 'ownerConnected'; readonly consumer: ConsumerKey }
   /** `consumers` 0: the last subscriber is gone. */
   | ({ readonly type: 'interest' } & TopicInterest)
   /**
-   * The consumer no longer holds these messages, although the last `attach` listed them: a settlement was not yet
-   * applied on the node at that time, and is not repeated because its number is complete. Those that the consumer still
-   * holds from that attachment become ready again; no delivery is counted. Needs feature level 4.
+   * The consumer no longer holds these messages, although the last `attach` listed them: their settlement was not
+   * applied on the node at that time, and the node does not repeat it, because its number is complete. The messages
+   * that the consumer still holds from that attachment become ready again; no delivery is counted. Needs feature level
+   * 4.
    */
   | { readonly type: 'withdraw'; readonly consumer: ConsumerKey; readonly positions: readonly number[] }
-  /** The same for messages that expired on their way to the client. Below feature level 4, it also replaces `withdraw`. */
+  /**
+   * Like `withdraw`, for messages that expired on their way to the client. Below feature level 4, it also replaces
+   * `withdraw`.
+   */
   | { readonly type: 'release'; readonly consumer: ConsumerKey; readonly positions: readonly number[] }
   /**
    * A message for a topic's subscribers and the queues bound to the topic; from earlier versions also a non-persistent
@@ -189,7 +197,7 @@ export type NodeMessage =
   | { readonly type: 'refusedSession'; readonly session: SessionKey }
   /**
    * The session's commands in flight up to that number have their RECEIPT, because an earlier master has accepted them.
-   * No limit refuses them. Needs feature level 5.
+   * The present master must not refuse them for any limit. Needs feature level 5.
    */
   | { readonly type: 'receipted'; readonly session: SessionKey; readonly number: number }
   /** From earlier versions: replaces a `publish` to a queue that the previous master may have received. */
@@ -242,8 +250,9 @@ export type MasterMessage =
    */
   | { readonly type: 'contested'; readonly consumer: ConsumerKey }
   /**
-   * The consumer has stalled, and has lost all messages of earlier `deliver` messages. `applied`: the entry that returns
-   * them. Until it is committed, only the node knows that they were delivered. Needs feature level 7.
+   * The consumer has stalled, and has lost all messages of earlier `deliver` messages. `applied`: the log entry that
+   * returns the messages. Until that entry is committed, only the node knows that they were delivered. Needs feature
+   * level 7.
    */
   | { readonly type: 'revoked'; readonly consumer: ConsumerKey; readonly applied: number }
   /** Like `revoked`, for a worker that keeps its other messages. Needs feature level 8. */
@@ -304,8 +313,8 @@ export type MasterMessage =
   /** Asks whether the node has handled the refusals in `published` up to that number. Needs feature level 3. */
   | { readonly type: 'confirmRefusals'; readonly number: number }
   /**
-   * The first subscriber to advisories has come, or the last one is gone. Without it, a node that attaches assumes
-   * none.
+   * The first subscriber to advisories has come, or the last one is gone. Until this message comes, a node that has
+   * attached assumes that there are no subscribers.
    */
   | { readonly type: 'advised'; readonly on: boolean }
   /** The bytes that the node's unconfirmed SENDs may have at most; 0: none at present. `reason`: for people. */

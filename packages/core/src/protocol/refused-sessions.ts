@@ -23,8 +23,9 @@ export function removeCompletedRefusals(refused: RefusedSessions, lastCompleted:
 export const independentKeyBase: number = 2 ** 40;
 
 /**
- * The key under which a refusal up to the number `through` is noted. For a session with independent requests it is one
- * that no session has, so that the refusal is known and concerns no other request.
+ * The key under which a refusal up to the number `through` is noted. For a session with independent requests, the
+ * result is a key that no session has. The refusal is then still recorded, but does not affect the session's later
+ * requests.
  */
 export function refusalKeyOf(session: number, through: number): number {
   return session < independentKeyBase ? session : 2 * independentKeyBase + through;

@@ -20,7 +20,7 @@ const prefixes = {
   forward: '/forward/',
   /** The queue that represents a client-id. */
   client: '/client/',
-  /** The queue of the jobs. */
+  /** The queue of the schedules. */
   scheduled: '/scheduled/',
 } as const;
 
@@ -117,7 +117,7 @@ export function isTopic(name: string): boolean {
 }
 
 // Temporary destinations: `/remote-temp-queue/N.OWNER`, where `N` is a number and `OWNER` identifies the subscriber.
-// The name is all that a sender needs, so `N` ends with a secret. Versions up to 0.4.0 make names without one.
+// The name is all that a sender needs, so `N` ends with a secret. Versions up to 0.4.0 make names without a secret.
 
 /** About 100 bits. */
 export const temporarySecretDigits = 30;
@@ -148,7 +148,10 @@ export function temporaryName(kind: 'queue' | 'topic', n: number, owner: string,
   return destinationName(kind === 'queue' ? 'remote-temp-queue' : 'remote-temp-topic', `${n}${secret}.${owner}`);
 }
 
-/** Removes the secrets from the names of temporary destinations in a text. The rest identifies one, and reaches none. */
+/**
+ * Removes the secrets from the names of temporary destinations in a text. Such a name still identifies its destination,
+ * but nobody can send to it.
+ */
 export function withoutTemporarySecrets(text: string): string {
   return text.includes('remote-temp-') ? text.replace(temporarySecrets, '$1') : text;
 }

@@ -19,7 +19,7 @@ export interface ExchangeEntry {
 export interface Exchange {
   readonly name: string;
   readonly type: ExchangeType;
-  /** The topic of the empty key. Those of all other keys lie below it. */
+  /** The topic of the empty key. The topics of all other keys lie below this topic. */
   readonly topic: string;
 }
 
@@ -62,8 +62,8 @@ export function exchangeAddress(name: string, key: string): string {
 }
 
 /**
- * Makes a routing key literal: a level that is a wildcard gets a `_` in front. Levels that already have this form get
- * one more, to stay distinct.
+ * Makes a routing key literal: a level that is a wildcard gets a `_` in front. A level that already has this form gets
+ * one more `_`, so that different keys stay different: `*` becomes `_*`, and `_*` becomes `__*`.
  */
 export function escapeWildcards(key: string): string {
   return key.replace(/(?<=^|\.)_*[*#>](?=\.|$)/g, '_$&');

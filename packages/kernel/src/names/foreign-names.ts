@@ -57,7 +57,10 @@ export function decodeEscapes(text: string): string {
   }
 }
 
-/** RabbitMQ's address of a named queue or topic. A slash ends a name there, and `%2F` stands for one within it. */
+/**
+ * RabbitMQ's address of a named queue or topic. In RabbitMQ, a slash ends a name, so a slash within the name is written
+ * `%2F`.
+ */
 export function toRabbitAddress(name: string): string {
   return isNamedDestination(name) ? prefixOf(name) + bareName(name).replaceAll('/', '%2F') : name;
 }
@@ -88,8 +91,9 @@ export function escapeSubscriptionName(text: string, dotsToo: boolean): string {
 }
 
 /**
- * Returns `/queue/NAME` for the queue of the subscription that `x-queue-name:NAME` has made to these topics. In RabbitMQ,
- * both are one queue. Null: it is another queue, or NAME is a qualified name, whose queue has rules of its own.
+ * `subscription` is the queue of a subscription to `topics` with `x-queue-name:NAME`. Returns `/queue/NAME`, which in
+ * RabbitMQ would be the same queue. Null: the subscription is of another kind, or NAME is a qualified name, whose queue
+ * has rules of its own.
  */
 export function queueOfNamedSubscription(subscription: string, topics: string): string | null {
   // A private name ends with `~` and its user.
@@ -126,7 +130,10 @@ const activeMqSchemes: Partial<Record<DestinationKind, string>> = {
   'remote-temp-topic': 'temp-topic://',
 };
 
-/** Converts `/queue/N` into the form of ActiveMQ's selectors, `queue://N`. Kinds that it lacks stay as they are. */
+/**
+ * Converts `/queue/N` into the form of ActiveMQ's selectors, `queue://N`. Names of kinds that ActiveMQ lacks stay
+ * unchanged.
+ */
 export function toActiveMqName(name: string): string {
   const kind = kindOf(name);
   const scheme = kind === null ? undefined : activeMqSchemes[kind];

@@ -29,7 +29,10 @@ export function mayBeQualified(written: string): boolean {
   return written.includes('::') && !written.split(',').some((part) => hasPrefix(part.trim()));
 }
 
-/** Splits `/queue/A::Q` or `/topic/A::Q`. Null: the name has another form, or a wildcard for other than its last level. */
+/**
+ * Splits `/queue/A::Q` or `/topic/A::Q`. Null: the name has another form, or has a wildcard anywhere but in the last
+ * level of `A`.
+ */
 export function splitQualifiedName(name: string): QualifiedName | null {
   if (!name.includes('::') || name.includes(',') || !isNamedDestination(name)) return null;
   const [address = '', queue = '', ...rest] = bareName(name).split('::');
@@ -44,7 +47,10 @@ export function qualifiedTopicOf(queue: string): string | null {
   return address === undefined || address === '' ? null : inHostOf(queue, topicNamed(address));
 }
 
-/** Returns `/queue/Q` for `/queue/A::Q`. Null: the name has another form, or is derived from that of another destination. */
+/**
+ * Returns `/queue/Q` for `/queue/A::Q`. Null: the name has another form, or is derived from another destination's name,
+ * as for a dead letter queue or the queue of a virtual topic.
+ */
 export function unqualifiedQueueOf(queue: string): string | null {
   const name = isNamedQueue(queue) ? splitQualifiedName(queue) : null;
   if (name === null || isDefaultDeadLetterQueue(queue) || isVirtualTopicQueue(queue)) return null;

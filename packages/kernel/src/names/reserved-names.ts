@@ -11,13 +11,13 @@ export const allTopics = '/topic/>';
 /** The demand that each broker announces to others for its own clients' temporary destinations, queues included. */
 export const temporaryDestinationDemand = '/remote-temp-topic/>';
 
-/** The queue that contains jobs until they are due. No client can use its name. */
+/** The queue that contains schedules until they are due. No client can use its name. */
 export const jobQueue = '/scheduled/jobs';
 
-/** Messages to this topic may delete jobs: see `BrokerOptions.jobsEndedBy`. */
+/** Messages to this topic may delete schedules: see `BrokerOptions.jobsEndedBy`. */
 export const jobCommandTopic = '/topic/ActiveMQ.Scheduler.Management';
 
-/** True for the queue of jobs of any virtual host. */
+/** True for the queue of schedules of any virtual host. */
 export function isJobQueue(name: string): boolean {
   return isOfKind('scheduled', name) && plainName(name) === jobQueue;
 }
@@ -32,7 +32,10 @@ export function durableQueueOf(topics: string, durableName: string): string {
   return inHostOf(topics, durableQueueName(durableName));
 }
 
-/** Returns the name with which an order to delete a queue removes all that the log knows of a virtual host. */
+/**
+ * Returns a name that stands for a whole virtual host. The command that deletes a queue, given this name, removes all
+ * that the log knows of the host.
+ */
 export function wholeHostName(host: string): string {
   return inHost(host, allQueues);
 }
@@ -109,7 +112,10 @@ const advisoryLevels: Partial<Record<DestinationKind, string>> = {
   dsub: 'Topic',
 };
 
-/** Returns the plain topic of the advisories of one kind, such as `Expired`; with a destination: of those about it. */
+/**
+ * Returns the plain topic of the advisories of one kind, such as `Expired`; with a destination, the topic of the
+ * advisories about that destination.
+ */
 export function advisoryTopicName(kind: string, destination: string | null = null): string {
   if (destination === null) return advisoryTopics + kind;
   const destinationKind = kindOf(destination);
@@ -122,7 +128,10 @@ export function isAdvisoryTopic(name: string): boolean {
   return plainName(name).startsWith(advisoryTopics);
 }
 
-/** True if a subscription to that destination may receive advisories. One with a wildcard in the first level never does. */
+/**
+ * True if a subscription to that destination may receive advisories. A pattern with a wildcard in the first level never
+ * does.
+ */
 export function matchesAdvisories(destination: string): boolean {
   return plainName(destination).startsWith(systemTopics);
 }
@@ -139,7 +148,7 @@ export function topicOfConsumerAdvisory(advisory: string): string | null {
 /** Begin the names of topics with a meaning of their own: RabbitMQ's built-in exchanges, advisories, virtual topics. */
 export const reservedTopicPrefixes: readonly string[] = ['/topic/amq.', systemTopics, topicNamed(virtualTopicPrefix)];
 
-/** Limit for a bare name, in bytes, without the part with which the broker has derived it from another name. */
+/** The limit for a bare name, in bytes. A prefix that the broker has added, such as `DLQ.`, does not count. */
 export const readableNameBytesMax = 1024;
 
 const derivedPart = /^(?:ActiveMQ\.Advisory\.\w{1,20}\.\w{1,10}\.)?(?:DLQ\.)?/;

@@ -7,7 +7,7 @@ import type { ExchangeNames } from './exchange-names.ts';
 import { resolveAlias } from './foreign-names.ts';
 
 export interface NameReading {
-  /** Those of the virtual host. Absent: only RabbitMQ's built-in ones are known. */
+  /** The exchanges of the virtual host. Absent: only RabbitMQ's built-in ones are known. */
   readonly exchanges?: ExchangeNames | undefined;
   /** The kind of a name without a prefix. Default: a queue. */
   readonly unprefixed?: DestinationKind;
