@@ -6,14 +6,19 @@ import type { Headers, Policy } from './probe-broker.ts';
 export interface Form {
   /** The headers that give the frame its kind. */
   readonly headers: Headers;
-  /** Where messages are sent for a subscription, or from where a sender's messages are received. Default: the same. */
+  /**
+   * The other end. For a subscription: where its messages are sent. For a SEND: where its messages are received.
+   * Default: the form's own destination.
+   */
   readonly other?: Headers;
   readonly policies?: readonly Policy[];
   /** A SUBSCRIBE of another connection that comes first. */
   readonly before?: Headers;
-  /** It is probed only with these rows: see `keysOf`. */
+  /** The form is probed only with these rows: see `keysOf`. */
   readonly only?: readonly string[];
-  /** These rows would give it another kind, or are refused for another reason. */
+  /**
+   * The form is not probed with these rows, because they would give it another kind, or are refused for another reason.
+   */
   readonly not?: readonly string[];
 }
 
@@ -29,7 +34,7 @@ const retaining = [{ match: '/topic/N.>', retain: 100 }];
 const routing = ['destination-type'];
 /** A declaration cannot add a limit to a stream that exists. */
 const newLimits = ['x-max-age with x-queue-type', 'x-max-length-bytes with x-queue-type'];
-/** These would replace the declaration, or become part of it. */
+/** These rows would replace the declaration of a stream, or become part of it. */
 const undeclared = ['x-queue-type:quorum', 'browser', 'x-max-age:1s alone', 'x-max-length-bytes:200'];
 const queueDeclarations = ['exclusive', 'auto-delete:true'];
 const unlimited = { maxMessages: 0, maxBytes: 0, maxDeliveries: 6, deadLetter: 'none' } as const;

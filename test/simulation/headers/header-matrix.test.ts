@@ -52,7 +52,10 @@ function headersOf(command: Command, { rule, example, others }: Row, { form }: C
   return Object.fromEntries(hasHeader ? [...rest, [name, value]] : rest);
 }
 
-/** Tells the story for each cell, all at the same time. An ERROR for the probed frame is its outcome. */
+/**
+ * Plays the probe's story for all cells at the same time. If the probed frame gets an ERROR, that ERROR is the cell's
+ * outcome.
+ */
 async function outcomesOf(
   probe: Probe,
   cells: readonly Cell[],

@@ -11,9 +11,9 @@ export interface Probe {
   /** The policy that agrees with the example. The run without the header has only `always`. */
   readonly policy?: Policy;
   readonly always?: Policy;
-  /** Forms in which the header asks for what holds without it. */
+  /** Forms that behave as the header asks even without the header. */
   readonly holdsAnyway?: readonly string[];
-  /** It concerns the whole broker, so each form needs its own. */
+  /** True if the probe affects the whole broker, so that each form needs a broker of its own. */
   readonly isGlobal?: boolean;
 }
 
@@ -62,7 +62,9 @@ const backlog: Story = async (trial) => {
   return [sent, await attempt(trial.settleAll(inbox, 'ACK')), inbox.labels];
 };
 
-/** How two consumers share messages that neither acknowledges. The probed one comes second. */
+/**
+ * How two consumers share messages that neither acknowledges. The consumer with the probed header subscribes second.
+ */
 const rivalry: Story = async (trial) => {
   const rival = await trial.subscribe({ ...manual, ...trial.form.headers }, 'rival');
   const inbox = await trial.open({ ...manual, ...trial.probed }, plain(4));
@@ -70,7 +72,7 @@ const rivalry: Story = async (trial) => {
   return [rival.labels, inbox.labels];
 };
 
-/** What a consumer gets that comes after the probed one, at another connection if it can. */
+/** What a second consumer gets that subscribes after the probed consumer, on another connection if possible. */
 const exclusion: Story = async (trial) => {
   const inbox = await trial.subscribe({ ...manual, ...trial.probed });
   const stranger = await trial.broker.connect();
@@ -317,7 +319,7 @@ const storage: Story = async (trial) => {
   return (await trial.subscribe({ ...trial.other, ...(trial.isStream && { 'x-stream-offset': 'first' }) })).labels;
 };
 
-/** What is left in a stream, or in a queue that the messages make one. */
+/** What is left in a stream, or in a queue that the probed SENDs have declared a stream. */
 const browsing: Story = async (trial) => {
   const consumed = await storage(trial);
   const isQueue = /^(\/queue\/|A::)/.test(trial.other['destination']!);
@@ -346,7 +348,7 @@ const persistence: Story = async (trial) => {
   return [trial.broker.nowMs - sentMs < 1, rejected];
 };
 
-/** Whether a job goes on. */
+/** Whether a schedule keeps running. */
 const jobRemoval: Story = async (trial) => {
   const destination = '/queue/repeated';
   const inbox = await trial.subscribe({ destination });
@@ -371,14 +373,17 @@ const naming: Story = async (trial) => {
   return new Set(inbox.labels).size;
 };
 
-/** Whether a message keeps out one whose key is its alias. */
+/** Whether a message with an alias keeps out a later message that has this alias as its key. */
 const aliasing: Story = async (trial) => {
   await send(trial, 'a');
   await send(trial, 'b', { ...trial.form.headers, 'lockstep-key': 'a' });
   return (await trial.subscribe(trial.other)).labels;
 };
 
-/** Whether a run comes within a minute. The minutes of the zone differ from those of UTC. */
+/**
+ * Whether a run comes within a minute. The zone's offset from UTC is not a whole hour, so it changes the minute of the
+ * run.
+ */
 const zoning: Story = async (trial) => {
   const inbox = await trial.subscribe(trial.other);
   const minute = Math.floor(trial.broker.wallMs / 60_000);

@@ -28,7 +28,7 @@ export class Trial {
   readonly form: Form;
   /** The name that the form's destinations contain. */
   readonly name: string;
-  /** What the probed frame adds to its own headers: the form's, with or without the probed one. */
+  /** The headers that are added to the probed frame: those of the form, with or without the probed header. */
   readonly probed: Headers;
   readonly isStream: boolean;
   /** Holds the subscriptions. */
@@ -67,7 +67,10 @@ export class Trial {
     this.sender = this.#isTemporary ? this.client : await this.broker.connect();
   }
 
-  /** Replaces the connection of the subscriptions. A temporary destination would end with it, so it only unsubscribes. */
+  /**
+   * Replaces the connection of the subscriptions. For a temporary destination, which would end with the connection, it
+   * only unsubscribes.
+   */
   async leave(inbox: Inbox): Promise<void> {
     if (this.#isTemporary) return this.client.request('UNSUBSCRIBE', { id: inbox.id });
     await this.client.request('DISCONNECT', {});

@@ -5,7 +5,10 @@ import type { UnsentRequest } from '../support/test-bench.ts';
 
 const queue = '/queue/q';
 
-/** Sends the messages in one turn, during which each takes a millisecond. Returns their timestamps from the first on. */
+/**
+ * Sends the messages in one turn, in which each SEND takes a millisecond. Returns their timestamps, relative to the
+ * first.
+ */
 function timestampsOf(sends: readonly UnsentRequest[]): number[] {
   const bench = new Bench();
   bench.do(subscribe('c', 1, queue));

@@ -30,7 +30,7 @@ export class Client {
   readonly id: string;
   readonly node: string;
   readonly subscriptions: Map<number, ClientSubscription> = new Map();
-  /** Effects that wait for a record to be read, and later ones. */
+  /** Effects that wait for a record to be read, and the effects behind them. */
   readonly waiting: BrokerEffect[] = [];
   readonly pending: Map<number, Pending> = new Map();
   over = false;

@@ -35,7 +35,7 @@ interface Holder {
   readonly subscription: ClientSubscription;
   /** The lease of its node has expired, before or after the delivery. */
   leaseExpired: boolean;
-  /** A master has dispatched the message again since, or may have. */
+  /** A master has, or may have, dispatched the message again since this client got it. */
   dispatched: boolean;
 }
 
@@ -167,7 +167,10 @@ export class GuaranteeChecker implements LiveRecords {
     require(!redelivered || may, `${position} was marked as redelivered, and is new`);
   }
 
-  /** A settlement has reached a master that does not know the message’s consumer yet. It counts only if the lease has not expired. */
+  /**
+   * A settlement has reached a master that does not know the message’s consumer yet. The settlement counts only if the
+   * lease has not expired.
+   */
   unsure(positions: readonly number[]): void {
     for (const position of positions) {
       const holder = this.#holders.get(position);
@@ -207,7 +210,10 @@ export class GuaranteeChecker implements LiveRecords {
     if (this.#holders.get(position)?.leaseExpired === true) this.count('acknowledgedLate');
   }
 
-  /** The ACK is confirmed. It counts, unless the lease of the node had expired and the message was dispatched again. */
+  /**
+   * The ACK is confirmed. The ACK counts, unless the lease of the node had expired and the message was dispatched
+   * again.
+   */
   acknowledged(subscription: ClientSubscription | undefined, position: number): void {
     const holder = this.#holders.get(position);
     if (holder === undefined || holder.subscription !== subscription) return;
@@ -258,7 +264,8 @@ export class GuaranteeChecker implements LiveRecords {
       return;
     }
     const node = this.#nodeOf.get(input.number())!;
-    // A master knows which of the messages that it has stored itself have gone to the node.
+    // The node may hold any message that the master has inherited. Of the later messages, the master knows which it has
+    // dispatched to the node.
     const mayHold = Math.max(this.#inherited, this.#highestOf.get(node) ?? 0);
     this.#suspectBelow = Math.max(this.#suspectBelow, mayHold + 1);
     this.count('leaseExpiries');

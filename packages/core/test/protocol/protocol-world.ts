@@ -10,7 +10,7 @@ import type { Node } from './protocol-node.ts';
 export class ProtocolWorld {
   readonly #cluster: ProtocolCluster;
   readonly #random: SimRandom;
-  /** Decides when the store is full, apart from all other random decisions. Null: it never is. */
+  /** A separate source of random numbers that decides when the store is full. Null: the store is never full. */
   readonly #fullness: SimRandom | null;
   #clientCount = 0;
   readonly #faultiness: number;

@@ -1,5 +1,6 @@
-// Streams that once caused a fault, or that a certain client sends. Each file has the STOMP version, the octets (one JSON string
-// per line, one character per octet), `----` and the expected outcome. UPDATE=1 rewrites the expected outcomes.
+// Streams that have exposed a bug, or that a certain client sends. Each file has the STOMP version, the octets (one
+// JSON string per line, one character per octet), `----` and the expected outcome. UPDATE=1 rewrites the expected
+// outcomes.
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import t from 'tap';

@@ -158,7 +158,7 @@ t.test('a client that never reads again keeps its messages for a limited time af
   ] as const) {
     const consumer = await Consumer.start();
     consumer.client.send(frame);
-    // A second for each kilobyte in transit.
+    // The node waits a second for each kilobyte in transit.
     await consumer.bench.pass(700_000);
     t.ok(consumer.has(request));
     t.same(consumer.settled, []);
@@ -279,7 +279,7 @@ t.test('small frames for a client that does not read keep no memory of other con
   const { poolSize } = Buffer;
   t.teardown(() => void (Buffer.poolSize = poolSize));
   Buffer.poolSize = 64 * 1024;
-  // The old pool has no room for this.
+  // This allocation does not fit into the current pool of Buffers, so Node.js starts a new pool.
   Buffer.allocUnsafe(16 * 1024);
   const chunks: Uint8Array[] = [];
   const bench = await ConnectionBench.start({

@@ -58,7 +58,8 @@ t.test('a cumulative ACK settles all messages up to its own that are in no trans
 });
 
 for (const mode of ['client', 'client-individual'] as const) {
-  // A client needs only thirty bytes for a round. If a round took time for each unacknowledged message, the node would be busy for minutes.
+  // Each round acknowledges a message in a transaction and aborts, which costs a client only thirty bytes. If a round
+  // took time for each unacknowledged message, the node would be busy for minutes.
   t.test(`${mode}: the time to restore a message does not depend on the number of messages`, async () => {
     const subscription = new Subscription(new TransitMap(), 1, 's', '/queue/a', mode, 0);
     const first = hold(subscription, 0);
