@@ -362,11 +362,11 @@ export class StompConnection implements SessionEndpoint {
    * Ends the session of a client without heart-beats. The client may be alive with slow timers, as in a browser's
    * hidden tab, so it gets an ERROR with the reason.
    */
-  #endSilent(fault: FrameError, silentMs: number): void {
+  #endSilent(refusal: FrameError, silentMs: number): void {
     this.#log('warn', 'client silent: connection closed', { silentMs: Math.round(silentMs) });
     this.#frameQueue.processRemaining();
-    this.#session.finishNow(fault);
-    this.#advanceClose(fault.message);
+    this.#session.finishNow(refusal);
+    this.#advanceClose(refusal.message);
   }
 
   #dropUnreachable(): void {

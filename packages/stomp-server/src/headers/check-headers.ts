@@ -51,9 +51,9 @@ export function checkSubscribeHeaders(
 ): FrameError | { readonly refusalAsReader?: string } {
   const matrix = headerMatrices.SUBSCRIBE;
   const targets = subscriptionTargets(shape, broker);
-  const fault =
+  const refusal =
     refuseBadExpiry(frame) ?? matrix.findRefusal(frame, targets) ?? refuseQueueArguments(frame, targets, broker);
-  if (fault !== null) return fault;
+  if (refusal !== null) return refusal;
   const asStream = kindsAsStream[targets[0]!.kind];
   const found = asStream === undefined ? null : matrix.findRefused(frame, asStream);
   return found === null ? {} : { refusalAsReader: `${found.header}, but it is a stream: leave the header out` };

@@ -106,8 +106,8 @@ export class RestrictedSession {
       return refuseClosedHeaders(frame);
     const { access, transactions } = this.#context;
     const own = transactions.find(command, frame.header('transaction')!);
-    const fault = exceeded(command, access, this.#limits, 'maxBytesPerSecond', 'bytes in open transactions');
-    return fault.with({ isTemporary: own instanceof FrameError || own.chargedBytes < maxBytesPerSecond });
+    const refusal = exceeded(command, access, this.#limits, 'maxBytesPerSecond', 'bytes in open transactions');
+    return refusal.with({ isTemporary: own instanceof FrameError || own.chargedBytes < maxBytesPerSecond });
   }
 
   refuseSubscription(command: string): FrameError | null {

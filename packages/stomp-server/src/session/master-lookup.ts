@@ -11,19 +11,19 @@ interface LookupParts {
   /** Tries the frame again. */
   readonly handle: (frame: Frame) => FrameError | null;
   /** Gets the refusal that remains after the retry, or null. It is called before `SessionEvents.onWaitEnded`. */
-  readonly onDone: (frame: Frame, fault: FrameError | null) => void;
+  readonly onDone: (frame: Frame, refusal: FrameError | null) => void;
 }
 
-export function mayPassWithMaster(fault: FrameError): boolean {
-  return fault.unknownQueue !== undefined || fault.unknownPosition !== undefined;
+export function mayPassWithMaster(refusal: FrameError): boolean {
+  return refusal.unknownQueue !== undefined || refusal.unknownPosition !== undefined;
 }
 
 export async function retryWithMaster(frame: Frame, first: FrameError, parts: LookupParts): Promise<void> {
   const { unknownPosition } = first;
-  const fault = await (unknownPosition === undefined
+  const refusal = await (unknownPosition === undefined
     ? retryWithQueues(frame, first, parts)
     : retryWithPosition(frame, unknownPosition, parts));
-  parts.onDone(frame, fault);
+  parts.onDone(frame, refusal);
   parts.context.events.onWaitEnded?.();
 }
 
@@ -34,23 +34,23 @@ export async function retryWithMaster(frame: Frame, first: FrameError, parts: Lo
 async function retryWithQueues(frame: Frame, first: FrameError, parts: LookupParts): Promise<FrameError | null> {
   const { context, master, handle } = parts;
   const found: string[] = [];
-  let fault: FrameError | null = first;
-  while (fault?.unknownQueue !== undefined && !found.includes(fault.unknownQueue)) {
-    const queue: string = fault.unknownQueue;
+  let refusal: FrameError | null = first;
+  while (refusal?.unknownQueue !== undefined && !found.includes(refusal.unknownQueue)) {
+    const queue: string = refusal.unknownQueue;
     const names = [queue, aliasTargetOf(queue)].filter((name) => name !== null);
     const answers = await Promise.all(names.map((name) => master.hasQueue(context.broker.toCanonical(name))));
     if (answers.includes(null))
       return new FrameError({
-        message: `${fault.message}, and no master says whether the queue exists`,
+        message: `${refusal.message}, and no master says whether the queue exists`,
         isTemporary: true,
       });
     if (!answers.includes(true)) break;
     found.push(queue);
     context.queuesAtMaster = found;
-    fault = handle(frame);
+    refusal = handle(frame);
     context.queuesAtMaster = [];
   }
-  return fault;
+  return refusal;
 }
 
 /**

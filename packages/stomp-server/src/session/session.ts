@@ -80,7 +80,7 @@ type Departure = 'clean' | 'lost';
 /** What a finishing session does when it is over. */
 interface Ending {
   /** The last frame is this ERROR. Null: it is the RECEIPT, if there is a `receipt`. */
-  readonly fault: FrameError | null;
+  readonly refusal: FrameError | null;
   /** The receipt of the frame that has ended the session. */
   readonly receipt: string | undefined;
   readonly how: Departure;
@@ -162,7 +162,7 @@ export class Session {
 
   /** The message of the ERROR with which the session ends; null if there is none. */
   get refusal(): string | null {
-    return this.#ending?.fault?.message ?? null;
+    return this.#ending?.refusal?.message ?? null;
   }
 
   /** The canonical destinations of the messages that the frame sends; empty if the frame is invalid. */
@@ -188,37 +188,37 @@ export class Session {
       (frame.command === 'DISCONNECT' || frame.header('receipt') !== undefined)
     )
       return this.finish(this.#transacting.owedError, frame.header('receipt'));
-    const fault =
+    const refusal =
       this.#phase === CONNECTING
         ? this.#connect(frame)
         : (this.context.restricted?.admit(frame) ?? this.#handleConnected(frame));
     const { owedError } = this.#transacting;
-    if (fault === null && owedError !== null && !this.context.deliveries.holdsQueueMessages) this.finish(owedError);
-    if (fault === null) return;
+    if (refusal === null && owedError !== null && !this.context.deliveries.holdsQueueMessages) this.finish(owedError);
+    if (refusal === null) return;
     const { master } = this.#options;
-    if (master === undefined || !mayPassWithMaster(fault)) return this.refuse(frame, fault);
+    if (master === undefined || !mayPassWithMaster(refusal)) return this.refuse(frame, refusal);
     this.#asksMaster = true;
     const handle = (again: Frame): FrameError | null => (this.isFinishing ? null : this.#handleConnected(again));
     const onDone = (again: Frame, remaining: FrameError | null): void => {
       this.#asksMaster = false;
       if (remaining !== null) this.refuse(again, remaining);
     };
-    void retryWithMaster(frame.copy(), fault, { context: this.context, master, handle, onDone });
+    void retryWithMaster(frame.copy(), refusal, { context: this.context, master, handle, onDone });
   }
 
   /** Answers a frame that has had no effect. The session ends, unless the client learns of the refusal otherwise. */
-  refuse(frame: Frame, fault: FrameError): void {
+  refuse(frame: Frame, refusal: FrameError): void {
     if (this.isFinishing) return;
     const { context } = this;
     const receipt = frame.header('receipt');
     if (context.continuesAfterRefusals && !this.#transacting.settlesCumulatively(frame)) {
-      const failsCommit = this.#transacting.noteRefusal(frame, fault);
-      if (receipt !== undefined) return this.#writeError(fault, receipt, true);
+      const failsCommit = this.#transacting.noteRefusal(frame, refusal);
+      if (receipt !== undefined) return this.#writeError(refusal, receipt, true);
       if (failsCommit) return;
     }
     const destination = frame.header('destination');
-    const failed = fault.isTemporary ? null : findFailedDelivery(context, frame.command, destination, frame);
-    this.#beginFinishing({ fault, receipt, how: 'clean', failed });
+    const failed = refusal.isTemporary ? null : findFailedDelivery(context, frame.command, destination, frame);
+    this.#beginFinishing({ refusal, receipt, how: 'clean', failed });
   }
 
   /** Receives the result of `SessionEvents.checkLogin`. The client is accepted now, or when it has its client-id. */
@@ -232,8 +232,8 @@ export class Session {
     context.access = admission.access;
     context.broker.host = admission.access.host ?? defaultHost;
     if (request.link !== null) return this.#acceptLink(request, request.link);
-    const excess = context.restrict(this.#options.restrictedUsers, address);
-    if (excess !== null) return this.finish(excess, request.receipt);
+    const refusal = context.restrict(this.#options.restrictedUsers, address);
+    if (refusal !== null) return this.finish(refusal, request.receipt);
     this.#isAttached = true;
     context.events.onAttached?.();
     if (request.continuesAfterRefusals && context.broker.hasFeature('independentRequests')) {
@@ -252,10 +252,12 @@ export class Session {
     if (refusal === null) return this.handleEffect({ type: 'reply', session: this.context.id, token, refusal });
     const request = this.context.unanswered.takeAnswered(token);
     if (request === undefined || this.#phase === OVER) return;
-    const fault = refusedByBroker(request, refusal);
+    const frameError = refusedByBroker(request, refusal);
     this.#statistics?.startNext();
-    if (this.#continuesAfter(request, fault)) return;
-    this.#beginFinishing(this.#ending?.fault ? this.#ending : { fault, receipt: request.receipts?.[0], how: 'clean' });
+    if (this.#continuesAfter(request, frameError)) return;
+    this.#beginFinishing(
+      this.#ending?.refusal ? this.#ending : { refusal: frameError, receipt: request.receipts?.[0], how: 'clean' },
+    );
   }
 
   /**
@@ -264,8 +266,8 @@ export class Session {
    */
   recheckAccess(): void {
     this.#checkedGeneration = this.context.access.generation;
-    const fault = this.findObjection(this.context.access);
-    if (fault !== null) this.finish(fault);
+    const refusal = this.findObjection(this.context.access);
+    if (refusal !== null) this.finish(refusal);
   }
 
   /**
@@ -285,14 +287,14 @@ export class Session {
   handleInvalidInput(error: StompError): void {
     if (this.isFinishing) return;
     const failed = error.code !== 'input-budget' && this.context.deliveries.hasUnacknowledged ? 'oldest' : null;
-    this.#beginFinishing({ fault: invalidFrame(error), receipt: error.receipt, how: 'clean', failed });
+    this.#beginFinishing({ refusal: invalidFrame(error), receipt: error.receipt, how: 'clean', failed });
   }
 
   /** The client has closed its side of the connection. */
   handleInputEnd(insideFrame: boolean): void {
     if (this.isFinishing) return;
-    const fault = insideFrame ? new FrameError({ message: 'The stream ended inside a frame: no NUL' }) : null;
-    this.#beginFinishing({ fault, receipt: undefined, how: 'lost' });
+    const refusal = insideFrame ? new FrameError({ message: 'The stream ended inside a frame: no NUL' }) : null;
+    this.#beginFinishing({ refusal, receipt: undefined, how: 'lost' });
   }
 
   /** The operating system has accepted these messages. */
@@ -331,17 +333,17 @@ export class Session {
         return;
       case 'closeSession':
         this.#isAttached = false;
-        this.#ending = { fault: new FrameError({ message: effect.message }), receipt: undefined, how: 'clean' };
+        this.#ending = { refusal: new FrameError({ message: effect.message }), receipt: undefined, how: 'clean' };
         return this.finishNow();
     }
   }
 
   /**
-   * Ends the session in order: after the answers to its earlier requests, and with an ERROR if there is a `fault`. A
+   * Ends the session in order: after the answers to its earlier requests, and with an ERROR if there is a `refusal`. A
    * session that is already finishing keeps its first ending.
    */
-  finish(fault: FrameError | null, receipt?: string): void {
-    if (!this.isFinishing) this.#beginFinishing({ fault, receipt, how: 'clean' });
+  finish(refusal: FrameError | null, receipt?: string): void {
+    if (!this.isFinishing) this.#beginFinishing({ refusal, receipt, how: 'clean' });
   }
 
   /**
@@ -349,11 +351,11 @@ export class Session {
    * without `silence`, which is the ERROR for a client that may be dead. The connection then counts as lost.
    */
   finishNow(silence?: FrameError): void {
-    if (silence !== undefined) this.#ending ??= { fault: silence, receipt: undefined, how: 'lost' };
+    if (silence !== undefined) this.#ending ??= { refusal: silence, receipt: undefined, how: 'lost' };
     const ending = this.#ending;
     if (ending === null || this.#phase === OVER) return;
     this.#close(OVER);
-    if (ending.fault !== null) this.#writeError(ending.fault, ending.receipt, false);
+    if (ending.refusal !== null) this.#writeError(ending.refusal, ending.receipt, false);
     // The RECEIPT of a DISCONNECT confirms all earlier frames, so an unanswered request rules it out.
     else if (ending.receipt !== undefined && this.context.unanswered.count === 0)
       this.context.writer.receipt(ending.receipt);
@@ -406,9 +408,9 @@ export class Session {
   #submitEnd(how: Departure): void {
     if (!this.#isAttached) return;
     const { broker, id: session, unanswered } = this.context;
-    const { failed = null, fault } = this.#ending ?? {};
+    const { failed = null, refusal } = this.#ending ?? {};
     if (failed !== null && failed !== 'oldest') {
-      const error = toSettlementError(this.context, this.#toClientText(fault!.message));
+      const error = toSettlementError(this.context, this.#toClientText(refusal!.message));
       const { subscription, tag } = failed;
       const settlement = { subscription: subscription.number, outcome: 'requeue', tags: [tag], ...error } as const;
       broker.submit({ type: 'settle', session, token: unanswered.add('NACK', '', undefined, 0), settlement });
@@ -417,9 +419,9 @@ export class Session {
   }
 
   /** `continues`: the connection stays open, which the header `refused` tells the client. */
-  #writeError(fault: FrameError, receiptId: string | undefined, continues: boolean): void {
-    const { hint, headers: own, isTemporary } = fault;
-    const message = this.#toClientText(fault.message);
+  #writeError(refusal: FrameError, receiptId: string | undefined, continues: boolean): void {
+    const { hint, headers: own, isTemporary } = refusal;
+    const message = this.#toClientText(refusal.message);
     const body = hint === undefined ? message : `${message}\n${hintInHost(this.context.broker.host, hint)}`;
     const headers = continues ? [...own, ['refused', isTemporary ? 'temporary' : 'permanent'] as const] : own;
     writeError(this.context.writer, { message, body, receiptId, headers });
@@ -450,9 +452,9 @@ export class Session {
     if (this.#refusedToken === Infinity) context.events.onRefused?.(refusal.code);
     const message = context.withoutHiddenNames(refusal.message, request);
     const { code } = refusal;
-    const toFault = code === 'host-full' ? hostIsFull : code === 'store-full' ? storeIsFull : refusedByBroker;
-    const fault = toFault(request, message).with({ isTemporary: isTemporaryRefusal(refusal) });
-    if (this.#continuesAfter(request, fault, token)) return;
+    const toFrameError = code === 'host-full' ? hostIsFull : code === 'store-full' ? storeIsFull : refusedByBroker;
+    const frameError = toFrameError(request, message).with({ isTemporary: isTemporaryRefusal(refusal) });
+    if (this.#continuesAfter(request, frameError, token)) return;
     // Later settlements may have succeeded and get their receipts before this ERROR. Later messages are refused as
     // well, and their replies can arrive first; the ERROR reports the earliest request.
     if (token > this.#refusedToken) {
@@ -460,20 +462,20 @@ export class Session {
       return this.#beginFinishing(this.#ending);
     }
     this.#refusedToken = token;
-    const failed = fault.isTemporary ? null : findFailedDelivery(context, request.command, request.destination);
-    this.#beginFinishing({ fault, receipt: request.receipts?.[0], how: 'clean', failed });
+    const failed = frameError.isTemporary ? null : findFailedDelivery(context, request.command, request.destination);
+    this.#beginFinishing({ refusal: frameError, receipt: request.receipts?.[0], how: 'clean', failed });
   }
 
   /**
    * Answers a refused request if the session can go on. Later frames that have attached their receipts to the request
    * still get their RECEIPTs.
    */
-  #continuesAfter(request: PendingBrokerRequest, fault: FrameError, token = 0): boolean {
+  #continuesAfter(request: PendingBrokerRequest, refusal: FrameError, token = 0): boolean {
     if (!this.context.continuesAfterRefusals || !request.hasReceipt) return false;
     // A COMMIT without a completion cannot be undone: see `TransactionHandler.settlesCumulatively`.
     if (request.command === 'COMMIT' && this.context.completions?.has(token) !== true) return false;
     const [own, ...others] = request.receipts!;
-    this.#writeError(fault, own, true);
+    this.#writeError(refusal, own, true);
     for (const receipt of others) this.context.writer.receipt(receipt);
     this.#runCompletion(token, false);
     if (this.#phase === FINISHING) this.#finishWhenDone();
@@ -521,8 +523,8 @@ export class Session {
     assert(this.#phase === ADMITTING, 'a client is accepted once, and before its session ends');
     const { context } = this;
     // `recheckAccess` skips a session that waits for its client-id.
-    const objection = findSessionObjection(context, context.access);
-    if (objection !== null) return this.finish(objection, request.receipt);
+    const refusal = findSessionObjection(context, context.access);
+    if (refusal !== null) return this.finish(refusal, request.receipt);
     this.#phase = OPEN;
     this.#checkedGeneration = context.access.generation;
     this.#connecting = null;
@@ -536,8 +538,8 @@ export class Session {
   /** Writes CONNECTED and ends the session. The broker is never informed of it. */
   #acceptLink(request: ConnectRequest, link: string): void {
     const { id, access, events, writer } = this.context;
-    const fault = refuseLink(request, access, events.onLink !== undefined);
-    if (fault !== null) return this.finish(fault, request.receipt);
+    const refusal = refuseLink(request, access, events.onLink !== undefined);
+    if (refusal !== null) return this.finish(refusal, request.receipt);
     writeConnected(writer, request, id, this.#options.self);
     this.#close(OVER);
     events.onLink?.(link);
@@ -562,7 +564,7 @@ export class Session {
       case 'ABORT':
         return this.#transacting.abort(frame);
       case 'DISCONNECT':
-        this.#beginFinishing({ fault: null, receipt: frame.header('receipt'), how: 'clean' });
+        this.#beginFinishing({ refusal: null, receipt: frame.header('receipt'), how: 'clean' });
         return null;
       case 'CONNECT':
       case 'STOMP':

@@ -33,8 +33,8 @@ export function refuseJobCommand(frame: Frame, destination: string): FrameError 
   if (asked.action === 'REMOVE' && asked.job === null) return missingHeader('SEND', 'scheduledJobId', frame.version);
   const alone = 'Send it only to this topic.';
   if (destination !== jobCommandTopic) return unsupportedFeature('SEND', `${ACTION} to several destinations`, alone);
-  const fault = asked.action === null ? null : refuseRequestHeaders(frame, destination, 'jobCommand');
-  if (fault !== null) return fault;
+  const refusal = asked.action === null ? null : refuseRequestHeaders(frame, destination, 'jobCommand');
+  if (refusal !== null) return refusal;
   const period = ['ACTION_START_TIME', 'ACTION_END_TIME'].find((name) => frame.header(name) !== undefined);
   const each = 'Delete the schedules one by one: `lockstep jobs` lists them.';
   return period === undefined ? null : unsupportedFeature('SEND', `${ACTION} with ${period}`, each);

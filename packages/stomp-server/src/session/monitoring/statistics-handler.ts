@@ -47,8 +47,8 @@ export class StatisticsHandler {
   /** `replyTo`: a canonical name. */
   request(frame: Frame, name: StatisticsName, replyTo: string, format: MapFormat): FrameError | null {
     const context = this.#context;
-    const fault = refuseRequest(frame, name) ?? context.check('SEND', planRequest(name, replyTo));
-    if (fault !== null) return fault;
+    const refusal = refuseRequest(frame, name) ?? context.check('SEND', planRequest(name, replyTo));
+    if (refusal !== null) return refusal;
     const correlationId = frame.header('correlation-id');
     const hasEndMarker = name.hasEndMarker || frame.header(statisticsEndMarker) !== undefined;
     context.expedite();

@@ -71,13 +71,13 @@ export function resolveDestination(
     const message = `${command}: no such kind of destination: ${quoteForError(written)}`;
     return unknownExchange(command, address) ?? new FrameError({ message, hint: FORMS });
   }
-  const fault =
+  const refusal =
     checkName(command, written, bareName(canonical)) ??
     checkLength(command, written, canonical) ??
     checkWildcards(command, written, canonical) ??
     checkMeaning(command, canonical) ??
     (command === 'SUBSCRIBE' ? temporary.refuseSubscribe(canonical) : null);
-  return fault ?? (isOwnTemporary(canonical) ? temporary.resolve(command, canonical) : canonical);
+  return refusal ?? (isOwnTemporary(canonical) ? temporary.resolve(command, canonical) : canonical);
 }
 
 /** True for the exact name of one forward queue. Clients can only browse it. */

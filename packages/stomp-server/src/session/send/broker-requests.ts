@@ -74,8 +74,8 @@ export function isRequested({ header }: BrokerRequest, frame: Frame): boolean {
 
 /** The body is the connection's new token. The RECEIPT follows when the token has been checked. */
 function renewToken(frame: Frame, written: string, { context }: RequestParts): FrameError | null {
-  const fault = refuseRequestHeaders(frame, written);
-  if (fault !== null) return fault;
+  const refusal = refuseRequestHeaders(frame, written);
+  if (refusal !== null) return refusal;
   const { access, unanswered, events, limits } = context;
   const refuse = (why: string): FrameError => new FrameError({ message: `SEND ${TOKEN_DESTINATION}: ${why}` });
   if (access.token === undefined) return refuse('this connection has not logged in with a token');
@@ -83,14 +83,14 @@ function renewToken(frame: Frame, written: string, { context }: RequestParts): F
   context.expedite();
   const request = unanswered.add('SEND', TOKEN_DESTINATION, frame.header('receipt'), frame.bodyLength);
   const token = Buffer.from(frame.body).toString().trim();
-  void access.token.renew(token).then((refusal) => events.onCompleted?.(request, refusal));
+  void access.token.renew(token).then((tokenRefusal) => events.onCompleted?.(request, tokenRefusal));
   return null;
 }
 
 /** As with ActiveMQ's statistics plugin, the destination names the subject, and the answers go to `reply-to`. */
 function requestStatistics(frame: Frame, written: string, parts: RequestParts): FrameError | null {
-  const fault = refuseRequestHeaders(frame, written);
-  if (fault !== null) return fault;
+  const refusal = refuseRequestHeaders(frame, written);
+  if (refusal !== null) return refusal;
   const replyTo = resolveReplyDestination(frame, parts);
   if (replyTo instanceof FrameError) return replyTo;
   const format = parts.subscribing.wantsJson(replyTo) ? 'json' : 'xml';

@@ -157,8 +157,8 @@ export class SendHandler {
     const action = key?.action ?? 'keep';
     if (action === 'ask') return this.#ask(frame, destination, key!.name);
     const lines = planKey(frame, destination, key, context);
-    const fault = context.check('SEND', lines);
-    if (fault !== null) return fault;
+    const refusal = context.check('SEND', lines);
+    if (refusal !== null) return refusal;
 
     let message = key === null ? read : withKey(read, { action, name: key.name, alias: key.alias });
     if (!(message instanceof FrameError) && message.attributes?.schedule?.named !== undefined)
@@ -194,10 +194,10 @@ export class SendHandler {
     if (asCanonical !== null && isRequested(asCanonical, frame)) return asCanonical;
 
     const plan = planSend(destination, context);
-    const fault = context.check('SEND', plan.lines);
-    if (fault !== null) {
+    const refusal = context.check('SEND', plan.lines);
+    if (refusal !== null) {
       const lesser = planKeyRequest(frame, plan, context);
-      return lesser === null ? fault : new SendTarget(frame, written, destinations, lesser, true, context);
+      return lesser === null ? refusal : new SendTarget(frame, written, destinations, lesser, true, context);
     }
     context.temporary.markUsed(destination);
     const takesRequests = asWritten !== null || asCanonical !== null;
@@ -209,8 +209,8 @@ export class SendHandler {
     let headerBlock = stripHeaders(frame, attributes === null ? NOT_STORED : NOT_STORED_WITH_ATTRIBUTES);
     const { access } = this.#context;
     if (this.#context.restricted !== null && access.user === null) {
-      const fault = refuseAnonymousDuplicateKey(attributes?.duplicateId ?? '');
-      if (fault !== null) return fault;
+      const refusal = refuseAnonymousDuplicateKey(attributes?.duplicateId ?? '');
+      if (refusal !== null) return refusal;
     }
     const sender = frame.findOtherValue('user-id', (name) => access.maySendAs(name));
     if (sender !== undefined) {

@@ -97,8 +97,8 @@ export class SubscribeHandler {
     const expiries = hasNoSay ? [] : planExpiries(frame, durable ?? destination, durable ? 'end' : 'redefine', context);
     const recheck = durable !== null || namesDurable ? context.recheckOf(() => planSubscribe(request, context)) : null;
     const replySubscription = this.#replySubscriptions.get(destination);
-    const fault = this.#refuseSubscription('SUBSCRIBE', request.id, replySubscription);
-    if (fault !== null) return fault;
+    const refusal = this.#refuseSubscription('SUBSCRIBE', request.id, replySubscription);
+    if (refusal !== null) return refusal;
     if (replySubscription !== undefined) this.#endSubscription(replySubscription, undefined);
     const more = { ...checked, ...toQualifiedOptions(destination, written, context), ...(recheck && { recheck }) };
     const added = this.#addSubscription(request, frame.header('receipt'), more);
@@ -116,8 +116,8 @@ export class SubscribeHandler {
     const { temporary, deliveries } = this.#context;
     if (!temporary.isUnused(destination) || !isOfKind('temp-queue', id) || deliveries.findById(id) !== undefined)
       return null;
-    const fault = this.#refuseSubscription('SEND', id);
-    if (fault !== null) return fault;
+    const refusal = this.#refuseSubscription('SEND', id);
+    if (refusal !== null) return refusal;
     const request = {
       prefetchMessages: PREFETCH_MESSAGES_DEFAULT,
       prefetchBytes: Infinity,
@@ -288,8 +288,8 @@ export class SubscribeHandler {
   /** Ends the durable subscription and its consumers on this connection. The broker deletes its messages. */
   #endDurable(durableName: string, named: Subscription | undefined, receipt: string | undefined): FrameError | null {
     const plan: Plan = [{ action: 'end', destination: durableQueueName(durableName) }];
-    const fault = this.#context.check('UNSUBSCRIBE', plan);
-    if (fault !== null) return fault;
+    const refusal = this.#context.check('UNSUBSCRIBE', plan);
+    if (refusal !== null) return refusal;
     if (named !== undefined) this.#endSubscription(named, undefined);
     for (const [subscription, name] of this.#durableNames)
       if (name === durableName) this.#endSubscription(subscription, undefined);

@@ -97,8 +97,8 @@ export function readSubscribe(frame: Frame, context: SessionContext): ParsedSubs
   const topic = splitComposite(destination).find(isTopic) && destination;
   const durableName = toDurableName(source, asked, clientId, topic);
   if (durableName instanceof FrameError) return durableName;
-  const fault = durableName === null ? null : refuseDurable(destination);
-  if (fault !== null) return fault;
+  const refusal = durableName === null ? null : refuseDurable(destination);
+  if (refusal !== null) return refusal;
   // These queues outlive their connections, so `exclusive` can only keep other consumers from their messages.
   const isShared = durableName !== null || namedQueue !== null || splitComposite(destination).some(isDurableQueue);
   const attributes = toConsumerAttributes(asked, asked.isExclusiveConsumer || (isShared && asked.isExclusiveQueue));

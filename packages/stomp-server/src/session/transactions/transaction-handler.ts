@@ -18,8 +18,8 @@ export class TransactionHandler {
   begin(frame: Frame): FrameError | null {
     const id = frame.header('transaction');
     if (id === undefined) return missingHeader('BEGIN', 'transaction', frame.version);
-    const fault = this.#context.transactions.begin(id, this.#context.access.generation);
-    if (fault !== null) return fault;
+    const refusal = this.#context.transactions.begin(id, this.#context.access.generation);
+    if (refusal !== null) return refusal;
     this.#context.events.onTransactionBegun?.();
     return this.#context.writeReceipt(frame);
   }
@@ -74,12 +74,12 @@ export class TransactionHandler {
    * message, or asks for a receipt.
    */
   #refuseRepetition(frame: Frame, transaction: Transaction): FrameError | null {
-    const fault = new FrameError({ message: `COMMIT: ${notUnacknowledged().message}`, isTemporary: true });
+    const refusal = new FrameError({ message: `COMMIT: ${notUnacknowledged().message}`, isTemporary: true });
     // If the transaction also has valid ACKs, the ERROR cannot wait. The client believes these messages settled, and
     // only the end of the session returns them.
-    if (frame.header('receipt') !== undefined || !transaction.settlesNothing) return fault;
+    if (frame.header('receipt') !== undefined || !transaction.settlesNothing) return refusal;
     this.#context.transactions.end(transaction);
-    this.owedError = fault;
+    this.owedError = refusal;
     return null;
   }
 
@@ -110,12 +110,12 @@ export class TransactionHandler {
    * Records the refusal of a frame in a session that goes on. A refused COMMIT aborts its transaction. Any other
    * refused frame of a transaction makes the later COMMIT fail, and only then is the result true.
    */
-  noteRefusal(frame: Frame, fault: FrameError): boolean {
+  noteRefusal(frame: Frame, refusal: FrameError): boolean {
     const { transactions } = this.#context;
     const id = frame.header('transaction');
     const transaction = id === undefined ? null : transactions.find(frame.command, id);
     if (transaction === null || transaction instanceof FrameError || frame.command.endsWith('SUBSCRIBE')) return false;
-    transaction.refusal ??= fault;
+    transaction.refusal ??= refusal;
     if (frame.command !== 'COMMIT') return true;
     transactions.end(transaction);
     transaction.endSettlements(false);
@@ -125,11 +125,11 @@ export class TransactionHandler {
   /** Checks the transaction's plans again, as far as permissions or bindings may have changed since the SENDs. */
   #findForbidden({ generation, plans }: Transaction): FrameError | null {
     const isCurrent = generation === this.#context.access.generation;
-    const fault = this.#context.check(
+    const refusal = this.#context.check(
       'COMMIT: SEND',
       plans.flatMap(({ lines, dependsOnBinding }) => (isCurrent && !dependsOnBinding ? [] : lines)),
     );
-    return fault && fault.with({ hint: 'The transaction had no effect.' });
+    return refusal && refusal.with({ hint: 'The transaction had no effect.' });
   }
 
   /** The transaction named by a COMMIT or ABORT. */
