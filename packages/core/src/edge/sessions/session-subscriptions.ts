@@ -129,7 +129,7 @@ export class SessionSubscriptions {
     const queues = parts.filter((part) => !isTopic(part));
     const { declarations } = this.#parts.state;
     const isLocked = (queue: string): boolean => declarations.isLockedFor(session.owner, queue);
-    // For a single queue with a consumer the master decides.
+    // The master checks the lock for the consumer of a single queue. This node checks it for lists and browsers.
     const locked = parts.length > 1 || options?.browser === true ? queues.find(isLocked) : undefined;
     if (locked !== undefined) return queueLocked(locked);
     if (options?.browser === true) {

@@ -201,7 +201,7 @@ export class StreamCursor implements CopySource, Replay, LaggingReader {
     const destination = queue.name;
     // A message that comes again, from a lost site or over a link, has a new offset, so only `isReturned` shows that it
     // is a repetition. A takeover by version 0.5 has also set `isReturned` on the messages that were stored before it,
-    // so the flag counts only after the first takeover's position.
+    // so the flag counts only after the position of the oldest recorded takeover.
     const redelivered = position > (state.recoveries.successions[0]?.position ?? 0) && queue.list.found.isReturned;
     return { position, destination, deadLetter, size, priority, expiresAtMs, redelivered, deliveryCount: 1 };
   }

@@ -189,7 +189,10 @@ export class TopicFanOut {
     return compactMessages(this.#consumersOf(null));
   }
 
-  /** See `Edge.relieveTopics`. The policies can drop only the messages that wait. */
+  /**
+   * See `Edge.relieveTopics`. A policy can drop only waiting messages, not unacknowledged ones, so a subscriber is
+   * disconnected if dropping frees too little.
+   */
   relieve(scope: ReliefScope, keptBytes: number, effects: BrokerEffect[]): void {
     const nowMs = this.#context.options.monotonicMs();
     const isChosen = ({ consumer }: TopicHolding): boolean =>

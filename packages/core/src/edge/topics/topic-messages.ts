@@ -56,7 +56,7 @@ export class TopicMessages {
     }
     const message = readMessage(record, { position, destination, deadLetter: null });
     const published = { ...head, destination, timestampMs: message.timestampMs, message };
-    // A message in its own entry is not from a transaction.
+    // A message that is stored in this very entry is not from a transaction, so no duplicate can take its place.
     if (head.stored === position) this.#deliver(published, false);
     else this.#deliverOnce(published, false);
   }

@@ -208,7 +208,8 @@ export class SubscribeHandler {
     const id = frame.header('id') ?? (frame.version === '1.0' ? destination : undefined);
     const [subscription, ...others] = id === undefined ? [] : this.#findSubscriptions(id);
     const ending = subscription?.destination ?? this.#topicOf(destination);
-    // A queue must not stand for the topic of the same name, whose durable subscription may have the same id.
+    // Only a topic can name a durable subscription here. Otherwise, ending a subscription to `/queue/a` could delete
+    // the durable subscription to `/topic/a` that has the same id.
     const topic = ending !== undefined && isNamedTopic(ending) ? ending : undefined;
     const asked = readHeaders(frame, unsubscribeHeaders);
     if (asked instanceof FrameError) return asked;
