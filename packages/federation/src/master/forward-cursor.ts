@@ -1,5 +1,7 @@
 import type { WaitingForward } from '@lockstep/core';
 
+import type { OriginTurns } from './origin-turns.ts';
+
 /** The messages of one topic that have come the same way. They take the same route, so the first one decides for all. */
 interface Skipped {
   first: WaitingForward;
@@ -21,6 +23,10 @@ export class ForwardCursor {
   from = 0;
   /** The messages up to this position are kept for a former cluster of the broker; 0: none are. */
   readonly keptThrough: number;
+  /** Since when messages have waited at the cursor without a break; null: none do. */
+  behindSinceMs: number | null = null;
+  /** Null: the link keeps up with the queue, so no message overtakes the one at the cursor. */
+  origins: OriginTurns | null = null;
   /** By topic, then `#groupOf`. No inner map is empty. */
   readonly #skipped = new Map<string, Map<string, Skipped>>();
   /** The topics for which the next `review` asks. */
@@ -63,6 +69,7 @@ export class ForwardCursor {
 
   /** A message has returned to the queue, or may be tried again. */
   returnTo(message: WaitingForward): void {
+    this.origins?.noteReturn(message);
     if (this.joinsSkipped(message)) return;
     this.from = Math.min(this.from, message.position);
     this.#frontier = Math.min(this.#frontier, message.position);

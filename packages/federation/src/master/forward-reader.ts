@@ -9,12 +9,17 @@ import type { Link } from '../link/link.ts';
 import { forwardQueueIn } from '../routing/replaced-brokers.ts';
 import { ForwardCursor } from './forward-cursor.ts';
 import type { LinkContext } from './link-context.ts';
+import { OriginTurns } from './origin-turns.ts';
 import { OversizedForwards } from './oversized-forwards.ts';
 
 /** Messages that one link examines in a turn. */
 const examinedPerTurnMax = 2500;
 /** While a broker catches up with a backlog, one of this many steps is for the other brokers behind its link. */
 const stepsPerCurrent = 4;
+/** A queue has a backlog when its link has not reached its end for this long. Its origins then take turns. */
+const backlogAfterMs = 1000;
+/** Topics that `OriginTurns` may remember beyond twice the queue's messages. */
+const staleTopicsMax = 1000;
 /** Interval in milliseconds between attempts while the log accepts no proposals. */
 export const retryMs = 100;
 
@@ -35,6 +40,12 @@ interface Source {
   readonly cursor: ForwardCursor;
   message: WaitingForward | null;
   readonly excluded: number[];
+}
+
+/** A message, and the sources that share one copy of it. */
+interface Copy {
+  readonly message: WaitingForward;
+  readonly sources: readonly Source[];
 }
 
 /**
@@ -101,8 +112,8 @@ export class ForwardReader {
 
   /**
    * Binds messages to the link, with one copy for all brokers that are at the same message. Each queue is read in the
-   * order of the log. Returns the position before which none waits for the link any more. `keepsLogOrder`: no broker's
-   * message may go before an older one of another broker.
+   * order of the log, but the origins of a backlog take turns. Returns the position before which none waits for the link
+   * any more. `keepsLogOrder`: no message may go before an older one of another broker or origin.
    */
   read(link: AnyLink, keepsLogOrder: boolean): number {
     if (this.#queues.length === 0 || !link.isSending) return Infinity;
@@ -117,7 +128,25 @@ export class ForwardReader {
     }
     const isDropped = ({ queue, excluded }: Source): boolean =>
       excluded.length === 0 || this.#port.drop(queue.name, excluded, 'dropped');
-    return sources.every(isDropped) ? firstPositionAfter(0, sources) : this.#retry();
+    if (!sources.every(isDropped)) return this.#retry();
+    for (const source of sources) this.#watchBacklog(source);
+    return firstPositionAfter(0, sources);
+  }
+
+  /** Lets the origins of the queue take turns for as long as it has a backlog. */
+  #watchBacklog({ queue, cursor, message }: Source): void {
+    cursor.behindSinceMs = message === null ? null : (cursor.behindSinceMs ?? this.#nowMs);
+    if (cursor.behindSinceMs === null || this.#nowMs < cursor.behindSinceMs + backlogAfterMs) {
+      cursor.origins = null;
+      return;
+    }
+    if (cursor.origins === null || cursor.origins.topicCount > 2 * queue.messages + staleTopicsMax) {
+      cursor.origins = new OriginTurns({
+        next: (from) => this.#port.next(queue.name, from),
+        isOutOfOrder: (one) => one.isLeaving || this.oversized.has(queue.name, one),
+      });
+    }
+    if (!cursor.origins.endTurn()) this.#dueMs = this.#nowMs;
   }
 
   /** Moves the cursors on, and reserves the link's room for the copies that it returns. */
@@ -127,7 +156,6 @@ export class ForwardReader {
     const hasRoom = (): boolean => link.window.isOpen && link.windowAvailable(this.#nowMs) > 0;
     const yields = turns.hasServedTopics && hasRoom() && remoteDemand.isAwaited(link.name);
     if (hasRoom()) turns.hasServedTopics = false;
-    const taken = { link: link.name, creditKey: null };
     const bindings: TopicBinding[] = [];
     for (let left = examinedPerTurnMax; left > 0; left--) {
       const position = nextPositionOf(sources, turns, keepsLogOrder);
@@ -136,16 +164,15 @@ export class ForwardReader {
         return bindings;
       }
       const at = sourcesOfCopy(link, sources, position);
-      const to = at.filter((source) => this.#takes(link, source)).map(({ queue }) => queue.broker);
-      if (to.length > 0) {
-        if (yields || !hasRoom()) return bindings;
-        const { destination, bytes } = at[0]!.message!;
-        remoteDemand.reserve(taken, destination, bytes);
-        for (const broker of to) link.lanes.spend(destination, broker);
-        bindings.push({ position, to });
-        turns.hasServedTopics = true;
-      }
+      const taking = at.filter((source) => this.#takes(link, source));
+      if (taking.length > 0 && (yields || !hasRoom())) return bindings;
       turns.steps++;
+      if (taking.length > 0) {
+        const overtaking = keepsLogOrder ? null : this.#findOvertaking(link, taking, sources);
+        bindings.push(this.#reserve(link, overtaking ?? { message: taking[0]!.message!, sources: taking }));
+        turns.hasServedTopics = true;
+        if (overtaking !== null) continue;
+      }
       turns.frontier = Math.max(turns.frontier, position - 1);
       for (const source of at) {
         const { queue, cursor } = source;
@@ -155,6 +182,31 @@ export class ForwardReader {
     }
     this.#dueMs = this.#nowMs;
     return bindings;
+  }
+
+  /** Returns the copy that goes before the message at the cursors of `due`, because its origin has the turn; null: none. */
+  #findOvertaking(link: AnyLink, due: readonly Source[], all: readonly Source[]): Copy | null {
+    // The cursor sends the retry and the rounds of a refused lane.
+    const maySend = ({ queue }: Source, message: WaitingForward): boolean =>
+      !link.lanes.hasRefusedLately(message.destination, queue.broker) && this.#judge(link, queue, message) === 'send';
+    for (const source of due) {
+      const message = source.cursor.origins?.findOvertaking(source.message!, (one) => maySend(source, one)) ?? null;
+      if (message === null) continue;
+      const shares = (other: Source): boolean =>
+        other === source || (other.cursor.origins?.hasAsOldest(message) === true && maySend(other, message));
+      return { message, sources: all.filter(shares) };
+    }
+    return null;
+  }
+
+  #reserve(link: AnyLink, { message, sources }: Copy): TopicBinding {
+    const { destination, bytes, position } = message;
+    this.#context.remoteDemand.reserve({ link: link.name, creditKey: null }, destination, bytes);
+    for (const { queue, cursor } of sources) {
+      link.lanes.spend(destination, queue.broker);
+      cursor.origins?.noteChosen(message);
+    }
+    return { position, to: sources.map(({ queue }) => queue.broker) };
   }
 
   #turnsOf(link: AnyLink): Turns {
@@ -220,7 +272,8 @@ export class ForwardReader {
   /** Whether the link sends the source's message. Otherwise it notes why. */
   #takes(link: AnyLink, { queue, cursor, message: found, excluded }: Source): boolean {
     const message = found!;
-    if (message.isLeaving || this.oversized.has(queue.name, message) || cursor.joinsSkipped(message)) return false;
+    if (message.isLeaving || cursor.origins?.isChosen(message) === true) return false;
+    if (this.oversized.has(queue.name, message) || cursor.joinsSkipped(message)) return false;
     const verdict = this.#judge(link, queue, message);
     if (verdict === 'skip' || verdict === 'wait') cursor.skip(message);
     if (verdict === 'wait') cursor.noteChange(message.destination);
