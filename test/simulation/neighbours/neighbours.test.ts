@@ -14,6 +14,8 @@ const chosenSeeds = {
   "a full subscription at the hub, and a branch's receiver of its topic": 106,
   "a branch that returns over a slow line, and another branch's topic": 30,
   "a slow line that the hub's own messages fill": 100_028,
+  "a hub's backlog that takes the detour through a branch": 200_078,
+  'requests with a prefetch of one over a slow line': 200_094,
 };
 
 /** A full run adds three seeds of every trouble. */

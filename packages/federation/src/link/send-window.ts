@@ -1,18 +1,32 @@
 import { Fifo } from '@lockstep/core';
 import { assert } from '@lockstep/kernel';
 
-/** Bytes that may always be in flight. A line of 200 kB/s needs a third of a second for them. */
+/** Bytes that may be in flight at once unless the line is too slow. One of 200 kB/s needs a third of a second for them. */
 const bytesMin = 64 * 1024;
 /** How long a message may wait in the buffers of a slow line, where none of a higher priority can overtake it. */
 const bufferedMs = 500;
+
+/** Returns the time for which the line may be given messages in advance. */
+function spanOf(roundTripMs: number): number {
+  return 1.5 * roundTripMs + bufferedMs;
+}
 
 /**
  * Limits the bytes of stored messages that a link has in flight, so that a backlog waits in its queue and not in the
  * line. The limit is what the remote broker has confirmed within one and a half round trips plus `bufferedMs`. It
  * therefore doubles with each round trip, until the line is the bottleneck.
+ *
+ * The limit begins at `bytesMin`, and falls below that only on a line that has proved too slow. For example, a line of
+ * 6 kB/s needs 11 s for these bytes, and every request would wait that long:
+ *
+ * 1. Confirmations arrive, but messages are still in flight after twice the time that is meant for them.
+ * 2. The window drains, so that the next message measures the round trip.
+ * 3. If that takes 100 ms, the limit is now 4 kB. If it takes 11 s, the confirmations have waited behind the traffic in
+ *    the other direction, and the limit stays.
  */
 export class SendWindow {
   readonly #limitMin: number;
+  readonly #adaptsMin: boolean;
   #limit: number;
   /** Sizes of the messages that are being bound. */
   #reserved: number[] = [];
@@ -24,14 +38,23 @@ export class SendWindow {
   #roundTripMs = 0;
   /** When a message entered the empty window. It waits behind no other, so it measures the round trip. */
   #probeMs: number | null = null;
+  /** The last measurement of the round trip, even if it is implausibly long. */
+  #lastProbeMs = 0;
+  /** The last message that was in flight at an earlier confirmation; null: none was. */
+  #awaited: { readonly number: number; readonly sinceMs: number } | null = null;
+  #isDraining = false;
+  /** The highest rate of confirmations since the line has last proved too slow; Infinity: it never has. */
+  #bytesPerMs = Infinity;
 
-  constructor(limitMin: number = bytesMin) {
-    this.#limit = this.#limitMin = limitMin;
+  /** `fixedMin`: bytes that may be in flight however slow the line is. */
+  constructor(fixedMin?: number) {
+    this.#limit = this.#limitMin = fixedMin ?? bytesMin;
+    this.#adaptsMin = fixedMin === undefined;
   }
 
   /** True if another message may follow, whatever its size. */
   get isOpen(): boolean {
-    return this.#inFlight < this.#limit;
+    return this.#inFlight < this.#limit && !this.#isDraining;
   }
 
   reserve(bytes: number, nowMs: number): void {
@@ -62,13 +85,34 @@ export class SendWindow {
     // The time of a large message is mostly that of its bytes. One slow sample may be a pause of either broker, and a
     // line that it fills would not be measured again.
     const roundTripMsMax = Math.min(4 * this.#roundTripMs + 100, isLarge ? bufferedMs : Infinity);
-    if (this.#probeMs !== null) this.#roundTripMs = Math.max(0, Math.min(nowMs - this.#probeMs, roundTripMsMax));
+    if (this.#probeMs !== null) {
+      this.#lastProbeMs = Math.max(0, nowMs - this.#probeMs);
+      this.#roundTripMs = Math.min(this.#lastProbeMs, roundTripMsMax);
+    }
     this.#probeMs = null;
     this.#confirmed.push({ atMs: nowMs, bytes });
     this.#confirmedBytes += bytes;
-    const fromMs = nowMs - 1.5 * this.#roundTripMs - bufferedMs;
-    while (this.#confirmed.peek()!.atMs < fromMs) this.#confirmedBytes -= this.#confirmed.shift()!.bytes;
-    this.#limit = Math.max(this.#limitMin, this.#confirmedBytes);
+    const spanMs = spanOf(this.#roundTripMs);
+    while (this.#confirmed.peek()!.atMs < nowMs - spanMs) this.#confirmedBytes -= this.#confirmed.shift()!.bytes;
+    if (this.#adaptsMin) this.#watchDelay(upTo, nowMs);
+    this.#bytesPerMs = Math.max(this.#bytesPerMs, this.#confirmedBytes / spanMs);
+    // A message can take longer than the span, and the next one must still follow it without a gap.
+    const carriedBytes = this.#bytesPerMs * spanOf(this.#lastProbeMs) + bytes;
+    this.#limit = Math.max(Math.min(this.#limitMin, carriedBytes), this.#confirmedBytes);
+  }
+
+  /** Notices when the minimum makes messages wait in the line. */
+  #watchDelay(upTo: number, nowMs: number): void {
+    const last = this.#sent.at(this.#sent.size - 1);
+    if (last === undefined) {
+      this.#awaited = null;
+      this.#isDraining = false;
+    } else if (this.#awaited === null || upTo >= this.#awaited.number) {
+      this.#awaited = { number: last.number, sinceMs: nowMs };
+    } else if (!this.#isDraining && this.#limit <= this.#limitMin) {
+      this.#isDraining = nowMs - this.#awaited.sinceMs > 2 * spanOf(this.#lastProbeMs);
+      if (this.#isDraining) this.#bytesPerMs = 0;
+    }
   }
 
   /** Nothing is in flight: the link sends all unconfirmed messages again. */
@@ -77,13 +121,15 @@ export class SendWindow {
     this.#sent = new Fifo();
     this.#inFlight = 0;
     this.#probeMs = null;
+    this.#awaited = null;
+    this.#isDraining = false;
   }
 
   checkInvariants(): void {
     let bytes = this.#reserved.reduce((sum, reserved) => sum + reserved, 0);
     for (let i = 0; i < this.#sent.size; i++) bytes += this.#sent.at(i)!.bytes;
     assert(bytes === this.#inFlight, 'the bytes in flight are those of the reserved and the sent messages');
-    assert(this.#limit >= this.#limitMin, 'an empty window is open');
+    assert(this.#inFlight > 0 || this.isOpen, 'an empty window is open');
   }
 }
 
