@@ -92,6 +92,8 @@ export interface RemoteDemandSource {
   hasCredit(queue: string, link: string): boolean;
   /** Returns the link's credit for a message, or the time at which to ask again; null: the link does not take it. */
   choose(message: OfferedMessage, link: string): ChosenLinkCredit | number | null;
+  /** True if a consumer behind the link selects the message, so that the link takes it as soon as it has credit. */
+  isWantedBehind(message: OfferedMessage, link: string): boolean;
   /** Uses credit for a message that will be sent by the link. */
   reserve(taken: ChosenLinkCredit, destination: string, bytes: number): void;
   /** Returns the credit of a message that could not be sent. */

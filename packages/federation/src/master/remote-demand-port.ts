@@ -144,6 +144,14 @@ export class RemoteDemandPort implements RemoteDemandSource {
     return this.#parts.router.routeQueueMessage(offered, link, nowMs);
   }
 
+  isWantedBehind({ destination, bytes, selects }: OfferedMessage, name: string): boolean {
+    const { demand, links } = this.#parts;
+    if (links.get(name)?.passes(destination, bytes) !== true) return false;
+    return demand
+      .routesFor(destination)
+      .some(({ link, route }) => link === name && route.want?.selectors?.some(selects) !== false);
+  }
+
   reserve({ link: name, creditKey }: ChosenLinkCredit, destination: string, bytes: number): void {
     const [link, nowMs] = [this.#parts.links.get(name)!, this.#parts.now()];
     link.reserve(creditKey, bytes, nowMs);

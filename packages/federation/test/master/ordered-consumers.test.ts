@@ -148,3 +148,23 @@ t.test('an exclusive consumer keeps the queue through a fail-over, and loses it 
   t.same(delivered(net), ['b: 2']);
   t.end();
 });
+
+t.test('a group waits for its busy consumer behind a link that has credit for another selector', (t) => {
+  const net = chain('a', 'b', 'c');
+  const b = net.at('b');
+  for (const site of net.sites.values()) site.featureLevel = 8;
+  net.at('c').subscribe('choosy', '/queue/>', 10, { selector: "n = 'other'" });
+  join(net, 'b', 'hoarder', 1);
+  send(net, 'a', '1', 'g');
+  join(net, 'a', 'near', 10);
+  send(net, 'a', '2', 'g');
+  t.same(delivered(net), ['b: 1']);
+
+  // The credit arrives before the link is offered the waiting message again.
+  const { session, subscription, tag } = b.last!;
+  b.ask({ type: 'settle', session, settlement: { subscription, outcome: 'ack', tags: [tag] } });
+  net.run(20);
+  send(net, 'a', '3', 'g');
+  t.same(delivered(net), ['b: 2']);
+  t.end();
+});

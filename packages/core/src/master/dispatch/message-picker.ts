@@ -93,6 +93,11 @@ export class MessagePicker<T extends InspectionClient> {
     return found === cursorDecision.wait && !isBefore ? found : this.#findWaiting(groups, consumer);
   }
 
+  /** For a filter: false if it is only asked whether a message of the consumer's group should wait for it. */
+  isSearchingFor(consumer: Consumer): boolean {
+    return this.#consumer === consumer;
+  }
+
   /**
    * Searches the messages reserved for the consumer by their groups. They may have changed since they were examined.
    */

@@ -2,7 +2,13 @@ import { BoundedCache, hostOf } from '@lockstep/kernel';
 import { noConsumerAttributes } from '../../model/consumer-attributes.ts';
 import type { ConsumerAttributes } from '../../model/consumer-attributes.ts';
 import type { Message } from '../../model/effects.ts';
-import type { ChosenLinkCredit, QueueOnLink, RemoteConsumer, RemoteDemandSource } from '../../links/link-port.ts';
+import type {
+  ChosenLinkCredit,
+  OfferedMessage,
+  QueueOnLink,
+  RemoteConsumer,
+  RemoteDemandSource,
+} from '../../links/link-port.ts';
 import type { MessageFilter } from '../../model/message-filter.ts';
 import { readOriginInQueue } from '../../model/read-message.ts';
 import type { Queue } from '../../state/queues/queue.ts';
@@ -70,6 +76,8 @@ interface LinkConsumer {
   lostAtMs: number | null;
   /** The link has rejected a message, and all are offered again soon. */
   isRetrying: boolean;
+  /** The first message since the last retry for which the link had no credit, while it had some for other selectors. */
+  passedOver: OfferedMessage | null;
 }
 
 /**
@@ -185,7 +193,7 @@ export class LinkConsumers implements ConsumerNode {
       { ...request, attributes: attributesOf(remote) },
       window,
     );
-    const known = { consumer, remote, chosen: null, lostAtMs: null, isRetrying: false };
+    const known = { consumer, remote, chosen: null, lostAtMs: null, isRetrying: false, passedOver: null };
     this.#byKey.set(key, known);
     this.#byQueue.set(queue, (this.#byQueue.get(queue) ?? new Map<string, LinkConsumer>()).set(remote.link, known));
     consumer.queue.setServed(consumer, true);
@@ -241,16 +249,29 @@ export class LinkConsumers implements ConsumerNode {
     // The other broker has sent the group here. If some of its messages went back, two consumers would share it.
     const splitsGroup = list.group !== 0 && path.includes(remote.peer) && this.#isWantedAhead(consumer, path, selects);
     if (splitsGroup || this.#ports.isExclusive(name)) return this.#retryLater(known);
+    const offered = { destination: name, path, arrivedMs, bytes: list.size, selects };
     const choice =
       this.#ports.refused.findRetryMs(name, list.position, remote.peer) ??
-      this.#remoteDemand.choose({ destination: name, path, arrivedMs, bytes: list.size, selects }, remote.link);
+      this.#remoteDemand.choose(offered, remote.link);
     if (typeof choice === 'number') {
       this.#ports.dispatcher.examineAt(name, list.position, choice);
       return false;
     }
+    const lacksCredit = choice === null && this.#remoteDemand.isWantedBehind(offered, remote.link);
+    // Another consumer asks whether a message of the link's group should wait for the link.
+    if (!consumer.queue.picker.isSearchingFor(consumer))
+      return choice !== null || lacksCredit || !consumer.window.hasCapacity || this.#retryLater(known);
+    if (lacksCredit) known.passedOver ??= offered;
+    if (choice === null || this.#wouldOvertake(known, choice)) return this.#retryLater(known);
     known.chosen = choice;
-    // A consumer without capacity is only asked whether a message of its group should wait for it.
-    return choice !== null || !consumer.window.hasCapacity || this.#retryLater(known);
+    return true;
+  }
+
+  /** Whether the credit has arrived for a message that the link has passed over. The retry begins with that message. */
+  #wouldOvertake({ passedOver, remote }: LinkConsumer, { creditKey }: ChosenLinkCredit): boolean {
+    if (passedOver === null) return false;
+    const choice = this.#remoteDemand.choose(passedOver, remote.link);
+    return typeof choice === 'object' && choice?.creditKey === creditKey;
   }
 
   /** True if a client here selects the message, or a link to a broker that it has not passed. */
@@ -280,6 +301,7 @@ export class LinkConsumers implements ConsumerNode {
     this.#ports.timers.after(retryMs, () => {
       const { consumer } = known;
       known.isRetrying = false;
+      known.passedOver = null;
       if (!consumer.isGone) consumer.queue.update(consumer, consumer.attributes);
     });
     return false;
