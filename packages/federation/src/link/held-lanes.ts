@@ -30,6 +30,11 @@ const staleMs = 5000;
 const searchEveryMs = 20;
 /** The repeated retries for one broker within the shortest pause. Each that passes allows two more. */
 const retriesPerPause = 50;
+/**
+ * A lane does not know whether its messages have expired. Beyond this many lanes, none waits long for the retry that shows
+ * it, so that new topics cannot add lanes faster than the old ones end.
+ */
+const crowdedFrom = 25_000;
 
 interface Hold extends Lane {
   /** The number of messages in the present round. 0: the retry is still to come. 1: it is the retry. */
@@ -80,6 +85,11 @@ export class HeldLanes {
 
   get isEmpty(): boolean {
     return this.#holds.size === 0;
+  }
+
+  /** The number of lanes that were refused lately. */
+  get size(): number {
+    return [...this.#holds.values()].reduce((sum, { size }) => sum + size, 0);
   }
 
   /** The remote broker has refused a transfer for these addressees. */
@@ -191,7 +201,7 @@ export class HeldLanes {
     }
     let nextMs = Infinity;
     for (const hold of this.#pausing) {
-      const takesTurns = hold.pauseMs > this.#pause.ms;
+      const takesTurns = hold.pauseMs > this.#pause.ms && this.#pausing.size <= crowdedFrom;
       if (hold.retryMs > nowMs) nextMs = Math.min(nextMs, hold.retryMs);
       else if (takesTurns && this.#allowedRetries.get(hold.addressee) === 0)
         nextMs = Math.min(nextMs, this.#allowedUntilMs);
@@ -211,9 +221,10 @@ export class HeldLanes {
 
   /** Forgets the lanes that have not been refused for a long time. Returns when the next one may follow. */
   #forgetOld(nowMs: number, released: Lane[]): number {
+    const keptMs = this.size > crowdedFrom ? 0 : this.#pause.msMax;
     let nextMs = Infinity;
     for (const hold of this.#all()) {
-      const forgetMs = Math.max(hold.retryMs + staleMs, hold.refusedMs + this.#pause.msMax);
+      const forgetMs = Math.max(hold.retryMs + staleMs, hold.refusedMs + keptMs);
       if (nowMs < forgetMs) nextMs = Math.min(nextMs, forgetMs);
       else if (hold.left === 0) nextMs = Math.min(nextMs, nowMs + staleMs);
       else {
