@@ -21,6 +21,8 @@ const program = commandOf(
   .option('--standby', 'clusters with a standby site, takeovers and returns', false)
   .option('--laws', 'all features combined at random, with users and settings, against the laws', false)
   .option('--neighbours', 'small teams, each calm and with one trouble, whose neighbours must keep their pace', false)
+  .option('--with-links', 'with --neighbours: only the seeds whose team has linked brokers', false)
+  .option('--without-links', 'with --neighbours: only the seeds whose team has one broker', false)
   .option('--log', 'with --seed: print the logs of all nodes', false)
   .option('--mutant <name>', 'with --seed: insert this bug into the code')
   .option('--mutants [part]', 'insert one bug after the other, and print the seed that detects each')
@@ -70,6 +72,12 @@ async function runOne(seed: number, options: Options): Promise<number> {
   return report.violation === null ? 0 : 1;
 }
 
+async function chooseSeeds({ neighbours, withLinks, withoutLinks }: Options): Promise<(seed: number) => boolean> {
+  if (!neighbours || withLinks === withoutLinks) return () => true;
+  const { hasLinks } = await import('@lockstep/test/neighbours');
+  return (seed) => hasLinks(seed) === withLinks;
+}
+
 /** Returns how many seeds failed, or how many mutants no seed found. */
 async function run(options: Options): Promise<number> {
   const { seed, seeds, from, jobs, federation, steady, standby, neighbours } = options;
@@ -84,7 +92,7 @@ async function run(options: Options): Promise<number> {
     return seed === undefined ? tryLaws(from, seeds ?? 100, jobs) : tryLawsOnce(seed, options.log);
   }
   return seed === undefined
-    ? campaign(from, seeds ?? 100, jobs, { steady, standby, federation, neighbours })
+    ? campaign(from, seeds ?? 100, jobs, { steady, standby, federation, neighbours }, await chooseSeeds(options))
     : runOne(seed, options);
 }
 

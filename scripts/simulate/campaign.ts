@@ -1,16 +1,21 @@
 import { runSeeds } from '@lockstep/test/harness';
+import type { SeedJob } from '@lockstep/test/harness';
 import type { SeedReport } from '@lockstep/test/simulation';
 
 import { print } from '../shared/command-line.ts';
 import { describe } from './print.ts';
 import { Tally } from './tally.ts';
 
-/** Runs `count` seeds, beginning with `from`. Prints each failure with the command that repeats it, and how often rare states occurred. Returns how many failed. */
+/**
+ * Runs the first `count` seeds from `from` on that are wanted. Prints each failure with the command that repeats it, and
+ * how often rare states occurred. Returns how many failed.
+ */
 export async function campaign(
   from: number,
   count: number,
   jobs: number,
   kind: Readonly<Record<'federation' | 'steady' | 'standby' | 'neighbours', boolean>>,
+  isWanted: (seed: number) => boolean,
 ): Promise<number> {
   const flag = Object.entries(kind)
     .map(([name, isChosen]) => (isChosen ? `--${name} ` : ''))
@@ -19,6 +24,7 @@ export async function campaign(
   let simulatedMs = 0;
   let events = 0;
   let next = from;
+  let left = count;
   const nodes = new Tally();
   const faults = new Tally();
   const seen = new Tally();
@@ -34,11 +40,12 @@ export async function campaign(
     describe(report);
     print(`replay: pnpm simulate ${flag}--seed ${report.seed} --log`);
   };
-  await runSeeds(
-    jobs,
-    () => (next < from + count ? { seed: next++, ...kind } : null),
-    (_job, report) => done(report),
-  );
+  const nextJob = (): SeedJob | null => {
+    if (left-- <= 0) return null;
+    while (!isWanted(next)) next++;
+    return { seed: next++, ...kind };
+  };
+  await runSeeds(jobs, nextJob, (_job, report) => done(report));
   const seconds = (performance.now() - started) / 1000;
   nodes.print(kind.federation ? 'networks' : 'clusters');
   faults.print('faults');

@@ -8,7 +8,7 @@ import { TeamRun } from './team-run.ts';
 import { describeTeam, nameRoute, routesOf } from './team.ts';
 import type { Route, Team } from './team.ts';
 import { periodMs, troubleKinds } from './troubles.ts';
-import type { Trouble } from './troubles.ts';
+import type { Trouble, TroubleKind } from './troubles.ts';
 
 const periods = 2;
 /** After the trouble, the neighbours' messages must arrive within this time. It allows for the longest back-off of a job. */
@@ -96,12 +96,21 @@ class Comparison {
   }
 }
 
-/** Draws a team with one trouble, runs it calm and troubled, and checks that the trouble does not slow its neighbours. */
-export async function runPair({ seed, log }: SeedOptions): Promise<SeedReport> {
+function drawTeam(seed: number): { readonly kind: TroubleKind; readonly trouble: Trouble; readonly team: Team } {
   const kind = troubleKinds[seed % troubleKinds.length]!;
   const builder = new TeamBuilder(new SimRandom(`team ${seed}`), kind.needs ?? null);
   const trouble = kind.draw(builder);
-  const team = builder.finish();
+  return { kind, trouble, team: builder.finish() };
+}
+
+/** Whether the seed's team has linked brokers. It runs nothing. */
+export function hasLinks(seed: number): boolean {
+  return drawTeam(seed).team.brokers.length > 1;
+}
+
+/** Draws a team with one trouble, runs it calm and troubled, and checks that the trouble does not slow its neighbours. */
+export async function runPair({ seed, log }: SeedOptions): Promise<SeedReport> {
+  const { kind, trouble, team } = drawTeam(seed);
   const comparison = new Comparison(team, trouble);
   const calm = new TeamRun(team, { seed });
   const troubled = new TeamRun(team, { seed, ...(log !== undefined && { log }) });
