@@ -16,6 +16,7 @@ const chosenSeeds = {
   "a slow line that the hub's own messages fill": 100_028,
   "a hub's backlog that takes the detour through a branch": 200_078,
   'requests with a prefetch of one over a slow line': 200_094,
+  'replies behind the first messages of a new connection': 300_302,
 };
 
 /** A full run adds three seeds of every trouble. */

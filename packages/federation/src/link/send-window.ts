@@ -1,8 +1,10 @@
 import { Fifo } from '@lockstep/core';
 import { assert } from '@lockstep/kernel';
 
-/** Bytes that may be in flight at once unless the line is too slow. One of 200 kB/s needs a third of a second for them. */
+/** Bytes that may be in flight even after a pause. A line of 200 kB/s needs a third of a second for them. */
 const bytesMin = 64 * 1024;
+/** Bytes that a new connection begins with, about as many as TCP sends before its first acknowledgement. */
+const firstBytes = 16 * 1024;
 /** How long a message may wait in the buffers of a slow line, where none of a higher priority can overtake it. */
 const bufferedMs = 500;
 
@@ -16,8 +18,8 @@ function spanOf(roundTripMs: number): number {
  * line. The limit is what the remote broker has confirmed within one and a half round trips plus `bufferedMs`. It
  * therefore doubles with each round trip, until the line is the bottleneck.
  *
- * The limit begins at `bytesMin`, and falls below that only on a line that has proved too slow. For example, a line of
- * 6 kB/s needs 11 s for these bytes, and every request would wait that long:
+ * Once the connection has carried `bytesMin` in such a time, the limit stays at least that high, unless the line becomes
+ * too slow. For example, a line of 6 kB/s needs 11 s for these bytes, and every request would wait that long:
  *
  * 1. Confirmations arrive, but messages are still in flight after twice the time that is meant for them.
  * 2. The window drains, so that the next message measures the round trip.
@@ -43,13 +45,14 @@ export class SendWindow {
   /** The last message that was in flight at an earlier confirmation; null: none was. */
   #awaited: { readonly number: number; readonly sinceMs: number } | null = null;
   #isDraining = false;
-  /** The highest rate of confirmations since the line has last proved too slow; Infinity: it never has. */
+  /** The highest rate of confirmations since the connection began, or its line has last proved too slow. */
   #bytesPerMs = Infinity;
 
   /** `fixedMin`: bytes that may be in flight however slow the line is. */
   constructor(fixedMin?: number) {
     this.#limit = this.#limitMin = fixedMin ?? bytesMin;
     this.#adaptsMin = fixedMin === undefined;
+    this.clear();
   }
 
   /** True if another message may follow, whatever its size. */
@@ -110,12 +113,14 @@ export class SendWindow {
     } else if (this.#awaited === null || upTo >= this.#awaited.number) {
       this.#awaited = { number: last.number, sinceMs: nowMs };
     } else if (!this.#isDraining && this.#limit <= this.#limitMin) {
-      this.#isDraining = nowMs - this.#awaited.sinceMs > 2 * spanOf(this.#lastProbeMs);
+      const isLate = nowMs - this.#awaited.sinceMs > 2 * spanOf(this.#lastProbeMs);
+      // One or two large messages are late too, but no smaller window would keep the line busy.
+      this.#isDraining = isLate && this.#inFlight > 2 * this.#confirmedBytes;
       if (this.#isDraining) this.#bytesPerMs = 0;
     }
   }
 
-  /** Nothing is in flight: the link sends all unconfirmed messages again. */
+  /** Nothing is in flight: the link sends all unconfirmed messages again, perhaps over a slower line. */
   clear(): void {
     this.#reserved = [];
     this.#sent = new Fifo();
@@ -123,6 +128,9 @@ export class SendWindow {
     this.#probeMs = null;
     this.#awaited = null;
     this.#isDraining = false;
+    if (!this.#adaptsMin) return;
+    this.#limit = Math.min(this.#limit, firstBytes);
+    this.#bytesPerMs = Math.min(this.#bytesPerMs, firstBytes / bufferedMs);
   }
 
   checkInvariants(): void {

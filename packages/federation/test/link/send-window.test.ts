@@ -53,6 +53,38 @@ for (const sizes of [[300], [4000], [4000, 50, 50]])
     t.end();
   });
 
+/** Fills the window with messages of 1 KiB, and returns their number. They are confirmed after 10 ms. */
+function sendBurst(window: SendWindow, nowMs: number): number {
+  let count = 0;
+  for (; window.isOpen; count++) {
+    window.reserve(1024, nowMs);
+    window.noteSent(count + 1, 1024);
+  }
+  window.confirm(count, nowMs + 10);
+  return count;
+}
+
+t.test('each connection begins with 16 KiB, and keeps 64 KiB through a pause once it has carried them', (t) => {
+  const window = new SendWindow();
+  t.equal(sendBurst(window, 0), 16);
+  for (const nowMs of [10, 20]) sendBurst(window, nowMs);
+  window.reserve(100, 60_000);
+  window.noteSent(1, 100);
+  window.confirm(1, 60_010);
+  t.equal(sendBurst(window, 70_000), 64);
+  window.clear();
+  t.equal(sendBurst(window, 80_000), 16);
+  t.end();
+});
+
+t.test('a line that becomes slow gets a smaller window', (t) => {
+  const window = new SendWindow();
+  for (const nowMs of [-3000, -2990, -2980]) sendBurst(window, nowMs);
+  const { waitMs } = sendBacklog(window, slowLine, [4000]);
+  t.ok(waitMs < 4000, `a message waits for ${waitMs} ms`);
+  t.end();
+});
+
 t.test('a fixed minimum stays on a slow line', (t) => {
   t.ok(sendBacklog(new SendWindow(64 * 1024), slowLine, [4000]).waitMs > 10_000);
   t.end();
