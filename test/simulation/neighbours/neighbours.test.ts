@@ -17,6 +17,7 @@ const chosenSeeds = {
   "a hub's backlog that takes the detour through a branch": 200_078,
   'requests with a prefetch of one over a slow line': 200_094,
   'replies behind the first messages of a new connection': 300_302,
+  "the hub's topics in a full forward queue with drop-oldest": 305_068,
 };
 
 /** A full run adds three seeds of every trouble. */
@@ -37,6 +38,7 @@ t.test('the neighbours of a trouble keep their pace, and explain names each exce
     /runs alone/,
     /of a group/,
     /^transit/,
+    /drop-oldest/,
     /reject-publish/,
     /on-refusal:continue/,
   ]);

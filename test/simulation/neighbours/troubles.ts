@@ -284,6 +284,17 @@ const transitWaits: readonly Exception[] = [
   })),
 ];
 
+/** The hub's topics share the queue for a branch. Which of their messages it removes depends only on their age. */
+const dropsOldest: Exception = {
+  name: 'with drop-oldest, a full forward queue removes the messages of all topics',
+  appliesTo: ({ flow, receiver }) =>
+    flow.destination.startsWith('/topic/') &&
+    flow.sender.broker === hub &&
+    receiver.programs[0]!.broker === troubledBranch,
+  subject: `/forward/${troubledBranch}`,
+  reasons: ['destroyed'],
+};
+
 /** The branch is away for that time, and then has a line with that bandwidth. */
 function drawBranchTrouble(team: TeamBuilder, awayMs: number, bytesPerSecond: number): Trouble {
   const { prices, limit } = addPrices(team);
@@ -302,7 +313,7 @@ function drawBranchTrouble(team: TeamBuilder, awayMs: number, bytesPerSecond: nu
     },
     isOwn: (route) => route.receiver === prices.receivers[0] || (isKilled && needsBroker(route, troubledBranch)),
     competes: needsLine,
-    exceptions: limit === null ? [] : transitWaits,
+    exceptions: limit === null ? [] : [...transitWaits, ...(limit === 'drop-oldest' ? [dropsOldest] : [])],
     mayLose: (route) => needsLine(route) && (limit !== null || (awayMs > 0 && needsConnection(route))),
   };
 }
