@@ -18,6 +18,7 @@ const chosenSeeds = {
   'requests with a prefetch of one over a slow line': 200_094,
   'replies behind the first messages of a new connection': 300_302,
   "the hub's topics in a full forward queue with drop-oldest": 305_068,
+  'jobs from a branch for a worker that has a backlog at the hub': 301_669,
 };
 
 /** A full run adds three seeds of every trouble. */
@@ -36,6 +37,7 @@ t.test('the neighbours of a trouble keep their pace, and explain names each exce
   );
   t.match([...exceptions].toSorted(), [
     /runs alone/,
+    /stay at their broker/,
     /of a group/,
     /^transit/,
     /drop-oldest/,

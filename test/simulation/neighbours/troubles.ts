@@ -150,6 +150,13 @@ function drawSlowJobs(team: TeamBuilder): Trouble {
   const workers = team.workers({ count: 1, isPattern: team.random.chance(0.6) });
   const slow = team.addJobs(workers);
   team.addJobs(workers);
+  const { broker } = workers.programs[0]!;
+  const localFirst: Exception = {
+    name: "a queue's messages stay at their broker while the consumers of another one have a backlog there",
+    appliesTo: ({ flow }) =>
+      flow.destination === slow.destination && slow.sender.broker === broker && flow.sender.broker !== broker,
+    reasons: ['far-consumers'],
+  };
   return {
     begin(run) {
       const { startWork } = run;
@@ -158,6 +165,7 @@ function drawSlowJobs(team: TeamBuilder): Trouble {
     },
     isOwn: ({ flow }) => flow === slow,
     competes: ({ receiver }) => receiver === workers,
+    exceptions: [localFirst],
   };
 }
 
