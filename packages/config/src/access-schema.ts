@@ -126,7 +126,7 @@ export const restricted = sectionKey(
     ),
     maxBytesPerSecond: bytesKey(
       '1KiB',
-      'The same for the size of the frames. Open transactions can hold as much.',
+      'Beyond this rate of bytes in frames, the node reads more slowly. It is also the maximum size of open transactions.',
     ).prefault('1MiB'),
   },
 );

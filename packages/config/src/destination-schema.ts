@@ -172,7 +172,7 @@ export const destinationKey = sectionKey('', {
     'Whether the queue of a virtual topic collects before its first SUBSCRIBE, as in ActiveMQ: at once if an entry names it, and otherwise as soon as it holds a message. Its consumers then need no permission for the topic.',
   ).prefault(defaultPolicy.collectsVirtualTopic),
   subscribeByName: flagKey(
-    'Whether `x-queue-name:NAME` in a SUBSCRIBE to a topic names the queue NAME, as in RabbitMQ: it needs the permissions for this queue, and consumes it if it has `topics`. Otherwise it gets a separate subscription, which takes the messages of the queue.',
+    'Whether `x-queue-name:NAME` in a SUBSCRIBE to a topic names the queue NAME, as in RabbitMQ: the client then needs the permissions for this queue, and consumes the queue if the queue has `topics`. If the queue has no `topics`, the client gets a separate subscription, which takes the messages of the queue.',
   ).prefault(false),
   stream: flagKey('The queue is a stream, whose readers remove nothing: see docs/clients/streams.md.').prefault(
     defaultPolicy.isStream,

@@ -203,7 +203,7 @@ export const configSchema = sectionKey('', {
   hosts: listKey(
     wordKey('a name, as in the header `host` of CONNECT'),
     '[broker.example]',
-    'Aliases of the default host: values of `host` in CONNECT that lead to it, besides `/`. Default: any value, or with `virtualHosts` none.',
+    'Aliases of the default host: values of `host` in CONNECT that lead to it, besides `/`. Default: any value leads to the default host, unless there are `virtualHosts`; then only `/` does.',
   ).optional(),
   virtualHosts: listKey(
     virtualHostKey,
