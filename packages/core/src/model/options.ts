@@ -78,7 +78,7 @@ export interface BrokerOptions {
    * headers.
    */
   readonly filterOf: (selector: string) => MessageFilter;
-  /** Positions of the jobs that a message to `jobCommandTopic` deletes; null: it is an ordinary message. */
+  /** Positions of the schedules that a message to `jobCommandTopic` deletes; null: it is an ordinary message. */
   readonly jobsEndedBy: (message: NewMessage) => readonly number[] | 'all' | null;
   /** A queue has destroyed its first message for that reason. Not called while the node replays its log. */
   readonly onFirstDestroyed: (queue: string, reason: LeaveReason) => void;

@@ -61,7 +61,7 @@ class StoredMessage implements Message {
     this.envelope = input.byte();
     this.timestampMs = input.number();
     const attributes = readAttributes(input);
-    // A job keeps the key for its runs.
+    // A schedule keeps the key for its runs.
     const isAsSent = attributes?.key === undefined || isJobQueue(destination);
     this.attributes = isAsSent ? attributes : withStoredKey(attributes, key);
     const routeLength = input.number();

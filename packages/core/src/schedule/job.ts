@@ -9,8 +9,8 @@ import type { NamedJob } from '../state/messages/schedule-names.ts';
 import { followsClock } from './turns.ts';
 
 /**
- * True if the message is a job: it is not delivered itself, but sent again whenever it is due. A message that is only
- * delayed, and goes to queues alone, is no job and waits in its queues.
+ * True if the message is a schedule: it is not delivered itself, but a copy is sent whenever it is due. A message that
+ * is only delayed, and goes to queues alone, is no schedule and waits in its queues.
  */
 export function isJob(destination: string, attributes: MessageAttributes | null): boolean {
   if (attributes === null || attributes.schedule === null) return false;
@@ -18,12 +18,12 @@ export function isJob(destination: string, attributes: MessageAttributes | null)
   return schedule.repeat > 0 || followsClock(schedule) || splitComposite(destination).some(isTopic);
 }
 
-/** True if a schedule with a name only removes the one that has it. */
+/** True if a named schedule has no times, and so only removes the existing schedule of that name. */
 export function isScheduleRemoval({ cron, periodMs }: MessageSchedule): boolean {
   return cron === '' && periodMs === 0;
 }
 
-/** Returns the job that a message with those attributes would replace or remove. */
+/** Returns the schedule that a message with those attributes would replace or remove. */
 export function findNamesake(
   messages: MessageStore,
   destination: string,
@@ -34,8 +34,8 @@ export function findNamesake(
 }
 
 /**
- * Adds a job that was sent at that time. One that `followsClock` is due at once, so that the master can calculate its
- * first time. False: it is not kept, because it only removes its namesake, or is the same.
+ * Adds a schedule that was sent at that time. One that `followsClock` is due at once, so that the master can calculate
+ * its first time. False: it is not kept, because it only removes the schedule of its name, or equals that schedule.
  */
 export function addJob(
   messages: MessageStore,
@@ -54,7 +54,7 @@ export function addJob(
     if (old !== undefined) {
       if (old.digest === digest && !isScheduleRemoval(schedule)) return false;
       const queue = messages.directory.findJob(old.position)!;
-      // A run of the old job that is in flight will have no effect, so the new job takes over what is due.
+      // A run of the old schedule that is in flight will have no effect, so the new schedule takes over what is due.
       const dueMs = queue.list.notBeforeMs;
       if (dueMs === 0) sinceMs = Math.min(old.sinceMs, timestampMs);
       else if (dueMs <= timestampMs) notBeforeMs = dueMs;
@@ -74,7 +74,7 @@ export function addJob(
   return true;
 }
 
-/** Sets the next due time of a job; 0: the job ends. False: the job does not exist any more. */
+/** Sets the next due time of a schedule; 0: the schedule ends. False: the schedule does not exist any more. */
 export function advanceJob(messages: MessageStore, position: number, nextMs: number, hasRun: boolean): boolean {
   const queue = messages.directory.findJob(position);
   if (queue === undefined) return false;

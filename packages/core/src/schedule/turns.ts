@@ -11,7 +11,7 @@ export const repeatForever: number = Number.MAX_SAFE_INTEGER;
  */
 const arrearsMaxMs = 60_000;
 
-/** Returns the next due time of a job after the one at `dueMs`; 0: none. */
+/** Returns the next due time of a schedule after the one at `dueMs`; 0: none. */
 export function nextRun(schedule: MessageSchedule, sentMs: number, dueMs: number, nowMs: number): number {
   const { delayMs, periodMs, repeat, cron: text, named } = schedule;
   if (named !== undefined) return firstRun(schedule, Math.max(dueMs, nowMs - arrearsMaxMs));
@@ -28,12 +28,14 @@ export function nextRun(schedule: MessageSchedule, sentMs: number, dueMs: number
   return firstRun(schedule, nowMs - arrearsMaxMs);
 }
 
-/** True if the clock decides when the job runs, and not the time of its SEND. */
+/** True if the clock decides when the schedule runs, and not the time of its SEND. */
 export function followsClock({ cron, named }: MessageSchedule): boolean {
   return cron !== '' || named !== undefined;
 }
 
-/** Returns the first due time after `afterMs` of a job that `followsClock`; 0: none. This node must know its zone. */
+/**
+ * Returns the first due time after `afterMs` of a schedule that `followsClock`; 0: none. This node must know its zone.
+ */
 export function firstRun({ cron: text, delayMs, periodMs, named }: MessageSchedule, afterMs: number): number {
   if (text === '') return (Math.floor(afterMs / periodMs) + 1) * periodMs;
   const cron = Cron.parse(text)!;

@@ -46,8 +46,8 @@ export class StateCommands {
   /**
    * Applies a command at once. `records` learns which records are needed from now on, and which no longer; `listener`
    * learns the outcomes of the sequences. A command that is outdated (its sequence is void, its number was applied, a
-   * message of its transaction is gone) has no effect. Returns false for a refused transaction outside of sequences, for
-   * a deleted job, and for a message from another broker, unless it goes to local subscribers of a topic.
+   * message of its transaction is gone) has no effect. Returns false for a refused transaction outside of sequences,
+   * for a deleted schedule, and for a message from another broker, unless it goes to local subscribers of a topic.
    */
   apply(
     position: LogPosition,

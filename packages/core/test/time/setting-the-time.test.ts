@@ -109,7 +109,7 @@ t.test('messages and jobs that are overdue stay due when the time is set back', 
     });
     const { bench } = clocks;
     bench.do(send('p', q, 'thrice', schedule({ delayMs: 200, periodMs: 60_000, repeat: 2 })));
-    // This message fills the queue, so the job cannot run.
+    // This message fills the queue, so the schedule cannot run.
     bench.do(send('p', q, 'due', schedule({ delayMs: 100 })));
     bench.pass(1000);
     bench.do(send('p', '/queue/other', 'the latest time in the log'));

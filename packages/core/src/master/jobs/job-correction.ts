@@ -15,7 +15,7 @@ import type { MasterContext } from '../master-context.ts';
 export interface TimeChange {
   readonly fromMs: number;
   readonly byMs: number;
-  /** The log positions of the jobs that the correction has created. They have the new time. */
+  /** The log positions of the schedules that the correction has created. They have the new time. */
   readonly created: Set<number>;
 }
 
@@ -23,7 +23,7 @@ export interface TimeChange {
 export interface TimeStep extends TimeChange {
   readonly first: number;
   readonly through: number;
-  /** A message that waits beyond this time has the old one. */
+  /** A message that is delayed until after this time was dated by the old clock. */
   readonly oldAfterMs: number;
 }
 
@@ -31,7 +31,7 @@ export function waitsByOldTime({ oldAfterMs, created }: TimeStep, position: numb
   return notBeforeMs > oldAfterMs && !created.has(position);
 }
 
-/** A message or job with the old time that cannot be corrected while it is held. */
+/** A message or schedule that was dated by the old clock, and cannot be corrected while it is held. */
 export interface HeldMessage {
   readonly queue: string;
   readonly position: LogPosition;
@@ -41,14 +41,16 @@ export interface HeldMessage {
 /** `later`: it can't continue at present. `soon`: it waits for a commit. */
 export type CorrectionSteps = Generator<'on' | 'soon' | 'later', void, undefined>;
 
-/** Jobs whose records are read together, and the size from which no further one joins them. */
+/** Limits of one read of records: the number of schedules, and their size. */
 const jobsPerRead = 256;
 const bytesPerRead = 8 * 1024 * 1024;
 
 /**
- * Corrects jobs after the broker's time was set, as if it had always been right. A job that `followsClock` is due at its
- * next time from now; any other job keeps its remaining delay. The number of past runs follows only from a job's times.
- * A repeated job therefore continues as a new job with the remaining repetitions.
+ * Corrects schedules after the broker's time was set, as if the time had always been right. A schedule that
+ * `followsClock` is due at its next time from now. Any other schedule keeps its remaining delay.
+ *
+ * The number of past runs is not stored, but follows from a schedule's times. A repeating schedule is therefore
+ * replaced by a new one with the remaining repetitions.
  */
 export class JobCorrection {
   readonly #context: MasterContext;
@@ -64,7 +66,7 @@ export class JobCorrection {
     this.#records.read(positions, records);
   }
 
-  /** Adds the jobs that are running to `held`. */
+  /** Adds the schedules that are running to `held`. */
   *steps(queue: string, step: TimeStep, held: HeldMessage[]): CorrectionSteps {
     for (let from = step.first; ;) {
       const jobs = this.#find(queue, from, step);
@@ -140,7 +142,7 @@ function postponed(job: number, nextMs: number): Uint8Array {
   return out.view(0, out.length);
 }
 
-/** Returns the attributes of a job that replaces the message's job now. The messages it sends keep their lifetime. */
+/** Returns the message's attributes with another `schedule`, as if it were sent now. Its runs keep their lifetime. */
 function withSchedule(
   { attributes, timestampMs }: Message,
   schedule: MessageSchedule,

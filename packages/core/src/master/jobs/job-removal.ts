@@ -5,23 +5,26 @@ import { outcomeCode } from '../../model/commands/format.ts';
 import type { ReplicatedState } from '../../state/replicated-state.ts';
 import type { MasterContext } from '../master-context.ts';
 
-/** Jobs removed by one command. */
+/** Schedules removed by one command. */
 const jobsMax = 5000;
 
-/** Removes jobs permanently, over as many turns as necessary: a job that is running must return to its queue first. */
+/**
+ * Removes schedules permanently, over as many turns as necessary: a schedule that is running must return to its queue
+ * first.
+ */
 export class JobRemoval {
   readonly #context: MasterContext;
   readonly #queue: string;
   readonly #remaining: Set<number>;
 
-  /** `jobs`: their positions; `all`: all jobs of the virtual host. Those of other hosts stay. */
+  /** `jobs`: their positions; `all`: all schedules of the virtual host. Those of other hosts stay. */
   constructor(host: string, jobs: readonly number[] | 'all', context: MasterContext) {
     this.#context = context;
     this.#queue = inHost(host, jobQueue);
     this.#remaining = new Set(jobs === 'all' ? positionsOf(context.state, this.#queue) : jobs);
   }
 
-  /** Removes the next jobs. Returns true once none of them is left; otherwise call it again in a later turn. */
+  /** Removes the next schedules. Returns true once none of them is left; otherwise call it again in a later turn. */
   advance(): boolean {
     const { state, dispatcher, names, proposer } = this.#context;
     const list = state.queues.get(this.#queue)?.list;

@@ -17,36 +17,42 @@ import { firstRun, followsClock, nextRun } from '../../schedule/turns.ts';
 import { WaitingJobs } from './waiting-jobs.ts';
 import type { MasterContext } from '../master-context.ts';
 
-/** Limits of the jobs that run at a time. */
+/** Limits of the schedules that run at a time. */
 const runningJobsMax = 256;
 const runningBytesMax = 16 * 1024 * 1024;
 /** Retry delay when the log does not accept commands or has no capacity. */
 const retryMs = 200;
 
 interface JobRun {
-  /** Null: this node does not know the job's time zone, so the job waits for another master. */
+  /** Null: this node does not know the schedule's time zone, so the schedule waits for another master. */
   readonly command: Uint8Array | null;
-  /** The job ends with this run, and its room is free then. */
+  /** The schedule ends with this run, and its room is free then. */
   readonly isLast: boolean;
-  /** The line in which it waits if it is refused. It begins with the destination; empty: it sends nothing. */
+  /**
+   * The line of `WaitingJobs` in which the run waits if it is refused. It begins with the destination; empty: the
+   * command sends no message.
+   */
   readonly line: string;
 }
 
 /**
- * Runs scheduled jobs. It consumes the queue of jobs, which delivers each job when it is due. One log entry contains
- * both the job's message and its next due time. No message is therefore sent twice or lost when the master changes.
+ * Runs the schedules. It consumes the queue of schedules, which delivers each schedule when it is due. One log entry
+ * contains both the message of a run and the next due time. No message is therefore sent twice or lost when the master
+ * changes.
  */
 export class Schedules implements ConsumerNode {
   readonly node = '';
   readonly isAttached = true;
   readonly #context: MasterContext;
-  /** By the queue of jobs. Each virtual host has its own, so that jobs that must wait hold back no other host. */
+  /**
+   * By the queue of schedules. Each virtual host has its own, so that schedules that must wait hold back no other host.
+   */
   readonly #consumers = new Map<string, DispatchConsumer>();
   #due: number[] = [];
   readonly #waiting = new WaitingJobs();
   #isRetrySet = false;
   #isRetryDue = false;
-  /** Waiting jobs have run in the last round, so the next one begins as soon as it has its records. */
+  /** Waiting schedules have run in the last round, so the next one begins as soon as it has its records. */
   #isMoving = false;
   readonly #cache = new RecordCache(runningBytesMax);
   readonly #requested = new Set<number>();
@@ -60,7 +66,7 @@ export class Schedules implements ConsumerNode {
     this.#context.turns.add(this);
   }
 
-  /** See `ReplicatedState.onRareChange` for the first job. */
+  /** See `ReplicatedState.onRareChange` for the first schedule. */
   get hasWork(): boolean {
     return (
       this.#due.length > 0 ||
@@ -128,13 +134,13 @@ export class Schedules implements ConsumerNode {
     this.#retryLater(this.#isMoving && this.#requested.size === 0 ? 1 : retryMs);
   }
 
-  /** False: the job must be tried again. `isWaiting`: it is the first of its line in `WaitingJobs`. */
+  /** False: the schedule must be tried again. `isWaiting`: it is the first of its line in `WaitingJobs`. */
   #runJob(position: LogPosition, isWaiting: boolean): boolean {
     const { state, options, limits } = this.#context;
     const { records } = options;
     const queue = state.messages.directory.findJob(position);
     if (queue === undefined) {
-      // The job was removed.
+      // The schedule was removed.
       this.#cache.delete(position);
       return true;
     }
@@ -145,7 +151,7 @@ export class Schedules implements ConsumerNode {
       this.#requested.add(position);
       return false;
     }
-    // An unreadable job stays until the next master, which may be able to read it.
+    // An unreadable schedule stays until the next master, which may be able to read it.
     if (record === null) return true;
     const run = this.#runOf(position, record, dueMs);
     if (run === null) return false;
@@ -167,7 +173,7 @@ export class Schedules implements ConsumerNode {
     const schedule = message.attributes?.schedule ?? null;
     const out = new ByteWriter(0);
     if (schedule === null) {
-      // The message is not a job: it is removed.
+      // The message is not a schedule: it is removed.
       writeJobPostponement(out, { job, nextMs: 0 });
       return { command: out.view(0, out.length), isLast: false, line: '' };
     }
@@ -187,7 +193,8 @@ export class Schedules implements ConsumerNode {
     const nextMs = nextRun(schedule, message.timestampMs, dueMs, nowMs);
     writeJobRun(out, { job, nextMs }, names.bytesOf(destination), nowMs, message, attributes);
     const isLast = nextMs === 0;
-    // A last run needs less room, so it does not wait behind others.
+    // A last run frees its schedule and so needs less room. It has a line of its own, and does not wait behind other
+    // runs.
     return { command: out.view(0, out.length), isLast, line: `${topic ?? sentTo} ${isLast}` };
   }
 
@@ -202,7 +209,7 @@ export class Schedules implements ConsumerNode {
 
   #propose(queue: string, position: number, command: Uint8Array): boolean {
     const { dispatcher, proposer, limits } = this.#context;
-    // The job is being removed.
+    // The schedule is being removed.
     if (!dispatcher.startSettlement(this.#consumers.get(queue)!, queue, position)) {
       limits.reservations.cancel();
       return true;

@@ -7,20 +7,23 @@ interface WaitingJob {
   readonly consumer: DispatchConsumer;
 }
 
-/** Lines whose first job is tried in one round, and jobs that run in it. */
+/** Limits of one round: the lines whose first schedule is tried, and the schedules that run. */
 const triedMax = 256;
-/** The size of the jobs that one round tries. Their records must fit in the cache of `Schedules` until the next one. */
+/**
+ * The size of the schedules that one round tries. Their records must fit in the cache of `Schedules` until the next
+ * round.
+ */
 const triedBytesMax = 8 * 1024 * 1024;
 
 /**
- * Due jobs that the limits have refused, in a line for each destination. They take no place in the window of their
- * consumer, so that jobs for other destinations still come.
+ * Due schedules that the limits have refused, in a line for each destination. They take no place in the window of their
+ * consumer, so that schedules for other destinations still come.
  */
 export class WaitingJobs {
   /** The line that was tried last comes last. */
   readonly #lines = new Map<string, Fifo<WaitingJob>>();
   #size = 0;
-  /** The size at which deleted jobs are looked for. */
+  /** The size at which deleted schedules are looked for. */
   #checkAt = triedMax;
 
   get isEmpty(): boolean {
@@ -39,8 +42,8 @@ export class WaitingJobs {
   }
 
   /**
-   * Runs the first jobs of each line until `run` returns false. Returns how many have run. `isReading`: the job's record
-   * is on its way from the disk.
+   * Runs the first schedules of each line until `run` returns false. Returns how many have run. `isReading`: the
+   * schedule's record is on its way from the disk.
    */
   retry(run: (position: number) => boolean, isReading: (position: number) => boolean): number {
     let [lines, done, bytes] = [Math.min(triedMax, this.#lines.size), 0, 0];
@@ -53,7 +56,8 @@ export class WaitingJobs {
         if (!run(job.position)) break;
         this.#count(line.shift()!, -1);
       }
-      // It keeps its place. After a turn of all other lines, the cache could have dropped the record again.
+      // A line whose first record is being read keeps its place. If it waited for all other lines, the cache could drop
+      // the record again.
       if (line.peek() === first && isReading(first.position)) continue;
       this.#lines.delete(name);
       if (line.size > 0) this.#lines.set(name, line);
@@ -61,7 +65,9 @@ export class WaitingJobs {
     return done;
   }
 
-  /** Clients can delete jobs behind one that waits for ever. */
+  /**
+   * Removes the schedules that clients have deleted. They would stay for ever behind a schedule that never gets room.
+   */
   #dropDeleted(): void {
     for (const [name, line] of this.#lines) {
       for (let left = line.size; left > 0; left--) {

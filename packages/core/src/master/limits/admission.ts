@@ -34,7 +34,7 @@ import { ReachedBounds } from './reached-bounds.ts';
 import type { ReachedBound } from './reached-bounds.ts';
 import { Reservations } from './reservations.ts';
 
-/** The empty queues that exchanges may fill in each virtual host beyond the limits. */
+/** The number of empty queues in each virtual host that may get messages beyond the limits: see `#passesOnCredit`. */
 const openedOnCreditMax = 64;
 
 const broker: Owner = { kind: 'broker' };
@@ -50,7 +50,7 @@ const brokerLimits: Readonly<Partial<Record<Resource, string>>> = {
   heapBytes: 'queues and subscriptions take all of their share of the heap',
 };
 
-/** The resource of which an owner has the largest part of its bound. */
+/** How full an owner is, by the resource in which it is closest to its bound. */
 export interface Fullness {
   /** 1 at the bound. */
   readonly ratio: number;
@@ -59,8 +59,12 @@ export interface Fullness {
 }
 
 /**
- * Decides whether commands may enter the log (ADR 0035). It refuses only what would make an owner grow beyond a bound,
- * so a transaction that frees as much as it adds passes in a full broker. Commands in flight count as applied.
+ * Decides whether commands may enter the log (ADR 0035). Commands in flight count as applied.
+ *
+ * An *owner* is a part of the broker with bounds of its own, such as a virtual host or all streams together. Only a
+ * request that would make an owner grow beyond a bound is refused. An *exchange* is a request that also removes
+ * something (`NetCost.isExchange`), such as a transaction with an ACK and a SEND. If an exchange frees as much as it
+ * adds, it passes in a full broker.
  */
 export class CostAdmission {
   readonly queues: QueueLimits;
@@ -74,7 +78,7 @@ export class CostAdmission {
   readonly #ofExchanges: Credit;
   readonly #ofJobs: Credit;
   readonly #refused: ReachedBounds;
-  /** What exchanges and links have written to a full disk since that measurement. */
+  /** The bytes that exchanges and links have written to a full disk since the measurement `room`. */
   #spent: { readonly room: DiskRoom | null; readonly bytes: number } = { room: null, bytes: 0 };
 
   constructor(
@@ -136,10 +140,12 @@ export class CostAdmission {
   }
 
   /**
-   * Like `admit`, for the run of a job. `ended`: the job, if the run removes it from `jobs`, its queue.
+   * Like `admit`, for the run of a schedule. `jobs`: the queue of schedules. `ended`: the schedule's position if this
+   * is its last run, else empty.
    *
-   * The job has its RECEIPT, and the room that it needs may never come: its topic can have gained any number of queues,
-   * and jobs that repeat free nothing. So one run in each host at a time may fill empty queues beyond the limits.
+   * The sender of the schedule has its RECEIPT, but the room for a run may never come: the topic can have gained any
+   * number of queues, and a repeating schedule frees nothing. So in each host, one run at a time may put its message
+   * into empty queues beyond the limits.
    */
   admitRun(command: Uint8Array, jobs: string, ended: readonly number[]): Refusal | null {
     const cost = this.costOf([command]);
@@ -160,9 +166,9 @@ export class CostAdmission {
   }
 
   /**
-   * Whether the declaration passes beyond the limits. A worker must be able to drain its queue, also if it sends
-   * `x-expires`, or binds the queue of a virtual topic by subscribing. That costs less than the queue itself, for which
-   * the limits had room.
+   * Whether the declaration is admitted even beyond the limits. A worker must be able to drain a queue with messages,
+   * also if it sends `x-expires`, or binds the queue of a virtual topic by subscribing. Such a declaration costs less
+   * than the queue, for which the limits had room. A queue that was filled on credit does not qualify.
    */
   isPaidFor({ kind, queue }: Declaration): boolean {
     const isOfWorker = kind === 'expiry' || (kind === 'binding' && isNamedQueue(queue));
@@ -232,7 +238,7 @@ export class CostAdmission {
     return exceedsStreamShare(this.#options, this.#state.costs.streams);
   }
 
-  /** The part of its bound that the fullest owner has of the heap. */
+  /** How much of its heap bound the fullest owner uses; 1 at the bound. */
   get heapRatio(): number {
     const { costs } = this.#state;
     const owners = [
@@ -243,7 +249,7 @@ export class CostAdmission {
     return Math.max(...owners.map(([owner, own]) => this.#ratioOf(owner, 'heapBytes', own)));
   }
 
-  /** Describes a virtual host with `maxBytes` by its other bounds. */
+  /** Returns how close a virtual host with `maxBytes` is to its bounds other than `maxBytes` itself. */
   fullnessOf(name: string): Fullness {
     const owner = this.#hostOwner(name);
     return resourcesOf(owner)
@@ -263,9 +269,9 @@ export class CostAdmission {
     return { kind: 'host', name, maxBytes: this.#options.hostBytesMax(name) };
   }
 
-  /** Queues that make clients wait refuse a received message. */
+  /** A full queue with `whenFull: wait` makes clients wait, but refuses a message from another broker. */
   #refusalOf(cost: NetCost, kind: CostKind): Refusal | null {
-    // Links treat it as a full host, and keep their messages.
+    // A link treats a closed host like a full one, and keeps its messages.
     if (cost.closedHost !== null) return hostClosed(cost.closedHost, kind === 'received' ? 'host-full' : 'overloaded');
     const bound = this.#findBound(cost, kind);
     if (bound === null) return cost.queues === null ? null : this.queues.refusalOf(cost.queues, kind === 'received');
@@ -328,8 +334,8 @@ export class CostAdmission {
   }
 
   /**
-   * A host within `maxBytes` accepts one request if it has room for each message once. Otherwise a topic with many
-   * subscriptions could be refused in an empty host.
+   * A single request may exceed `maxBytes` of a host if it fits when each message is counted once, and not once for
+   * each queue. Otherwise a message to a topic with many subscriptions could be refused in an empty host.
    */
   #findBoundOfHosts({ hosts }: NetCost, kind: CostKind): ReachedBound | null {
     for (const [name, cost] of hosts!) {
@@ -366,8 +372,9 @@ export class CostAdmission {
   }
 
   /**
-   * The disk gets back what an exchange frees only after a compaction, so it must have some room meanwhile. The same holds
-   * for two brokers that exchange backlogs.
+   * Whether a request that leads to more room may be written although the disk is full: an exchange that frees as much
+   * as it adds, or a message from a broker with which this one swaps backlogs. The disk gets the freed bytes back only
+   * after a compaction, so such writes are limited to `spareBytes`.
    */
   #fitsOnFullDisk({ isExchange, all, writtenBytes }: NetCost, kind: CostKind): boolean {
     const makesRoom =
@@ -380,8 +387,9 @@ export class CostAdmission {
   }
 
   /**
-   * An empty queue costs more than a worker frees with one message, and consumers can free nothing in it. So an exchange
-   * may fill a few such queues beyond the limits.
+   * Whether an exchange that the limits have refused passes *on credit*. A worker may acknowledge one message and send
+   * its result to an empty queue. That first message costs more than the worker frees, because it pays for the queue
+   * too, and no consumer can make room in an empty queue. So exchanges may fill a few empty queues beyond the limits.
    */
   #passesOnCredit(cost: NetCost): boolean {
     const opened = this.#openedQueuesOf(cost);
@@ -394,7 +402,7 @@ export class CostAdmission {
     return true;
   }
 
-  /** Consumers can free nothing in a stream, so it gets no credit. */
+  /** Returns the empty queues that get messages, without streams. Readers free nothing, so a stream gets no credit. */
   #openedQueuesOf({ opened }: NetCost): readonly string[] {
     const isStream = (queue: string): boolean =>
       this.#state.messages.streams.isStream(queue) || isStreamByPolicy(this.#options, queue);
@@ -412,7 +420,10 @@ export class CostAdmission {
       this.#spent = { room: this.#options.diskRoom(), bytes: this.#spentBytes + writtenBytes };
   }
 
-  /** A cost that has passed without credit or removals, and fills a queue with bytes, shows that its host has room. */
+  /**
+   * Clears the credit of a host when a request has put bytes into an empty queue there, without credit and without
+   * removing anything. That shows that the host has room again.
+   */
   #noteRoom({ all, opened, isExchange }: NetCost): void {
     if (opened === null || isExchange || all.bytes === 0) return;
     for (const queue of opened) for (const credit of [this.#ofExchanges, this.#ofJobs]) credit.forget(hostOf(queue));

@@ -5,13 +5,13 @@ import type { PricingPorts } from './net-cost.ts';
 
 interface Loan {
   readonly queue: string;
-  /** The count in the queue's account when it was filled. */
+  /** The number of dead letters in the queue's account when the queue was filled. */
   readonly deadLettered: number;
 }
 
 /**
- * The empty queues that were filled beyond the limits, by virtual host. Each counts until consumers have freed its room.
- * A dead letter frees none, so it counts until its new queue is empty, too.
+ * The empty queues that were filled beyond the limits, by virtual host. Each counts until consumers have emptied it. A
+ * message that becomes a dead letter frees no room, so its queue then counts until the dead letter queue is empty, too.
  */
 export class Credit {
   readonly #ports: PricingPorts;
@@ -24,7 +24,7 @@ export class Credit {
   /** Whether more than `max` queues of the host still take room. */
   exceeds(host: string, max: number): boolean {
     const loans = this.#loans.get(host) ?? [];
-    // A job can fill thousands of queues, so this looks at no more than it must.
+    // One run of a schedule can fill thousands of queues, so the loop ends as soon as the answer is known.
     for (let i = loans.length - 1, open = 0; i >= 0 && open <= max; i--) {
       if (this.#isOpen(loans[i]!)) open++;
       else loans.splice(i, 1);
@@ -41,7 +41,7 @@ export class Credit {
     this.#loans.set(host, [...(this.#loans.get(host) ?? []), ...added]);
   }
 
-  /** The host is within its limits again, with all that it has borrowed. */
+  /** Call it when the host is within its limits again, even with the queues that were filled beyond them. */
   forget(host: string): void {
     this.#loans.delete(host);
   }

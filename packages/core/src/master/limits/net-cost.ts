@@ -71,23 +71,27 @@ export class NetCost {
   forwards: Cost | null = null;
   declarations: Cost | null = null;
   hosts: Map<string, HostCost> | null = null;
-  /** For the queues whose policy keeps messages out. */
+  /** The messages for each queue whose policy keeps new messages out when it is full. */
   queues: QueueAmounts | null = null;
-  /** For the forward queues that grow, and for other queues with a limit that get a message from a link. */
+  /**
+   * The messages for each forward queue that grows, and for each other queue with a limit that gets them from a link.
+   */
   passing: QueueAmounts | null = null;
   /** The empty queues that get messages. */
   opened: Set<string> | null = null;
   /** A virtual host that would get messages, and accepts none. */
   closedHost: string | null = null;
-  /** The destination that a refusal names, and the same for the streams and the forward queues. */
+  /**
+   * The destination to name in a refusal: in general, for the bound of streams, and for the bound of forward queues.
+   */
   destination = '';
   streamDestination = '';
   forwardDestination = '';
-  /** The lowest share of the streams that grow. */
+  /** The lowest share (`streamShare` or `retainShare`) that applies to any of the growing streams. */
   streamShare: number = retainShare;
-  /** What the log has to take before anything is freed. */
+  /** The bytes that the log must write, whatever the commands free. */
   writtenBytes = 0;
-  /** Messages or a job are removed in the same step. */
+  /** The commands also remove messages or a schedule. */
   isExchange = false;
   readonly #ports: PricingPorts;
 
@@ -126,7 +130,8 @@ export class NetCost {
       const old = findNamesake(state.messages, destination, attributes);
       const isRemoval = isScheduleRemoval(attributes.schedule);
       this.isExchange ||= old !== undefined;
-      // What the old job frees pays for nothing else, because several commands in flight can name it.
+      // A schedule that replaces another pays only for its growth. A smaller one frees nothing here, because several
+      // commands in flight can replace the same schedule.
       const addedBytes = old && !isRemoval ? size - state.messages.directory.findJob(old.position)!.list.size : 0;
       for (const cost of [this.all, host]) cost?.addMessages(0, Math.max(0, addedBytes), 0, 0);
       if (old !== undefined || isRemoval) return this;
@@ -134,7 +139,8 @@ export class NetCost {
       for (const cost of [this.all, host]) if (cost !== null) cost.heapBytes += nameBytes;
     }
     for (const queue of receivers) {
-      // A job that its queues would refuse now would probably wait for ever. It is charged for them when it runs.
+      // A schedule that its queues would refuse now would probably wait for ever, so they are checked now. Their cost
+      // is charged only when it runs.
       recordBytes = Math.max(recordBytes, this.#addToQueue(queue, count, size, waits ? null : this.all, host));
       if (this.streams !== null) this.streamDestination ||= destination;
       if (options.hasQueueLimits() && !(waits && isOfTopic) && !attributes?.schedule?.named)
@@ -165,7 +171,8 @@ export class NetCost {
       messages++;
       bytes += size;
       if (queue.keys !== null) keyBytes += keyBytesOf(queue.list.found.key);
-      // Otherwise the workers of two subscriptions would each wait for the other to free the record.
+      // Each queue frees its part of a shared record. Otherwise the workers of two subscriptions would each wait for
+      // the other to free the record.
       recordBytes += isShared ? Math.floor(size / state.messages.countHolders(position)) : size;
     }
     this.isExchange ||= messages > 0;
@@ -197,7 +204,10 @@ export class NetCost {
     return this;
   }
 
-  /** Leaves out what an opened queue and its first message cost besides the record, and `bytes` of its host's. */
+  /**
+   * For credit: subtracts the cost of an opened queue and of its first message, except the record. The host's cost
+   * falls by another `bytes`.
+   */
   waiveOpening(queue: string, bytes: number): void {
     this.all.addMessages(-1, 0, overheadBytesOf(queue), -1, queue);
     this.#hostOf(queue)?.addMessages(-1, -bytes, overheadBytesOf(queue), -1, queue);
@@ -259,7 +269,9 @@ export class NetCost {
     return (state.queues.get(name)?.list.length ?? 0) === 0 && !opening.has(name) && this.opened?.has(name) !== true;
   }
 
-  /** Returns the bytes by which the queue grows. `all` null: the message is a job, and does not enter it yet. */
+  /**
+   * Returns the bytes by which the queue grows. `all` null: the message is a schedule, and enters the queue only later.
+   */
   #addToQueue(name: string, count: number, size: number, all: Cost | null, host: Cost | null): number {
     const { state, options } = this.#ports;
     const queue = state.queues.get(name);
@@ -283,7 +295,8 @@ export class NetCost {
       cost.addMessages(messages, cost === all ? 0 : bytes, overheadBytes, Number(opens), name);
       cost.overheadBytes -= waivedBytes;
     }
-    // Jobs must leave room for one run. Otherwise they could take all of it, and no consumer could free any.
+    // A new schedule must leave room for one run. Otherwise schedules could fill the broker, and consumers would get no
+    // message with which to make room.
     if (opens && all === null) for (const cost of [this.all, host]) cost?.addMessages(1, 0, overheadBytes, 1, name);
     if (isEmpty) this.#addOwnBinding(name);
     if (opens) this.#open(name, isStream);

@@ -151,7 +151,7 @@ export class QueueAdmin {
     return this.#propose(queue, settling, [out]);
   }
 
-  /** Removes scheduled jobs (`Replica.scheduledJobs`). The caller has to call `advance` until it is finished. */
+  /** Removes schedules (`Replica.scheduledJobs`). The caller has to call `advance` until it is finished. */
   removeJobs(jobs: readonly number[] | 'all', host: string = defaultHost): JobRemoval {
     return new JobRemoval(host, jobs, this.#context);
   }

@@ -50,8 +50,8 @@ export interface ImportTarget {
   /** Whether the queue has messages or consumers, and no policy makes it a stream. */
   readonly isQueueInUse: (queue: string) => boolean;
   /**
-   * A message in the export may have waited for this very broker behind a link. Returns the queues that get it here;
-   * null: ask again later.
+   * For a topic message that was waiting at the exporting broker to be forwarded to this very broker. Returns the
+   * queues that get it here; null: ask again later.
    */
   readonly route: (message: ImportedMessage) => readonly string[] | null;
   /** What the queue can take without destroying a message. */
@@ -76,7 +76,8 @@ export function importTargetOf(context: MasterContext): ImportTarget {
       if (router.isRouteUncertain(topic)) return null;
       const route = router.route(topic, { ...message, position: 0, volatileId: null, destination: topic }, '');
       router.reportMissed();
-      // The route names its queues, because the subscriptions that the import brings have their own messages.
+      // The queues are listed now, so that the subscriptions which the import adds do not get the message. They bring
+      // their own messages.
       return route === null ? [] : boundQueues(state, route);
     },
     roomOf: (queue) => describeQueue(context, queue, 0),
@@ -309,8 +310,8 @@ export class MessageImport {
   }
 
   /**
-   * Whether a job still waits, and so reaches the subscriptions that this import makes. If the job is due, its run may
-   * be on its way already.
+   * Whether a schedule still waits, and so reaches the subscriptions that this import makes. If the schedule is due,
+   * its run may be on its way already.
    */
   #isWaiting({ position, dueMs }: PendingJob): boolean {
     const { state, now } = this.#target;

@@ -77,7 +77,7 @@ export class TimeCorrection {
     timers.after(clockUpdateMs, () => void (late.through = Math.max(proposer.position, setAt + 1)));
     // The new time enters the log first. Otherwise a cold start would correct the same messages again.
     while (state.mastershipStart.position <= setAt) yield 'soon';
-    // A message that was already due would wait too.
+    // After the step back, even a message that was already due would wait again, so it is corrected too.
     yield* this.#stepsOfAll({ ...change, first: 0, through: setAt, oldAfterMs: fromMs + byMs }, held);
     while (late.through === 0 || state.applied < late.through) yield 'later';
     yield* this.#stepsOfAll({ ...change, first: setAt + 1, through: late.through, oldAfterMs: fromMs }, held);
@@ -95,12 +95,12 @@ export class TimeCorrection {
     }
   }
 
-  /** False: it must be tried again. A job that is still running is added to `held`. */
+  /** False: it must be tried again. A schedule that is still running is added to `held`. */
   #correctReleased({ queue, position, notBeforeMs }: HeldMessage, change: TimeChange, held: HeldMessage[]): boolean {
     const { state, now } = this.#context;
     if (isJobQueue(queue)) return this.#jobs.correct(queue, position, { ...change, fromMs: now() - change.byMs }, held);
     const list = state.queues.get(queue)?.list;
-    // A message that was returned with a delay has the new time.
+    // A message that its consumer has returned with a delay since is already dated by the new clock.
     if (list?.find(position) !== true || list.notBeforeMs !== notBeforeMs) return true;
     return list.holder === 0 && this.#delay(queue, new Map([[notBeforeMs + change.byMs, [position]]]));
   }

@@ -11,8 +11,8 @@ import { TimeBroadcast } from './time-broadcast.ts';
 import type { MasterContext } from '../master-context.ts';
 
 /**
- * Runs the time-dependent work of a mastership: expiry, scheduled jobs and the end of duplicate ids. It also corrects
- * times after the broker's time was set.
+ * Runs the time-dependent work of a mastership: expiry, schedules and the end of duplicate ids. It also corrects times
+ * after the broker's time was set.
  */
 export class Timekeeping {
   readonly expiry: Expiry;
@@ -77,8 +77,8 @@ export class Timekeeping {
   }
 
   /**
-   * Bindings that were last used before this time count as used then. Before it, clients could not use them, or the
-   * broker's time was a different one.
+   * No idle time of a binding begins before this time. Until then, clients could not use the broker, or the broker's
+   * clock was set differently.
    */
   get idleFromMs(): number {
     return this.#idleFromMs;

@@ -29,7 +29,7 @@ export class TopicReceiver {
   readonly #idsInFlight = new Map<string, number>();
   /** The positions in `committedTopicIds` that this master has published. */
   readonly #published = new RecentSet<number>(committedTopicIdsMax);
-  /** For messages that delete jobs; null: the message deletes none. */
+  /** For messages that delete schedules; null: the message deletes none. */
   readonly #jobRemovals = new WeakMap<Publish, JobRemoval | null>();
   /** Nodes with waiting messages. */
   #waiting = new Set<AttachedNode>();
@@ -168,9 +168,11 @@ export class TopicReceiver {
     const { state, router, distribution } = this.#context;
     const { number, stored, destination, timestampMs, message, sender, from } = publish;
     const publication = { type: 'publish', epoch, number, stored, destination, timestampMs, message } as const;
-    // An older node has sent the RECEIPT for a stored message, so its client would not repeat it.
+    // Below feature level 3, a node has already sent the RECEIPT for a stored message. Its client would not repeat the
+    // message, so it passes even behind a refusal.
     if (publisher.isRefused(from) && (stored === 0 || distribution.isConfirmed)) return predecessorRefused();
-    // A node that misses a refusal sends that message again, and behind a later number it would pass for a repetition.
+    // Later messages wait until the node has confirmed the last refusal. A node that misses a refusal sends the refused
+    // message again. If a later number were stored by then, that message would be taken for a repetition.
     if (publisher.hasUnconfirmedRefusal && distribution.isConfirmed) {
       publisher.requestConfirmation();
       return null;
@@ -207,9 +209,10 @@ export class TopicReceiver {
   }
 
   /**
-   * Publishes a duplicate in the place of its original, if a transaction stored that and this master has not published
-   * it. The original's node may never do so, even if it is attached. Nodes drop the second of the two by its position.
-   * A master that has loaded a snapshot may not know the original, so each node then looks for it itself.
+   * Handles a duplicate whose original a transaction has stored, but which this master has not published. The node of
+   * the original may never publish it, even if that node is attached, so the duplicate is published in its place. If
+   * both arrive, nodes drop the second by its position. A master that has loaded a snapshot may not know the original,
+   * and each node then looks for it itself.
    */
   #replaceOriginal(publication: Publication, id: string): void {
     const { state, distribution, options } = this.#context;

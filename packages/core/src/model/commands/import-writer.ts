@@ -20,7 +20,7 @@ export interface ImportedMessage extends NewMessage {
   readonly queue: string;
   /** The topic to which it was sent, if its queue belongs to a durable subscription (`/dsub/…`); else null. */
   readonly topic: string | null;
-  /** The topic to which it was sent, if it is a dead letter or in the queue of a virtual topic. Not for jobs. */
+  /** The topic to which it was sent, if it is a dead letter or in the queue of a virtual topic. Not for schedules. */
   readonly originalTopic?: string;
   /** `queue` is a topic, and only these linked brokers get the message. It needs feature level 6, and `hasLinked`. */
   readonly forLinks?: readonly string[];

@@ -60,7 +60,9 @@ export function countLostCommand(position: number, destination: string): Uint8Ar
   return out.view(0, out.length);
 }
 
-/** Layout: version, type, the job that has sent the message or 0, `position` of the record, `enqueue`, its message. */
+/**
+ * Layout: version, type, the schedule that has sent the message or 0, `position` of the record, `enqueue`, its message.
+ */
 export function writeRecordCopy(out: ByteWriter, position: number, record: Uint8Array): void {
   const input = new ByteReader();
   input.start(record, 1);

@@ -4,14 +4,14 @@ import type { ByteWriter } from './byte-writer.ts';
 import { writeStoredMessage } from './encoder.ts';
 import { commandType, commandVersion } from './format.ts';
 
-/** A run of a scheduled job. The same entry stores the next due time; 0: the job has ended. */
+/** A run of a schedule. The same entry stores the next due time; 0: the schedule has ended. */
 export interface JobRun {
-  /** Log position of the job. */
+  /** Log position of the schedule. */
   readonly job: number;
   readonly nextMs: number;
 }
 
-/** Writes the message of a job's run. */
+/** Writes the message of a schedule's run. */
 export function writeJobRun(
   out: ByteWriter,
   { job, nextMs }: JobRun,
@@ -28,7 +28,7 @@ export function writeJobRun(
   writeStoredMessage(out, destination, timestampMs, message, attributes);
 }
 
-/** Writes the next due time of a job without sending its message. */
+/** Writes the next due time of a schedule without sending its message. */
 export function writeJobPostponement(out: ByteWriter, { job, nextMs }: JobRun): void {
   out.byte(commandVersion);
   out.byte(commandType.postpone);

@@ -20,7 +20,7 @@ export function innerType(type: number, input: ByteReader): number {
   return input.byte();
 }
 
-/** Returns the position of the job that has sent the record's message; 0: a client has sent it. */
+/** Returns the position of the schedule that has sent the record's message; 0: a client has sent it. */
 export function jobOf(record: Uint8Array): number {
   if (record[1] !== commandType.fire && record[1] !== commandType.copy) return 0;
   const input = new ByteReader();
@@ -30,7 +30,7 @@ export function jobOf(record: Uint8Array): number {
 
 /**
  * Returns the positions of the records from which the master has made this one, the nearest first: the original of a
- * copy, and the job that has sent the message.
+ * copy, and the schedule that has sent the message.
  */
 export function sourcesOf(record: Uint8Array): readonly number[] {
   if (record[1] !== commandType.fire && record[1] !== commandType.copy) return [];

@@ -44,7 +44,7 @@ export class Cost {
     if (queues !== 0) this.heapBytes += queues * queueHeapBytesOf(queue);
   }
 
-  /** Adds what jobs cost besides `addMessages`. */
+  /** Adds what schedules cost besides `addMessages`. */
   addJobs(jobs: number): void {
     this.heapBytes += jobs * jobHeapBytes;
   }
@@ -77,7 +77,7 @@ export class Cost {
  * state, and is not stored.
  */
 export class CostAccount {
-  /** For these two, a record counts once. For all other owners it counts once for each queue. */
+  /** In `all` and `forwards`, a shared record counts once. For all other owners it counts once for each queue. */
   readonly all: Cost = new Cost();
   readonly forwards: Cost = new Cost();
   readonly streams: Cost = new Cost();

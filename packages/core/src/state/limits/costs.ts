@@ -29,10 +29,10 @@ export function memoryBytesOf(message: { readonly headerBlock: Uint8Array; reado
 
 /** The state may take this share of the heap at every node, because a slave cannot refuse what its master has admitted. */
 export const stateHeapShare = 0.55;
-/** A smaller heap limits only the state. */
+/** `heapShareBytes` takes a smaller heap for one of this size, so such a heap lowers only the limit of the state. */
 const heapBytesMin = 54 * 1024 * 1024;
 
-/** Returns that share of the heap whose state may take `stateBytesMax` (`BrokerOptions.heapBytesMax`). */
+/** Returns that share of the whole heap. Its size follows from `stateBytesMax` (`BrokerOptions.heapBytesMax`). */
 export function heapShareBytes(share: number, stateBytesMax: number): number {
   return share * Math.max(heapBytesMin, stateBytesMax / stateHeapShare);
 }
@@ -44,8 +44,9 @@ const messageIndexBytes = 32;
 /** What a queue with messages counts towards `limits.indexBytes`. */
 const queueIndexBytes = 1536;
 /**
- * A queue with messages, with its account and the master's entries. A lower price would let queues end a node. One that
- * patterns can match includes the first match, so that one worker can drain all queues that the broker admits.
+ * The memory for a queue with messages, including its account and the master's entries. With a lower price, many queues
+ * could exhaust a node's heap. The price of a queue that patterns can match includes the consumer of one pattern, so
+ * that one worker can drain all queues that the broker admits.
  */
 export function queueHeapBytesOf(queue: string): number {
   return 2560 + (isNamedQueue(queue) ? matchHeapBytes : 0);
@@ -58,7 +59,7 @@ export const forwardRecordHeapBytes = 48;
 export const forwardWayHeapBytes = 168;
 /** A message that waits for a copy of its record. */
 export const unqueuedHeapBytes = 256;
-/** A job, besides its place in the index: the master may keep its due time and its place in a line. */
+/** A schedule, besides its place in the index: the master may keep its due time and its place in a line. */
 export const jobHeapBytes = 128;
 
 /** Approximate memory in bytes for an entry of `ScheduleNames`. */

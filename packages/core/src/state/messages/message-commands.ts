@@ -212,13 +212,17 @@ export class MessageCommands {
     }
     while (next < parts.length) enqueueNext(0, partTraits(parts[next]!));
     end?.finish(position);
-    // An import can be too long for other producers to wait for its copies.
+    // The messages of an import may wait for copies of their records, and there can be very many. So later messages of
+    // other producers may overtake them, except where `isLastValue` forbids it.
     const { ordered } = this.#state.messages.streams;
     if (ordered.size === 0) return;
     for (const [number, part] of parts.entries()) if (end?.isLastValue(number) !== true) ordered.delete(part.position);
   }
 
-  /** Readers cannot come back for a delayed message, so it enters a stream when it is due. */
+  /**
+   * Like `isJob`, but a delayed message for a stream is a schedule too. It must enter the stream only when it is due,
+   * because readers cannot come back for it.
+   */
   #isJob(destination: string, attributes: MessageAttributes): boolean {
     if (attributes.schedule === null) return false;
     const { streams } = this.#state.messages;

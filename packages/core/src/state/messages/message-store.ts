@@ -198,8 +198,8 @@ export class MessageStore {
   }
 
   /**
-   * Removes the message that the queue's list has just found. Its record is still needed, because another queue
-   * or a link receives it. `reason` null: it stays in the queue's account, or it is a job.
+   * Removes the message that the queue's list has just found. Its record is still needed, because another queue or a
+   * link receives it. `reason` null: it stays in the queue's account, or it is a schedule.
    */
   removeFound(queue: Queue, reason: LeaveReason | null): void {
     if (reason !== null) this.accounts.leave(queue.name, reason);

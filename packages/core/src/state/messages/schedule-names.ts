@@ -4,14 +4,14 @@ import { readRouteTopic } from '../../model/destinations/topic-route.ts';
 import type { CostAccount } from '../limits/cost-account.ts';
 import { scheduleNameBytesOf } from '../limits/costs.ts';
 
-/** What the state knows of the job that has a name (ADR 0050). Times are the broker's. */
+/** What the state knows of the schedule that has a name (ADR 0050). Times are the broker's. */
 export interface NamedJob {
   /** See `scheduleKeyOf`. */
   readonly key: string;
   readonly position: number;
   /** See `ScheduleName.digest`. */
   readonly digest: string;
-  /** Its times apply after this one. */
+  /** Only times after this one cause a run. */
   readonly sinceMs: number;
   /** When the last run of this name was due, also under an earlier definition; 0: there was none. */
   readonly ranMs: number;
@@ -22,7 +22,10 @@ export function scheduleKeyOf(destination: string, name: string): string {
   return `${readRouteTopic(destination)}\0${name}`;
 }
 
-/** The names of the jobs. An entry ends when its job leaves the queue of jobs. Part of the replicated state. */
+/**
+ * The names of the schedules. An entry ends when its schedule leaves the queue of schedules. Part of the replicated
+ * state.
+ */
 export class ScheduleNames {
   readonly #costs: CostAccount;
   readonly #byKey = new Map<string, NamedJob>();
@@ -45,7 +48,7 @@ export class ScheduleNames {
     return this.#byPosition.get(position);
   }
 
-  /** Adds a job whose name is free, or updates its times. */
+  /** Adds a schedule whose name is free, or updates its times. */
   set(job: NamedJob): void {
     if (!this.#byKey.has(job.key)) this.#count(job, 1);
     this.#byKey.set(job.key, job);

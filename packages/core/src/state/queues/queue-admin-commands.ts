@@ -100,7 +100,10 @@ function moveFound(state: ReplicatedState, from: Queue, target: Queue): void {
   state.copies.enqueue({ destination: target.name, position, size, place });
 }
 
-/** A copy that is a delayed message for its stream becomes a job, like such a SEND. */
+/**
+ * Applies a `copy`. If the copy is a delayed message for a stream, it becomes a schedule, as a delayed SEND to the
+ * stream does.
+ */
 function applyCopy(state: ReplicatedState, names: DestinationNames, position: LogPosition, input: ByteReader): void {
   const { copies, messages, accounts } = state;
   input.number();
@@ -111,7 +114,7 @@ function applyCopy(state: ReplicatedState, names: DestinationNames, position: Lo
   const stream = attributes?.schedule ? names.read(input) : '';
   const copy = messages.streams.isDeclared(stream) ? copies.remove(original, stream) : null;
   if (copy === null) return takeCopy(state, position, original);
-  // It enters the account again when it is due.
+  // The message enters the stream's account again when it is due.
   accounts.leave(stream, 'moved');
   addJob(messages, stream, position, copy.size, timestampMs, attributes!);
   messages.retain(position);
@@ -134,7 +137,10 @@ function takeCopy(state: ReplicatedState, position: LogPosition, original: numbe
   messages.retain(position);
 }
 
-/** Nobody knows whether a selector matched the message, so a queue with one does not count it. */
+/**
+ * Counts the message of a lost entry as entered and lost in each of its queues. Queues with a selector are left out,
+ * because nobody knows whether it matched.
+ */
 function countLost({ accounts, declarations }: ReplicatedState, position: number, destination: string): void {
   const queuesOf = (topic: string): readonly string[] =>
     [...declarations.matching(topic)]

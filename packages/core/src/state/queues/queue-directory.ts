@@ -63,7 +63,7 @@ export class QueueDirectory {
     return queue;
   }
 
-  /** The queues of jobs, one for each virtual host that has had some. */
+  /** The queues of schedules, one for each virtual host that has had some. */
   get jobQueues(): ReadonlySet<Queue> {
     return this.#jobQueues;
   }
@@ -73,7 +73,7 @@ export class QueueDirectory {
     return this.#forwardQueues;
   }
 
-  /** Returns the queue of the job at that position. Its list has then found the job. */
+  /** Returns the queue of the schedule at that position. Its list has then found the schedule. */
   findJob(position: number): Queue | undefined {
     for (const queue of this.#jobQueues) if (queue.list.find(position)) return queue;
     return undefined;
