@@ -250,8 +250,8 @@ export class Broker {
 }
 
 /**
- * The stream of a named subscription keeps no more than its declaration says, and than any of its topics allows for its
- * own stream or for a durable subscription.
+ * Returns the limits for the stream of a named subscription. Each is the lowest of those in the stream's declaration
+ * and those that the policies of its topics set, for retained messages or for a durable subscription.
  */
 function limitsOfNamedStream(
   topics: string,

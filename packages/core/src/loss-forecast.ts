@@ -268,7 +268,7 @@ class Forecaster {
     if (binding === undefined) {
       const limitMs = idleLimitMs(queue, fresh);
       if (limitMs >= (declarations.keeps(queue.name) ? Infinity : idleLimitMs(queue, old))) return Infinity;
-      // The declarations of the old policies end with them. That of a consumer stays.
+      // Declarations that the old policies have made end with these policies. A consumer's declaration stays.
       if (declarations.get(queue.name) !== undefined || this.#willCollect(queue.name)) return Infinity;
       return limitMs - (master?.idleQueues.idleMs(queue) ?? 0);
     }

@@ -9,7 +9,7 @@ export class MastershipStarts {
   readonly #ports: MasterPorts;
   readonly #entries: MastershipStart[] = [];
   #hasBegunHistory = false;
-  /** The histories after this position are joined. */
+  /** This master has proposed to join the histories after this position: see `OffsetHistory.isJoined`. */
   #joinedAfter = Infinity;
   /** Extends the configured time in which duplicates are detected, milliseconds. */
   extraAgeMs = 0;
@@ -35,7 +35,10 @@ export class MastershipStarts {
     return position;
   }
 
-  /** A process that the log knows has not started from a copy of it. */
+  /**
+   * Whether this mastership must begin an `OffsetHistory`. It need not if the log already has the sequence of this
+   * process, because the process then has not started from a copy of the log.
+   */
   get #needsOrigin(): boolean {
     const { options, state } = this.#ports;
     if (this.#entries.length > 0 || !hasFeature(options, 'historyOrigins') || !state.messages.streams.hasOrigin)
@@ -43,7 +46,10 @@ export class MastershipStarts {
     return state.sequences.get(options.node)?.run !== options.run;
   }
 
-  /** For an attaching node whose process has opened its sequence at `epoch`. False: the log accepts nothing now. */
+  /**
+   * Joins the histories of offsets through which an attaching node has run: its process opened its sequence at `epoch`,
+   * before they began. False: the log accepts nothing now.
+   */
   joinHistories(epoch: number): boolean {
     const { state, proposer } = this.#ports;
     if (epoch >= this.#joinedAfter) return true;

@@ -105,7 +105,7 @@ export function withTimestamp(
     const waitMs = Math.max(0, dueAtMs - timestampMs);
     const delayed = { ...requested, expiresAtMs: 0, schedule: { ...schedule, delayMs: waitMs } };
     const stamped = withTimestamp(delayed, timestampMs, lifeMs)!;
-    // A sender that names both times means both as they are.
+    // If the sender gives an absolute time for both delivery and expiry, the delay does not postpone the expiry.
     const endMs = Math.min(requested.expiresAtMs || Infinity, stamped.expiresAtMs || Infinity);
     return { ...stamped, expiresAtMs: endMs === Infinity ? 0 : endMs };
   }

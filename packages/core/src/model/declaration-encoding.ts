@@ -31,7 +31,10 @@ const exclusive = '/exclusive/';
 const exclusiveAutoDelete = '/exclusive-auto-delete/';
 const autoDelete = '/auto-delete/';
 
-/** Follows the topic of a stored stream, which version 0.4.0 keeps and does not use. No topic has a line feed. */
+/**
+ * Is appended to the topic of a stream with `hasTopicLimits`. Version 0.4.0 keeps that text, and does not use it. No
+ * topic has a line feed.
+ */
 const topicLimitsMark = '\nlimited';
 
 export function encodeDeclaration(declaration: Declaration): EncodedDeclaration {

@@ -64,7 +64,10 @@ export class PrefetchWindow {
     return this.#pauses > 0 ? this.#pausedFor : null;
   }
 
-  /** It has no capacity until each call has had its `resume`. `position` is that of the message that runs alone. */
+  /**
+   * The window has no capacity until `resume` was called once for each `pause`. `position`: the message that runs
+   * alone.
+   */
   pause(position: number): void {
     this.#pauses++;
     this.#pausedFor = position;

@@ -47,7 +47,8 @@ export function findLostRetention(
     if (keeper === -1) lost.add(old.topics);
     for (const { rule, index } of exceptions) {
       if (index > keeper || !overlaps(rule, old)) continue;
-      // Its topics did not get as far as the old rule, or do not get as far as this one.
+      // The exception changes nothing if an earlier rule covers it: in `before` ahead of the old rule, or in `after`
+      // ahead of the exception itself.
       const earlier = [...before.slice(0, place), ...after.slice(0, index)];
       if (!earlier.some((other) => covers(other, rule))) lost.add(covers(rule, old) ? old.topics : rule.topics);
     }

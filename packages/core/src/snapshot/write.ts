@@ -33,7 +33,10 @@ const chunkBytes = 40 * 1024;
 const chunkSlots = 32_768;
 /** A queue counts as this many slots. */
 const queueSlots = 8;
-/** The accounts precede the queues, and a chunk has about half as many. So all queues are captured when their turn comes. */
+/**
+ * Queues that are captured for each chunk. The accounts are written before the queues, with about half this number in a
+ * chunk, so all queues are captured by the time that they are written.
+ */
 const queuesPerChunk = 4000;
 
 /**

@@ -1,17 +1,19 @@
 /** Maximum correction of the broker's clock towards the master's wall clock, as a part of the elapsed time. */
 const slew = 0.1;
 /**
- * The same for a slave that waits for the master's time. It is twice as much, because the master's clock may itself be
- * slow.
+ * The maximum rate at which a slave that is ahead slows down to meet the master's time. It is twice `slew`, because the
+ * master may itself be slowing down.
  */
 const followingSlew = 0.2;
 /** A clock that is further ahead was wrong, so its time is set back at once and not slowly. */
 const aheadMaxMs = 600_000;
-/** A new master's time is not further behind that of the last one, unless it was set or follows a cold start. */
+/**
+ * A new master's time is at most this far behind the last master's, unless the time was set or follows a cold start.
+ */
 const lagMaxMs = 2000;
 /** 2026-01-01. An earlier wall clock was never set. */
 const clockMinMs = 1_767_225_600_000;
-/** A fail-over takes less time. */
+/** A time without a master counts as an outage from this length on. A fail-over takes less. */
 const outageMinMs = 60_000;
 
 export interface BrokerClocks {
@@ -49,9 +51,12 @@ export class BrokerTime {
   #readAtMs: number;
   /** Milliseconds by which this node's time is ahead of the master's. */
   #aheadOfMasterMs = 0;
-  /** The part of it that no late report explains. */
+  /** The part of `#aheadOfMasterMs` that is certain: a report that has arrived late cannot explain it. */
   #sureLeadMs = 0;
-  /** What the master's next report has at least, however late it arrives, if both nodes have one time. */
+  /**
+   * The lowest time that the master's next report can contain, however late it arrives, if the times of both nodes
+   * agree.
+   */
   #expectedMs = -Infinity;
   /** The last time at which a master is known to have existed, by the monotonic clock. */
   #ledAtMs = 0;
@@ -93,7 +98,7 @@ export class BrokerTime {
     const ownMs = this.now();
     this.#ledAtMs = this.#readAtMs;
     const leadMs = this.#expectedMs - timeMs;
-    // A node that stayed ahead would take new messages for expired.
+    // If the master's time went back, this node follows at once. Otherwise it would take new messages for expired.
     const wentBack = leadMs > lagMaxMs || ownMs - timeMs > aheadMaxMs;
     this.#expectedMs = timeMs;
     if (this.#isKnown && !wentBack) {

@@ -64,7 +64,7 @@ export class ConvertedExpiry {
     return expiring;
   }
 
-  /** Removes the messages that are due, and returns for the others. */
+  /** Removes the messages that have expired, and sets a timer for the others. */
   #expire(queue: string, batch: readonly Expiring[]): void {
     const { state, settlements, timers, now } = this.#context;
     const left = batch.filter(({ position }) => state.queues.get(queue)?.list.find(position) === true);

@@ -51,8 +51,9 @@ export class RefusedOrder {
   }
 
   /**
-   * Whether the sender did not know of an earlier message's refusal yet. If it knew, that message is gone or has taken
-   * another route. A transfer that is repeated because this broker's log is slow stays refused.
+   * Whether the transfer must be refused because it would overtake a refused message. That is so if the sender did not
+   * know of the refusal when it sent the transfer. If the sender knew, the refused message is gone or has taken another
+   * route. A refused transfer that is repeated because this broker's log is slow stays refused.
    */
   holdsBack({ number, settled, message: { origin, to } }: ReceivedTransfer): boolean {
     for (const [broker, own] of to) {

@@ -44,7 +44,7 @@ interface Pending {
   readonly isReattached: boolean;
   /** Other consumers did not leave the queue within the grace period. */
   isLate: boolean;
-  /** The same after the grace period for consumers at other nodes. */
+  /** Other consumers did not leave within the longer grace period `otherNodeGraceMs`. */
   isOverdue: boolean;
   /** Cancels the timer that sets `isLate`. */
   cancelGrace: Cancel;
@@ -63,7 +63,10 @@ export class BoundConsumers {
   readonly #declared: DeclaredQueues;
   /** In order of arrival. */
   #pending: Pending[] = [];
-  /** New durable subscriptions whose owner found no room. Their binding follows, and must not exist without it. */
+  /**
+   * New durable subscriptions for which the limits have refused the declaration of the owner. The request for the
+   * binding follows, and is refused too, so that no subscription exists without its owner.
+   */
   readonly #unclaimed = new Map<string, Refusal>();
 
   constructor(context: MasterContext, declared: DeclaredQueues) {
@@ -256,7 +259,7 @@ export class BoundConsumers {
       return false;
     }
     if (wanted.kind === 'durable-owner') this.#unclaimed.set(wanted.queue, refusal);
-    // The binding that follows an owner gets its refusal.
+    // The claim of an owner is answered with success. The request for the binding, which follows, gets the refusal.
     this.#answer(pending, consumerRequest, wanted.kind === 'durable-owner' ? null : refusal);
     return true;
   }
@@ -271,7 +274,7 @@ export class BoundConsumers {
     if (limits.isPaidFor(wanted)) return null;
     const price = (): NetCost =>
       limits.newCost().addDeclaration(wanted, state.declarations.get(declarationKey(wanted)));
-    // That room is not reserved, or the binding itself could not use it.
+    // The room for the binding is only checked. If it were reserved, the binding itself could not use it.
     const refusal = kind === 'durable-owner' ? limits.check(price().addDeclared(queue, bindingReserveBytes)) : null;
     return refusal ?? limits.admit(price());
   }

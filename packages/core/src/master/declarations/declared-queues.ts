@@ -23,7 +23,10 @@ const aliasInUse = `this is another name of an ordinary queue; ${inUse}`;
  */
 export class DeclaredQueues {
   readonly #context: MasterContext;
-  /** Sum of ended owners and created exclusive queues when every exclusive queue last had its owner. */
+  /**
+   * The number of ended owners plus created exclusive queues at the last check that found no queue without its owner.
+   * While that sum stays the same, `flush` has nothing to do.
+   */
   #checkedChanges = -1;
 
   constructor(context: MasterContext) {
@@ -36,10 +39,13 @@ export class DeclaredQueues {
   }
 
   /**
-   * Decides about a consumer. `declare`: the log must hold its request first. `wait`: the owner is changing, or its node is
-   * detached and its client may be the one that reconnects here. `evict`: the lease of that node has expired, so the
-   * owner must lose the queue first. A refusal may be outdated soon, while a consumer leaves. `isAgain`: the consumer's
-   * node attached with it, and reports its owners afterwards.
+   * Decides whether a consumer may use the queue. `take`: it may. `declare`: the log must hold its request first.
+   * `wait`: the owner is changing, or the owner's node is detached and the owner may be the very client that reconnects
+   * here. `evict`: the lease of the owner's node has expired, so the owner must lose the queue first. A refusal may
+   * soon be outdated if another consumer is just leaving.
+   *
+   * `isAgain`: the consumer is one with which its node has attached. The node reports the owners of its queues only
+   * afterwards.
    */
   decide(
     queue: string,
@@ -124,7 +130,10 @@ export class DeclaredQueues {
     return !isDeclared && !state.queues.has(queue) && !attachments.isUsed(queue);
   }
 
-  /** As a stream, `A::A` would keep its messages from the consumers of an ordinary queue `A`. */
+  /**
+   * True for `A::A` while an ordinary queue `A` is in use. As a stream, `A::A` would keep its messages from the
+   * consumers of `A`.
+   */
   #isAliasOfUsedQueue(queue: string): boolean {
     const { state, options } = this.#context;
     const target = aliasTargetOf(queue);

@@ -98,7 +98,10 @@ export class IdleBindingExpiry {
     return expiry === undefined ? dueMs : Math.min(dueMs, yield* this.#expireIfDue(expiry));
   }
 
-  /** When a used queue is due. A consumer that leaves changes the queue, but a node that stays away does not. */
+  /**
+   * Returns when to examine a queue that counts as used. If it has a consumer, it changes when that consumer leaves. If
+   * it only waits for a node that may have one, no change reports the end of the wait, so each pass examines it.
+   */
   #dueWhileUsedMs(queue: string): number {
     return this.#context.dispatcher.countConsumers(queue).consumers > 0 ? Infinity : nextPass;
   }
@@ -168,7 +171,8 @@ export class IdleBindingExpiry {
       return nextPass;
     }
     if (isUsed) return Math.min(loggedUntilMs, this.#dueWhileUsedMs(queue));
-    // The last use that an earlier master logged may be that much too early.
+    // A use is logged only now and then, so the real last use under an earlier master may be as late as
+    // `loggedUntilMs`.
     const deletionMs = (seenMs ?? loggedUntilMs) + deleteIdleMs;
     if (nowMs < deletionMs) return deletionMs;
     this.#seen.delete(queue);

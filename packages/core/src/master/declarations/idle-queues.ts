@@ -70,7 +70,7 @@ export class IdleQueues {
     return nextPass;
   }
 
-  /** Returns the time until the queue is deleted, or must be examined again. Infinity: only a change can bring that. */
+  /** Returns the time until the queue is deleted, or must be examined again. Infinity: not before the queue changes. */
   #leftMs(queue: Queue): number {
     const { state, options, changes, dispatcher } = this.#context;
     const limitMs = state.declarations.keeps(queue.name) ? Infinity : idleLimitMs(queue, options.policyOf(queue.name));
@@ -81,7 +81,8 @@ export class IdleQueues {
     }
     this.#unusedSinceMs.delete(queue);
     const [consumer] = dispatcher.consumersOf(queue.name);
-    // No change of the queue tells that the wait for a node or for the log is over.
+    // A queue without consumers may wait for a node or for the log. The end of that wait does not count as a change of
+    // the queue, so the next pass looks again.
     return limitMs === Infinity || consumer !== undefined ? Infinity : 1;
   }
 

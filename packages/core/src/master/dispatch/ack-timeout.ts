@@ -21,28 +21,33 @@ export interface AckTimeoutPorts<T> {
 }
 
 /**
- * Limits how long a delivery may be the oldest open one of its subscription (`ack-timeout`), which has a consumer for each
- * of its queues. The later ones may still wait in the client's buffer, so their time has not started. The same
- * holds for a delivery behind those of the connection's other subscriptions (`ConnectionProgress`).
+ * The `ack-timeout` of one subscription, which has one consumer for each of its queues.
+ *
+ * Only the time of the subscription's oldest open delivery runs, because the later ones may still wait in the client's
+ * buffer. For the same reason, the time does not run while the client works on older deliveries of other subscriptions
+ * of its connection (`ConnectionProgress`).
  */
 export class AckTimeout<T extends TimedConsumer> {
   readonly #ms: number;
   readonly #ports: AckTimeoutPorts<T>;
-  /** Null: the subscription keeps its own time. */
+  /** Null: the other subscriptions of the connection do not delay this timeout. */
   readonly #connection: ConnectionProgress | null;
   /** The number of consumers that share it. */
   consumers = 0;
   #cancelTimer: Cancel | null = null;
-  /** The consumers of the deliveries, in order. Those that have ended without a settlement stay until they are first. */
+  /**
+   * The consumer of each delivery, by delivery number, in order. A delivery that has ended without a settlement is
+   * removed only when it is the first.
+   */
   readonly deliveries: Map<number, T> = new Map();
   /** The number of the oldest open delivery, or 0, and when its time has started by the monotonic clock. */
   #oldest = 0;
   #startMs = 0;
-  /** The client has settled later deliveries since then. */
+  /** The client has settled later deliveries since `#startMs`. */
   hasSettledOthers = false;
   /** The message at which the client has stalled, until it settles anything. */
   hangsOn: { readonly consumer: T; readonly position: number } | null = null;
-  /** The consumers that have lost their messages since then. */
+  /** The consumers that have lost their messages since the client has stalled. */
   readonly stalled: Set<T> = new Set();
   /** The deliveries up to this number have stayed open at a timeout, because no other consumer could take them. */
   keptThrough = 0;
@@ -54,12 +59,12 @@ export class AckTimeout<T extends TimedConsumer> {
     connection?.timeouts.add(this);
   }
 
-  /** A subscription that hangs keeps no other one waiting. */
+  /** It is 0 while the subscription hangs, so that the timeouts of the connection's other subscriptions run. */
   get deliveryInProgress(): number {
     return this.hangsOn === null ? this.#findOldest() : 0;
   }
 
-  /** Finds the oldest open delivery. The time of another one than before starts now. */
+  /** Finds the oldest open delivery. If that has changed, its time starts now. */
   watch(): void {
     const before = this.#oldest;
     this.#oldest = this.#findOldest();
@@ -69,12 +74,16 @@ export class AckTimeout<T extends TimedConsumer> {
 
   /** The delivery is being settled. */
   remove(consumer: T, delivery: number): void {
-    // A node reports to a new master queue by queue, so the oldest delivery may have waited behind this one.
+    // A node reports its deliveries to a new master queue by queue, and not in the order in which its client got them.
+    // The delivery that looks oldest may therefore have waited behind this one, so its time starts again.
     if (consumer.wasReported(delivery) && this.deliveries.get(this.#oldest) !== consumer) this.#restart();
     this.deliveries.delete(delivery);
   }
 
-  /** The client has settled something. `isLate`: it had lost that delivery, so the open ones have waited behind it. */
+  /**
+   * The client has settled a delivery. `isLate`: a timeout had already taken that delivery back. The client was still
+   * busy with it, so the time of the open deliveries starts again.
+   */
   noteSettlement(isLate: boolean): void {
     if (isLate) this.#restart();
     else this.hasSettledOthers = true;

@@ -71,7 +71,7 @@ export class BoundKeeper {
     if (this.#bound.isEnabled) this.#propose([]);
   }
 
-  /** Nothing reports a new feature level, so this part stays listed until the bounds are enabled. */
+  /** No event reports a new feature level, so this stays true, and each turn checks, until the bounds are enabled. */
   get hasWork(): boolean {
     return this.hasRequests || this.#mustEnable;
   }

@@ -1,7 +1,7 @@
 /** In the place of a delivery number: the settled delivery came before all open ones. */
 export const beforeAllDeliveries = 0;
 
-/** The part of an `AckTimeout` that the others of its connection need. */
+/** The part of an `AckTimeout` that the other subscriptions of its connection need. */
 interface TimedSubscription {
   /** The number of the oldest delivery that its client may be working on; 0: there is none. */
   readonly deliveryInProgress: number;

@@ -23,7 +23,7 @@ export interface ConsumerNode {
   readonly isAttached: boolean;
   /** Absent: its windows never freeze. */
   readonly freeze?: WindowFreeze;
-  /** Those of its connections that have a consumer with an acknowledgement timeout. */
+  /** The progress of each connection of the node that has a consumer with an acknowledgement timeout. */
   readonly connections?: Map<SessionKey, ConnectionProgress>;
   /** `counts`: see `packDelivery`. */
   deliver(consumer: ConsumerKey, position: number, size: number, counts: number): void;
@@ -31,7 +31,7 @@ export interface ConsumerNode {
   revoke?(consumer: ConsumerKey, applied: number, only?: readonly number[]): void;
 }
 
-/** A `QueueDispatch`, of which its own parts need to know no more. */
+/** The part of a `QueueDispatch` that a consumer needs. */
 export interface ConsumerQueue extends InspectionClient {
   joinView(selector: string): SelectorView;
 }
@@ -48,7 +48,7 @@ export class Consumer<Queue extends ConsumerQueue = ConsumerQueue> {
   readonly holderId: number;
   readonly window: PrefetchWindow;
   readonly client: ConsumerRequest['client'];
-  /** Only those of a link's consumer and of a draining one change: see `QueueDispatch.update`. */
+  /** They change only for a link's consumer and for a draining consumer: see `QueueDispatch.update`. */
   attributes: ConsumerAttributes;
   /** Shared with all consumers of the queue that have the same selector. */
   readonly view: SelectorView;
@@ -145,9 +145,9 @@ export class Consumer<Queue extends ConsumerQueue = ConsumerQueue> {
   }
 
   /**
-   * A lost connection counts for the oldest job of a worker, although a deploy or another job may have killed it. One loss
-   * therefore says little, and the job runs beside others again. It runs alone after a second one, and whenever the next
-   * loss would make it a dead letter.
+   * Whether the message is suspected of killing workers. A lost connection counts against the oldest job of a worker,
+   * although a deploy or another job may have killed the worker. After one loss, the job therefore still runs beside
+   * others. It runs alone after a second loss, and whenever the next loss would make it a dead letter.
    */
   #mustRunAlone({ lostConnections, count }: MessageListView): boolean {
     if (lostConnections !== 1) return lostConnections > 1;
@@ -155,7 +155,10 @@ export class Consumer<Queue extends ConsumerQueue = ConsumerQueue> {
     return count + 1 >= attempts;
   }
 
-  /** Nothing follows the message, so it becomes the oldest only when no other job could kill the worker. */
+  /**
+   * Pauses the window, so that no job follows this one. It then becomes the worker's oldest job only when it is the
+   * only one, and no other job can cause a lost connection that counts against it.
+   */
   #isolate(position: number): void {
     if (this.#isolated === null) this.window.pause(position);
     this.#isolated = position;

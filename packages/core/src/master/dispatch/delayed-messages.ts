@@ -18,7 +18,9 @@ interface DueOrder {
   readonly position: number;
 }
 
-/** The entries that are kept: this part of the queue's length, within these bounds. Twice as many may gather. */
+/**
+ * How many entries are kept: `share` of the queue's length, between `min` and `max`. Twice as many may gather first.
+ */
 const kept = { share: 1 / 32, min: 128, max: 32_768 } as const;
 /** Entries that are reported as due in one turn. */
 const entriesPerTurn = 2500;

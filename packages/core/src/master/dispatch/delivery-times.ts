@@ -1,6 +1,6 @@
 /** Minimum distance between two samples. */
 const sampleIntervalMs = 1000;
-/** Beyond this many samples, those are dropped without which an age is still accurate to this fraction of it. */
+/** Beyond this many samples, the list is thinned. An age then stays accurate to the fraction below. */
 const samplesMax = 512;
 const accuracy = 1 / 16;
 

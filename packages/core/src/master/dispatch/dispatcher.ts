@@ -38,8 +38,8 @@ import { DispatchBudget } from './dispatch-budget.ts';
 const deliveriesPerTurn = 500;
 
 /**
- * How long the successor of a draining consumer waits. A client that reads or closes its socket is gone by then, so that
- * the messages stay in order. The node may wait an hour for the others.
+ * How long the successor of a draining consumer waits before it takes over. A client that reads or closes its socket is
+ * gone by then, so the messages stay in order. Any other client can keep its node waiting for an hour.
  */
 const handOverMs = 5000;
 
@@ -173,7 +173,7 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
       receiver.connections?.set(client, new ConnectionProgress());
     const shared = this.#windows.ackTimeoutsOf(consumer);
     const known = shared?.get(attributes.ackTimeoutMs);
-    // One whose consumers have all left is no longer part of its connection.
+    // A timeout whose consumers have all left has been removed from its `ConnectionProgress`, so it is not reused.
     const ackTimeout = known?.consumers
       ? known
       : new AckTimeout<Consumer>(attributes.ackTimeoutMs, this.#options, consumer.connection ?? null);
@@ -264,7 +264,7 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
     return this.#getOrCreateQueue(destination).startSettlement(null, position, comesBack);
   }
 
-  /** The client has settled deliveries of the consumer. `isLate`: it had lost any of them. */
+  /** The client has settled deliveries of the consumer. `isLate`: a timeout had already taken one of them back. */
   noteSettlement(consumer: DispatchConsumer, isLate: boolean): void {
     const { ackTimeout, connection, lastSettled } = consumer;
     if (connection !== undefined) {
@@ -398,7 +398,7 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
   reportDeadLetter({ queue }: QueueDispatch, dead: DeadLetters, deliveryCount: number): void {
     const { advisories } = this.#options;
     if (!advisories.hasSubscribers) return;
-    // The error is for those who may read the message.
+    // The advisory leaves out the consumer's error, which is only for users who may read the message.
     const { reason } = splitDeadLetterReason(dead.reason);
     const details = { messageId: String(queue.list.position), reason, deadLetterQueue: dead.to, deliveryCount };
     advisories.publishEvent({ kind: 'MessageDLQd', destination: queue.name, details });
@@ -439,7 +439,8 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
     queue.queue.listener = null;
     queue.close();
     if (queue.limit !== null) this.#limits.noteIdle(queue.queue.name, queue.limit);
-    // It may still be in the list of queues with work, and must not use the limit of its successor.
+    // The removed queue may still be in the list of queues with work. It must not use up the limit, which a later
+    // `QueueDispatch` of that name continues.
     queue.limit = null;
     this.#queues.delete(queue.queue.name);
   }

@@ -33,8 +33,8 @@ export class GroupHeads {
   /** The total size of all `behind`. */
   #listed = 0;
   /**
-   * There are too many groups, and the views have passed over messages of further ones. No group may begin until they have
-   * started again, or a later message would become its head.
+   * There are too many groups, so the views have passed over the messages of further groups. No new group may begin
+   * until the views have restarted. Otherwise a later message could become its head and overtake a skipped one.
    */
   #isFull = false;
 
@@ -50,7 +50,7 @@ export class GroupHeads {
     return blocked;
   }
 
-  /** The position of the message for which that one waits; null: there is none. */
+  /** Returns the position of the head for which the given message waits; null: it waits for none. */
   findBlocking({ position, group }: MessageListView): number | null {
     const head = this.#groups.get(keyWithoutFlag(group))?.head ?? position;
     return head === position ? null : head;
@@ -65,8 +65,8 @@ export class GroupHeads {
   }
 
   /**
-   * Notes that a consumer holds the message that the list has found. It is no head if it was delivered without the
-   * policy, and the group then waits for it too.
+   * Notes that a consumer holds the message that the list has found. A message that was delivered before the policy
+   * applied may not be its group's head. The group then waits for that message too.
    */
   noteHeld(): void {
     this.#enter(this.#list.found, this.#list.priority);

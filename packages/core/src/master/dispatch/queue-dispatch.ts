@@ -457,14 +457,15 @@ export class QueueDispatch implements QueueListener {
   }
 
   /**
-   * Makes those of the messages ready again that the consumer still holds. `onlyReported`: not those that were delivered
-   * after its node's attachment, which its client may have by now.
+   * Makes these messages ready again if the consumer still holds them. `onlyReported`: only if its node has reported
+   * them when it attached. A message that was delivered after that may have reached the client by now.
    */
   release(consumer: Consumer, positions: readonly number[], onlyReported: boolean): void {
     const { list } = this.queue;
     for (const position of positions) {
       if (!list.find(position) || list.holder !== consumer.holderId) continue;
-      // Below feature level 4, nodes withdraw messages with the request for expired ones.
+      // Below feature level 4, a node has no request for withdrawals and uses the one for expired messages. A message
+      // without an expiry is therefore a withdrawn one.
       const isWithdrawn = onlyReported || list.expiresAtMs === 0;
       if (isWithdrawn && !consumer.wasReported(list.deliveryNumber)) continue;
       consumer.free(list.found);

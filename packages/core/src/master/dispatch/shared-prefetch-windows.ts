@@ -17,13 +17,16 @@ interface WindowOwner {
 export class SharedPrefetchWindow extends PrefetchWindow {
   /** Consumers that wait for capacity or behind other waiting consumers; the first has waited longest. */
   readonly #waiting = new Set<DispatchConsumer>();
-  /** Stays before the first of them. A new iterator would have to skip the places of all removed ones. */
+  /**
+   * An iterator that stays before the first waiting consumer. A new iterator would have to skip the places of all
+   * removed consumers.
+   */
   readonly #nextWaiting = this.#waiting.values();
   readonly #owner: WindowOwner;
   /** The consumer whose turn it is, while others wait. */
   #called: DispatchConsumer | null = null;
   #partCount = 0;
-  /** Those of its consumers, by their length, which can differ with the policies of the queues. */
+  /** The timeouts of its consumers, by duration. The durations can differ, because each queue has its own policy. */
   readonly ackTimeouts: Map<number, AckTimeout<Consumer>> = new Map();
 
   constructor(messagesMax: number, bytesMax: number, freeze: WindowFreeze | undefined, owner: WindowOwner) {

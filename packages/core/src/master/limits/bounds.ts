@@ -5,7 +5,10 @@ import type { Cost, CostAccount } from '../../state/limits/cost-account.ts';
 
 /** Streams together may take this share of the store, the index and the heap, so that queues keep the rest. */
 export const streamShare = 0.5;
-/** The share at which topics with `retain` alone are refused. Earlier versions let them take everything. */
+/**
+ * Replaces `streamShare` for topics whose only limit is `retain`. It is higher, because earlier versions have no bound
+ * for them.
+ */
 export const retainShare = 0.8;
 
 /** The share of all forward queues: in the broker, and in a virtual host with `maxBytes`. */
@@ -61,12 +64,14 @@ export function capacityOf(options: BrokerOptions, resource: Resource): number {
 }
 
 /**
- * Returns how much of the resource the owner may have. `own`: what it has. `all`: what the broker has.
+ * Returns how much of the resource the owner may have. `own`: what the owner has. `all`: what the broker has.
  *
- * Each owner within the broker gets only a part of what the others leave. Fixed shares could add up to everything.
+ * Each owner within the broker gets only a part of what the others leave, because fixed shares could add up to
+ * everything.
  */
 export function boundOf(options: BrokerOptions, owner: Owner, resource: Resource, own: number, all: Cost): number {
-  // The producers of other nodes do not wait for the master's memory, and it cannot close their consumers.
+  // When the master's memory is nearly full, the state must stop growing. The producers at other nodes do not wait for
+  // the master's memory, and the master cannot close the consumers there.
   if (owner.kind === 'broker' && resource === 'heapBytes' && options.memoryShare() >= memorySteps.closing)
     return Math.min(options.heapBytesMax, Math.max(1, all.heapBytes));
   // Without a limit of its own, the store is full when the disk says so (`sendsRefused`).
@@ -80,7 +85,8 @@ export function boundOf(options: BrokerOptions, owner: Owner, resource: Resource
   if (owner.kind === 'forwards')
     return Math.min(forwardShare * capacity, retainShare * left, resource === 'heapBytes' ? forwardHeapBytesMax : left);
   if (owner.kind !== 'host') return left / 2;
-  // Small hosts together get one half, and a large one is not stopped long before its `maxBytes`.
+  // Each host gets an equal part of half the capacity, or its `maxBytes` if that is more, so that a large host is not
+  // stopped long before its `maxBytes`.
   const equalPart = capacity / 2 / Math.max(1, options.limitedHostCount());
   return Math.min(Math.max(equalPart, owner.maxBytes), left / 2);
 }

@@ -53,7 +53,7 @@ export function measureOverflow(
   if (whenFull !== 'drop-oldest' && whenFull !== 'dead-letter') return null;
   const counted = dispatcher?.countForLimits(queue.name, policy) ?? { messages: queue.list.length, bytes: queue.bytes };
   const settling = countsUnacknowledged ? (dispatcher?.countSettling(queue.name) ?? 0) : 0;
-  // A replacement must not displace the message of another key.
+  // Outdated messages do not count. Otherwise a message that replaces one could displace the message of another key.
   const keys = countsUnacknowledged ? queue.keys : null;
   const leaving = Math.max(settling, keys?.outdated.size ?? 0);
   const leavingBytes = keys?.outdatedBytes ?? 0;

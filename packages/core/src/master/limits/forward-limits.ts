@@ -18,22 +18,31 @@ import type { Owner, Resource } from './bounds.ts';
 import { removesOldest } from './queue-limits.ts';
 import type { QueueConsumers } from './queue-limits.ts';
 
-/** What the queue of a connected broker may hold while the forward queues are beyond their share. */
+/**
+ * The *window* of a connected broker: what its forward queue may hold while all forward queues together exceed their
+ * share.
+ */
 const window: MessageTotals = { messages: 4000, bytes: 4 * 1024 * 1024 };
 /** All windows together take at most this part of each resource. */
 const windowShare = 0.1;
 /** Messages in transit fill only this part of a forward queue's limit. The rest is for this broker's producers. */
 const transitShare = 0.5;
-/** While the next broker refuses some topics, the others may fill this part. Any of them may be refused next. */
+/**
+ * Replaces `transitShare` for the other topics while the next broker refuses some. It stays below the whole limit,
+ * because any of the other topics may be refused next.
+ */
 const passingShare = 0.75;
-/** A broker that has stored nothing for this long takes no messages. A sender's fifth retry comes a little later. */
+/** A next broker that has stored nothing for this long counts as stuck. A sender's fifth retry comes a little later. */
 const stuckMs = 25_000;
 /** A sender that still has messages repeats them within this time. */
 const retryMsMax = 90_000;
 
 const nothing: MessageTotals = { messages: 0, bytes: 0 };
 
-/** A time in which a forward queue has refused messages in transit, and none of its own has arrived. */
+/**
+ * A period in which a forward queue has refused messages in transit, and its own broker has stored none of its
+ * messages.
+ */
 interface Standstill {
   readonly forwarded: number;
   readonly sinceMs: number;
@@ -49,7 +58,7 @@ export class ForwardLimits {
   readonly #consumers: () => QueueConsumers;
   readonly #reserved: QueueAmounts;
   readonly #standstills = new Map<string, Standstill>();
-  /** The copies that were bound to links at that position, by forward queue. */
+  /** The messages that links were transferring at the position `applied`, by the forward queue that they came from. */
   #inTransfer: { readonly applied: number; readonly amounts: QueueAmounts } | null = null;
 
   /** `reserved`: see `NetCost.passing`. */
@@ -61,8 +70,8 @@ export class ForwardLimits {
   }
 
   /**
-   * Whether these forward queues may grow beyond the share. A message then waits only for its own broker's queue at the
-   * next hop, which no backlog for another broker can fill.
+   * Whether each of these forward queues stays within its window, and so may grow beyond the share of all forward
+   * queues. Thanks to the windows, a message for one broker never waits for the backlog of another.
    */
   fitsWindows(added: QueueAmounts): boolean {
     for (const [queue, amount] of added) {
@@ -77,8 +86,9 @@ export class ForwardLimits {
   }
 
   /**
-   * Returns by how much received messages may exceed the bound of the broker or a host. After an upgrade, or with a lower
-   * limit, backlogs can fill both ends of a link. Neither could then shrink before the other.
+   * Returns by how much received messages may exceed the bound of the broker or a host. After an upgrade, or with a
+   * lower limit, the brokers at both ends of a link can be full of messages for each other. Without an allowance, each
+   * would wait for the other to make room.
    */
   allowanceOf(owner: Owner, resource: Resource): number {
     const { costs } = this.#state;
@@ -90,8 +100,9 @@ export class ForwardLimits {
   }
 
   /**
-   * Whether a topic's message in transit stays at the previous broker, because the forward queue would miss it or remove
-   * another one. `QueueLimits` decides for a queue with `rejectsTopics`.
+   * Whether to refuse a topic's message that is in transit through this broker, because the forward queue would miss it
+   * or drop an older message for it. The previous broker then keeps it. `QueueLimits` decides for a queue with
+   * `rejectsTopics`.
    */
   refusesTransit(queue: string, topic: string, size: number): boolean {
     if (!this.#options.hasQueueLimits()) return false;
@@ -138,17 +149,23 @@ export class ForwardLimits {
     return sumOf(sumOf(waiting, this.#reserved.get(name)), this.#countInTransfer().get(name));
   }
 
-  /** Messages that the next broker refuses make no room, so its other topics would wait behind them. */
+  /**
+   * Whether the next broker takes this topic while it refuses others. The refused messages stay in the forward queue,
+   * so without extra room this topic would wait behind them.
+   */
   #passesRefused(name: string, topic: string): boolean {
     return this.#state.queues.get(name)?.paused === false && this.links?.passesRefused(topic, bareName(name)) === true;
   }
 
-  /** Whether the queue's broker takes nothing. Its `whenFull` then applies, or the senders would fill up instead. */
+  /**
+   * Whether the broker of this forward queue takes no messages. Messages in transit are then accepted and the queue's
+   * `whenFull` applies. Otherwise the previous brokers would fill up instead.
+   */
   #isStuck(queue: string): boolean {
     const { links } = this;
     const broker = bareName(queue);
     const host = hostOf(queue);
-    // The senders lose their routes too, and then keep the broker's messages by themselves.
+    // If the broker is unreachable, the previous brokers lose their routes to it too, and keep its messages themselves.
     if (links?.isReachable(broker, host) !== true) return false;
     if (this.#state.queues.get(queue)?.paused === true) return true;
     const nowMs = this.#options.monotonicMs();

@@ -76,7 +76,7 @@ export class QueueLimits {
     let messages = stored.messages + inFlight.messages + added.messages;
     let bytes = stored.bytes + inFlight.bytes + added.bytes;
     if (!policy.countsUnacknowledged && (messages > messagesMax || bytes > bytesMax)) {
-      // A node that has yet to attach may hold all of them.
+      // A node that has yet to attach may hold all of the queue's messages, which then would not count.
       if (!consumers.canDispatch(queue)) return null;
       // Consumers may have capacity and still leave messages in the queue, because of selectors, groups or delays.
       const isFull = stored.messages >= messagesMax || stored.bytes >= bytesMax;

@@ -17,12 +17,15 @@ export interface ReachedBound {
 
 /** Refused clients usually try again within this time. */
 const keptMs = 60_000;
-/** A bound is no longer in the way when its use has fallen to this part of that at the refusal. */
+/** A bound counts as relieved when its use has fallen to this part of the use at the time of the refusal. */
 const releaseShare = 0.9;
 /** Below this use, the size of the request was the problem. */
 const useMin = 0.5;
 
-/** Remembers the bounds for which requests were refused. The use alone does not tell: a large request is refused earlier. */
+/**
+ * Remembers the bounds for which requests were refused. The present use does not show them, because a large request is
+ * refused well below the bound.
+ */
 export class ReachedBounds {
   readonly #monotonicMs: () => number;
   readonly #latest = new Map<string, { readonly bound: ReachedBound; readonly use: number; readonly atMs: number }>();
@@ -36,7 +39,7 @@ export class ReachedBounds {
     this.#latest.set(`${owner} ${resource} ${host}`, { bound, use: measure(), atMs: this.#monotonicMs() });
   }
 
-  /** Returns those of the last minute that have not been relieved since. */
+  /** Returns the bounds that have caused a refusal in the last minute, and have not been relieved since. */
   list(): readonly ReachedBound[] {
     for (const [key, { atMs }] of this.#latest) if (this.#monotonicMs() - atMs >= keptMs) this.#latest.delete(key);
     return [...this.#latest.values()].flatMap(({ bound, use }) =>

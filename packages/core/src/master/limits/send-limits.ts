@@ -29,7 +29,7 @@ export class SendLimits {
   /** Sends a node the limits that its `attached` message does not contain. */
   sendTo(connection: EdgeConnection): void {
     if (this.#reason !== '') connection.send({ type: 'window', bytes: this.#windowBytes, reason: this.#reason });
-    // A node of an earlier version then sends non-persistent queue messages through the log, too.
+    // Told that the memory is full, a node of an earlier version sends non-persistent queue messages through the log.
     if (!hasFeature(this.#ports.options, 'earlyReceipts')) connection.send({ type: 'memory', isFull: true });
   }
 }

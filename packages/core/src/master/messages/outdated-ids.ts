@@ -21,13 +21,16 @@ export class OutdatedIds {
   #through = 0;
   #isTimerSet = false;
 
-  /** `isTimeSettled`: whether the log has the age that goes with the broker's present time. */
+  /** `isTimeSettled`: false while the logged age limit may not fit the broker's time (`Timekeeping.isAdjusting`). */
   constructor(ports: MasterPorts, isTimeSettled: () => boolean) {
     this.#ports = ports;
     this.#isTimeSettled = isTimeSettled;
   }
 
-  /** The ids of a single host never exceed the bound. See `ReplicatedState.onRareChange` for the second one. */
+  /**
+   * No timer is needed while only one host has ids, because these never exceed the bound.
+   * `ReplicatedState.onRareChange` reports a second host.
+   */
   get needsTimer(): boolean {
     return !this.#isTimerSet && this.#ports.state.duplicateIds.hasSeveralHosts;
   }

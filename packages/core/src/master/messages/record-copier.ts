@@ -66,7 +66,8 @@ export class RecordCopier {
     for (const { destination, position, size, place } of copies.all()) {
       if (this.#unreadable.has(position)) continue;
       const isStream = messages.streams.isEnabled && messages.streams.isStream(destination);
-      // A full store grows only for an empty queue: waiting messages can't be consumed, and so would keep it full.
+      // While the store is full, a copy is made only for an empty queue. Nobody can consume a message that waits for
+      // its copy, so without any copies the store would stay full.
       if (isFull && !isStream && (queues.get(destination)?.list.length ?? 0) > 0) {
         if (messages.streams.ordered.size === 0) break;
         continue;

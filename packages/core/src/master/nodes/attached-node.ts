@@ -17,8 +17,8 @@ import { TopicPublisher } from '../topics/topic-publisher.ts';
 
 const fastProducerWaitMs = 2;
 /**
- * Short syncs block the event loop, so a producer can get ahead of the log only while a message waits. One message in
- * so many waits for this test.
+ * A short sync blocks the event loop, so a producer can get ahead of the log only while one of its messages is held
+ * back. After this many early receipts, one message is held back to see whether the producer is that fast.
  */
 const receiptsPerProbe = 256;
 
@@ -146,7 +146,7 @@ export class AttachedNode implements ConsumerNode {
 
 /**
  * Detects a producer that gets the receipts of non-persistent messages early, and sends faster than the log commits.
- * Its messages wait for each other, or each would cause a commit (ADR 0026).
+ * Each of its proposals waits briefly for the next, so that they share a commit (ADR 0026).
  */
 class FastProducer {
   #lastSession: SessionKey = 0;

@@ -149,7 +149,8 @@ export class Attachments {
   handleMarked(attachedNode: AttachedNode, mark: string): void {
     const queue = queueOfMark(mark);
     this.#marks.handleApplied(attachedNode, mark);
-    // `#stopAwaiting` does not find a queue whose mark was removed before its step.
+    // `#stopAwaiting` resumes the queues of a node's marks over several turns, and misses a queue whose mark is removed
+    // in the meantime.
     if (this.#followUps.size > 0 || !this.awaited.isEmpty) this.#dispatcher.resumeQueue(queue);
     if (!attachedNode.isAttached || !this.#marks.isSet(attachedNode, mark)) return;
     for (const consumer of this.#dispatcher.consumersOf(queue)) {
@@ -263,7 +264,8 @@ export class Attachments {
   #serveIfMarked(attachedNode: AttachedNode, consumer: DispatchConsumer): void {
     const missing = this.#marksOf(consumer).filter((mark) => !this.#marks.isSet(attachedNode, mark));
     if (missing.length === 0) return consumer.queue.setServed(consumer, true);
-    // With the mark, the next master would think that this consumer had shared the queue, and would deliver it out of order.
+    // If the queue waits for nodes that had all its consumers, this consumer gets no mark yet. From the mark, the next
+    // master would conclude that the queue had been shared, and would deliver its messages early and so out of order.
     const { name } = consumer.queue.queue;
     if (this.awaited.hadAllConsumersOf(name)) return void this.#unmarked.add(name);
     for (const mark of missing) this.#marks.scheduleCheck(attachedNode, mark);

@@ -2,17 +2,21 @@ import type { WindowFreeze } from '../../model/prefetch-window.ts';
 import type { DispatchConsumer } from '../dispatch/queue-dispatch.ts';
 import type { Timers } from '../../time/timers.ts';
 
-/** From this share of the cap on, a count finds it reached. The rest keeps the counts of a busy node apart. */
+/**
+ * The cap counts as reached from this share on. The margin keeps a node just below the cap from being counted after
+ * every few deliveries.
+ */
 const reachedShare = 7 / 8;
 /** The interval of the counts while the cap is reached. */
 const recountMs = 100;
 
 /**
- * Freezes the windows of one node's consumers while they hold too many messages together, or while the node asks for it.
- * The node's own request would come too late for a burst: the master decides much faster than the node delivers, and
- * cannot take messages back from a worker that hangs.
+ * Freezes the windows of one node's consumers while they hold too many messages together, or while the node asks for a
+ * freeze. The node's own request would come too late for a burst: the master decides much faster than the node
+ * delivers, and cannot take messages back from a worker that hangs.
  *
- * Settlements are not followed. The windows are added up when the deliveries since the last count may have reached the cap.
+ * This class does not see settlements. It adds up the windows whenever the deliveries since the last count may have
+ * reached the cap.
  */
 export class DeliveryCap implements WindowFreeze {
   isOn = false;

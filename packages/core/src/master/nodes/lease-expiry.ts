@@ -68,8 +68,10 @@ export class LeaseExpiry {
   }
 
   /**
-   * The master knows the messages of a node that has attached to it, and the former delivery bounds for an awaited one. In
-   * the queues that do not fit into the list, the state marks the present messages within the delivery bound.
+   * Returns for each marked queue the position below which the node may hold messages. For a node that has attached to
+   * this master, it follows from the messages of the node's consumers. For an awaited node, it follows from the former
+   * delivery bound. The list has at most `queuePositionsMax` queues. In further queues, all present messages within the
+   * delivery bound count as possibly held.
    */
   #findHeld({ epoch, marks }: ProposalSequenceView): HeldBelow {
     const { state, names } = this.#ports;

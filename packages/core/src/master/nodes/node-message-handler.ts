@@ -171,8 +171,9 @@ export class NodeMessageHandler {
   }
 
   /**
-   * Only the master sees the consumers of all nodes. The price of a queue with messages includes one of them, so a
-   * pattern always gets the first.
+   * Refuses a new consumer if the master or the consumer's node is short of memory. The master decides, because only it
+   * sees the consumers of all nodes. The price of a queue with messages includes one consumer, so a pattern always gets
+   * the first consumer of such a queue.
    */
   #refusalForMemory(node: AttachedNode, { destination, window }: ConsumerRequest): Refusal | null {
     const { options, state, dispatcher } = this.#context;

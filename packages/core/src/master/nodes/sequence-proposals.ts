@@ -141,8 +141,9 @@ export class SequenceProposals {
   }
 
   /**
-   * Handles settlements that are already in the log. A lagging node does not know that, so its attachment has reported
-   * their messages as held. The consumer that has got them since could then not acknowledge them.
+   * Handles settlements that a node repeats although they are already in the log. The node lagged when it attached, so
+   * it has reported their messages as held. They are released here. Otherwise another consumer that has got a returned
+   * message since could not acknowledge it.
    */
   #acceptRepeat(attachedNode: AttachedNode, groups: readonly SettlementGroup[]): ProposalAcceptance {
     for (const { consumer, positions } of groups)
@@ -210,11 +211,13 @@ export class SequenceProposals {
   }
 
   /**
-   * A client repeats a message whose RECEIPT was lost, and the original may have filled the queue. The repetition takes no
-   * room there, and a refusal would tell the client that its message is not stored.
+   * Whether a message that a full queue or host would refuse is a duplicate, and so may pass. A client repeats a
+   * message whose RECEIPT was lost, and the original may have filled the queue. The repetition takes no room there, and
+   * a refusal would tell the client that its message is not stored.
    */
   #isStoredAlready(command: Uint8Array, { code }: Refusal): boolean {
-    // The log gets the repetition all the same, and a full host is reported before a full disk.
+    // A duplicate still takes room in the log, so a full store refuses it. The code does not show that, because a full
+    // host is reported before a full disk.
     if ((code !== 'queue-full' && code !== 'host-full') || this.#limits.isStoreFull) return false;
     const { destination: sentTo = '', attributes, timestampMs = 0 } = this.#reader.read(command) ?? {};
     const destination = isTopic(sentTo) ? readRouteTopic(sentTo) : sentTo;

@@ -16,7 +16,7 @@ export class AccountStart {
     this.#ports = ports;
   }
 
-  /** Nothing reports a new feature level, so this part stays listed until then. */
+  /** No event reports a new feature level, so this stays true, and each turn checks, until the entries are proposed. */
   get hasWork(): boolean {
     return this.#proposed !== 'origin' && !this.#ports.state.messages.streams.hasOrigin;
   }

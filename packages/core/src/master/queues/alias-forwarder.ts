@@ -26,12 +26,14 @@ interface Forwarding {
 }
 
 /**
- * Moves messages between two queues that are one queue at other brokers, while the first has no consumers:
+ * Some pairs of names mean one queue in other products, but two queues here. This class moves the messages from the
+ * first queue of such a pair to the second, while the first has no consumers.
  *
- * - from `/queue/A::A` to `/queue/A`, for consumers that cannot take a second queue, as ordinary ones do
- *   (`BareSubscriptions`): those behind a link, and those of an exclusive or auto-delete queue;
- * - from `/queue/NAME` to the subscription that `x-queue-name:NAME` has made. The sender's node cannot choose that
- *   queue, because it may not know the subscription yet, or that it has ended.
+ * From `/queue/A::A` to `/queue/A`: an ordinary consumer of `A` takes both queues by itself (`BareSubscriptions`). The
+ * move is for those that cannot: consumers behind a link, and consumers of an exclusive or auto-delete queue.
+ *
+ * From `/queue/NAME` to the subscription that `x-queue-name:NAME` has made: the sender's node cannot choose the
+ * subscription's queue itself, because it may not know yet that the subscription has begun or ended.
  */
 export class AliasForwarder {
   readonly #context: MasterContext;
@@ -167,14 +169,15 @@ export class AliasForwarder {
   }
 
   /**
-   * Chooses the oldest subscription that is a stream or has consumers. Without `subscribeByName`, the name may be that of an
-   * unrelated queue, so only messages for RabbitMQ's address move, and only between the same users.
+   * Chooses the target among the subscriptions with that name: the oldest that is a stream or has consumers. Without
+   * `subscribeByName`, the queue may be unrelated to them. Then only messages that were sent to `/amq/queue/NAME` move,
+   * and only if the permissions allow it (`BrokerOptions.mayJoin`).
    */
   #toNamed(name: string): Forwarding | null {
     const { state, options, changes } = this.#context;
-    // Before that, the node does not know the permissions either.
+    // Until the policies are in force, the node does not know the permissions either.
     if (!options.arePoliciesInForce()) return null;
-    // It has copies of topic messages, which the subscription may have too.
+    // A queue that is bound to a topic has copies of topic messages, which the subscription may have too.
     if (state.declarations.topicOf(name) !== null || isStreamByPolicy(options, name)) return null;
     const isSameQueue = options.policyOf(name).subscribedTopics !== null;
     let oldest: { readonly queue: string; readonly position: number } | undefined;

@@ -10,7 +10,10 @@ import type { MasterPorts } from '../master-ports.ts';
 import { hasFeature } from '../../model/features.ts';
 import type { LeaveReason } from '../../model/queue-account.ts';
 
-/** Above this number, messages become dead letters only at a client's request. The others wait in their queues. */
+/**
+ * While more messages than this wait for a copy of their record, only clients make dead letters. Messages that the
+ * master would make dead letters stay in their queues.
+ */
 const pendingCopiesMax = 20_000;
 
 /** Messages of a stalled consumer in one command. */
@@ -49,17 +52,19 @@ export class MasterSettlements {
   }
 
   /**
-   * Handles the timeout of the consumer's oldest message. It returns to its queue, and so do all others of its subscription
-   * if that has settled nothing within its `ack-timeout`.
+   * Handles the timeout of the consumer's oldest message, which returns to its queue. If the subscription has settled
+   * nothing within its `ack-timeout`, all its other messages return too.
    */
   returnOverdue(consumer: DispatchConsumer): void {
     const ackTimeout = consumer.ackTimeout!;
     const { queue, picker, consumers } = consumer.queue;
     const position = consumer.unacknowledged(queue.list)[0]!;
-    // A client that has dropped its buffer during a stall would otherwise get one of those messages for each timeout.
+    // Deliveries that were left open at an earlier timeout return together. The client may have dropped them with its
+    // buffer, and would otherwise get them back one by one, each after a timeout of its own.
     const wasKept = consumer.oldestDelivery() <= ackTimeout.keptThrough;
     if (ackTimeout.hasSettledOthers && !wasKept) return this.#takeBackJob(consumer, position);
-    // The client has not got beyond the message that it hangs on, whatever it has been sent since.
+    // If the client already hangs on a message, the timeout counts against that message, and not against later
+    // deliveries.
     const { hangsOn } = ackTimeout;
     const list = hangsOn?.consumer.queue.queue.list;
     const stillHangs = list?.find(hangsOn!.position) === true && (list.expiresAtMs || Infinity) > this.#ports.now();
@@ -70,7 +75,8 @@ export class MasterSettlements {
       ackTimeout.keptThrough = this.#dispatcher.lastDelivery;
       return this.#countAgain(culprit.consumer as DispatchConsumer, culprit.position);
     }
-    // A new message has only tested the client. Its attempts are left for the healthy consumers.
+    // A message that was first delivered to a client that already hung has only tested that client. The delivery is not
+    // counted, so the healthy consumers have all attempts.
     const isNew = queue.list.find(position) && !queue.list.wasDelivered;
     const isTest = hangsOn !== null && isNew && [...consumers].some((other) => picker.isHealthy(other));
     for (const holder of holders) {
@@ -80,8 +86,9 @@ export class MasterSettlements {
   }
 
   /**
-   * Takes one message from a consumer that works on. A worker also loses the rest of that group, which waits behind the job
-   * and would time out next. Other consumers would not learn of that loss.
+   * Takes the overdue message from a consumer that still settles others. A `lockstep-worker` also loses its other
+   * messages of the same group, which wait behind that job and would time out next. Any other consumer keeps them,
+   * because it would not learn of the loss.
    */
   #takeBackJob(consumer: DispatchConsumer, job: number): void {
     const { queue, receiver } = consumer;
@@ -97,8 +104,9 @@ export class MasterSettlements {
   }
 
   /**
-   * Counts a delivery of the message that the consumer hangs on. After a delay, that message may wait for room in the
-   * consumer's window. It counts all the same, or nothing would ever leave that window.
+   * Counts another delivery of the message that the consumer hangs on. After a redelivery delay, that message may be
+   * ready, and wait for room in the consumer's full window. A delivery is counted even then. Otherwise the message
+   * would never become a dead letter, and nothing would ever leave that window.
    */
   #countAgain(consumer: DispatchConsumer, position: number): void {
     const { list, name, paused } = consumer.queue.queue;
@@ -113,7 +121,8 @@ export class MasterSettlements {
   #takeBackAll(consumer: DispatchConsumer, counted: number): boolean {
     const { queue, receiver } = consumer;
     const positions = consumer.unacknowledged(queue.queue.list);
-    // A node that gets no `revoked` knows only by their counts that its client has lost the messages.
+    // Without a `revoked` message, a node learns only from a higher delivery count that its client has lost a message.
+    // All messages then count a delivery.
     const revokes = receiver.isAttached && hasFeature(this.#ports.options, 'workers');
     const counts = (position: number): boolean => position === counted || !revokes;
     if (positions.length === 0 || !this.#takeBack(consumer, positions, counts)) return false;

@@ -75,7 +75,8 @@ export class QueueOverflow {
     const policy = options.policyOf(name);
     const excess = measureOverflow(queue, policy, dispatcher);
     if (excess === null || (excess.messages <= 0 && excess.bytes <= 0)) return true;
-    // The dispatcher goes on in the next turn. If it stays behind the producers, the limit applies all the same.
+    // Consumers may still take the excess in the next turn, so the removal waits while the excess is small. If the
+    // dispatcher stays behind the producers, the excess grows and the limit applies.
     const isClose = excess.messages < removedMax && excess.bytes < deferredBytesMax;
     if (isClose && dispatcher.isDispatching(name)) return false;
     const dropped: number[] = [];
@@ -92,8 +93,8 @@ export class QueueOverflow {
       this.#context.settlements.propose(name, dropped, 'displaced'),
       this.#context.settlements.propose(name, dead, to),
     ];
-    // If nothing is in flight, the log does not accept commands at present, or a node that has yet to attach may hold
-    // the messages.
+    // Nothing was proposed if the log accepts nothing at present, or if a node that has yet to attach may hold the
+    // messages.
     if (counts.some((count) => count !== null && count > 0)) this.#inFlight.set(queue, first);
     return false;
   }

@@ -70,7 +70,8 @@ export class SettlementWriter {
     const decisions: GroupDecisions = { requeued: [], delayed: new Map(), dead: [], discarded: [] };
     const attributes = consumer?.attributes ?? noConsumerAttributes;
     const terms = redeliveryPolicyOf(policy, attributes, isRejected, delayMs);
-    // The successor of a consumer that has failed gets groups and exclusive queues in order, which a delay would break.
+    // After a lost connection or a timeout, the next consumer must get the messages of groups and of an exclusive
+    // consumer in order. A delay would break that order, so they are delayed only if the queue's policy has a delay.
     const hasFailed = outcome === 'lost' || outcome === 'timeout';
     const orderedTerms = hasFailed && policy.redeliveryDelayMs === 0 ? { ...terms, delayMs: 0 } : terms;
     const list = this.#ports.state.queues.get(destination)?.list;

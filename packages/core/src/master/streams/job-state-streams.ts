@@ -13,11 +13,11 @@ const hourMs = 3_600_000;
 
 /** Lockstep's client declares the stream for the states of a queue's jobs with this name and these limits (ADR 0051). */
 const declared = { suffix: '.job-states', ageMs: 7 * 24 * hourMs, bytes: 128 * 1024 * 1024 } as const;
-/** The states of this time never give way. */
+/** States that are younger than this are never removed to make room. */
 const keptMs = hourMs;
 /**
- * The states may take this part of the room that others leave. The rest takes a burst, and keeps a broker without other
- * streams below the alarm `streams-full`.
+ * The states may take this part of the room that other messages leave. The rest is a reserve for bursts, and keeps a
+ * broker without other streams below the alarm `streams-full`.
  */
 const roomShare = 0.75;
 /** Messages that one call of `findExcess` walks over. */

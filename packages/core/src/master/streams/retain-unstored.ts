@@ -18,7 +18,7 @@ export function retainUnstored(
   message: NewMessage,
 ): boolean {
   if (!isNamedTopic(topic) || !retainsMessages(options.policyOf(topic))) return false;
-  // The message cannot wait.
+  // The result is ignored, because this message cannot wait.
   streams.prepareTopic(topic);
   const queue = retainedQueueName(topic);
   const size = message.headerBlock.length + message.body.length;

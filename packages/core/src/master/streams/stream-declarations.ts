@@ -26,8 +26,9 @@ export class StreamDeclarations {
   /** Position of the last command with such rules. */
   #through = 0;
   /**
-   * Topics' streams that have had a retaining policy in this mastership. The others last until the next message, unless
-   * the last change of the settings has ended them: their policy may be yet to come, after an import.
+   * The streams of topics that have had a retaining policy in this mastership. They are deleted as soon as they lose
+   * it. A stream that never had one may be imported, with its policy yet to come. It stays until the topic's next
+   * message, unless the last change of the settings has removed its policy.
    */
   readonly #hadPolicy = new WeakSet<StreamRecord>();
   /** The places of the holes that the log has yet to accept. */
@@ -44,7 +45,7 @@ export class StreamDeclarations {
     this.#ports.turns.add(this);
   }
 
-  /** Nothing reports a new feature level, so this part stays listed until then. */
+  /** No event reports a new feature level, so this stays true, and each turn checks, until the rules can be logged. */
   get hasWork(): boolean {
     return this.#isOutdated || this.#missed.size > 0;
   }
@@ -78,10 +79,11 @@ export class StreamDeclarations {
   }
 
   /**
-   * Gives the topic its stream, or deletes it, as its policy says. Call it when a message arrives. False: the message must
-   * wait. A first message does not, since it follows the declaration in the log.
+   * Gives the topic its stream, or deletes the stream, as the policy says. Call it when a message arrives. False: the
+   * message must wait. A message need not wait for a new stream, since it follows the declaration in the log.
    *
-   * A topic gets no stream for which the limits have no room. They then refuse its message, whose price includes the stream.
+   * If the limits have no room for the stream, none is declared. The limits then refuse the message too, because its
+   * price includes the stream.
    */
   prepareTopic(topic: string): boolean {
     const { options, state } = this.#ports;
@@ -137,15 +139,21 @@ export class StreamDeclarations {
     return true;
   }
 
-  /** An earlier master may have died between that change of the settings and the deletion of the stream. */
+  /**
+   * Whether the last change of the settings has removed the retention of this stream's topic. An earlier master may
+   * have died between that change and the deletion of the stream.
+   */
   #predatesRemovalOfPolicy(queue: string): boolean {
     const binding = this.#ports.state.declarations.bindingOf(queue);
     return binding !== undefined && binding.usedMs <= (this.#ports.options.retainedUntilMs(binding.topic) ?? -1);
   }
 
   /**
-   * A topic without messages has no record, and the log never sees the messages that a topic does not retain. So the log
-   * gets a hole for all topics that lose their retention, and another when they regain it. False: it is not applied yet.
+   * Logs the rules of retention if they have changed. False: they are not applied yet.
+   *
+   * Readers must learn of a gap if a topic has retained nothing for a while. The log never sees the messages of that
+   * time, and a topic without messages has no `StreamRecord`. So the command adds a hole for all topics that lose their
+   * retention, and another when they regain it.
    */
   #logRetention(): boolean {
     const { state, options, proposer } = this.#ports;

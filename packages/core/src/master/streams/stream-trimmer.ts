@@ -16,7 +16,10 @@ const pauseMs = 2;
 const emptyMs = 1000;
 /** Streams that a turn examines. */
 const examinedPerRun = 1000;
-/** Messages in one command, and in one proposal beyond those that have entered since the last one. */
+/**
+ * Messages removed by one command, and by one proposal. A proposal may remove as many more as have entered streams
+ * since the last proposal.
+ */
 const removedAtOnceMax = 4000;
 const proposedAtOnceMax = 16_000;
 
@@ -166,14 +169,17 @@ export class StreamTrimmer {
     return names;
   }
 
-  /** For a stream within its limits. Deletes that of a topic if it is still empty. Infinity: only a change needs a look. */
+  /**
+   * Returns when to examine a stream that is within its limits; Infinity: only after a change. It also deletes the
+   * stream of a topic that is empty for the second time in a row.
+   */
   #nextLookMs(name: string, queue: Queue | undefined): number {
     const { state, options, changes, now } = this.#context;
     const wasEmpty = this.#empty.delete(name);
     // A time that is already over would keep the master busy.
     const soonestMs = this.#tickedMs + 1;
     if (queue?.isStream !== true || !queue.list.findFrom(0)) {
-      // Nothing reports the feature level that lets the queue become a stream.
+      // No event reports the feature level that lets the queue become a stream, so each tick checks.
       if (!state.messages.streams.isEnabled && queue?.list.length && isStreamByPolicy(options, name))
         return Math.max(soonestMs, now() + tickMs);
       const binding = isRetainedQueue(name) ? state.declarations.bindingOf(name) : undefined;

@@ -204,7 +204,7 @@ export class TopicDistribution {
     }
   }
 
-  /** A request also tells the nodes of a commit, so messages from the log do not wait. */
+  /** A request for confirmation also tells the nodes of a commit, so it is due at once after a message from the log. */
   #isRequestDue(nowMs: number): boolean {
     if (this.#requested >= this.#released || !this.isConfirmed) return false;
     if (this.#requested < this.#awaited || !this.#isBarrierSent || this.#ports.connections.size === 1) return true;

@@ -33,18 +33,18 @@ export class TopicPublisher {
   #hasNews = false;
   /** In order. */
   readonly waiting: Fifo<WaitingPublication> = new Fifo();
-  /** The number of leading messages that are decided. */
+  /** The number of messages at the start of `waiting` that are decided. */
   decidedCount = 0;
   /** The sessions of the messages that are not decided. Emptied when all are. */
   readonly undecidedSessions: Set<SessionKey> = new Set();
-  /** With the refusal of the first message; null: only the node knows it. */
+  /** Each with the refusal of its first refused message; null: only the node knows that refusal. */
   readonly #refusedSessions = new Map<SessionKey, Refusal | null>();
   /** Refusals by number. The node must learn of them before it learns of later results. */
   readonly #refusals = new Map<number, Refusal>();
   #unreported: [number, Refusal][] = [];
   /** The number of the last refused message, until the node confirms that it knows; else 0. */
   #unconfirmed = 0;
-  /** `sent`: since the node last attached. */
+  /** The state of the request that the node confirm the refusals. `sent`: since the node last attached. */
   #request: 'none' | 'due' | 'sent' = 'none';
 
   /** Notes that all messages up to `number` are complete. */

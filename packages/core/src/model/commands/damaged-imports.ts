@@ -56,7 +56,8 @@ export class DamagedImports {
     const order = type === commandType.localImportEnd ? decodeText(input.prefixed()) : null;
     const unknown = count - this.#parts - this.#lost.length;
     const before = this.#mayLackFirstParts ? Math.max(0, unknown) : 0;
-    // Otherwise, some of the lost entries were something else, and it is unknown which.
+    // The lost entries count as parts of the import only if they make up exactly the missing number. Otherwise some of
+    // them were other commands, and nobody knows which.
     const areParts = this.#parts < count && unknown === before;
     // A reconciliation is lost as a whole, so that the broker forgets it and its next run brings all messages.
     if (areParts && (order ?? '') === '') {

@@ -9,7 +9,10 @@ export const streamChange = { begin: 0, time: 1, trim: 2, dropEmpty: 3 } as cons
 /** The third byte of a `streamRecords` command. These numbers are stored in logs. */
 export const recordChange = { begin: 0, retention: 1, jump: 2, loss: 3, holes: 4, join: 5 } as const;
 
-/** No broker keeps writing more entries in a millisecond, so no earlier one has reached the offset for the present time. */
+/**
+ * Converts a time to an unused offset. No broker writes this many entries per millisecond for long, so the offsets of
+ * an earlier broker are all below the present time multiplied by this.
+ */
 const offsetsPerMs = 250;
 /** `lockstep receive` takes offsets of up to 15 digits. Only a wrong clock gets this far before the year 2084. */
 const firstOffsetMax = 9e14;

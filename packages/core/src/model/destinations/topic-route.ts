@@ -44,7 +44,10 @@ export function readRouteBrokers(route: string): readonly string[] {
   return mark === exclusionMark ? names.filter((name) => !name.startsWith('/')) : [];
 }
 
-/** Begins the name of a temporary queue that never has an owner, so that replicas of every version skip it. */
+/**
+ * The start of a note (`encodeNotedRoute`). A note looks like the name of a temporary queue that never has an owner, so
+ * replicas of every version skip it.
+ */
 const topicNotePrefix = temporaryName('queue', 0, topicNamed(''));
 
 /**

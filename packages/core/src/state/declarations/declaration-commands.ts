@@ -69,7 +69,8 @@ export function forgetHost(state: ReplicatedState, host: string, position: numbe
 }
 
 function noteRemoval({ accounts, hostRemovals }: ReplicatedState, host: string, position: number): void {
-  // The accounts begin with the feature level whose snapshots can hold removals.
+  // Snapshots can hold removals from feature level 5 on. The state knows that level by the accounts, which begin with
+  // it.
   if (!accounts.isEnabled) return;
   hostRemovals.delete(host);
   hostRemovals.set(host, position);
@@ -121,7 +122,7 @@ function dropEmpty(state: ReplicatedState, name: string): void {
   const queue = state.queues.get(name);
   const binding = declarations.bindingOf(name);
   if (binding === undefined || (queue?.list.length ?? 0) > 0 || copies.countFor(name) > 0) return;
-  // The messages of an incomplete transaction have their route already.
+  // An incomplete transaction may have a message that is already routed to this stream.
   if (transactions.unsequenced.length > 0 || [...state.sequences.values()].some(({ parts }) => parts.length > 0))
     return;
   removeDeclaration(state, binding);

@@ -72,7 +72,9 @@ export class TemporaryQueues {
     return false;
   }
 
-  /** Like `admits`, for a message that otherwise stays where it is. */
+  /**
+   * Like `admits`, but counts no dropped message. For a message that stays where it is if the queue does not accept it.
+   */
   accepts(queue: string): boolean {
     if (!isTemporaryQueue(queue)) return true;
     const owner = this.#ownerOf(queue);
@@ -80,7 +82,10 @@ export class TemporaryQueues {
     return owner !== undefined;
   }
 
-  /** A sender's own host is put into the name. An owner in another host could never read that queue. */
+  /**
+   * The name of a queue has the virtual host of the sender. An owner in another host could never read that queue, and
+   * so does not count.
+   */
   #ownerOf(queue: string): Owner | undefined {
     const owner = this.#owners.get(temporaryOwnerOf(queue));
     return owner?.host === null || owner?.host === hostOf(queue) ? owner : undefined;

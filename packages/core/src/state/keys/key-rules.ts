@@ -27,7 +27,8 @@ export function freeKey(keys: MessageKeys, queue: Queue | undefined, key: Messag
   if (queue === undefined) return;
   while (findCurrent(queue, key)) {
     const { name, alias } = queue.list.found.key!;
-    // `keep` gets here only for a doubtful message, and has no right to remove it.
+    // With `keep`, the old message only loses its key. `keep` gets here only if a lost entry may have removed that
+    // message (`MessageKeys.doubtfulBelow`), and must never remove one itself.
     keys.setFound(queue, key.action === 'keep' ? undefined : { name, alias, isOutdated: true });
   }
 }

@@ -31,7 +31,10 @@ export interface DuplicateLimits {
   readonly ageMs: number;
 }
 
-/** A SEND that is on its way has an earlier time than the master, so an id is outdated only at this multiple of its age. */
+/**
+ * An id is outdated only at this multiple of `ageMs`. The margin is for SENDs that are still on their way, whose
+ * timestamps are earlier than the master's time.
+ */
 const outdatedFactor = 1.1;
 
 const noBytes = new Uint8Array(0);

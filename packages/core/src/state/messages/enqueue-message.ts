@@ -47,7 +47,7 @@ export function enqueueMessage(
     return enqueueInto(state, queues, forward, priority, position, size, counts, traits, timestampMs, false);
   }
   const forward = forwardOf(state, destination, position, size, traits, brokers);
-  // The queues of a topic treat all its messages alike.
+  // In the queues of a topic, a non-persistent message can become a dead letter like any other.
   const flags = counts & ~nonPersistentFlag;
   return enqueueInto(
     state,

@@ -68,7 +68,7 @@ export class TraitColumns {
     this.#earliestExpiryMs = timeMs;
   }
 
-  /** True if some message has, or had, an expiry or delivery time. That of an outdated message is over. */
+  /** True if some message has, or had, an expiry or delivery time. An outdated message counts as expired. */
   get hasTimes(): boolean {
     return this.#expires !== null || this.#notBefore !== null || this.#hasOutdated;
   }

@@ -1,13 +1,14 @@
 import type { Queue } from './queue.ts';
 
 const arrivalsMax = 65_536;
-/** Queues share a record of their forgotten arrivals if their hashes are equal modulo this. */
+/** The number of entries in `#forgottenThrough`. Queues whose hashes are equal modulo this number share an entry. */
 const bucketCount = 4096;
 
 /**
- * The latest messages that have entered a queue with an older position: dead letters, and moved or imported messages.
- * An operation on the queue that has begun earlier must leave them. Every node keeps them, because any may have to
- * continue the operation. Not part of the replicated state.
+ * Remembers the latest messages that have entered a queue with an older position: dead letters, and moved or imported
+ * messages. An operation such as a purge must leave the messages that arrive after it has begun, and cannot tell these
+ * by their positions. Every node remembers them, because any node may have to continue the operation. Not part of the
+ * replicated state.
  */
 export class LateArrivals {
   /** True while the end of an import is applied. */

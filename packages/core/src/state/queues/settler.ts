@@ -68,7 +68,8 @@ export class Settler implements SettlementSink {
       if (this.#refusing === 'sequenced') queue.list.setReturned();
       queue.listener?.onUnchanged();
     } else if (this.#removal === null && queue.keys?.outdated.has(position) === true) {
-      // Its holder has given it up. As a dead letter, it could be retried after its successor.
+      // An outdated message is dropped when its holder gives it up. As a dead letter, it could be retried after the
+      // message that has replaced it.
       this.#messages.dropFound(queue, 'outdated');
     } else if (this.#outcome === outcomeCode.return || this.#outcome === outcomeCode.postpone) {
       this.#messages.counts.change(0);
@@ -88,7 +89,7 @@ export class Settler implements SettlementSink {
     const { accounts, streams } = this.#messages;
     accounts.leave(this.#name, reason);
     if (!streams.hasOrigin || !streams.isStream(this.#name)) return;
-    // It would have followed the last message.
+    // The removed message would have entered the stream behind its last message, so the hole is there.
     streams.noteHole(this.#name, streams.end + 1);
   }
 

@@ -96,8 +96,9 @@ export function endRetention({ messages: { streams }, applied }: ReplicatedState
 }
 
 /**
- * The queue has stopped collecting a topic, so its readers miss the next messages. Or it begins to (`isAdded`), and may have
- * done so before: the hole then follows the last of them.
+ * Adds a hole to a stream that stops collecting a topic, because its readers miss the next messages. A stream that
+ * begins to collect (`isAdded`) gets a hole too, unless it is complete. It may have collected the topic before, and
+ * this hole follows the last message that it has missed since.
  */
 export function noteCollectorChange(
   { messages: { streams }, applied }: ReplicatedState,

@@ -21,8 +21,8 @@ export function receiversOf(state: ReplicatedState, options: Policies, destinati
 }
 
 /**
- * Tells whether a stream grows with a message of that size. One at its own limit removes its oldest message for the new
- * one. If another limit refused that message, the stream would stay full.
+ * Tells whether a stream grows with a message of that size. A stream at its own limit does not, because it removes its
+ * oldest message for the new one. Other limits must not refuse that message, or the stream would stay full for ever.
  */
 export function streamGrowthOf(state: ReplicatedState, options: Policies, name: string, size: number): Growth {
   const queue = state.queues.get(name);

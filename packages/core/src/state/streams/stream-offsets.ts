@@ -10,14 +10,17 @@ export interface OffsetJump {
 }
 
 /**
- * The log from the start of a master whose process was new. Its disk may have been a copy, so the same positions may have
- * had other messages before.
+ * A part of the log that begins when a newly started process becomes master. That process may have started from an
+ * older copy of the disk, so readers may have seen other messages at the same positions.
  */
 export interface OffsetHistory {
   /** Random. */
   readonly origin: string;
   readonly position: number;
-  /** A node has run before and after that position, so nothing was undone, and its readers still have an earlier origin. */
+  /**
+   * True if a node has run both before and after `position`. Nothing was undone then, and the offsets of that node's
+   * readers, which still have an earlier origin, stay valid.
+   */
   readonly isJoined: boolean;
 }
 
@@ -40,7 +43,9 @@ export class StreamOffsets {
   /** Ordered by position. Only an operator adds one. */
   readonly jumps: OffsetJump[] = [];
 
-  /** Those after the one of `origin`, ordered by position. Immutable, so snapshots can share it. */
+  /**
+   * The histories after the first one, which `origin` names, ordered by position. Immutable, so snapshots can share it.
+   */
   histories: readonly OffsetHistory[] = [];
 
   /** The origin that readers get with their offsets. */
@@ -70,7 +75,7 @@ export class StreamOffsets {
     this.histories = [...this.histories, { origin, position, isJoined: false }].slice(-historiesMax);
   }
 
-  /** For a node that has run since that position. */
+  /** Joins the histories that begin after `position`, because a node has run without a break since then. */
   joinHistoriesAfter(position: number): void {
     this.histories = this.histories.map((one) => (one.position > position ? { ...one, isJoined: true } : one));
   }
@@ -94,7 +99,7 @@ export class StreamOffsets {
     return later[0]!.from === fromCopy ? { position: later[0]!.position + 1, isCertain } : null;
   }
 
-  /** True if offsets of that broker can still be taken for this one's. */
+  /** True if offsets of the broker with the origin `from` could still be mistaken for offsets of this broker. */
   needsJump(from: string): boolean {
     return !this.isOwn(from) && !this.jumps.some((jump) => jump.from === from);
   }

@@ -100,7 +100,9 @@ export class StreamRecords {
     return this.#ended.size > 0 && this.#ended.has(queue);
   }
 
-  /** A queue for which `hasEnded` is true has lost a message. It may become a stream again. */
+  /**
+   * Notes that a message has left a former stream (`hasEnded`). Its readers need to know if it becomes a stream again.
+   */
   noteConsumed(queue: string, position: number): void {
     if (position > this.#ended.get(queue)!) this.#ended.set(queue, position);
   }

@@ -64,7 +64,10 @@ export class StreamStore {
     return this.declared.size > 0 && this.declared.has(queue);
   }
 
-  /** True if a message with this record needs a new position, because readers may have passed it or its predecessor. */
+  /**
+   * True if a message with this record needs a new position to enter a stream: readers may have passed its position, or
+   * an earlier message still waits for its copy.
+   */
   isLate(position: number): boolean {
     return this.isEnabled && (position <= this.end || this.ordered.size > 0);
   }
@@ -122,8 +125,8 @@ export class StreamStore {
   }
 
   /**
-   * Any stream may have lost messages at that position. The hole replaces one at `previous`. An earlier one stays,
-   * because a stream may yet adopt the messages of a queue that lie between the two.
+   * Adds a hole in all streams, since any of them may have lost messages at that position. It replaces a hole at
+   * `previous`. A hole before `previous` stays, because a queue with messages between the two may yet become a stream.
    */
   lose(position: number, previous: number = position - 1): void {
     if (!this.isEnabled) return;

@@ -72,7 +72,7 @@ export class StreamTimes {
   /** Returns the earliest time at which `firstNewer` can pass the message, for a limit of that age. */
   agesAtMs(position: number, ageMs: number, nowMs: number): number {
     const endMs = ((this.#seconds[this.#rangeOf(position)] ?? Infinity) + 1) * 1000;
-    // A range in the future ages with a later one, which may be yet to come.
+    // A range that a wrong clock has put into the future is as old as the next range, which may not exist yet.
     return endMs <= nowMs + lagSecondsMax * 1000 ? endMs + ageMs : nowMs + Math.min(ageMs, lagSecondsMax * 1000);
   }
 
