@@ -27,7 +27,7 @@ interface ArgumentUse extends Omit<HeaderUse<never, string>, 'treatments'> {
 
 const declaresNothing = noEffect('A browser does not change its queues.');
 const ofStream = noEffect("The topic's policy makes it a stream, and sets its limits.");
-const endsWithConnection = noEffect('It belongs to the connection and ends with it anyway.');
+const endsWithConnection = noEffect('The queue belongs to the connection and ends with it anyway.');
 const neverReturned = noEffect('No message is delivered again.');
 const withoutDeclaration = (_: string, frame: HeaderSource): boolean => !declaresStream(frame);
 

@@ -126,7 +126,7 @@ export const brokerFrames: readonly (readonly [frame: string, headers: readonly 
       ['subscription', '`id` of the SUBSCRIBE.'],
       [
         'ack',
-        'STOMP 1.2, unless `ack:auto`: `id` for ACK and NACK. With `ack:client`, each delivery from a queue has its own.',
+        'STOMP 1.2, unless `ack:auto`: `id` for ACK and NACK. With `ack:client`, each delivery from a queue has a value of its own.',
       ],
       ['destination', 'The queue or topic to which the message was sent.'],
       ['content-length', 'Length of the body. For clients of 1.0 and 1.1 only if the SEND had it.'],

@@ -34,7 +34,7 @@ export const keyHeaders: HeaderTable<KeyHeaders> = {
     'lockstep-key-alias',
     keyType,
     '',
-    'With `lockstep-key`: a second key of the message. A later SEND that keeps the message gets it in its RECEIPT.',
+    'With `lockstep-key`: a second key of the message. If a later SEND keeps this message, the RECEIPT of that SEND has this second key.',
   ),
 };
 

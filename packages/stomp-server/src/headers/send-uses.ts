@@ -79,7 +79,7 @@ const streamDeclaration: Treatments = {
 const declaration = { 'x-queue-type': 'stream' };
 
 const jobCommand: Treatments = {
-  ...forMessages(noEffect("It is forwarded, like the application's own headers.")),
+  ...forMessages(noEffect("The header is forwarded, like the application's own headers.")),
   jobCommand: obeyed,
   request: notStored,
 };

@@ -36,7 +36,7 @@ const nackUses: Uses<typeof nackHeaders> = {
   },
 };
 
-const notDurable = forSubscriptions(noEffect('It has no durable subscription of its own.'));
+const notDurable = forSubscriptions(noEffect('The subscription is not durable.'));
 const deletion = { ...notDurable, durableSubscription: obeyed, namedSubscription: obeyed, namedStream: obeyed };
 
 const unsubscribeUses: Uses<typeof durableHeaders> = {

@@ -23,9 +23,9 @@ const everywhere: Treatments = forSubscriptions(obeyed);
 
 const getsAll = noEffect('No other consumer shares the messages.');
 const neverReturned = noEffect('No message is delivered again.');
-const isPrivate = noEffect('It belongs to the connection and ends with it anyway.');
+const isPrivate = noEffect('The queue belongs to the connection and ends with it anyway.');
 const declaresNothing = noEffect('A browser does not change its queues.');
-const isStored = noEffect('It keeps its messages anyway.');
+const isStored = noEffect('The destination keeps its messages anyway.');
 const oneQueue = refusedWith('Use it with one ordinary queue: /queue/NAME.');
 const notForStreams = refusedWith('Leave it out for a stream, which all readers share and which keeps its messages.');
 const oneSource = refusedWith('A reader reads one queue, /queue/NAME, or any number of topics.');
@@ -123,8 +123,8 @@ const subscribeUses: HeaderUses<typeof subscribeHeaders, SubscriptionKind> = {
   isRetroactive: {
     example: 'true',
     treatments: {
-      ...forSubscriptions(noEffect('It gets the messages of its queue, and no retained ones.')),
-      ...forSubscribers(noEffect('It retains nothing.')),
+      ...forSubscriptions(noEffect('The subscription gets the messages of its queue, and no retained ones.')),
+      ...forSubscribers(noEffect('The destination retains nothing.')),
       ...forReaders(obeyed),
       topic: obeyed,
       listedTopic: obeyed,
@@ -148,7 +148,7 @@ const subscribeUses: HeaderUses<typeof subscribeHeaders, SubscriptionKind> = {
   isWorker: {
     example: 'true',
     others: { 'max-deliveries': '1' },
-    treatments: { ...forSubscriptions(noEffect('It holds no messages of a queue.')), ...forConsumers(obeyed) },
+    treatments: { ...forSubscriptions(noEffect('The subscription holds no messages of a queue.')), ...forConsumers(obeyed) },
   },
   queueType: [
     { example: 'stream', isAsked: (type) => type === 'stream', treatments: streamDeclaration },
@@ -226,7 +226,7 @@ const durableUses: HeaderUses<typeof durableHeaders, SubscriptionKind> = {
         ...forSubscribers(isPrivate),
         ...forReaders(notForStreams),
         queue: obeyed,
-        namedSubscription: noEffect('It ends with its last consumer anyway.'),
+        namedSubscription: noEffect('The queue ends with its last consumer anyway.'),
         collectingQueue: noEffect('The queue belongs to the settings, and stays.'),
         durableSubscription: refusedWith('Leave out either auto-delete:true, or the name of the subscription.'),
         temporaryQueue: isPrivate,
@@ -239,10 +239,10 @@ const durableUses: HeaderUses<typeof durableHeaders, SubscriptionKind> = {
       isAsked: (isDeleted) => isDeleted === false,
       treatments: {
         ...forSubscriptions(isStored),
-        ...forSubscribers(noEffect('It needs `durable:true` or `x-queue-name`.')),
+        ...forSubscribers(noEffect('The header needs `durable:true` or `x-queue-name`.')),
         namedSubscription: obeyed,
         temporaryQueue: durability.treatments.temporaryQueue,
-        topicStream: noEffect('It needs `durable:true` or `x-queue-name`.'),
+        topicStream: noEffect('The header needs `durable:true` or `x-queue-name`.'),
         browser: declaresNothing,
       },
     },
@@ -301,7 +301,7 @@ export const subscribeRows: readonly HeaderRow<SubscriptionKind>[] = [
         multicastQueue: otherReplies,
         collectingQueue: otherReplies,
         subscriptionQueue: noEffect('No reply can be sent to it.'),
-        browser: noEffect('It sees only messages that are older than the subscription.'),
+        browser: noEffect('A browser sees only messages that are older than the subscription.'),
         advisory: noEffect('No reply can be sent to it.'),
       },
     },
