@@ -18,13 +18,13 @@ export interface ReleasedMessages<T> {
 export class BoundSeries<T> {
   readonly id: SeriesId;
   /**
-   * The broker for which the series was opened. If another one answers, the sender must first request the end of the
-   * series from it.
+   * The broker for which the series was opened. If a different broker answers on the link, the sender must first ask
+   * that broker to end the series.
    */
   readonly peer: LinkedBroker;
   /** The bound messages, from number `#settled + 1` on. */
   readonly #items: T[] = [];
-  /** For each of them, `#settledBefore` when it was bound. */
+  /** For each of `#items`, the value that `#settledBefore` had when the message was bound. */
   readonly #settledAtBinding: number[] = [];
   #settled = 0;
   /** The value of `#settled` before its last change, or 0. Not part of the replicated state. */
@@ -51,10 +51,11 @@ export class BoundSeries<T> {
   /**
    * The number that the transfer of a bound message reports as settled. It tells the receiver two things:
    *
-   * - It may forget its refusals up to there. The number lags by one answer, so that a repair that loses the last answer
-   *   can ask for it again.
-   * - These refused messages were back in their queues when this one was chosen, so it does not overtake them. The
-   *   number therefore dates from the binding, however late and often the message is sent.
+   * - The receiver may forget its refusals up to that number. The number lags by one answer, so that the sender can ask
+   *   for the last answer again if a repair has lost it.
+   * - The messages that it refused up to that number were back in their queues when the sender chose this message, so
+   *   this message does not overtake them. The number is therefore fixed at the binding, however late and often the
+   *   message is sent.
    */
   settledFor(number: number): number {
     return this.#settledAtBinding[number - this.#settled - 1]!;

@@ -28,7 +28,7 @@ export interface Forward {
   readonly number: number;
 }
 
-/** One copy of such a message for several brokers. Immutable. */
+/** One copy of a forward queue's message, addressed to one or more brokers. Immutable. */
 export interface TopicCopy extends ForwardWay, Pick<Forward, 'arrivedMs'> {
   readonly position: LogPosition;
   /** Header block and body together, in bytes. */
@@ -38,17 +38,20 @@ export interface TopicCopy extends ForwardWay, Pick<Forward, 'arrivedMs'> {
   readonly to: readonly ForwardingTarget[];
 }
 
-/** No broker assigns this many numbers, so a receiver takes no message above it for one that it has seen. */
+/**
+ * Topic messages whose numbers a repair has lost get new numbers above this one. Ordinary numbers never get so high, so
+ * a receiver does not mistake a renumbered message for one that it has already seen.
+ */
 export const renumberedFrom: number = 2 ** 48;
 
-/** True if a repair has lost the number of a topic message. A receiver may have the message under that one. */
+/** True if a repair has renumbered a topic message. A receiver may already have the message under its lost number. */
 export function isRenumbered(to: readonly ForwardingTarget[]): boolean {
   return to.some(([, number]) => number > renumberedFrom);
 }
 
 /** What has happened to a queue's message at the previous brokers. */
 export interface DeliveryHistory {
-  /** How many deliveries they have counted. Absent: 0. */
+  /** How many deliveries those brokers have counted. Absent: 0. */
   readonly deliveries?: number;
   /** True if a consumer may have received the message, even though no delivery was counted. */
   readonly redelivered?: boolean;
@@ -60,7 +63,7 @@ export function hasHistory({ deliveries = 0, redelivered = false, deadLetter = n
   return deliveries > 0 || redelivered || deadLetter !== null;
 }
 
-/** The queue from which a dead letter comes, if no other broker has that queue. */
+/** The queue from which a dead letter comes, if that queue exists at only one broker, like a durable subscription's. */
 export interface DeadLetterHome extends RemoteQueue {
   /** The topic to which the message was sent; null: it was sent to the queue. */
   readonly topic: string | null;
@@ -87,7 +90,7 @@ export interface ForwardedMessage extends DeliveryHistory {
   readonly origin: string;
   /** Topic messages: the brokers that must receive this copy. Else empty. */
   readonly to: readonly ForwardingTarget[];
-  /** Absent or null: `deadLetter` says all. */
+  /** Absent or null: the message is no dead letter, or `deadLetter` alone tells where it comes from. */
   readonly home?: DeadLetterHome | null;
 }
 
@@ -95,7 +98,10 @@ export function withExpiry(attributes: MessageAttributes | null, expiresAtMs: nu
   return attributes === null || attributes.expiresAtMs === expiresAtMs ? attributes : { ...attributes, expiresAtMs };
 }
 
-/** Removes the expiry time of a received dead letter. Versions up to 0.2.0 do not mark them, so its queue tells. */
+/**
+ * Removes the expiry time of a received dead letter. Versions up to 0.2.0 do not mark dead letters, so each message for
+ * a dead letter queue counts as one.
+ */
 export function withoutOldExpiry(
   message: ForwardedMessage,
   policyOf: (destination: string) => DestinationPolicy,

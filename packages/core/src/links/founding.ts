@@ -1,6 +1,7 @@
 /**
- * Notes that a broker was set up with empty data (ADR 0055). The state has one for this broker, and one for each forward
- * queue that keeps the messages of its broker's former cluster.
+ * A note that a broker was set up with empty data (ADR 0055). The state has such a note for this broker itself. It also
+ * has one for each forward queue whose broker has returned with empty data, while the queue keeps messages for that
+ * broker's former cluster.
  */
 export interface Founding {
   /** The forward queue, or `ownFounding`. */

@@ -1,5 +1,6 @@
-// A linked broker states its own id, series and numbers, and brokers of different virtual hosts may state the same. So
-// the keys under which this broker keeps them end with the host of the link: docs/internals/federation.md.
+// A linked broker chooses its own id, series and numbers, so brokers that link to different virtual hosts may use equal
+// ones. To keep them apart, this broker appends the link's virtual host to the keys under which it stores them. See
+// "Virtual hosts" in docs/internals/federation.md.
 import { defaultHost, hostMarkOf } from '@lockstep/kernel';
 
 import type { SeriesId } from './series-id.ts';
@@ -11,7 +12,7 @@ export function idInHost(id: string, host: string): string {
   return id + (hostMarkOf(host) || separator);
 }
 
-/** Whether the text can be a result of `idInHost`. The id of a broker cannot. */
+/** Whether the text has the form of a result of `idInHost`. A broker's plain id never has that form. */
 export function isHostedId(id: string): boolean {
   return id.includes(separator);
 }

@@ -32,7 +32,10 @@ export type LinkCommand<M = ForwardedMessage> =
       readonly number: number;
       readonly settled: number;
       readonly refusal: TransferRefusal | null;
-      /** It opens its lane again (`ClosedLanes`). Undefined: the sender marks no retries. Not part of the log. */
+      /**
+       * The transfer is a retry, which opens its closed lane again (`ClosedLanes`). Undefined: the sender runs a
+       * version that marks no retries. The field is not written to the log.
+       */
       readonly isRetry?: boolean | undefined;
       readonly message: M;
     };

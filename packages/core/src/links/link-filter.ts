@@ -18,7 +18,7 @@ export class LinkFilter {
   readonly #include: readonly DestinationPattern[];
   readonly #exclude: readonly DestinationPattern[];
 
-  /** The patterns are plain, and invalid ones are ignored. Only destinations of `host` pass. */
+  /** The patterns have no mark of a virtual host, and invalid ones are ignored. Only destinations of `host` pass. */
   constructor({ include, exclude }: LinkFilterOptions, host: string = defaultHost) {
     this.host = host;
     const parse = (texts: readonly string[]): readonly DestinationPattern[] =>
@@ -53,7 +53,10 @@ export class LinkFilter {
     return parts.filter((part) => !this.#exclude.some((excluded) => excluded.overlaps(part)));
   }
 
-  /** The plain names and patterns of topics of which this filter passes some that the other one stops. */
+  /**
+   * Returns the topics and patterns of topics, without the mark of a host, in which `other` stops a topic that this
+   * filter passes.
+   */
   findStoppedTopics(other: LinkFilter): readonly string[] {
     const isOfTopics = (text: string): boolean => DestinationPattern.parse(allTopics)!.overlaps(text);
     const passes = (text: string): boolean => isOfTopics(text) && this.passes(inHost(this.host, text));
@@ -65,7 +68,7 @@ export class LinkFilter {
       .filter(passes);
   }
 
-  /** The messages in `A::A` are those of `A`, so they stay with it. */
+  /** `A::A` is another name for the messages of `A`, so a pattern that excludes `A` excludes `A::A` too. */
   #excludes(destination: string): boolean {
     const target = aliasTargetOf(destination);
     return this.#exclude.some((pattern) => pattern.covers(destination) || (target !== null && pattern.covers(target)));

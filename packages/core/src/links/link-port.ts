@@ -15,61 +15,81 @@ import type { LinkExit, LinkRoute, LinkRoutes } from './link-routes.ts';
 /** The combined demand of this broker's clients for a destination. */
 export interface LocalDemand {
   /**
-   * Number of messages that they can accept at a time; null: unlimited. 0: the queue is paused, or its last workers are
-   * finishing their jobs. The credit that links have granted must not be used then, but the consumers keep their groups,
-   * and their rank as exclusive ones.
+   * The number of messages that the clients can accept at a time; null: unlimited.
+   *
+   * It is 0 while the queue is paused, or its last workers are finishing their jobs. Other brokers must then send
+   * nothing, even if they have credit left. The consumers still keep their groups, and their rank as exclusive
+   * consumers.
    */
   readonly credit: number | null;
   /** True if the demand continues while no client is connected. */
   readonly durable: boolean;
-  /** Their selectors, of which any may match; null: some client accepts all messages. */
+  /** The clients' selectors. A message is wanted if any of them matches; null: some client accepts all messages. */
   readonly selectors: readonly string[] | null;
   /**
-   * The queues that a pattern does not ask for: the paused ones, and the declared ones, which have no demand under their
-   * names either. Absent: there are none.
+   * Only for a pattern: the matching queues that it leaves out. These are the paused queues and the declared queues
+   * (`LocalDemandPort.isDeclared`). Absent: there are none.
    */
   readonly except?: readonly string[];
-  /** The queue collects topics, so it does not want the copies that other brokers have collected. */
+  /**
+   * The queue is bound to topics, and so gets its own copy of each of their messages. It does not want the copies that
+   * the queue of the same name has collected at other brokers.
+   */
   readonly collects?: boolean;
-  /** The highest priority of its exclusive consumers, and whether one holds messages. Absent: there are none. */
+  /**
+   * The highest priority of the queue's exclusive consumers, and whether one of them holds messages. Absent: the queue
+   * has no exclusive consumer.
+   */
   readonly exclusive?: { readonly priority: number; readonly holdsMessages: boolean };
-  /** The demand stands for the consumers of a node that has not attached to this master, which may have had a claim. */
+  /**
+   * A node has not attached to this master yet, and this demand stands in for its unknown consumers. One of them may
+   * have been the queue's exclusive consumer.
+   */
   readonly waitsForNode?: boolean;
 }
 
-/** A queue's message that a link may forward. */
+/** A queue's message that the dispatcher offers to a link. */
 export interface OfferedMessage {
   readonly destination: string;
-  /** Brokers that have forwarded it, the first one first. */
+  /** The brokers that have forwarded the message, in the order in which it has passed them. */
   readonly path: readonly string[];
   /** When it reached this broker. */
   readonly arrivedMs: number;
   /** Size of its header block and body. */
   readonly bytes: number;
+  /** Whether the message matches the selector. */
   readonly selects: (selector: string) => boolean;
 }
 
-/** The link chosen for a message, and the destination or pattern whose credit it uses there; null: it is not counted. */
+/** A link that takes a message, and the credit that the message uses on that link. */
 export interface ChosenLinkCredit {
   readonly link: string;
+  /** The destination or pattern whose credit the message uses; null: it needs no credit. */
   readonly creditKey: string | null;
 }
 
 /** All demand for a queue behind one link. The dispatcher treats it as one consumer. */
 export interface RemoteConsumer {
   readonly link: string;
-  /** The broker at the other end of the link, and those with the demand. */
+  /** The broker at the other end of the link. */
   readonly peer: string;
+  /** The brokers that have the demand: the peer, or brokers behind it. */
   readonly brokers: readonly string[];
-  /** Any of them may match; null: all messages are wanted. */
+  /** A message is wanted if any of these selectors matches; null: all messages are wanted. */
   readonly selectors: readonly string[] | null;
-  /** Largest message that takes the link. */
+  /** The size of the largest message that may take the link. */
   readonly bytesMax: number;
-  /** Nearer demand is served first, and local clients before all. 0: it has the rank of local clients. */
+  /**
+   * The hops to the nearest demand. The dispatcher serves local clients first, and then the links by distance. 0: the
+   * link has the same rank as local clients.
+   */
   readonly distance: number;
   /** True if the queue's exclusive consumer is behind the link. */
   readonly exclusive: boolean;
-  /** This broker and all those behind the link fill the queue themselves, so it takes only messages from elsewhere. */
+  /**
+   * The queue collects topics both here and at all `brokers` (`LocalDemand.collects`). The link therefore takes only
+   * messages that have come from another broker, and none that were collected here.
+   */
   readonly hasOwnCopies: boolean;
 }
 
@@ -77,26 +97,36 @@ export interface RemoteConsumer {
 export type QueueOnLink = readonly [queue: string, link: string];
 
 /**
- * The demand of other brokers for this broker's messages, as the links report it to the dispatcher. All calls return at
- * once.
+ * The questions that the master asks the links: which other brokers want a queue's messages, and whether a link can
+ * take a message now. `RemoteDemandPort` in `federation` implements it. All calls return at once.
  */
 export interface RemoteDemandSource {
+  /** Returns one entry for each link that wants messages of the queue. */
   consumersFor(queue: string): readonly RemoteConsumer[];
   /** True if the links of that virtual host lead to the broker. */
   isReachable(broker: string, host: string): boolean;
-  /** True if the link towards the broker is in use or at its rate limit, and its messages are not refused. */
+  /**
+   * True if the link towards the broker has messages in transfer or can't send now, and no lane of the link is paused
+   * by a refusal. A backlog for the broker then waits for the line, and not for room at the receiver.
+   */
   isLineBusy(broker: string, host: string): boolean;
-  /** True if the link towards the broker has room, and that broker's other topics are refused, but not this one. */
+  /**
+   * True if a message of this topic could leave for the broker at once, passing other topics that the next broker has
+   * refused lately. False also if no topic for that broker was refused.
+   */
   passesRefused(topic: string, broker: string): boolean;
   /** True if the link can take a message of the queue. Otherwise `DispatchPort.handleNewCredit` follows when it can. */
   hasCredit(queue: string, link: string): boolean;
-  /** Returns the link's credit for a message, or the time at which to ask again; null: the link does not take it. */
+  /**
+   * Asks whether the link takes the message now, without using any credit. Returns the credit that the message would
+   * use if so, and null if not. A number means "not yet": it is the time at which to ask again.
+   */
   choose(message: OfferedMessage, link: string): ChosenLinkCredit | number | null;
   /** True if a consumer behind the link selects the message, so that the link takes it as soon as it has credit. */
   isWantedBehind(message: OfferedMessage, link: string): boolean;
-  /** Uses credit for a message that will be sent by the link. */
+  /** Uses the credit that `choose` has returned, once the message is assigned to the link. */
   reserve(taken: ChosenLinkCredit, destination: string, bytes: number): void;
-  /** Returns the credit of a message that could not be sent. */
+  /** Undoes `reserve` for a message that was not bound to the link after all. */
   returnCredit(taken: ChosenLinkCredit): void;
 }
 
@@ -106,7 +136,10 @@ export interface LocalCapacity {
   readonly freeCapacity: number;
   /** Total capacity of the clients' empty windows. */
   readonly totalCapacity: number;
-  /** Messages received from links that are not in the log yet. They will use the capacity or be forwarded again. */
+  /**
+   * Messages from links whose entries are proposed and not applied yet. Each of them will use up some of
+   * `freeCapacity`, or be forwarded to a further broker.
+   */
   readonly arriving: number;
   /** Messages that the queue's limits admit, including `arriving`; Infinity: any number; 0 while it is paused. */
   readonly queueSpace: number;
@@ -116,16 +149,22 @@ export interface LocalCapacity {
   readonly waiting: number;
 }
 
-/** A topic message that is not stored, on its way to other brokers. Its bytes do not change. */
+/** A topic message that does not go through the log, on its way to other brokers. Nobody changes its bytes. */
 export interface UnstoredMessage {
   readonly message: ForwardedMessage;
-  /** The stored messages up to this log position come before it, and the others after it. */
+  /** The message's place among the stored messages: it follows those up to this log position, and precedes the rest. */
   readonly after: number;
-  /** `pending`: it must not leave yet. `void`: its producer's node has lost its lease, and sends it again if it returns. */
+  /**
+   * Whether the message may leave.
+   *
+   * - `pending`: not yet, because this broker is still distributing it, or applying the stored messages before it.
+   * - `ready`: it may leave.
+   * - `void`: never. Its producer's node has lost its lease, and publishes the message again if it returns.
+   */
   readonly state: () => 'pending' | 'ready' | 'void';
 }
 
-/** A forward queue with messages. */
+/** A forward queue that is not empty. `broker` is the broker for which its messages wait. */
 export interface ForwardQueue {
   readonly name: string;
   readonly broker: string;
@@ -139,52 +178,72 @@ export interface ForwardQueue {
 /** A message of a forward queue. */
 export interface WaitingForward extends Omit<OfferedMessage, 'selects'> {
   readonly position: number;
-  /** It has expired, or an entry that removes it is in flight. */
+  /** The message has expired, or an entry that takes it from the queue is proposed. Links pass over it. */
   readonly isLeaving: boolean;
 }
 
-/** The queues of the messages that wait for other brokers. A method that returns false has changed nothing. */
+/**
+ * The forward queues, in which stored topic messages and replies wait for other brokers (ADR 0044). The links read
+ * these queues themselves, without the dispatcher. This part also has the known links of all brokers, because their
+ * filters decide which messages are kept.
+ *
+ * `bind` and `drop` return false if the log does not accept their entry now. Nothing has changed then.
+ */
 export interface ForwardPort {
-  /** False: members may run a version that knows no forward queues, so `drop` and `purge` must wait. */
+  /** Whether `drop` and `purge` work. False while members may run a version that knows no forward queues. */
   readonly mayRemove: boolean;
-  /** No queue has a message beyond this log position. */
+  /** The position of the last applied entry. No queue has a message beyond it. */
   readonly applied: number;
+  /** Lists the forward queues that have messages. */
   queues(): readonly ForwardQueue[];
-  /** Returns the first message at or after that position. */
+  /** Returns the queue's first message at or after the log position `from`; null: there is none. */
   next(queue: string, from: number): WaitingForward | null;
-  /** See `LinkChanges.late`. Each is returned once. */
+  /**
+   * Returns the messages that have come back into a forward queue since the last call, for example after a refusal. A
+   * link may already have read past their positions.
+   */
   takeLate(): LinkChanges['late'];
-  /** See `ReplicatedLinkState.isExcluded`. */
+  /** True if filters stop the message on every way to the broker. See `ReplicatedLinkState.isExcluded`. */
   isExcluded(message: WaitingForward, broker: string): boolean;
-  /** Those of the replicated state, and those that were noted since. */
+  /** The links of all brokers with their filters, including the changes from `noteRoute` that the log lacks yet. */
   readonly routes: LinkRoutes;
-  /** Puts the route into the log if it is new, as soon as that is possible. */
+  /** Updates an entry of `routes`. If that changes anything, the change is proposed as soon as the log accepts it. */
   noteRoute(route: LinkRoute): void;
-  /** This broker's links in that virtual host; null: some are unknown. */
+  /** This broker's own links in that virtual host; null: `routes` lacks one of this broker's links. */
   exitsIn(host: string): readonly LinkExit[] | null;
+  /**
+   * Proposes to take the messages from their forward queues, and to give them the next numbers of the link's series.
+   */
   bind(link: string, messages: readonly TopicBinding[]): boolean;
   /** True until the last `bind` for that link is applied. */
   isBinding(link: string): boolean;
+  /** Proposes to delete the messages at these positions. The queue's account counts them under `reason`. */
   drop(queue: string, positions: readonly number[], reason: 'dropped' | 'purged'): boolean;
   /**
-   * Deletes the messages up to that log position, over as many turns as necessary. Default: all that are in the queue or
-   * in flight to it.
+   * Deletes the queue's messages up to the log position `through`, over as many turns as necessary. Without `through`,
+   * it deletes all messages that are in the queue now, or whose entries are already proposed.
    */
   purge(queue: string, through?: number): void;
-  /** True if messages are in the queue, in flight to it, or in transfer from it. */
+  /** True if the queue has messages, including those that are only proposed so far, and those bound to a link. */
   holdsMessages(queue: string): boolean;
-  /** The queues that keep messages for a former cluster of their broker, with the changes that the log lacks yet. */
+  /**
+   * The forward queues whose broker has returned without its data, by name. Their older messages are kept back for the
+   * broker's former cluster (`ReplacedBrokers`). The map includes the changes from `keep` that the log lacks yet.
+   */
   readonly kept: ReadonlyMap<string, Founding>;
-  /** Keeps the queue's present messages from the cluster that was founded as that incarnation; 0: no longer. */
+  /**
+   * Keeps the queue's present messages back from the broker's new cluster, whose first incarnation is `incarnation`.
+   * With 0, the queue stops keeping messages back.
+   */
   keep(queue: string, incarnation: number): void;
 }
 
 /** What this broker keeps for another one: messages of topics, and replies to temporary destinations. */
 export interface RemoteBacklog {
   readonly broker: string;
-  /** Topics and patterns whose messages are kept however long the broker is away. */
+  /** The number of topics and patterns whose messages are kept however long the broker is away. */
   readonly durableSubscriptions: number;
-  /** Messages that are bound to no link. */
+  /** The messages in the broker's forward queues. Those that are bound to a link do not count. */
   readonly messages: number;
   readonly bytes: number;
   /** An unrelated cluster is connected in the broker's place, and does not get these messages. */
@@ -200,24 +259,34 @@ export interface LinkStatePort {
   readonly separatesHosts: boolean;
   /** Returns the series in which the link sends; null: it has none. */
   bound(link: string): BoundSeries<BoundCopy> | null;
-  /** Returns the number up to which messages bound to the link were also sent by other links. */
+  /**
+   * Returns the number in the link's series up to which its topic messages were rerouted: the link was down, so they
+   * returned to their forward queues to take another link, and stayed bound as well. 0: none were.
+   */
   reroutedUpTo(link: string): number;
   /** Links that have a series. */
   boundLinks(): Iterable<string>;
-  /** Returns how far this broker has stored another broker's series. `lane`: see `seriesLane`. */
+  /**
+   * Returns how far this broker has stored another broker's series; undefined: that broker has never begun one. The
+   * argument is a result of `seriesLane`, which names the sender and its link.
+   */
   received(lane: string): SeriesProgress | undefined;
+  /** Like `received`, for all senders and links. */
   receivedSeries(): Iterable<SeriesProgress>;
   /** The topics that other brokers want. An interest is such demand in the log, where it outlasts the link. */
   interests(): Iterable<RemoteInterest>;
-  /** Topics that had durable subscriptions before. */
+  /** The latest topics whose last durable subscription at this broker was deleted. A new master announces their end. */
   endedTopics(): Iterable<string>;
 }
 
-/** What this broker's own clients want, and how much they can take. Links announce the first, and grant the second. */
+/**
+ * What this broker's own clients want, and how much they can take. The links announce the demand to other brokers, and
+ * turn the capacity into credit.
+ */
 export interface LocalDemandPort {
-  /** True if every node has reported its clients' demand or was given up. */
+  /** True if every node has reported its clients' demand to this master, or its lease has expired. */
   readonly isComplete: boolean;
-  /** True if the demand is complete, or lacks only that of silent nodes. */
+  /** True if the links may open: the demand is complete, or all nodes that have not reported are silent (ADR 0058). */
   readonly isUsable: boolean;
   /** Returns destinations whose demand may have changed since the last call; the first call returns all with demand. */
   takeChanged(): readonly string[];
@@ -225,8 +294,9 @@ export interface LocalDemandPort {
   takeChangedCapacity(): Iterable<string>;
   /** Null: no client of this broker wants the destination. */
   demandFor(destination: string): LocalDemand | null;
+  /** Returns how many messages of a queue or pattern this broker can take from links now. */
   capacityFor(destination: string): LocalCapacity;
-  /** True if the queue collects topics here, or is declared in another way. */
+  /** True if the queue is declared at this broker, for example as bound to a topic, as exclusive, or as a stream. */
   isDeclared(queue: string): boolean;
 }
 
@@ -235,7 +305,7 @@ export interface OversizedMessages {
   readonly destination: string;
   readonly broker: string;
   readonly messages: number;
-  /** The size of the largest one, with its headers. */
+  /** The size of the largest of these messages, with its headers. */
   readonly bytesMax: number;
 }
 
@@ -243,18 +313,23 @@ export interface OversizedMessages {
 export interface DispatchPort {
   /** The demand of other brokers has changed for these destinations or patterns. */
   handleDemandChange(destinations: Iterable<string>): void;
-  /** The link has connected, and the demand behind it is complete. */
+  /**
+   * The link has connected, and all demand behind it is known. Queues that have waited for it resume (`AwaitedLinks`).
+   */
   handleLinkUp(link: string): void;
-  /** These links may have new credit for these queues. True: the dispatcher has work for the next turn. */
+  /** Each link may have new credit for its queue. Returns true if the dispatcher has work for the next turn. */
   handleNewCredit(resumed: readonly QueueOnLink[]): boolean;
-  /** Lists the messages that stay in their queues because neighbours refuse them. */
+  /** Lists the messages that stay in their queues because a neighbour keeps refusing them for their size. */
   listOversized(): readonly OversizedMessages[];
 }
 
-/** A numbered message from another broker, with the link's decision whether to refuse it. */
+/** A message of another broker's series, together with the result of `IncomingPort.refusalOf` for it. */
 export type ReceivedTransfer = Extract<LinkCommand, { type: 'takeOver' }>;
 
-/** A full queue that has missed topic messages from links. `broker`: the neighbour that has sent the last one. */
+/**
+ * A queue that has missed topic messages from links because it was full. `broker` is the neighbour that sent the last
+ * of these messages.
+ */
 export interface LinkOverflow {
   readonly queue: string;
   readonly broker: string;
@@ -263,17 +338,26 @@ export interface LinkOverflow {
 
 /** Takes the messages that arrive over links. */
 export interface IncomingPort {
-  /** Those of the last ten minutes. */
+  /** The queues that have missed a message within the last ten minutes. */
   readonly overflows: readonly LinkOverflow[];
-  /** Returns the limit that a message for this broker alone would exceed now; null: none. */
+  /**
+   * Returns why this broker's limits would refuse a message of that destination and size now; null: they admit it. The
+   * check leaves out the room that a topic message needs in the forward queues of further brokers.
+   */
   findLimit(message: { destination: string; size: number }): Refusal | null;
-  /** Returns the reason for refusing a received message; null: it is accepted, unless `receiveMessage` refuses it. */
+  /**
+   * The first check of a received message. Returns the reason for refusing it, or null. After null, `receiveMessage`
+   * may still refuse the message, for example because a forward queue is full or the message's lane is closed.
+   */
   refusalOf(message: ForwardedMessage): TransferRefusal | null;
   /** Proposes the entry that stores or refuses the message. False: nothing has happened, so try again later. */
   receiveMessage(transfer: ReceivedTransfer): boolean;
   /** Delivers a non-stored message to a topic's subscribers. */
   deliverUnstored(message: ForwardedMessage): void;
-  /** Passes a non-stored message for other brokers to the `send` of `LinkPort.connect`. */
+  /**
+   * Relays a non-stored message to further brokers: notes its place among the stored messages, and gives it to the
+   * `send` function of `LinkPort.connect`.
+   */
   relayUnstored(message: ForwardedMessage): void;
   /**
    * Stores a queue message that came outside a series, as brokers up to version 0.2.0 send non-persistent ones. It is
@@ -285,20 +369,61 @@ export interface IncomingPort {
 /** Provides the messages that leave over links. */
 export interface OutgoingPort {
   /**
-   * Returns a bound message in the form for the link; null: its record must first be read with `read`. Undefined: the
-   * record can't be read.
+   * Returns a bound message with its headers and body, ready to be sent. Null: its record is not in memory, so call
+   * `read` and ask again in a later turn. Undefined: the record can't be read from the log.
    */
   toForwarded(copy: BoundCopy): ForwardedMessage | null | undefined;
-  /** Reads the records of all these messages together. Another turn follows. */
+  /** Starts to read the records of these messages from the log. The broker runs another turn when they have arrived. */
   read(copies: readonly BoundCopy[]): void;
   /** Counts a non-stored message as missed by each broker that it is addressed to. */
   countDropped(message: Pick<ForwardedMessage, 'destination' | 'to'>, cause: LinkDropCause): void;
 }
 
 /**
- * A mastership as links see it: the broker's identity, access to the log, and one part for each job.
- * `RemoteDemandSource` is the other direction. Proposals may be lost with the mastership, and take effect by the rules
- * of docs/internals/federation.md.
+ * All that the links can see and do in their broker. The links live in the package `federation`, and have no other
+ * access to the broker's state or log. A port lasts for one mastership at most. `MasterLinkPort` implements it.
+ *
+ * ## Who calls whom
+ *
+ * The links (`MasterLinks`) call this port and its six parts. The master calls back only through the two arguments of
+ * `connect`. The calls come in this order:
+ *
+ * 1. Opening. The links repeat `identify` until it returns the broker's identity and `localDemand.isUsable` is true.
+ *    Then they call `connect`.
+ * 2. In each turn, the broker runs first. It applies the committed entries, and its dispatcher offers the messages of
+ *    queues to the links, through `RemoteDemandSource`.
+ * 3. The links run next. They read from `state`, `localDemand` and `forwards` what has changed, and send what is due.
+ *    Frames from other brokers arrive between the turns, and lead to calls of `incoming`, `dispatch` and `propose`.
+ * 4. The links call `close` when the mastership ends, or when they must start again. New links get a new port.
+ *
+ * The links change the replicated state only by proposing entries. Proposing tells them only whether the log has
+ * accepted the entry. They see its effect in `state` in a later turn. The entry may also be lost with the mastership,
+ * and the next master then continues from what is committed. docs/internals/federation.md lists the entries and their
+ * conditions.
+ *
+ * ## A message's way through the port
+ *
+ * A message waits in /queue/orders at Paris, and a worker subscribes to that queue at Lyon. Paris has a link to Lyon,
+ * whose series has reached number 6. Each broker has its own port.
+ *
+ * 1. Lyon: `localDemand.takeChanged` names the queue. The link announces the result of `demandFor` to Paris, and grants
+ *    credit by `capacityFor`.
+ * 2. Paris: the link reports both with `dispatch.handleDemandChange` and `dispatch.handleNewCredit`.
+ * 3. Paris: the dispatcher finds the link with `consumersFor`, and treats it as a consumer of the queue. It calls
+ *    `hasCredit`, `choose` and `reserve` for the message, and the master proposes to bind the message to the link.
+ * 4. Paris: that entry is committed. The message has left its queue, and `state.bound` shows it as number 7.
+ * 5. Paris: the link gets the headers and the body from `outgoing.read` and `outgoing.toForwarded`, and sends them.
+ * 6. Lyon: the link checks the message with `incoming.refusalOf`, and calls `incoming.receiveMessage`, which proposes
+ *    the entry that stores it.
+ * 7. Lyon: that entry is committed, so the worker can get the message. `state.received` shows number 7, and the link
+ *    confirms that number to Paris.
+ * 8. Paris: the link calls `propose` with a `settleSeries` entry, which deletes the message there.
+ *
+ * A stored topic message needs neither credit nor the dispatcher. It waits in the forward queue /forward/lyon, where
+ * the link finds it with `forwards.next` and binds it with `forwards.bind`. Steps 4 to 8 are the same.
+ *
+ * A topic message that is not stored gets no number and no confirmation. Paris's master hands it to the `send` function
+ * of `connect`, and Lyon's link hands it to `incoming.deliverUnstored`.
  */
 export interface LinkPort {
   readonly state: LinkStatePort;
@@ -308,7 +433,10 @@ export interface LinkPort {
   readonly incoming: IncomingPort;
   readonly outgoing: OutgoingPort;
 
-  /** Log position of the entry with which the mastership began, or which followed the end of its previous port. */
+  /**
+   * The log position at which this port began: that of the mastership's first entry, or of the first entry after the
+   * previous port was closed. Other brokers use it to tell this port's announcements from older ones.
+   */
   readonly startPosition: number;
   /** See `BrokerOptions.checksInvariants`. */
   readonly checksInvariants: boolean;
@@ -316,24 +444,31 @@ export interface LinkPort {
   now(): number;
 
   /**
-   * The incarnation with which this broker began on empty data. Demand of an earlier one is that of a former cluster. 0:
-   * it is unknown, or the broker continues another one's data. Read it once, after `identify`: an import that begins later
-   * has not brought all its subscriptions yet.
+   * The incarnation with which this broker began on empty data. Other brokers conclude from it that demand with an
+   * earlier incarnation came from a former cluster with the same id. It is 0 if that incarnation is unknown, or if the
+   * broker continues other data after an import, a restore or a repair.
+   *
+   * Read it only once, after `identify` has succeeded. It falls to 0 as soon as an import begins, but at that time the
+   * import has not brought all its subscriptions yet.
    */
   readonly foundedAs: number;
 
   /**
-   * Returns this broker's identity for others; null: it was proposed and is not in the log yet. `broker`: its id. The
-   * incarnation changes when the broker loses data, so that others do not take its new numbers for old ones.
+   * Returns the identity under which other brokers know this one: its id, which the caller passes as `broker`, and its
+   * incarnation. If the log lacks that identity, the call proposes it and returns null; call again in a later turn. The
+   * incarnation changes when the broker loses data, so that others do not mistake its new numbers for old ones.
    */
   identify(broker: string): LinkedBroker | null;
-  /** Proposes an incarnation above `known`, which the next port has. False: the log accepts nothing now. */
+  /**
+   * Proposes an incarnation above `known`, which a neighbour has reported for this broker. The links must then close
+   * this port, and open the next one under the new incarnation. False: the log accepts nothing now.
+   */
   renewIncarnation(known: number): boolean;
-  /** False: the log accepts nothing now. */
+  /** Proposes an entry about links. False: the log accepts nothing now, and nothing has happened. */
   propose(entry: LinkEntry): boolean;
   /** Whether an entry that opens the link's series, or binds messages to it, is proposed and not applied yet. */
   isSeriesChanging(link: string): boolean;
-  /** Counts the messages of such entries. */
+  /** Counts the messages whose binding to the link is proposed and not applied yet. */
   countBinding(link: string): number;
 
   /** Connects the dispatcher to the links. `send` gets each non-stored topic message for other brokers, in order. */

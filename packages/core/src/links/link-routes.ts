@@ -13,10 +13,13 @@ export interface LinkExit {
 
 export const linkRouteKinds = ['own', 'announced', 'inferred'] as const;
 
+/** A list of links: either one link of this broker, or all links of another broker in one virtual host. */
 export interface LinkRoute {
   /**
-   * `own`: `name` is a link of this broker, which is gone if it has no exit. Otherwise `name` is another broker. If that
-   * does not announce its links, they are `inferred` from the paths of routes, without their filters.
+   * - `own`: `name` is a link of this broker, and `exits` describes it. Empty `exits` delete the link.
+   * - `announced`: `name` is another broker, which has announced its links.
+   * - `inferred`: `name` is another broker, which does not announce its links. They are inferred from the paths of the
+   *   routes that pass it, so their filters are unknown.
    */
   readonly kind: (typeof linkRouteKinds)[number];
   readonly name: string;
@@ -27,7 +30,7 @@ export interface LinkRoute {
 interface Edge {
   readonly from: LinkRoute;
   readonly filter: LinkFilter;
-  /** The length of the longest route that may begin with it. */
+  /** The number of hops of the longest way that may begin with this link. */
   readonly hopsMax: number;
 }
 
@@ -35,7 +38,7 @@ interface Edge {
 interface Graph {
   /** By the broker to which they lead. */
   readonly into: Map<string, Edge[]>;
-  /** Brokers that only others have named. They may have links to any broker. */
+  /** Brokers that appear as the peer of a link, but whose own links are unknown. They may have links to any broker. */
   readonly unknown: Set<string>;
   /** Results of `allLinksTo`. */
   readonly linksByBroker: Map<string, readonly string[]>;
@@ -104,7 +107,7 @@ export class LinkRoutes {
     return this.#graphOf(host).hasFilters;
   }
 
-  /** False: the links from one broker of the path to the next all stop the destination. */
+  /** False if, for some hop of the path, all known links between its two brokers stop the destination. */
   admits(destination: string, path: readonly string[]): boolean {
     if (path.length === 1) return true;
     const { into, hasFilters } = this.#graphOf(hostOf(destination));
@@ -116,21 +119,26 @@ export class LinkRoutes {
   }
 
   /**
-   * This broker's links that begin a way on which all filters admit the destination, the shortest way first. A way
-   * returns to a broker that the message has `passed` only if there is no other.
+   * Returns the links of this broker that begin a way to `broker` on which all filters admit the destination, the
+   * shortest way first. `passed` lists the brokers that the message has already been at. A way through one of them
+   * counts only if there is no other way.
    */
   linksTo(destination: string, broker: string, passed: readonly string[]): readonly string[] {
     const { into, unknown } = this.#graphOf(hostOf(destination));
     const onward = findLinks(into, broker, unknown, ({ from, filter }) =>
       from.kind !== 'own' && passed.includes(from.name) ? false : filter.passes(destination),
     );
-    // The passed brokers know their neighbours, so the message does not return for the sake of an unknown one.
+    // A way back counts only if all its links are known. A passed broker knows its own neighbours, so the message does
+    // not return to it merely because some broker's links are unknown here.
     return onward.length > 0 || passed.length === 0
       ? onward
       : findLinks(into, broker, [], ({ filter }) => filter.passes(destination));
   }
 
-  /** Whether filters stop the destination on every way to the broker, wherever the `doubtful` brokers may lead. */
+  /**
+   * Whether filters stop the destination on every way to the broker. The `doubtful` brokers, and those that do not
+   * announce their links, are assumed to have an unfiltered link to it.
+   */
   stops(destination: string, broker: string, doubtful: readonly string[]): boolean {
     const host = hostOf(destination);
     const { into, hasFilters } = this.#graphOf(host);
@@ -164,7 +172,10 @@ export class LinkRoutes {
   }
 }
 
-/** Searches backwards from the broker, the nearest ones first. `near`: brokers that count as its neighbours. */
+/**
+ * Returns this broker's links that lead to `broker` over open edges, the shortest way first. The search runs backwards
+ * from `broker`. The brokers in `near` are assumed to be one hop away from it.
+ */
 function findLinks(
   into: Graph['into'],
   broker: string,

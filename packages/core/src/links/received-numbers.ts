@@ -3,19 +3,23 @@ import { assert } from '@lockstep/kernel';
 /** A range of numbers, both ends included. */
 export type NumberRange = readonly [first: number, last: number];
 
-/** Without routes, the lowest ranges beyond these are forgotten. */
+/** While no routes are noted (below feature level 6), only this many ranges are kept, and the lowest are forgotten. */
 const rangesMax = 1024;
-/** More than the messages that a link has in flight by default. */
+/**
+ * The ranges that are kept on either side of a route's highest number. It exceeds the number of messages that a link
+ * has in flight by default.
+ */
 const nearRanges = 4096;
 const routesMax = 16;
 
 /**
- * The numbers received from an origin, as a part of the replicated state. An origin numbers its messages for this
- * broker without gaps, so nearly always one range is enough. A forgotten number would be accepted again: a duplicate is
- * better than a loss.
+ * The numbers of the topic messages that this broker has received from one origin, as a part of the replicated state.
+ * They reveal a message that arrives twice. An origin numbers its messages for this broker consecutively, so one range
+ * is usually enough. A forgotten number would be accepted again: a duplicate is better than a loss.
  *
- * Version 0.4.0 counts for all virtual hosts together, so each host sees lasting gaps, which no other host may fill. A
- * number comes twice only if it was in flight when a route broke, so the ranges near the end of each route are kept.
+ * Some gaps never close. For example, an origin of version 0.4.0 counts for all virtual hosts together, so each host
+ * lacks the numbers of the others. The number of ranges is therefore limited. A number arrives twice only if its
+ * message was in flight when a route broke, so the ranges near the highest number of each route are the ones kept.
  */
 export class ReceivedNumbers {
   #ranges: [number, number][];
@@ -38,7 +42,7 @@ export class ReceivedNumbers {
   noteRoute(route: string, number: number): void {
     this.#routes.set(route, Math.max(number, this.#routes.get(route) ?? 0));
     if (this.#routes.size <= routesMax) return;
-    // The order of the map differs between replicas.
+    // The order of the map differs between replicas, so sorting makes all of them forget the same route.
     const [oldest] = [...this.#routes].sort((one, other) => one[1] - other[1] || (one[0] < other[0] ? -1 : 1));
     this.#routes.delete(oldest![0]);
   }

@@ -16,7 +16,10 @@ export interface RemoteInterest {
   readonly since: DemandStamp;
   /** True if messages are kept for the broker however long it is unreachable. */
   readonly durable: boolean;
-  /** The brokers on the way to a durable one, the next one first. Absent: none, or it was stored below feature level 7. */
+  /**
+   * Only for a durable interest: the brokers between this one and `broker`, the nearest first. Absent: there are none,
+   * or the interest was stored below feature level 7.
+   */
   readonly via?: readonly string[];
 }
 
@@ -71,7 +74,9 @@ export class RemoteInterests {
     return [topic, ...patterns].filter((destination) => this.get(destination, broker) !== undefined);
   }
 
-  /** Whether one of these brokers stores the topic's messages in a queue. */
+  /**
+   * Whether some other broker has a durable interest in the topic, which means that it stores the messages in a queue.
+   */
   hasDurable(topic: string): boolean {
     const isDurable = (destination: string): boolean => {
       for (const { durable } of this.#byDestination.get(destination)?.values() ?? []) if (durable) return true;

@@ -21,12 +21,16 @@ export interface LinkedBroker {
   readonly hostMark?: string;
 }
 
-/** Two restores of one backup get the same incarnation only if their clocks differ by a multiple of this. */
+/**
+ * If the clock is behind, two restores of one backup get the same incarnation only if their times differ by a multiple
+ * of this.
+ */
 const incarnationSpreadMs = 1_000_000;
 
 /**
- * Returns an incarnation after `last`: the time, unless the clock is behind. Even then it depends on the time, because
- * a backup can be restored twice, and other brokers would take the second one's messages for those of the first.
+ * Returns an incarnation after `last`: the time, unless the clock is behind `last`. Even then the result depends on the
+ * time, because a backup can be restored twice. With equal incarnations, other brokers would mistake the messages after
+ * the second restore for those after the first.
  */
 export function nextIncarnation(last: number, nowMs: number): number {
   const now = Math.floor(nowMs);
@@ -38,7 +42,10 @@ export function compareSeries(left: SeriesId, right: SeriesId): number {
   return left.incarnation - right.incarnation || left.opened - right.opened;
 }
 
-/** The last result of `seriesLane`. Each message from a link needs it, and a map must hash a new text again. */
+/**
+ * Caches the last result of `seriesLane`. Each message from a link needs the key, and a map would have to hash a newly
+ * built text each time.
+ */
 let lastLane = { broker: '', link: '', key: '/' };
 
 /** Returns the key under which a receiver stores its progress in a sender's series. */
@@ -47,7 +54,10 @@ export function seriesLane({ broker, link }: Pick<SeriesId, 'broker' | 'link'>):
   return lastLane.key;
 }
 
-/** Versions up to 0.5.0 bind messages to such a series in order to delete them. No link can have its name. */
+/**
+ * Whether the series exists only to delete messages: versions up to 0.5.0 delete a message by binding it to such a
+ * series. No real link can have a name with this prefix.
+ */
 export function isRemovalSeries({ link }: SeriesId): boolean {
   return link.startsWith('remove:');
 }

@@ -15,12 +15,12 @@ export interface Transfer {
 
 /** Each entry takes 24 bytes. */
 const entriesMax = 100_000;
-/** Entries of so many series at a time share one object for each. */
+/** Entries of the same series share one `TransferPath`, for up to this many series at a time. */
 const sharedMax = 16;
 
 type TransferPath = Pick<Transfer, 'series' | 'broker'>;
 
-/** A ring of transfers. It never grows, so that the memory of a broker with links does not either. */
+/** A ring of transfers. It never grows, so the memory that it takes stays constant. */
 class TransferRing {
   readonly positions: Float64Array;
   readonly numbers: Float64Array;
@@ -43,7 +43,7 @@ export class TransferHistory {
   readonly #entriesMax: number;
   /** Null before the first transfer: most brokers have no links. */
   #ring: TransferRing | null = null;
-  /** Those of the last entries, each once. */
+  /** The distinct paths of the latest entries. */
   #recentPaths: readonly TransferPath[] = [];
   /** Index of the next entry. It replaces the oldest one when there are `entriesMax`. */
   #next = 0;

@@ -13,7 +13,7 @@ export class AwaitedLinks {
   readonly #byQueue = new Map<string, Map<string, number[]>>();
   readonly #resume: (queue: string) => void;
 
-  /** `resume`: the queue waits for no link any more. */
+  /** `resume` is called for a queue when it has stopped waiting for links. */
   constructor(owners: Iterable<OwningLink>, timers: Timers, resume: (queue: string) => void) {
     this.#resume = resume;
     for (const { queue, group, link } of owners) {
@@ -34,7 +34,10 @@ export class AwaitedLinks {
     return this.#byQueue.size > 0 && this.#byQueue.has(queue);
   }
 
-  /** The link is up, and its demand is known. `restore` gets the groups that it had, before their queue resumes. */
+  /**
+   * Call it when the link is up, and its demand is known. For each queue that waits for the link, `restore` gets the
+   * groups that the link owned under the previous master, before the queue resumes.
+   */
   release(link: string, restore: (queue: string, groups: readonly number[]) => void): void {
     for (const [queue, byLink] of this.#byQueue) {
       const groups = byLink.get(link);

@@ -14,8 +14,9 @@ function lanesOf({ message: { destination, to } }: ReceivedTransfer): readonly s
 }
 
 /**
- * Keeps later messages from overtaking a refused one (ADR 0061). A refusal closes the transfer's lanes, and the sender's
- * retry opens one again. The sender marks a transfer as a retry only when it has all refused messages of the lane back.
+ * Keeps later messages from overtaking a refused one (ADR 0061). A refusal closes the transfer's lanes, and all later
+ * transfers of a closed lane are refused too. The lane opens again with a transfer that the sender marks as a retry.
+ * The sender does that only when all refused messages of the lane are back in their queue.
  */
 export class ClosedLanes {
   /** By sender and link. */
@@ -28,7 +29,8 @@ export class ClosedLanes {
     const { number, settled, isRetry } = transfer;
     return lanesOf(transfer).some((lane) => {
       const refusedAs = refused.get(lane) ?? 0;
-      // A sender that knew of the refusal when it chose this message has sent the refused ones first, or lost them.
+      // The sender had settled the refusal when it chose this message. So it has sent the refused messages again before
+      // this one, or it does not have them any more.
       if (refusedAs <= settled) return false;
       // A transfer comes twice if this broker's log is slow. An old retry must not open the lane again.
       return isRetry !== true || number <= refusedAs;

@@ -72,11 +72,14 @@ interface LinkConsumer {
   remote: RemoteConsumer;
   /** The credit for the message that its filter has just accepted. */
   chosen: ChosenLinkCredit | null;
-  /** When one of its brokers became unreachable; null: none is. */
+  /** When a broker behind the link became unreachable; null: all are reachable; -Infinity: the wait for it is over. */
   lostAtMs: number | null;
-  /** The link has rejected a message, and all are offered again soon. */
+  /** The link has declined a message, and a timer will soon offer it all of the queue's messages again. */
   isRetrying: boolean;
-  /** The first message since the last retry for which the link had no credit, while it had some for other selectors. */
+  /**
+   * The first message since the last retry that is wanted behind the link, but found no credit. That happens when the
+   * link has credit left only for demand with other selectors.
+   */
   passedOver: OfferedMessage | null;
 }
 
@@ -219,8 +222,9 @@ export class LinkConsumers implements ConsumerNode {
   }
 
   /**
-   * True while the consumer waits for a broker. Its demand has vanished with a link, so the clients behind it may still
-   * hold messages of its groups, or of a queue that is exclusively theirs.
+   * True while the link's consumer must stay although its demand is gone, for `linkPatienceMs` at most. The demand has
+   * vanished because a broker became unreachable, so the clients there may still hold messages of the consumer's
+   * groups, or of a queue in which they are exclusive.
    */
   #waitsForBroker(known: LinkConsumer, next: RemoteConsumer | undefined): boolean {
     const { consumer, remote } = known;
@@ -239,14 +243,15 @@ export class LinkConsumers implements ConsumerNode {
     return true;
   }
 
-  /** Decides about the message that the queue's list has found. */
+  /** Whether the link takes the message at which the queue's list stands. */
   #takes(known: LinkConsumer, message: Message, selects: (selector: string) => boolean): boolean {
     const { consumer, remote } = known;
     const { name, list } = consumer.queue.queue;
     if (list.size > remote.bytesMax || remote.selectors?.some(selects) === false) return false;
     const { path, arrivedMs } = readOriginInQueue(message);
     if (remote.hasOwnCopies && path.length === 0) return false;
-    // The other broker has sent the group here. If some of its messages went back, two consumers would share it.
+    // The link's peer has sent this group here. If some of its messages went back while a consumer here or further on
+    // takes the others, two consumers would share the group.
     const splitsGroup = list.group !== 0 && path.includes(remote.peer) && this.#isWantedAhead(consumer, path, selects);
     if (splitsGroup || this.#ports.isExclusive(name)) return this.#retryLater(known);
     const offered = { destination: name, path, arrivedMs, bytes: list.size, selects };
@@ -258,7 +263,8 @@ export class LinkConsumers implements ConsumerNode {
       return false;
     }
     const lacksCredit = choice === null && this.#remoteDemand.isWantedBehind(offered, remote.link);
-    // Another consumer asks whether a message of the link's group should wait for the link.
+    // The search is for another consumer, which has met a message of a group that this link owns. True makes the
+    // message wait for the link.
     if (!consumer.queue.picker.isSearchingFor(consumer))
       return choice !== null || lacksCredit || !consumer.window.hasCapacity || this.#retryLater(known);
     if (lacksCredit) known.passedOver ??= offered;
@@ -267,7 +273,10 @@ export class LinkConsumers implements ConsumerNode {
     return true;
   }
 
-  /** Whether the credit has arrived for a message that the link has passed over. The retry begins with that message. */
+  /**
+   * Whether the chosen message would overtake `passedOver`, which can use the same credit by now. The link then
+   * declines the chosen message, and the retry begins with the older one.
+   */
   #wouldOvertake({ passedOver, remote }: LinkConsumer, { creditKey }: ChosenLinkCredit): boolean {
     if (passedOver === null) return false;
     const choice = this.#remoteDemand.choose(passedOver, remote.link);

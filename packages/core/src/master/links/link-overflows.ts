@@ -4,7 +4,7 @@ import type { LinkOverflow } from '../../links/link-port.ts';
 const reportedMs = 600_000;
 const queuesMax = 100;
 
-/** Counts the topic messages from links that full queues have missed. No producer learns of these. */
+/** Counts the topic messages from links that full queues have missed. No producer learns of such a loss. */
 export class LinkOverflows {
   readonly #now: () => number;
   /** By queue. The latest comes last. */

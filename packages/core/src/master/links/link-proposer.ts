@@ -25,7 +25,11 @@ function withoutPath(change: InterestChange): InterestChange {
   return { ...change, interest: { destination, broker, since, durable } };
 }
 
-/** Proposes the entries about links, so that the loss of one of them does not change the meaning of the others. */
+/**
+ * Proposes the entries about links. It adds redundancy for the repair of a damaged log, so that the loss of one entry
+ * does not change the meaning of later ones: an entry that binds or settles ends with a `SeriesNote`, and an entry with
+ * interests or with a broker's links is written twice.
+ */
 export class LinkProposer {
   readonly #ports: MasterPorts;
   readonly #proposed = new WeakMap<BoundSeries<BoundCopy>, SeriesProposals>();
@@ -59,12 +63,16 @@ export class LinkProposer {
     if ('refused' in entry) return this.#proposeNoted(entry, entry.series.link);
     const lacksPaths = entry.type === 'interests' && !hasFeature(this.#ports.options, 'interestPaths');
     const command = linkCommand(lacksPaths ? { ...entry, changes: entry.changes.map(withoutPath) } : entry);
-    // All later messages of the topics depend on it, and a repetition has no effect.
+    // These entries decide which brokers get all later topic messages, so a repair must not lose them. The second copy
+    // has no effect in an intact log.
     const isRepeated = entry.type === 'interests' || entry.type === 'route';
     return this.#ports.proposer.propose(isRepeated ? [command, command] : [command]) !== null;
   }
 
-  /** The note names no series. It tells `LinkRecovery` that the entry does not finish a repair. */
+  /**
+   * Proposes a later incarnation. The entry has a note without a series, from which `LinkRecovery` learns that this
+   * `setIncarnation` is a renewal, and does not finish a repair.
+   */
   proposeRenewal(incarnation: number): boolean {
     const { state, proposer } = this.#ports;
     const self = { ...state.links.self, incarnation };
@@ -85,7 +93,8 @@ export class LinkProposer {
       lastRefused: proposed.lastRefused,
       topics,
     };
-    // A lane waits until its refused messages are back in their queues.
+    // A settlement without refusals may wait for other entries. One with refusals must not, because the refused lanes
+    // send nothing until their messages are back in their queues.
     const mayWait = entry.type === 'settleSeries' && entry.refused.length === 0;
     const position = proposer.propose([linkCommand(entry, note)], mayWait ? settlementWaitMs : 0);
     if (position === null) return false;

@@ -34,7 +34,7 @@ export class LocalDemandTracker implements LocalDemandPort {
     this.#noteChanges();
   }
 
-  /** A policy that retains messages asks for them, like a durable subscription. */
+  /** A topic whose policy retains messages has durable demand, as if it had a durable subscription. */
   updateRetained(): void {
     const retained = new Set(this.#context.options.retainedTopics());
     for (const topic of [...this.#retained, ...retained]) this.#changed.add(topic);
@@ -97,9 +97,10 @@ export class LocalDemandTracker implements LocalDemandPort {
       }
       return { credit: null, durable: bound, selectors: null };
     }
-    // The messages that a topic puts into a bound queue are on this broker already, and likewise on brokers where
-    // others consume it. A declared queue belongs to this broker alone, and is deleted with its messages. But a collecting
-    // queue has workers at other brokers, and must get back the messages that they leave.
+    // A declared queue normally announces no demand. If it is bound to a topic, the topic's messages are on this broker
+    // already. Otherwise it belongs to this broker alone, and is deleted with its messages. The exception is a queue
+    // that only collects topics: workers at other brokers take its messages, and it must get back those that they
+    // leave.
     const collects = this.#context.state.declarations.onlyCollects(destination);
     if (this.isDeclared(destination) && !collects) return null;
     if (hasWildcard(destination)) return this.#demandForPattern(destination);
@@ -114,7 +115,8 @@ export class LocalDemandTracker implements LocalDemandPort {
     const demand: LocalDemand = waitsForNode
       ? { credit: 0, durable: false, selectors: null, waitsForNode }
       : { credit, durable: false, selectors: selectors.has('') ? null : [...selectors].toSorted() };
-    // Its claim would stop the workers at another broker that collects its own copies.
+    // A collecting queue claims no exclusive consumer, because the claim would stop the workers at another broker that
+    // collects its own copies.
     if (collects) return { ...demand, collects };
     const exclusive = consumers.filter(({ attributes }) => attributes.exclusive);
     if (exclusive.length === 0) return demand;
@@ -122,7 +124,11 @@ export class LocalDemandTracker implements LocalDemandPort {
     return { ...demand, exclusive: { priority, holdsMessages: exclusive.some(({ window }) => window.messages > 0) } };
   }
 
-  /** A link with credit only for other messages loses a group, so a pattern with selectors waits for the awaited nodes. */
+  /**
+   * Returns the demand for a pattern of queues. Demand with selectors is withheld until all awaited nodes have
+   * reported, because it may lack their selectors. Another broker would then take a group away from its link to this
+   * broker, since the link would have credit only for other messages.
+   */
   #demandForPattern(pattern: string): LocalDemand | null {
     const demand = this.patterns.demandFor(pattern);
     if (this.isComplete || demand === null || demand.selectors === null) return demand;
@@ -131,8 +137,9 @@ export class LocalDemandTracker implements LocalDemandPort {
   }
 
   /**
-   * True if the queue's demand must stand for the consumers of an awaited node: any message is wanted, but none now.
-   * Other brokers would otherwise give the groups of that node to others, unless a remaining consumer takes all messages.
+   * True if the queue's demand must stand in for the unknown consumers of an awaited node. Such demand selects all
+   * messages, and has credit 0. Without it, other brokers would give the groups of that node's consumers to other
+   * consumers. It is not needed if the queue delivers early to a known consumer that has no selector.
    */
   #waitsForNode(queue: string, hasOnlySelectors: boolean): boolean {
     const { dispatcher } = this.#context;
@@ -167,7 +174,8 @@ export class LocalDemandTracker implements LocalDemandPort {
         waiting -= window.messages;
         if (queue.exclusive.isStandby(consumer)) continue;
         totalCapacity += window.messagesMax;
-        // A full window that several queues share wakes only the consumers that have asked it.
+        // Several queues can share a window. When it gets room again, it wakes only the consumers that have called
+        // `admits` while it was full.
         const hasCapacity = window.hasCapacity || window.admits();
         if (isServed && hasCapacity) freeCapacity += window.messagesMax - window.messages;
       }

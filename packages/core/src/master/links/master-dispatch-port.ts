@@ -14,7 +14,7 @@ import { RefusedMessages } from './refused-messages.ts';
 
 /** Queues whose remote demand is looked up in one turn. */
 const demandUpdatesPerTurn = 500;
-/** Refused transfers of one message that follow each other without a pause. */
+/** After this many deliveries and refused transfers, a refused message pauses before each further transfer. */
 const quickTransfersMax = 10;
 
 type BindType = 'bind' | 'bindExclusive';
@@ -38,7 +38,10 @@ export class MasterDispatchPort implements DispatchPort {
   #linkConsumers: LinkConsumers | null = null;
   /** Queues whose remote demand may have changed. */
   readonly #outdated = new Set<string>();
-  /** Searches through all queues for more outdated ones. Each step looks at one queue, so a search can span turns. */
+  /**
+   * The running searches through all queues, which add to `#outdated`. Each step looks at one queue, so a search can
+   * span turns.
+   */
   readonly #searches: Iterator<void>[] = [];
 
   constructor(context: MasterContext, proposer: LinkProposer, changes: LinkChanges, localPatterns: PatternDemand) {
@@ -94,7 +97,8 @@ export class MasterDispatchPort implements DispatchPort {
   }
 
   handleNewCredit(resumed: readonly QueueOnLink[]): boolean {
-    // A master that has no answer from a majority does not dispatch, so `applyChanges` alone would not do this work.
+    // `applyChanges` runs only before a dispatch, and a master that has no answer from a majority does not dispatch. So
+    // the consumers are updated here too.
     const wasOutdated = this.#outdated.size > 0 || this.#searches.length > 0;
     if (wasOutdated) this.#updateConsumers();
     const hasResumed = this.#linkConsumers?.resume(resumed) === true;
@@ -174,8 +178,9 @@ export class MasterDispatchPort implements DispatchPort {
   }
 
   /**
-   * Handles a message that a neighbour could not accept, like one that clients have returned. No consumer has had it, so a
-   * persistent one that cannot become a dead letter stays.
+   * Handles a message that a neighbour has refused for its size. Each refusal counts as a delivery, so the message
+   * becomes a dead letter after `maxDeliveries`, or is dropped if it is not persistent. A persistent message that can't
+   * become a dead letter stays in its queue, because no consumer has had it.
    */
   #handleRefused(queue: string, position: number, broker: string): void {
     const { options, state, settlements } = this.#context;

@@ -21,7 +21,7 @@ export class MasterForwardPort implements ForwardPort {
   readonly #context: MasterContext;
   readonly #proposer: LinkProposer;
   readonly #changes: LinkChanges;
-  /** Null until the queues have begun. */
+  /** Null until the entry `beginForwardQueues` is applied. */
   converted: ConvertedExpiry | null = null;
   #hasProposedBegin = false;
   readonly routes: LinkRoutes = new LinkRoutes();
@@ -132,7 +132,7 @@ export class MasterForwardPort implements ForwardPort {
     this.noteFounding(founding);
   }
 
-  /** Puts it into the log as soon as that is possible. */
+  /** Proposes the founding as soon as the feature level and the log allow it. */
   noteFounding(founding: Founding): void {
     this.#newFoundings.set(founding.name, founding);
     this.#proposeFoundings();

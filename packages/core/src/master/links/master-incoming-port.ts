@@ -23,7 +23,10 @@ import type { LocalDemandTracker } from './local-demand-tracker.ts';
 import type { MasterOutgoingPort } from './master-outgoing-port.ts';
 
 const onlyHere = { includesThisBroker: true, others: [] };
-/** A message that is forgotten causes another gap when it comes again. */
+/**
+ * The size of `#overtaken`. If a message is forgotten there and is refused again, the topic's streams get a second gap
+ * for it.
+ */
 const overtakenMax = 10_000;
 
 /**
@@ -47,7 +50,7 @@ export class MasterIncomingPort implements IncomingPort {
   readonly #closedLanes = new ClosedLanes();
   readonly #olderSenders = new OlderSenders();
   readonly #overflows: LinkOverflows;
-  /** The messages that are too large, by their topics, origins and numbers. */
+  /** The topic messages that were refused for their size, by topic, origin and number. */
   readonly #overtaken = new RecentSet<string>(overtakenMax);
   /** The log position of the last received topic message that is stored. */
   #lastStoredPosition = 0;
@@ -69,7 +72,10 @@ export class MasterIncomingPort implements IncomingPort {
     this.#overflows = new LinkOverflows(context.options.monotonicMs);
   }
 
-  /** Later messages wait for the interest at that position, because the reply of a client here may depend on it. */
+  /**
+   * Notes the log position of a new interest. Non-stored messages that arrive later are delivered only after that
+   * entry, because a client here may reply to them on the interest's topic.
+   */
   noteInterest(position: number): void {
     this.#lastInterestPosition = position;
   }
@@ -96,7 +102,8 @@ export class MasterIncomingPort implements IncomingPort {
     let transfer = message === received.message ? received : { ...received, message };
     const { destination, home } = message;
 
-    // The route is the destination as the entry names it. For a topic, it lists the queues that select the message.
+    // Here, `route` is the destination as the log entry encodes it, and no path over links. For a topic, it lists the
+    // queues that select the message.
     let route = home?.topic ? encodeNotedRoute(destination, home.topic) : destination;
     if (isTopic(destination) && transfer.refusal === null) {
       const topicRoute = this.#routeTopic(message);
@@ -112,7 +119,10 @@ export class MasterIncomingPort implements IncomingPort {
     return this.#propose(transfer, priced);
   }
 
-  /** A message that names its brokers costs nothing for others, even if they want its topic. */
+  /**
+   * Describes the message for the limits. It needs room only for the brokers to which it is addressed, even if further
+   * brokers want its topic.
+   */
   #toPriced({ destination, headerBlock, body, to, path }: ForwardedMessage, route: string): PricedMessage {
     const { links } = this.#context.state;
     const size = headerBlock.length + body.length;
@@ -143,7 +153,10 @@ export class MasterIncomingPort implements IncomingPort {
     );
   }
 
-  /** The message is refused for its size. Its sender repeats it, but does not hold back the later ones. */
+  /**
+   * Records a gap in the topic's streams for a message that is refused for its size. The sender tries that message
+   * again, but lets later messages overtake it.
+   */
   #noteOvertaken({ destination, origin, to }: ForwardedMessage): void {
     const { state, streams } = this.#context;
     const mine = to.find(([broker]) => broker === state.links.self.broker);
@@ -151,7 +164,7 @@ export class MasterIncomingPort implements IncomingPort {
       streams.noteMissed(destination, false);
   }
 
-  /** Returns the route of a topic's message; null: the message must wait. */
+  /** Returns the destination that the log entry gets for a topic's message; null: the message must wait. */
   #routeTopic(message: ForwardedMessage): string | null {
     const { router, distribution } = this.#context;
     const { destination, timestampMs } = message;
@@ -173,7 +186,8 @@ export class MasterIncomingPort implements IncomingPort {
     const route = priced.destination;
     let { refusal } = transfer;
     let command = receiveMessageCommand(transfer, route, this.#now(), hasFeature(options, 'linkHistory'));
-    // A message within its own limit can still be too large, because the command adds its path and its route.
+    // A message within its own limit can still be too large, because the command adds the message's path and the queues
+    // that get it.
     if (command.length > options.commandBytesMax) {
       refusal = 'message';
       command = receiveMessageCommand({ ...transfer, refusal }, route, this.#now(), false);
@@ -204,7 +218,8 @@ export class MasterIncomingPort implements IncomingPort {
       const after = Math.max(this.#lastStoredPosition, this.#lastInterestPosition);
       distribution.add(publication, after);
     } else {
-      // A node of an earlier version drops a message that an advisory has overtaken.
+      // Some node runs an earlier version. It would drop a message that an advisory has overtaken, so the message goes
+      // out at once.
       topicDispatcher.publish(publication, false);
     }
     this.#lastUnstoredNumber = distribution.last;
@@ -232,7 +247,8 @@ export class MasterIncomingPort implements IncomingPort {
     const { destination, timestampMs, headerBlock, body } = message;
     const received = { destination, size: headerBlock.length + body.length };
     const limit = limits.refusalOfReceived(received);
-    // The sender has no copy to which a refusal could return the message. Its credit limits what a full queue gets.
+    // The sender has kept no copy, so a refusal would lose the message. A full queue or host therefore takes it all the
+    // same, and the link's credit bounds the excess.
     const isDropped = limit !== null && limit.code !== 'queue-full' && limit.code !== 'host-full';
     if (isDropped) return true;
     limits.reserve(received);
@@ -242,7 +258,7 @@ export class MasterIncomingPort implements IncomingPort {
     return true;
   }
 
-  /** Makes a dead letter's home its original destination, or drops the home if this broker can't keep it. */
+  /** Stores a dead letter's `home` as its original destination, or drops the home if this broker can't store it. */
   #withOrigin(message: ForwardedMessage): ForwardedMessage {
     const { destination, deadLetter, home } = message;
     if (!home) return message;

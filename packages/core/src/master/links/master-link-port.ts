@@ -44,9 +44,12 @@ export class MasterLinkPort implements LinkPort {
   isClosed = false;
   readonly #context: MasterContext;
   readonly #proposer: LinkProposer;
-  /** The incarnation whose successor `identify` has proposed; null: it has proposed none. */
+  /** The incarnation for which `identify` has proposed a successor; null: it has proposed none. */
   #replacedIncarnation: number | null = null;
-  /** The first incarnation, if this port has proposed it. A new cluster needs a moment for the feature level to log it. */
+  /**
+   * The broker's first incarnation, if this port has proposed it; else 0. It stands in for the `Founding` in the log,
+   * which a new cluster can write only once its feature level has risen.
+   */
   #firstIncarnation = 0;
 
   /** `now`: see `Timekeeping.steadyMs`. */

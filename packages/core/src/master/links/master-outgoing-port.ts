@@ -28,8 +28,8 @@ export class MasterOutgoingPort implements OutgoingPort {
   }
 
   /**
-   * The record has the message as it arrived. The copy adds what has happened since: `place` for a message from an
-   * ordinary queue, or `forward` for one from forward queues. The other of the two is null.
+   * The record has the message as it arrived at this broker. `copy` adds what has happened since: in `place` for a
+   * message from an ordinary queue, or in `forward` for a message from forward queues. Exactly one of the two is set.
    */
   toForwarded(copy: BoundCopy): ForwardedMessage | null | undefined {
     const { state } = this.#context;
@@ -78,8 +78,9 @@ export class MasterOutgoingPort implements OutgoingPort {
   }
 
   /**
-   * Sends the last message of the `TopicDistribution`, which is not stored, to other brokers. It leaves once the caller
-   * has marked the result as complete. Null: no other broker wants it.
+   * Hands a non-stored topic message to the links. It must be the message that was last added to the
+   * `TopicDistribution`. The links send it once the caller has set `isComplete` in the result. Null: no other broker
+   * wants the message.
    */
   sendPublished({ destination, timestampMs, message }: PublishedMessage): { isComplete: boolean } | null {
     const { state, proposer, distribution } = this.#context;

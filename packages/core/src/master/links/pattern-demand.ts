@@ -29,7 +29,10 @@ export class PatternDemand {
     this.#onChange = onChange;
   }
 
-  /** True if a pattern has no demand until `advance` has been called again. */
+  /**
+   * True while the search for some pattern's `except` is unfinished. That pattern has no demand until further calls of
+   * `advance` have finished it.
+   */
   get isSearching(): boolean {
     for (const { search } of this.#subscribed.values()) if (search !== null) return true;
     return false;
@@ -85,7 +88,10 @@ export class PatternDemand {
     return free;
   }
 
-  /** The messages that consumers hold or will get. One with room in its window has passed over those that still wait. */
+  /**
+   * Counts the queue's messages that consumers hold or will get. If messages wait although a consumer has room in its
+   * window, that consumer has passed over them, and they do not count.
+   */
   #countDeliverable(name: string): number {
     const { state, dispatcher } = this.#context;
     const queue = state.queues.get(name);

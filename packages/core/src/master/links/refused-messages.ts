@@ -1,7 +1,10 @@
 import type { OversizedMessages } from '../../links/link-port.ts';
 
 const pauseMs = 60_000;
-/** A message that is not refused again within this time after its pause has left, or is no longer wanted. */
+/**
+ * If a message is not refused again within this time after its pause, it is forgotten: it has left its queue, or the
+ * neighbour does not want it any more.
+ */
 const staleMs = 10_000;
 
 interface RefusedMessage {

@@ -2,8 +2,8 @@ import { homeBrokerOf, prefixOf } from '@lockstep/kernel';
 import type { MasterPorts } from '../master-ports.ts';
 
 /**
- * Counts a message for a temporary destination of another broker, if that one has been unreachable for too long. All
- * such destinations share one count, because anybody who knows a name can send to it.
+ * Counts a dropped message if it was for a temporary destination of another broker that has been unreachable for too
+ * long. All such destinations share one count, because anybody who knows a name can send to it.
  */
 export function countIfUnreachable({ state: { links }, options }: MasterPorts, destination: string): void {
   const home = links.hasLinked ? homeBrokerOf(destination) : '';

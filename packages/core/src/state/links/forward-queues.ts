@@ -11,8 +11,11 @@ import type { Queue } from '../queues/queue.ts';
 import type { ReplicatedState } from '../replicated-state.ts';
 
 /**
- * Puts a message into the queue of each of its brokers. `returned`: their accounts have it already. `oversized`: the
- * same, and the next broker refuses this very message.
+ * Puts a message into the forward queue of each broker to which it is addressed. `how` is one of:
+ *
+ * - `new`: the message enters the queues, and their accounts count it.
+ * - `returned`: it comes back from a link, so the accounts have counted it already.
+ * - `oversized`: like `returned`, but the next broker has refused it for its size.
  */
 export function addForward(state: ReplicatedState, copy: TopicCopy, how: 'new' | 'returned' | 'oversized'): void {
   const { links, messages, accounts } = state;
@@ -37,12 +40,15 @@ export function addForward(state: ReplicatedState, copy: TopicCopy, how: 'new' |
   }
 }
 
-/** Returns the broker's queue that has the message, whose list has then found it. */
+/** Returns the broker's forward queue that has the message at that position. The queue's list then stands at it. */
 export function findForward({ messages }: ReplicatedState, broker: string, position: number): Queue | undefined {
   return messages.directory.forwardQueues.get(broker)?.find(({ list }) => list.find(position));
 }
 
-/** Describes the message as one copy for those of the brokers whose queues have it; null: none has. */
+/**
+ * Describes the message at that position as one copy. The copy is addressed to each of `brokers` whose forward queue
+ * has the message; null: no such queue has it.
+ */
 export function describeForward(
   state: ReplicatedState,
   position: number,
@@ -62,7 +68,10 @@ export function describeForward(
   return copy;
 }
 
-/** Like `describeForward`, and removes the message. It stays in the accounts, and the caller holds its record once. */
+/**
+ * Like `describeForward`, but also removes the message from these queues. Their accounts still count it. The caller
+ * gets one reference to the message's record, and must release it.
+ */
 export function takeForward(state: ReplicatedState, position: number, brokers: readonly string[]): TopicCopy | null {
   const copy = describeForward(state, position, brokers);
   if (copy === null) return null;
@@ -74,7 +83,7 @@ export function takeForward(state: ReplicatedState, position: number, brokers: r
   return copy;
 }
 
-/** Counts a copy that was taken from the queues as gone from them. */
+/** Tells the accounts of the forward queues that a copy from `takeForward` has left for good. */
 export function countCopyLeft({ accounts }: ReplicatedState, { topic, to }: TopicCopy, reason: LeaveReason): void {
   for (const [broker] of to) accounts.leave(forwardQueueName(topic, broker), reason);
 }

@@ -4,17 +4,23 @@ import type { ForwardWay } from '../../links/forwarded-message.ts';
 import type { CostAccount } from '../limits/cost-account.ts';
 
 interface SharedWay extends ForwardWay {
-  /** The places in forward queues that refer to it. */
+  /** The number of messages in forward queues that refer to this way. */
   references: number;
   /** Another way of the same topic. */
   next: SharedWay | null;
 }
 
-/** Keeps one object for each way, so that a waiting message needs none of its own. It follows from the state. */
+/**
+ * Keeps one `ForwardWay` for each combination of topic, origin and path, so that a waiting message needs no object of
+ * its own. The content is derived from the messages in the forward queues.
+ */
 export class ForwardWays {
   readonly #firstByTopic = new Map<string, SharedWay>();
   readonly #costs: CostAccount;
-  /** The way that was created last. Those of other topics mostly have the same origin and path. */
+  /**
+   * The way that was created last. The next new way mostly has the same origin and path, and then reuses these two
+   * values.
+   */
   #latest: ForwardWay | null = null;
 
   constructor(costs: CostAccount) {
@@ -25,7 +31,10 @@ export class ForwardWays {
     return this.#firstByTopic.has(topic);
   }
 
-  /** Returns the object for that way. A new one is kept only if a queue gets its message before the next call. */
+  /**
+   * Returns the shared object that equals `wanted`, or a new one. A new object is remembered only once `count` has
+   * counted a message for it, which must happen before the next call.
+   */
   share(wanted: ForwardWay): ForwardWay {
     for (let way = this.#firstByTopic.get(wanted.topic) ?? null; way !== null; way = way.next)
       if (hasSameSource(way, wanted)) return way;

@@ -170,8 +170,8 @@ export class LinkCommands {
   }
 
   /**
-   * Duplicate ids were checked where the message was sent; the check is not repeated, because a message may
-   * legitimately return.
+   * Stores a received message in these queues, and `forward` in forward queues. Duplicate ids were checked at the
+   * broker where the message was published. The check is not repeated, because a message may legitimately return.
    */
   #store(
     { destination, position, size, timestampMs, attributes }: TransactionPart,
@@ -203,15 +203,17 @@ export class LinkCommands {
   }
 
   /**
-   * A series that has begun in another virtual host, or before the hosts were separated, keeps its progress and ends.
-   * The sender then opens a new one. The other host's series stays as it is, because the sender may be a stranger.
+   * Handles a series that this broker knows under another key, because it began in another virtual host, or before the
+   * hosts were separated. Its progress is copied to the key of `id` and marked as ended, so the sender settles what has
+   * arrived and opens a new series. The original stays as it is, because the sender may be a different broker that only
+   * states the same id.
    */
   #adoptProgress(id: SeriesId): void {
     const { received, separatesHosts } = this.#links;
     const own = received.get(seriesLane(id))?.progress.id;
     if (!separatesHosts || (own !== undefined && compareSeries(own, id) >= 0)) return;
     const lane = seriesLane(seriesWithoutHost(id));
-    // The order of the map differs between replicas.
+    // The order of the map differs between replicas, so sorting makes all of them choose the same series.
     const [latest] = Array.from(received.values(), ({ progress }) => progress)
       .filter((one) => compareSeries(one.id, id) === 0 && seriesLane(seriesWithoutHost(one.id)) === lane)
       .sort((one, other) => other.received - one.received || (seriesLane(one.id) < seriesLane(other.id) ? -1 : 1));
@@ -285,7 +287,10 @@ export class LinkCommands {
     return id?.broker === broker && id.incarnation === incarnation && id.opened === opened ? bound : undefined;
   }
 
-  /** Settles a series. Topic copies that were also sent by other links are not returned from this one. */
+  /**
+   * Runs `settle`, and deletes or returns the messages that it releases. A rerouted topic copy is not returned, because
+   * `reroute` has already put it back into its forward queues.
+   */
   #release({ series, reroutedUpTo }: BoundLink, settle: () => ReleasedMessages<BoundCopy>, isDoubtful = false): void {
     const rerouted = new Set<BoundCopy>();
     for (let number = series.settled + 1; number <= reroutedUpTo; number++) rerouted.add(series.at(number)!);
@@ -313,8 +318,8 @@ export class LinkCommands {
   }
 
   /**
-   * Returns a message to its old place. A refusal of the message itself counts a delivery; the master limits their
-   * number.
+   * Returns a message to its old place. A refusal of the message itself counts a delivery; the master limits the number
+   * of deliveries.
    */
   #putBack({ destination, position, size, place }: BoundCopy, reason: TransferRefusal | null, broker: string): void {
     const { priority, counts, traits } = place!;

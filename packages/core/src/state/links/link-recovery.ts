@@ -33,24 +33,31 @@ export function isGap({ forward }: BoundCopy): boolean {
   return forward?.to.length === 0;
 }
 
-/** A topic's copy has no place for the mark, and stays as it is. */
+/** Marks a queue's message as redelivered. A topic's copy has no field for that mark, and is returned unchanged. */
 export function asRedelivered(copy: BoundCopy): BoundCopy {
   const { place } = copy;
   return place === null ? copy : { ...copy, place: { ...place, counts: place.counts | returnedFlag } };
 }
 
 /**
- * Applies the entries about links that follow a lost entry: docs/internals/federation.md. The receiver answers with
- * numbers, so a message must never get a lower number than it had: the answer for another one would delete it.
+ * Applies the entries about links that follow a lost entry, during the repair of a log. See "Lost entries" in
+ * docs/internals/federation.md.
+ *
+ * The receiver confirms messages by their numbers, so each message must keep the number with which it was sent. For
+ * example, a lost entry has bound message A as number 7, and the next entry binds B as 8. If B became 7, the receiver's
+ * confirmation of A would delete B. So 7 is filled with a gap (`isGap`), and B keeps 8.
  */
 export class LinkRecovery {
-  /** The broker's name in its data directory. The entry from which the state has it may be the lost one. */
+  /** The broker's id from its data directory. The state may lack the id, because the entry that sets it may be lost. */
   broker = '';
   readonly #state: ReplicatedState;
   readonly #apply: (entry: LinkEntry) => void;
   #isActive = false;
   #hasLinkEntries = false;
-  /** The lost entries that may be about links: no later entry binds them as messages. */
+  /**
+   * The positions of lost entries that may be about links. A position is removed when a later entry binds it, which
+   * shows that the lost entry was a message.
+   */
   readonly #unknown = new Set<number>();
   /** By link: where its last ended series was opened. */
   readonly #ended = new Map<string, number>();
@@ -96,15 +103,15 @@ export class LinkRecovery {
   lose(position: number): void {
     this.#isActive = true;
     this.#unknown.add(position);
-    // The entry may have used a number of any broker.
+    // The lost entry may have been a topic message that used up a number for any broker.
     this.#state.links.numberOffset = renumberedFrom;
   }
 
   apply(entry: LinkEntry, note: SeriesNote | null): void {
     const { links } = this.#state;
     if (entry.type === 'setIncarnation' && entry.after === links.self.incarnation) {
-      // The broker's first link comes after the loss, or a master has found the repair unfinished. An entry with a
-      // note renews the incarnation, and its master knew nothing of the loss.
+      // Two kinds of `setIncarnation` finish the recovery: that for the broker's first link, and that of a master which
+      // has found the repair unfinished. An entry with a note is only a renewal, whose master knew nothing of the loss.
       if (note === null && (entry.after === 0 || entry.self.broker === links.self.broker))
         this.finish(0, noFurtherLosses);
       return links.setIdentity(entry.self);
@@ -118,7 +125,8 @@ export class LinkRecovery {
 
   /**
    * Call it after the last entry, before a snapshot replaces the log. It marks the messages that other brokers may have
-   * already. These brokers have seen numbers that this state would assign again, so it becomes a later incarnation.
+   * already. Those brokers have also seen numbers that the repaired state would assign again, so this broker takes a
+   * later incarnation.
    */
   finish(nowMs: number, { isEndLost, records, messages }: LogLosses): void {
     const { links, applied } = this.#state;
@@ -127,7 +135,8 @@ export class LinkRecovery {
       let lastUnknown = isEndLost ? applied + 1 : 0;
       for (const position of this.#unknown) lastUnknown = Math.max(lastUnknown, position);
       this.#markQueued(lastUnknown, isTopicBacklog);
-      // A receiver that was restored, too, does not recognise a topic's copy by its number. The mark needs level 6.
+      // A receiver normally recognizes a repeated topic message by its number, but not if it was restored as well. So
+      // these messages leave as redelivered. Storing that mark needs feature level 6, which `hasOrigin` shows.
       if (this.#state.messages.streams.hasOrigin)
         links.doubtfulThrough = Math.max(links.doubtfulThrough, lastUnknown - 1);
       for (const link of links.bound.keys()) {
@@ -147,7 +156,8 @@ export class LinkRecovery {
     this.#markQueued(Infinity, () => false);
     for (const link of links.bound.keys()) this.#markBound(link, Infinity);
     copies.setReturned();
-    // No new epoch ends a sequence whose `openSequence` is lost. The end of its lease would mark new messages too.
+    // A proposal sequence whose `openSequence` entry is lost is not ended by a new epoch, but only when its lease
+    // expires. Its marks are cleared, because that expiry would mark new messages as redelivered too.
     for (const sequence of proposalSequences.byNode.values()) if (sequence.run === '') sequence.marks = new Set();
   }
 
@@ -177,7 +187,8 @@ export class LinkRecovery {
     const { link } = entry;
     const series = this.#state.links.bound.get(link)?.series;
     if (series === undefined || isRemovalSeries(series.id)) return this.#apply(entry);
-    // An older version has written it, and its numbers are unknown. The messages stay here, and are sent again.
+    // An older version has written this entry without a note, so the numbers of its messages are unknown. The messages
+    // stay in their queues, and are sent again.
     if (note === null && this.#unknown.size > 0) return void this.#unknown.add(this.#state.applied);
     const last = note?.last ?? series.last;
     if (series.last > last) this.#closeGaps(link, series.last - last);
@@ -195,7 +206,10 @@ export class LinkRecovery {
     }
   }
 
-  /** Removes the latest gaps: their messages were already gone when they were to be bound, and had no numbers. */
+  /**
+   * Removes the last `count` gaps. They were made for missing messages, but a later note shows that these messages
+   * never had numbers: they were already gone when their `bind` was applied.
+   */
   #closeGaps(link: string, count: number): void {
     const { series } = this.#state.links.bound.get(link)!;
     const gaps = new Set([...series.items()].filter(isGap).slice(-count));
@@ -232,7 +246,10 @@ export class LinkRecovery {
     return copy;
   }
 
-  /** A lost answer may have refused messages. They return, like those that it may have confirmed. */
+  /**
+   * Applies an answer of the receiver. An earlier answer may be lost, and it is then unknown which messages that one
+   * refused. So all bound messages up to the note's last refused number return to their queues as redelivered.
+   */
   #settle(entry: AnswerEntry, note: SeriesNote | null): void {
     const { link, opened } = entry.series;
     if (entry.type === 'endSeries') this.#ended.set(link, opened);

@@ -53,9 +53,14 @@ export interface BoundLink {
   reroutedUpTo: number;
 }
 
-/** Changes for the master's links, which remove them after reading. */
+/**
+ * What the state notes for the master's links while it applies entries. The links remove each item after reading it.
+ */
 export interface LinkChanges {
-  /** Messages that have entered a forward queue behind later ones. `isOversized`: the next broker has refused it. */
+  /**
+   * Messages that are back in a forward queue, at a position that a link may have read past. `isOversized`: the next
+   * broker has refused the message for its size.
+   */
   readonly late: { readonly queue: string; readonly position: number; readonly isOversized: boolean }[];
   /** Messages that could not be bound, because they were gone or settled. */
   readonly missed: { readonly link: string; readonly creditKey: string | null }[];
@@ -65,7 +70,10 @@ export interface LinkChanges {
   readonly topics: Set<string>;
 }
 
-/** A link that has received messages which no other consumer may overtake. */
+/**
+ * A link that owns a message group, or leads to the queue's exclusive consumer. No other consumer may get later
+ * messages of that group or queue.
+ */
 export interface OwningLink {
   readonly queue: string;
   /** See `groupKeyOf`; 0: the queue's exclusive consumer is behind the link. */
@@ -95,7 +103,7 @@ const noBrokers: readonly never[] = [];
  * (`MessageStore.retainShared`).
  */
 export class ReplicatedLinkState {
-  /** This broker's identity for others, with its incarnation; 0: it has had no link yet. */
+  /** This broker's identity for others. The incarnation is 0 until the broker has had a link. */
   #self: LinkedBroker = { broker: '', incarnation: 0 };
   #origin = '';
   /** By link. */
@@ -112,7 +120,7 @@ export class ReplicatedLinkState {
   /** By name. */
   readonly foundings: Map<string, Founding> = new Map();
   readonly interests: RemoteInterests = new RemoteInterests();
-  /** The topic that ended first comes first. */
+  /** The topics whose last durable subscription was deleted, in the order of these deletions. */
   readonly endedTopics: Set<string> = new Set();
   #interestCount = 0;
   /** Number of interests that were set since this process began. Not part of the replicated state. */
@@ -120,7 +128,9 @@ export class ReplicatedLinkState {
   /** Messages sent to and received from other brokers. Not part of the replicated state. */
   sentHistory: TransferHistory = new TransferHistory();
   receivedHistory: TransferHistory = new TransferHistory();
-  /** By queue and group, the latest last. For the next master; not part of the replicated state either. */
+  /**
+   * By queue and group, the latest last. A new master reads them (`AwaitedLinks`). Not part of the replicated state.
+   */
   owningLinks: Map<string, OwningLink> = new Map();
   /** Not part of the replicated state; null: this node is not the master, or has no links. */
   changes: LinkChanges | null = null;
@@ -174,8 +184,9 @@ export class ReplicatedLinkState {
   }
 
   /**
-   * True if a message of the topic must go through the log for other brokers. Their queues get only such messages, and
-   * like the queues here they also store those that are not persistent.
+   * True if a message of the topic must go through the log for other brokers. That holds for a persistent message, and
+   * for any message in which a broker has a durable interest: the bound queues there get only stored messages, and must
+   * also get those that are not persistent, like the bound queues here.
    */
   needsStored(topic: string, isPersistent: boolean): boolean {
     return this.#interestCount > 0 && (isPersistent || this.interests.hasDurable(topic)) && this.hasRemoteDemand(topic);
@@ -191,21 +202,27 @@ export class ReplicatedLinkState {
   }
 
   /**
-   * True if no way to the broker admits the message. `path`: the brokers that it has passed. `proposed`: answers for other
-   * routes, and for the time when the interests that they cut off have ended.
+   * True if no way to the broker admits the message. `path` lists the brokers that the message has passed.
+   *
+   * `proposed` is for a preview of changed filters. The answer then uses these links instead of the present ones, and
+   * assumes that the interests which they cut off have already ended.
    */
   isExcluded(destination: string, broker: string, path: readonly string[], proposed?: LinkRoutes): boolean {
     const routes = proposed ?? this.routes;
     const host = hostOf(destination);
     if (!routes.hasFilters(host) || routes.linksTo(destination, broker, path).length > 0) return false;
-    // Demand that no known way admits has come by an unknown one.
+    // If no known way admits the broker's demand either, the demand has arrived over a way that is unknown here, and
+    // the message may be able to take that way.
     const isAdmitted = (demand: string): boolean =>
       routes.linksTo(demand, broker, noBrokers).length > 0 || proposed?.stops(demand, broker, noBrokers) === true;
     const isKnown = routes.allLinksTo(broker, host).length > 0 && this.hasAllLinks(routes);
     return isKnown && this.interests.covering(destination, broker).every(isAdmitted);
   }
 
-  /** False: `routes` lack a link that has not connected since the upgrade to feature level 7. */
+  /**
+   * Whether `routes` has every link of this broker that has a series. A link is missing there if it has not connected
+   * since the upgrade to feature level 7.
+   */
   hasAllLinks(routes: LinkRoutes): boolean {
     return [...this.bound].every(
       ([link, { series }]) => routes.ofLink(link) !== undefined || isRemovalSeries(series.id),
@@ -263,10 +280,14 @@ export class ReplicatedLinkState {
     return { origin: host === null ? this.#origin : this.#origin + hostMarkOf(host).replace('@', '/'), to };
   }
 
-  /** False: this broker has already received the message. `route`: its last link, and the brokers on its way. */
+  /**
+   * Notes the number of a topic message. False: this broker has already received the message. `route` names the link
+   * over which the message has arrived, and the brokers on its path.
+   */
   noteSeen(topic: string, origin: string, number: number, route: string): boolean {
     const key = this.separatesHosts ? idInHost(origin, hostOf(topic)) : origin;
-    // The numbers from before the hosts were separated count for each of them, and no link can add to those.
+    // Each virtual host starts with a copy of the numbers that were received before the hosts were separated. No link
+    // can add to the original.
     const seen = this.seen.get(key) ?? new ReceivedNumbers(isHostedId(origin) ? [] : this.seen.get(origin)?.ranges);
     this.seen.set(key, seen);
     if (this.separatesHosts) seen.noteRoute(route, number);
@@ -300,7 +321,10 @@ export class ReplicatedLinkState {
     return found;
   }
 
-  /** A topic's copy counts in the queue of each of its brokers, unless it has returned there to take another route. */
+  /**
+   * Yields each bound message with the queue in which it still counts. A topic's copy counts in the forward queue of
+   * each of its brokers. A rerouted copy is left out, because it is back in these queues.
+   */
   *inTransfer(): Iterable<MessageInTransfer> {
     for (const [link, { series, reroutedUpTo }] of this.bound) {
       const { broker } = series.peer;
