@@ -30,11 +30,17 @@ export class RecentIds {
   }
 }
 
-/** What the bridges of a link pass on to each other, in the memory of the master's process. */
+/**
+ * What a link to another product remembers while it is down. Each connection of the link has a new `Bridge`, and they
+ * all share this object. It is only in the memory of the master's process.
+ */
 export class BridgeMemory {
-  /** ActiveMQ's messages that are stored here. It delivers them again if their acknowledgement was lost. */
+  /** The messages from an ActiveMQ that this broker has stored. ActiveMQ delivers one again if its ACK was lost. */
   readonly stored: RecentIds = new RecentIds();
-  /** Messages that the remote broker has confirmed when the link could not be told any more. */
+  /**
+   * Messages that the remote broker has confirmed, but too late to tell the link. When the link hands one of them over
+   * again, the bridge confirms it without sending it.
+   */
   readonly confirmed: RecentIds = new RecentIds();
   /** The sessions of the link's connections. ActiveMQ reports their subscriptions like those of any client. */
   readonly sessions: RecentIds = new RecentIds();
@@ -42,7 +48,9 @@ export class BridgeMemory {
   readonly drained: DrainProgress = new DrainProgress();
   /** Queues that are not fetched until they have room for a message of this size. */
   readonly full: Map<string, number> = new Map();
-  /** The reduced prefetch of destinations whose last subscription ended with messages that had to go back. */
+  /**
+   * By destination: a reduced prefetch, because the last subscription left messages that the remote broker took back.
+   */
   readonly prefetch: Map<string, number> = new Map();
   /** Queues that are not fetched until an operator pauses or changes the link, each with the cause. */
   readonly stopped: Map<string, string> = new Map();
@@ -58,7 +66,8 @@ export interface DrainedQueue {
 }
 
 /**
- * Counts the messages that a link has drained from the remote broker. It outlives connections, but not the mastership.
+ * Counts the messages that a link has drained from the remote broker. The counts outlive connections, but not the
+ * mastership.
  */
 class DrainProgress {
   readonly #counts = new Map<string, { readonly pattern: DestinationPattern; messages: number; lastMs: number }>();
@@ -90,8 +99,8 @@ class DrainProgress {
 }
 
 /**
- * Durable subscriptions at an ActiveMQ, which reports only subscribers that are connected. It outlives connections, but
- * not the mastership; a new master knows the topics from the replicated interests.
+ * Durable subscriptions at an ActiveMQ, which reports only subscribers that are connected. This list outlives
+ * connections, but not the mastership; a new master knows the topics from the replicated interests.
  */
 export class RemoteDurableSubscriptions {
   /** Selectors by topic and subscription name. */

@@ -12,13 +12,19 @@ export interface RemoteDelivery<M> {
   readonly ack: string;
   /** Identifies the message across redeliveries, if the remote broker has such an id. */
   readonly id: string;
-  /** Of time and body. Tells apart messages with the same `id`, which a JMS property `message-id` can set to anything. */
+  /**
+   * A digest of the message's time and body. It tells apart messages with the same `id`, which a JMS property
+   * `message-id` can set to anything.
+   */
   readonly contentDigest: string;
-  /** The same for the headers. */
+  /** A digest of the headers, for the same purpose. */
   readonly headerDigest: string;
-  /** The remote broker has delivered it before and counts the deliveries, so it may drop the message at some count. */
+  /**
+   * The remote broker has delivered the message before and counts its deliveries, so it may drop the message at some
+   * count.
+   */
   readonly isCounted: boolean;
-  /** `path` as in the message's own header, without the remote broker; `origin` and `to` are empty. */
+  /** Its `path` comes from the header `lockstep-path`, and lacks the remote broker. `origin` and `to` are empty. */
   readonly message: M;
   /** Size of header block and body. */
   readonly bytes: number;
@@ -91,7 +97,7 @@ export type BridgeAction<M> =
   | { readonly type: 'subscribeToAdvisories' }
   | ConnectionAction<M>;
 
-/** What a bridge reads of this broker, and the count of what it drops. */
+/** The bridge's access to this broker: it reads the link's series and the limits, and reports dropped messages. */
 export interface LocalStore {
   /** The link's committed series; null: it has none. */
   bound(): {
@@ -115,21 +121,23 @@ export interface BridgeObstacle {
 }
 
 type ObstacleKind =
-  /** This broker has no room for them. */
+  /** This broker has no room for the messages. */
   | 'full'
-  /** Some are too large for this broker. The others are fetched. */
+  /** Some messages are too large for this broker. The others are fetched. */
   | 'too-large'
   /** A topic's message was too large for this broker, and a topic keeps nothing. */
   | 'missed'
-  /** Some name a destination that the subscribed pattern does not cover, so their real one is unknown. */
+  /** Some messages name a destination that the subscribed pattern does not cover, so their real one is unknown. */
   | 'unknown-destination'
-  /** One can't be stored, and the remote broker might drop it if it were fetched again. */
+  /**
+   * The queue is not fetched: one message can't be stored, and the remote broker might drop it after more deliveries.
+   */
   | 'stopped'
   /** The remote broker refuses or ends the subscription. */
   | 'not-subscribed'
-  /** The remote broker accepts none of them. */
+  /** The remote broker accepts no message of the destination. */
   | 'refused'
-  /** The remote broker refuses some, and accepts the others. */
+  /** The remote broker refuses some messages, and accepts the others. */
   | 'message-refused'
   /** The remote broker confirms nothing. */
   | 'unconfirmed';

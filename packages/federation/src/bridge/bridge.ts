@@ -60,8 +60,9 @@ const anything = { credit: null, durable: false, selectors: null };
  * Lockstep broker, towards the remote broker like several clients. One instance serves while the link is up.
  * Delivery is at least once in both directions: messages without a receipt or an acknowledgement are sent again.
  *
- * It follows two rules. A message that one side can't take stays at the other, and `obstacles` says why. Whatever ends
- * a connection concerns one destination, because destinations do not share connections.
+ * It follows two rules. A message that one side can't take stays at the other, and `obstacles` says why. And
+ * destinations do not share connections, so an error that ends a connection affects only one destination.
+ * (`RemoteSubscriptions` has an exception for ActiveMQ.)
  */
 export class Bridge<M extends BridgedMessage> {
   readonly #options: BridgeOptions<M>;
@@ -77,7 +78,7 @@ export class Bridge<M extends BridgedMessage> {
   readonly #topicNumbers: TopicNumbers;
   /** The transferred messages of ActiveMQ's topic patterns, each with its subscription. Patterns can overlap. */
   readonly #topicTransfers = new RecentIds();
-  /** The demand here has changed. */
+  /** The demand at this broker has changed since the subscriptions were last updated. */
   #isStale = false;
   #transientCount = 0;
 

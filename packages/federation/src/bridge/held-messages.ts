@@ -4,7 +4,10 @@ import { isTopicDemand } from '../demand/network-demand.ts';
 import type { BridgedMessage, BridgeObstacle, LocalStore, RemoteDelivery } from './bridge-types.ts';
 import { messageSize } from './fetched-messages.ts';
 
-/** A full queue is checked for room again after a quarter of the time since it last had some, within these limits. */
+/**
+ * The limits for the interval between two checks whether a full queue has room again. The interval is a quarter of the
+ * time since the queue last had room.
+ */
 const checkMs = { min: 10, max: 500 };
 /** How long a missed topic message is reported. */
 const missedMs = 60_000;
@@ -20,7 +23,7 @@ interface FullDestination {
   readonly roomMs: number;
 }
 
-/** What a subscription holds back, by destination. */
+/** The messages of one destination that were too large for this broker. */
 interface TooLarge {
   readonly cause: string;
   readonly count: number;
@@ -49,9 +52,9 @@ export class HeldMessages<M extends BridgedMessage> {
   bytes = 0;
   /** Queue messages that are too large. Each takes a place in the subscription's prefetch for good. */
   tooLargeCount = 0;
-  /** Why one of these is too large, if the remote broker counts its deliveries; else null. */
+  /** Why a message is too large, if the remote broker counts the deliveries of that message; else null. */
   countedCause: string | null = null;
-  /** Messages that were stored since one last had to wait for room. */
+  /** The number of messages that were stored since a message last had to wait for room. */
   storedInRow = 0;
 
   constructor(store: LocalStore) {
@@ -77,14 +80,17 @@ export class HeldMessages<M extends BridgedMessage> {
     return found;
   }
 
-  /** Keeps only the fact that a message names a destination outside the subscription's pattern. */
+  /** Notes that a message names a destination outside the subscription's pattern. The message itself is not kept. */
   noteUnknown(pattern: string, { message }: RemoteDelivery<M>, nowMs: number): void {
     const cause = `the last one names "${escapeControls(message.destination.slice(0, shownLengthMax))}"`;
     const untilMs = isTopicDemand(pattern) ? nowMs + missedMs : Infinity;
     this.#unknown = { obstacle: { destination: pattern, kind: 'unknown-destination', cause }, untilMs };
   }
 
-  /** Returns false if the message is too large and of a topic, which keeps nothing: the caller acknowledges it. */
+  /**
+   * Holds the message. Returns false for a topic's message that is too large: a topic would not keep it for later, so
+   * the caller acknowledges it.
+   */
   add(delivery: RemoteDelivery<M>, nowMs: number): boolean {
     const refusal = this.#store.refusalOf(delivery.message.destination, delivery.bytes);
     if (refusal?.code === 'too-large') return this.#keepTooLarge(delivery, refusal.message, nowMs);
@@ -118,13 +124,15 @@ export class HeldMessages<M extends BridgedMessage> {
   }
 
   /**
-   * Offers `send` the messages that this broker has room for, in the order of each destination. It returns false if the
-   * message must wait for another reason.
+   * Offers `send` the messages that this broker has room for, in the order of each destination. `send` returns false if
+   * the message must wait for another reason.
    */
   transfer(nowMs: number, send: (delivery: RemoteDelivery<M>) => boolean): void {
     if (nowMs < this.#notBeforeMs) return;
     const offered = [...this.#refused.splice(0), ...this.#waiting.splice(0)];
-    /** The store knows of these messages only at the end of the turn. */
+    /**
+     * What this call has sent to each destination. The store's limits count these messages only at the end of the turn.
+     */
     const batches = new Map<string, { free: number; bytes: number; isEnded: boolean }>();
     for (const delivery of offered) {
       const { destination } = delivery.message;
@@ -158,7 +166,7 @@ export class HeldMessages<M extends BridgedMessage> {
     return false;
   }
 
-  /** Keeps only the fact, not the message. Returns false for a topic's message. */
+  /** Counts a message as too large, without keeping it in memory. Returns false for a topic's message. */
   #keepTooLarge({ message: { destination }, isCounted }: RemoteDelivery<M>, cause: string, nowMs: number): boolean {
     const count = (this.#tooLarge.get(destination)?.count ?? 0) + 1;
     this.#tooLarge.set(destination, { cause, count, lastMs: nowMs });

@@ -38,7 +38,7 @@ export class LocalDemandView {
     return [...this.#wanted.values()].some(({ pattern }) => pattern.overlaps(destination));
   }
 
-  /** The brokers with demand for it. */
+  /** The brokers with demand for the destination. */
   brokersFor(destination: string): readonly string[] {
     const brokers = new Set<string>();
     for (const { pattern, wants } of this.#wanted.values())
@@ -47,8 +47,8 @@ export class LocalDemandView {
   }
 
   /**
-   * The selector for a subscription at an ActiveMQ that serves all of this demand; null: none, because someone wants
-   * everything or ActiveMQ can't evaluate a selector.
+   * The selector for a subscription at an ActiveMQ that serves all demand for the destination. Null: the subscription
+   * gets no selector, because some consumer wants all messages, or ActiveMQ can't evaluate one of the selectors.
    */
   selectorFor(destination: string): string | null {
     const selectors = new Set<string>();
@@ -101,8 +101,8 @@ export function removeCovered(names: readonly string[]): readonly string[] {
 const stompOnlyNames = new Set(['destination', 'timestamp', 'priority', 'persistent', 'expires', 'redelivered']);
 
 /**
- * Whether an ActiveMQ evaluates the selector in the same way. It refuses names that are quoted or contain a dot or
- * non-ASCII letters, and ends the connection.
+ * Whether an ActiveMQ evaluates the selector as Lockstep does. ActiveMQ refuses names that are quoted or contain a dot
+ * or non-ASCII letters, and ends the connection.
  */
 function isActiveMqCompatible(selector: string): boolean {
   const code = selector.replaceAll(/'(?:[^']|'')*'/g, "''");

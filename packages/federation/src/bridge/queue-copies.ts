@@ -4,21 +4,21 @@ import type { BridgedMessage, RemoteDelivery } from './bridge-types.ts';
 type Delivery = RemoteDelivery<BridgedMessage>;
 
 /**
- * Watches one subscription to a queue pattern at an ActiveMQ for copies of a message in several queues. They have one
- * id there. An ACK for any of them deletes the first, and ActiveMQ may refuse a second ACK. So the subscription takes
- * only the first copy, and leaves the others to its successor.
+ * Watches one subscription to a queue pattern at an ActiveMQ for copies of one message in several queues. ActiveMQ
+ * gives all copies the same id. An ACK for any of them deletes the first copy, and ActiveMQ may refuse a second ACK. So
+ * the subscription takes only the first copy. It is then renewed, and the next subscription gets the next copy.
  */
 export class QueueCopies {
   /** The queues of the first copies, by `copyKeyOf`. */
   readonly #unacknowledged = new Map<string, string>();
-  /** The same after the ACK, which the next copy may cross on its way. */
+  /** Like `#unacknowledged`, for first copies whose ACK is sent. The next copy may already be on its way then. */
   readonly #acknowledged = new RecentIds();
   /** Queues whose later messages must not overtake a copy that was left. */
   readonly #deferredQueues = new Set<string>();
   /** The first copies that those queues wait for. */
   readonly #awaited = new Set<string>();
   readonly #tooLarge: RecentIds;
-  /** A new subscription would get further than this one. */
+  /** A new subscription could take copies that this one has had to leave. */
   needsRenewal = false;
   /** Size of the largest message that was left. */
   deferredBytesMax = 0;
@@ -36,7 +36,8 @@ export class QueueCopies {
     else if (first !== queue) {
       if (this.#unacknowledged.has(key)) this.#awaited.add(key);
       else this.needsRenewal = true;
-      // No renewal gets past a first copy that is too large, so the queue does not wait.
+      // A first copy that is too large is never acknowledged, so no renewal would help. Later messages of the queue
+      // therefore do not wait for this copy.
       if (!this.#tooLarge.has(key)) this.#deferredQueues.add(queue);
       else return true;
     }
@@ -59,7 +60,10 @@ export class QueueCopies {
   }
 }
 
-/** The same for all copies of a message. Their headers can differ, for example if one is a dead letter. */
+/**
+ * Returns a key that all copies of a message share. It leaves out the headers, which differ if, for example, one copy
+ * is a dead letter.
+ */
 function copyKeyOf({ id, contentDigest }: Delivery): string {
   return `${id} ${contentDigest}`;
 }

@@ -5,10 +5,13 @@ import type { DemandRoute, BrokerDemand } from '../demand/demand-route.ts';
 import { isTopicDemand } from '../demand/network-demand.ts';
 import type { BridgeAction } from './bridge-types.ts';
 
-/** The remote broker always counts as the same one, so messages bound to it stay bound after each disconnect. */
+/**
+ * Another product has no incarnations. The bridge always reports this one, so that the link's series continues after
+ * each disconnect.
+ */
 export const bridgeIncarnation = 1;
 
-/** Announces the remote broker's demand to the link in its place. */
+/** Announces demand to the link on behalf of the remote broker, which knows nothing of announcements. */
 export class RemoteDemandView<M> {
   readonly #peer: string;
   readonly #openedMs: number;

@@ -20,14 +20,14 @@ const stalledMs = 10_000;
 const waitingBytesMax = 16 * mebibyte;
 /** A message above this size goes alone, unless the remote broker has accepted one as large. */
 const untestedBytes = 64 * kibibyte;
-/** If such a message of more than this size fails, its size counts as the cause. */
+/** If a message fails that exceeds both this size and all accepted messages, its size counts as the cause. */
 const largeBytes = mebibyte;
 /** Limits of a transaction, which the remote broker keeps in memory until it ends. */
 const transactionMax = { messages: 100, bytes: 256 * kibibyte };
 
 export interface OutgoingMessage<M> {
   readonly message: M;
-  /** The same each time that the link hands over this message. */
+  /** Identifies the message, however often the link hands it over. */
   readonly id: string;
   readonly bytes: number;
   /** Its number in the link's series; null: it is transient. */
@@ -36,9 +36,9 @@ export interface OutgoingMessage<M> {
 
 export interface RemoteSendsOptions {
   /**
-   * Sends messages in transactions, for ActiveMQ, which writes to its disk before each receipt. It silently drops a
-   * message that the user may not send if no receipt is requested, so the last message of a transaction requests one,
-   * and COMMIT waits for it.
+   * Whether messages are sent in transactions. That is faster with ActiveMQ, which writes to its disk before each
+   * receipt. Unless a SEND requests a receipt, ActiveMQ silently drops a message that the user may not send. So the
+   * last message of a transaction requests a receipt, and COMMIT waits for that receipt.
    */
   readonly transacts: boolean;
   /** The number of messages that the link binds at most. */
@@ -70,7 +70,10 @@ class Destination<M> {
   connection: Connection | null = null;
   /** The transaction to commit when its last message has a receipt. */
   transaction: string | null = null;
-  /** How many messages may be unconfirmed. It grows with each receipt, because a failure duplicates those messages. */
+  /**
+   * How many messages may be unconfirmed. A failure can duplicate all of them, so the number starts at 1 and grows with
+   * each receipt.
+   */
   window = 1;
   /** Messages per transaction. */
   batchMax: number = transactionMax.messages;
@@ -94,7 +97,8 @@ class Destination<M> {
 
 /**
  * Sends the link's messages to the remote broker. A connection carries unconfirmed messages of only one destination at
- * a time. So whatever ends or blocks a connection belongs to that destination, and the others do not notice it.
+ * a time. So if a connection ends or blocks, that destination is the cause, and the other destinations are not
+ * affected.
  */
 export class RemoteSends<M extends BridgedMessage> {
   readonly #options: RemoteSendsOptions;
@@ -108,7 +112,7 @@ export class RemoteSends<M extends BridgedMessage> {
   #count = 0;
   /** A destination waits for a connection. */
   #isContended = false;
-  /** Destinations of which the link was told to hand over nothing. */
+  /** The destinations for which `admits` has told the link to send nothing. `flush` tells the link when that ends. */
   readonly #closed = new Set<string>();
   #reviewMs = Infinity;
 
@@ -133,7 +137,7 @@ export class RemoteSends<M extends BridgedMessage> {
       this.#closed.add(destination);
       return false;
     }
-    // The link passes over no message of a topic, so one that it keeps would hold up the later ones.
+    // Only a queue's messages are withheld by their size. A topic's messages are handed over, and refused if need be.
     return isTopicDemand(destination) || !known.failures.withholds(bytes, nowMs);
   }
 
@@ -248,7 +252,8 @@ export class RemoteSends<M extends BridgedMessage> {
     for (const name of this.#closed) {
       if (this.#destinations.get(name)?.isClosed(nowMs) === true) continue;
       this.#closed.delete(name);
-      // Any grant makes the link look at the destination again. Its credit has no limit anyway.
+      // A grant makes the link look at the destination again. The limit of 0 changes nothing, because the credit is
+      // already unlimited.
       out.push({ type: 'toLink', message: { type: 'grant', limits: isTopicDemand(name) ? [] : [[name, 0]] } });
     }
   }
@@ -281,8 +286,9 @@ export class RemoteSends<M extends BridgedMessage> {
   }
 
   /**
-   * A transaction counts against ActiveMQ's memory limit for the queue, so it may wait for the memory that it holds
-   * itself. Without its COMMIT, ending the connection duplicates nothing.
+   * Gives up a stalled transaction, and makes the next ones smaller. An open transaction counts against ActiveMQ's
+   * memory limit for the queue, so it may be waiting for memory that it holds itself. COMMIT has not been sent, so
+   * ending the connection duplicates nothing.
    */
   #rollBack(destination: Destination<M>, out: BridgeAction<M>[]): void {
     const { length } = destination.unconfirmed.get(destination.transaction!)!;
@@ -292,8 +298,9 @@ export class RemoteSends<M extends BridgedMessage> {
   }
 
   /**
-   * The link settles its messages in order, so a stalled destination would stop all others. Its messages then return to
-   * their queue. The connection stays open, so that those that it confirms later are not sent again.
+   * Returns the messages of a stalled destination to their queue if they hold up others. The link settles its messages
+   * in order, so one stalled destination would stop all the rest. The connection stays open: if the remote broker
+   * confirms some of the messages later, they are not sent again.
    */
   #abandon(destination: Destination<M>): void {
     if (destination.isAbandoned || !this.#replies.isWindowBlocked(this.#options.window)) return;
@@ -313,7 +320,7 @@ export class RemoteSends<M extends BridgedMessage> {
     destination.setWaiting(staying);
   }
 
-  /** Separates the destination from its connection, and returns that. */
+  /** Separates the destination from its connection, and returns the connection. */
   #release(destination: Destination<M>): Connection {
     const connection = destination.connection!;
     this.#byConnection.delete(connection.id);

@@ -20,13 +20,19 @@ import { HeldMessages } from './held-messages.ts';
 import { QueueCopies } from './queue-copies.ts';
 
 const mebibyte = 1024 * 1024;
-/** A connection is not read while it holds more than this, or holds anything while all together hold more than that. */
+/**
+ * The bridge stops reading a connection whose held messages exceed `connection` bytes. While all connections together
+ * hold more than `all`, it stops reading each one that holds any message.
+ */
 const heldBytesMax = { connection: 16 * mebibyte, all: 64 * mebibyte };
 /** How often queues that are not fetched because they are full are checked for room. */
 const reviewEveryMs = 1000;
 /** A queue that has been full for this long leaves a subscription or connection that it shares with others. */
 const sharedFullMs = 2000;
-/** A reduced prefetch grows by `factor` once `rounds` times as many messages have been stored without waiting. */
+/**
+ * A reduced prefetch is multiplied by `factor` once `rounds` times that prefetch of messages have been stored in a row
+ * without waiting for room.
+ */
 const growth = { factor: 10, rounds: 100 };
 const sharedConnectionsMax = 32;
 /** ActiveMQ keeps the unacknowledged messages of ended subscriptions in memory until their connection ends. */
@@ -41,7 +47,7 @@ interface Subscription<M extends BridgedMessage> extends RemoteSubscription {
   readonly wanted: WantedSubscription;
   readonly connection: number;
   readonly held: HeldMessages<M>;
-  /** null: it is not to a queue pattern at an ActiveMQ. */
+  /** Only for a subscription to a queue pattern at an ActiveMQ; else null. */
   readonly copies: QueueCopies | null;
   readonly received: { messages: number; bytes: number };
   /** `ending`: it waits for the replies to its transfers. `closing`: it waits for the end of its connection. */
@@ -58,18 +64,20 @@ export interface RemoteSubscriptionsOptions<M> {
   readonly memory: BridgeMemory;
   /** Returns a number that no connection has had. */
   readonly nextConnection: () => number;
-  /** Gives the link a message. Returns false if it must wait for credit, which an urgent one never does. */
+  /** Gives the link a message. Returns false if the message must wait for credit. An urgent message never waits. */
   readonly transfer: (delivery: RemoteDelivery<M>, isUrgent: boolean, out: BridgeAction<M>[]) => boolean;
   /** Whether another subscription has transferred this message of a topic. */
   readonly isDuplicate: (delivery: RemoteDelivery<M>) => boolean;
 }
 
 /**
- * The subscriptions at the remote broker. Each has its own connection, so whatever ends or blocks it concerns one
- * destination. Only those that follow the demand here at an ActiveMQ share connections, because they can be thousands.
+ * The subscriptions at the remote broker. Each has its own connection, so the end or the blocking of a connection
+ * affects only one destination. The exception is the subscriptions at an ActiveMQ that follow the demand at this
+ * broker: there can be thousands of them, so they share connections.
  *
- * Each end of a subscription costs its unacknowledged messages a delivery, and the remote broker may have a limit for
- * those. So a queue is subscribed to only when it has room here, and with no more prefetch than it has room.
+ * When a subscription ends, the remote broker counts a delivery for each unacknowledged message, and it may limit the
+ * number of deliveries. So the bridge subscribes to a queue only while the queue of that name here has room, and its
+ * prefetch does not exceed that room.
  */
 export class RemoteSubscriptions<M extends BridgedMessage> {
   readonly #options: RemoteSubscriptionsOptions<M>;
@@ -79,12 +87,17 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
   readonly #busy = new Set<Subscription<M>>();
   /** Connections at an ActiveMQ, by the destination or the group of destinations that uses them. */
   readonly #connections = new Map<string, number>();
-  /** The number of shared connections. It doubles with each failure of one, which isolates the cause. */
+  /**
+   * The number of connections over which the shared subscriptions of one kind are spread. It doubles whenever a shared
+   * connection fails, so that the subscription that causes the failures affects ever fewer others.
+   */
   #groups = 1;
-  /** Places in the prefetch of a queue that are left to messages which are too large. */
+  /** By queue: the extra prefetch for messages that are too large, which are never acknowledged. */
   readonly #tooLargeCounts = new Map<string, number>();
   readonly #tooLargeCopies = new RecentIds();
-  /** An estimate of what renewals have left at the remote broker, by connection. */
+  /**
+   * By connection: an estimate of the memory that ActiveMQ still uses for subscriptions that were ended for a renewal.
+   */
   readonly #returnedBytes = new Map<number, number>();
   #unread = new Set<number>();
   readonly #failed = new FailedSubscriptions();
@@ -131,7 +144,7 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
     return subscription?.state === 'open' ? subscription.destination : undefined;
   }
 
-  /** Whether a message of an open subscription must be left to the next one. See `QueueCopies`. */
+  /** Whether a message of an open subscription must be left to the subscription that replaces it. See `QueueCopies`. */
   defers(delivery: RemoteDelivery<M>): boolean {
     const subscription = this.#byId.get(delivery.subscription)!;
     if (subscription.copies?.defers(delivery) !== true) return false;
@@ -152,8 +165,8 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
   }
 
   /**
-   * Reports a message of an open subscription whose destination is unknown, and leaves it unacknowledged. That of a
-   * topic is acknowledged, because a topic keeps nothing.
+   * Reports a message of an open subscription whose destination is unknown, and leaves it unacknowledged. A topic's
+   * message is acknowledged all the same, because a topic keeps nothing.
    */
   skipUnknown(delivery: RemoteDelivery<M>, nowMs: number, out: BridgeAction<M>[]): void {
     const { destination, held } = this.#byId.get(delivery.subscription)!;
@@ -232,7 +245,10 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
     for (const one of this.#subscriptionsOn(connection)) this.#end(one, nowMs);
   }
 
-  /** Such a connection is closed when all its subscriptions have their replies. */
+  /**
+   * Whether renewals have left too much in ActiveMQ's memory for this connection. It is then closed as soon as the link
+   * has answered the transfers of all its subscriptions.
+   */
   #isRetired(connection: number): boolean {
     return (this.#returnedBytes.get(connection) ?? 0) > returnedBytesMax;
   }
@@ -250,7 +266,8 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
     const { id, connection, held } = subscription;
     const { transfer, isDuplicate, returnsOnUnsubscribe } = this.#options;
     if (subscription.state === 'open') {
-      // A connection that is not read brings nothing for other destinations, so its messages do not wait for credit.
+      // While a connection is not read, it brings nothing for its other destinations. Its held messages therefore go to
+      // the link without waiting for credit.
       const isUrgent = this.#unread.has(connection) || held.bytes > heldBytesMax.connection;
       if (!subscription.acknowledges) held.discard(isDuplicate);
       held.transfer(nowMs, (delivery) => transfer(delivery, isUrgent || delivery.isCounted, out));
@@ -310,7 +327,10 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
     this.#reviewMs = Math.min(this.#reviewMs, this.#failed.review(nowMs));
   }
 
-  /** Notes what the messages that go back require of the next subscription. */
+  /**
+   * Begins to end the subscription. Its held messages go back to the remote broker, so this notes how the next
+   * subscription avoids fetching them in vain: it waits for room, has a smaller prefetch, or does not start.
+   */
   #end(subscription: Subscription<M>, nowMs: number): void {
     this.#busy.add(subscription);
     if (subscription.state !== 'open') return;
@@ -328,7 +348,10 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
     this.#reviewMs = Math.min(this.#reviewMs, nowMs + reviewEveryMs);
   }
 
-  /** A larger prefetch is a reason to renew only when it has doubled, so that not every new consumer is one. */
+  /**
+   * Whether the subscription can stay as it is. At an ActiveMQ, it is renewed for a larger prefetch only once the
+   * wanted prefetch has doubled, so that not every new consumer causes a renewal.
+   */
   #isWanted({ destination, selector, wanted }: Subscription<M>): boolean {
     const now = this.#wanted.get(destination);
     if (now === undefined || this.#selectorFor(destination, now) !== selector) return false;
@@ -366,12 +389,13 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
   #subscribe(destination: string, wanted: WantedSubscription, out: BridgeAction<M>[]): void {
     const { memory, store, returnsOnUnsubscribe, nextConnection } = this.#options;
     const isPattern = returnsOnUnsubscribe && hasWildcard(destination);
-    // ActiveMQ accepts one ACK for all copies of a message that a topic pattern gets. The others would keep their places
-    // in the prefetch for ever.
+    // A topic pattern at an ActiveMQ uses no ACKs. ActiveMQ accepts only one ACK for all copies of a message, so the
+    // other copies would keep their places in the prefetch for ever.
     const acknowledges = !isPattern || !isTopicDemand(destination);
     const copies = isPattern && acknowledges ? new QueueCopies(this.#tooLargeCopies) : null;
-    // Patterns stay apart from names: a topic pattern can fill its connection, and a queue pattern can retire it. The
-    // latter keeps its connection when it is renewed, so that its messages keep their order.
+    // Names, queue patterns and topic patterns use separate connections: a topic pattern can fill its connection, and
+    // the renewals of a queue pattern can retire its connection. A queue pattern keeps its connection when it is
+    // renewed, so that its messages keep their order.
     const group = (copies === null ? this.#count : [...this.#wanted.keys()].indexOf(destination)) % this.#groups;
     const kind = isPattern ? (acknowledges ? 'queues' : 'topics') : 'names';
     const key = wanted.isShared ? `${kind} ${group}` : destination;

@@ -4,13 +4,13 @@ import type { BridgeObstacle } from './bridge-types.ts';
 const pauseMs = 1000;
 const destinationPauseMsMax = 16_000;
 const messagePauseMsMax = 60_000;
-/** If nothing has failed this long after a pause, no message waits any more. */
+/** If nothing has failed this long after the end of a pause, the bridge assumes that no message waits any more. */
 const staleMs = 5000;
 /** After a failure, messages go one at a time for this long, so that the next failure duplicates none. */
 const cautionMs = 60_000;
 /**
- * A message must fail this often, over some seconds, before another one is tried in its place. A queue that is full
- * but has consumers accepts it sooner, and so keeps its order.
+ * A message must fail this often, over some seconds, before another one is tried in its place. A queue that is full but
+ * has consumers accepts the message before that, and so keeps its order.
  */
 const failuresBeforeProbe = 3;
 
@@ -29,8 +29,8 @@ export type FailureResponse =
   | { readonly type: 'probe'; readonly index: number };
 
 /**
- * Finds out why the remote broker does not accept a message of one destination. Its errors can't tell: RabbitMQ ends
- * the connection without one, both for a full queue and for a frame that is too large.
+ * Finds out why the remote broker does not accept a message of one destination. The remote broker's errors do not show
+ * the cause: RabbitMQ ends the connection without an ERROR, both for a full queue and for a frame that is too large.
  */
 export class SendFailures {
   /** Failures since the last accepted message. */
@@ -38,7 +38,7 @@ export class SendFailures {
   #reason = '';
   #pausedUntilMs = 0;
   #cautiousUntilMs = 0;
-  /** The message in whose place another one is tried. `isProven`: that one was accepted. */
+  /** The failing message in whose place another message is tried. `isProven`: that other message was accepted. */
   #suspect: { readonly id: string; isProven: boolean } | null = null;
   /** Sizes of the messages that fail while others pass, by id. */
   readonly #culprits = new Map<string, number>();
@@ -51,7 +51,7 @@ export class SendFailures {
     return Math.min(...[this.#pausedUntilMs, this.#withheld.untilMs].filter((ms) => ms > nowMs));
   }
 
-  /** Whether nothing here has any effect now. */
+  /** Whether all pauses and precautions have ended, so that this object can be forgotten. */
   isOver(nowMs: number): boolean {
     return nowMs >= Math.max(this.#cautiousUntilMs, this.#withheld.untilMs + staleMs);
   }
@@ -67,8 +67,8 @@ export class SendFailures {
   }
 
   /**
-   * Whether the link should leave messages of that size in their queue. It knows no ids, so those of the same size as a
-   * culprit wait, too, and pass when the culprit is tried again.
+   * Whether the link should leave messages of that size in their queue. The link asks only by size, so messages of the
+   * same size as one of `#culprits` wait, too, and pass when the culprit is tried again.
    */
   withholds(bytes: number, nowMs: number): boolean {
     if (this.refuses(bytes, nowMs)) return true;
@@ -101,7 +101,8 @@ export class SendFailures {
     this.#suspect = null;
     this.#reason = reason;
     this.#pausedUntilMs = nowMs + Math.min(pauseMs * 2 ** this.#count++, destinationPauseMsMax);
-    // A larger message may have failed for the same reason, and then it must not be overtaken.
+    // An earlier message that counted as too large may really have failed for this reason. Later messages must then not
+    // overtake it.
     this.#tooLargeBytes = Infinity;
     this.beCautious(nowMs);
     return { type: 'pause' };
@@ -123,7 +124,7 @@ export class SendFailures {
     else if (this.#culprits.has(id) || (suspect?.id === id && suspect.isProven)) this.#culprits.set(id, bytes);
     else if (suspect === null && others > 0 && this.#count + 1 >= failuresBeforeProbe) {
       this.#suspect = { id, isProven: false };
-      // Another one each time, because the next message may have the same fault.
+      // Each probe tries a different message, because the next one in line may fail for the same reason as the suspect.
       return { type: 'probe', index: 1 + ((this.#count + 1 - failuresBeforeProbe) % others) };
     } else return this.pause(reason, nowMs);
     this.#suspect = null;

@@ -54,7 +54,10 @@ export class SentMessages<M> {
     out.push({ type: 'toLink', message: { type: 'ended', series, progress } });
   }
 
-  /** The link skips the numbers that were settled after `begin`, by a reply of the previous connection. */
+  /**
+   * Notes a message that the link has handed over. Numbers before it may be missing: the link skips those that a reply
+   * of the previous connection has settled since `begin`.
+   */
   add(number: number, bytes: number): void {
     while (this.#answered + this.#sizes.length + 1 < number) {
       this.#sizes.push(0);
@@ -72,7 +75,7 @@ export class SentMessages<M> {
     this.#outcomes.set(number, null);
   }
 
-  /** `pending`: the numbers that still get an outcome. A number with none would hold up all later replies. */
+  /** `pending`: the numbers that still get an outcome. A number that never gets one would hold up all later replies. */
   checkInvariants(pending: readonly number[]): void {
     const numbers = [...pending, ...this.#outcomes.keys()].sort((left, right) => left - right);
     const isComplete =

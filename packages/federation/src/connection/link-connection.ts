@@ -12,8 +12,8 @@ import type { LinkCommandName } from './link-frames.ts';
 
 const mebibyte = 1024 * 1024;
 /**
- * Higher than this broker's own limits, because the other broker's may be higher too. The log can then refuse a single
- * message without ending the connection.
+ * Higher than this broker's own limits, because the other broker's may be higher too. A message that is too large for
+ * this broker is then still read, and refused by itself without ending the connection.
  */
 export const linkFrameLimits: CodecLimits = {
   headerBytesMax: 16 * mebibyte,
@@ -30,7 +30,7 @@ export interface LinkHeartBeats {
 
 /** Frames that are handled at a time, so that thousands of transfers do not block the event loop. They share one write. */
 const framesPerTurnMax = 400;
-/** A control frame counts once more for each such part of its body. */
+/** Towards `framesPerTurnMax`, a control frame counts as one more frame for every this many bytes of its body. */
 const controlBytesPerFrame = 128;
 
 export interface LinkConnectionEvents {

@@ -110,7 +110,8 @@ function writeCarried(writer: FrameWriter, carried: ForwardedMessage): void {
   if (attributes !== null) writer.header('lockstep-attributes', toHex(encodeAttributes(attributes)));
   if (home) writer.header('lockstep-home', `${home.broker} ${home.queue}`);
   if (home?.topic) writer.header('lockstep-home-topic', home.topic);
-  // With these names, versions up to 0.2.0 pass them on like a sender's headers. Clients can't send the first one.
+  // A dead letter's two headers lack the prefix `lockstep-`, so that versions up to 0.2.0 pass them on like a sender's
+  // own headers. A client cannot fake them, because it can't send `dead-letter-reason`.
   if (deadLetter) {
     writer.header('dead-letter-reason', deadLetter.reason);
     writer.header('original-destination', deadLetter.originalDestination);
@@ -188,7 +189,10 @@ function readHome(frame: Frame): DeadLetterHome | null {
   return { broker: match[1]!, queue: match[2]!, topic: frame.header('lockstep-home-topic') ?? null };
 }
 
-/** Separates the two lines that describe a dead letter from the sender's lines, which may repeat the second name. */
+/**
+ * Separates the two header lines that describe a dead letter from the sender's own lines. The sender's lines may have
+ * an `original-destination` of their own.
+ */
 function readSendersHeaders(frame: Frame): { headerBlock: Uint8Array; deadLetter: DeadLetter | null } {
   const block = stripHeaders(frame, linkHeaders);
   const reason = frame.header('dead-letter-reason');
@@ -204,8 +208,8 @@ function readSendersHeaders(frame: Frame): { headerBlock: Uint8Array; deadLetter
 let lastWritten: { readonly id: SeriesId; readonly text: string } | null = null;
 
 /**
- * Every transfer has this header, so the text needs no escaping, which would slow down reading the whole frame. Broker
- * ids contain no spaces.
+ * Returns the value of `lockstep-series`. Every transfer has this header, so its format avoids characters that need
+ * escaping, which would slow down reading the whole frame. Broker ids contain no spaces.
  */
 function seriesText(id: SeriesId): string {
   if (lastWritten?.id !== id) lastWritten = { id, text: `${id.incarnation} ${id.opened} ${id.broker} ${id.link}` };

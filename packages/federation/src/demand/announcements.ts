@@ -8,7 +8,10 @@ import { comparePaths, isStoredRoute, presenceIn } from './demand-route.ts';
 
 type RouteOf = (broker: string, destination: string) => DemandRoute | undefined;
 
-/** By broker, then destination: the last route that each has had since it was announced. */
+/**
+ * The routes that may have changed since they were announced, by broker and then destination. The value is the latest
+ * route that was set meanwhile, even if it has been removed since; undefined: none was given.
+ */
 type Changes = Map<string, Map<string, DemandRoute | undefined>>;
 
 /** How far the announcements to a neighbour have come. Their batches are numbered from 1. */
@@ -63,7 +66,10 @@ export class Announcements implements AnnouncementProgress {
     else destinations.set(destination, route ?? destinations.get(destination));
   }
 
-  /** Later messages wait for this marked route, unless the neighbour already knows of its demand. */
+  /**
+   * Makes later messages on the link wait until this route is announced, unless the neighbour already knows that
+   * demand. Call `markChanged` first.
+   */
   awaitRoute(broker: string, destination: string): void {
     if (!this.#announced.get(broker)?.get(destination)?.want) this.#awaitedBatch = this.#batchNumber + 1;
   }
@@ -93,9 +99,12 @@ export class Announcements implements AnnouncementProgress {
   }
 
   /**
-   * Takes the changes that must not wait behind others. A neighbour sends no topic messages to a broker before it
-   * knows its demand for temporary destinations. While it has the general route, it takes a missing route for a consumer
-   * that has left.
+   * Moves two kinds of changes to `parts`, ahead of all others:
+   *
+   * - A broker's demand for temporary destinations. The neighbour sends no topic messages to that broker before it
+   *   knows this demand.
+   * - The end of a broker's general route. If the broker's other routes ended first, the neighbour would conclude that
+   *   the consumers have left, and not that the broker is unreachable.
    */
   #takeUrgent(parts: Changes, routeOf: RouteOf): void {
     for (const changes of [this.#batch, this.#changes])
@@ -106,7 +115,10 @@ export class Announcements implements AnnouncementProgress {
       }
   }
 
-  /** Fills `parts` up to `count` changes, and adds at least one. A broker's general route begins after its others. */
+  /**
+   * Fills `parts` up to `count` changes, and adds at least one. A broker's general route is announced after its other
+   * routes.
+   */
   #takeFromBatch(parts: Changes, count: number): void {
     const taken = [...parts.values()].reduce((sum, part) => sum + part.size, 0);
     let left = Math.max(1, count - taken);
@@ -118,7 +130,8 @@ export class Announcements implements AnnouncementProgress {
       }
       if (destinations.size === 0) continue;
       if (left-- === 0) return;
-      // If it has changed again, it must also follow the routes of the next batch.
+      // If the general route has changed again, it moves to the next batch, because it must follow that batch's routes
+      // too.
       const isOutdated = this.#changes.get(broker)?.has(this.#presence) === true;
       moveChange(this.#batch, isOutdated ? this.#changes : parts, broker, this.#presence);
     }
@@ -140,7 +153,8 @@ export class Announcements implements AnnouncementProgress {
       let route = routeOf(broker, destination);
       if (route === known) continue;
       if (route === undefined && known?.want !== null && last?.want === null) {
-        // The route is forgotten before its end was announced. Without the end, the neighbour would keep its interest.
+        // The demand has ended, and this broker has forgotten the route before it could announce that end. The end is
+        // still announced first, because the neighbour would otherwise keep its interest.
         route = { ...last, path: known!.path };
         this.markChanged(broker, destination);
       }
@@ -171,7 +185,10 @@ export class AnnouncedRoutes {
   readonly #byLink = new Map<string, Map<string, Map<string, DemandRoute>>>();
   readonly #costs = new Map<string, RouteCost>();
 
-  /** Measures the routes of a broker with that many open links, and an announcement that it has not applied. */
+  /**
+   * Returns the memory that the routes use now, and what an announcement over `link` would add. `links` is the number
+   * of this broker's open links.
+   */
   measure(
     link: string,
     { isComplete, brokers }: DemandAnnouncement,
@@ -224,7 +241,10 @@ export class AnnouncedRoutes {
     if (routes.size === 0) brokers.delete(broker);
   }
 
-  /** Whether that link has announced the broker's route for this destination, or without one, any of its routes. */
+  /**
+   * Whether that link has announced the broker's route for this destination, or any route to the broker if no
+   * destination is given.
+   */
   leadsTo(link: string, broker: string, destination?: string): boolean {
     const routes = this.#byLink.get(link)?.get(broker);
     return routes !== undefined && (destination === undefined || routes.has(destination));
@@ -238,7 +258,10 @@ export class AnnouncedRoutes {
     }
   }
 
-  /** The latest route to that broker that has arrived; among equally recent ones, the shortest. A stored one leads nowhere. */
+  /**
+   * The latest route to that broker that has arrived; among equally recent ones, the shortest. Stored routes
+   * (`toStoredRoute`) do not count, because no message can take them.
+   */
   findBest(broker: string, destination: string): FoundRoute | undefined {
     let best: FoundRoute | undefined;
     for (const found of this.findAll(broker, destination))

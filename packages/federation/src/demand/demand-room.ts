@@ -3,10 +3,16 @@ import { isTopic } from '@lockstep/kernel';
 
 import type { DemandRoute } from './demand-route.ts';
 
-/** A link may take this part of what the others leave, so that a new link still fits. */
+/**
+ * The demand behind one link may take this part of the memory that the other links leave, so that a new link still
+ * fits.
+ */
 const linkShare = 0.8;
 
-/** Approximate memory in bytes. Each open link has an entry for a route, and credit for that of a queue. */
+/**
+ * Approximate memory in bytes. Each route also costs memory for each open link: an entry in the link's announcements,
+ * and for a queue also the link's credit.
+ */
 const routeBytes = 512;
 const bytesPerLink = { topic: 64, queue: 320 } as const;
 const interestBytes = 640;
@@ -45,7 +51,7 @@ export function interestBytesOf(destination: string): number {
 /** Memory in bytes for the demand of other brokers. */
 export interface DemandUsage {
   readonly all: number;
-  /** The part of the link that makes an announcement. */
+  /** The part of `all` that belongs to the link over which the announcement has come. */
   readonly own: number;
   /** What the announcement would add; negative if it frees memory. */
   readonly added: number;

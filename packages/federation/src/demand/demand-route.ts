@@ -3,7 +3,9 @@ import { defaultHost, inHost, plainName } from '@lockstep/kernel';
 
 /** The destination of the general route between every two brokers that can reach each other, independent of demand. */
 export const presenceDestination = '';
-/** The empty name can't have the mark of a virtual host. */
+/**
+ * The name of the general routes outside the default host, because an empty name can't have the mark of a virtual host.
+ */
 const markablePresence = '/presence/';
 
 /** Returns the destination of the general routes over the links of one virtual host. */
@@ -18,11 +20,15 @@ export function isPresence(destination: string): boolean {
 /** A broker's demand for a destination, as it is announced. Versions up to 0.5.0 do not pass `except` on. */
 export interface BrokerDemand extends Omit<LocalDemand, 'exclusive' | 'waitsForNode'> {
   /**
-   * Only in a general route: the filters of the links that it has passed. The broker's durable demand that they admit
-   * has been announced before, and is not older than this route. Absent: a broker of version 0.5.0 or older is on the way.
+   * Only in a general route: the filters of the links that the route has passed. All durable demand of the broker that
+   * these filters admit was announced before this route, and has no older stamp. Absent: a broker of version 0.5.0 or
+   * older is on the way.
    */
   readonly filters?: readonly LinkFilterOptions[];
-  /** Only in a general route: the broker's own links. Absent: like `filters`, or it does not know them all. */
+  /**
+   * Only in a general route: the broker's own links. Absent: the broker does not know all its links yet, or a broker of
+   * version 0.5.0 or older is on the way.
+   */
   readonly links?: readonly LinkExit[];
   /**
    * Only in a general route and in the demand for temporary destinations: see `LinkPort.foundedAs`. Absent: it is unknown,
@@ -39,7 +45,7 @@ export interface ExclusiveClaim {
   readonly sinceMs: number;
 }
 
-/** The claims that a broker had when its link broke. */
+/** The claims of a broker's exclusive consumers at the time when its link broke. */
 export interface FormerClaims {
   readonly broker: string;
   readonly queues: readonly (readonly [queue: string, claim: ExclusiveClaim])[];
@@ -63,8 +69,9 @@ export interface DemandRoute {
 }
 
 /**
- * Returns the route with which a broker passes on a durable interest whose own route is gone. No change has the number 0,
- * so it also ranks below a real route in brokers that do not know such routes.
+ * Returns a stored route: the form in which a broker passes on a durable interest whose real route is gone (ADR 0045).
+ * Its stamp has the change number 0, which no real route has. It therefore ranks below a real route of the same
+ * mastership, even in versions that know no stored routes.
  */
 export function toStoredRoute({ destination, broker, since, via = [] }: RemoteInterest): DemandRoute {
   return { destination, want: storedDemand, since: [since[0], since[1], 0], path: [...via, broker] };

@@ -44,7 +44,10 @@ export interface DemandChange {
   readonly destination: string;
 }
 
-/** Ended topics that are still announced as such. The general route stands for those that ended before them. */
+/**
+ * The number of topics whose ended demand is still announced by name. For those that ended earlier, a later general
+ * route tells other brokers of the end.
+ */
 const endedMax = 1000;
 
 /** Routes of a broken link that `takeChanges` reports at a time. */
@@ -67,19 +70,22 @@ export class NetworkDemand {
   readonly options: NetworkDemandOptions;
   readonly #localRoutes = new Map<string, DemandRoute>();
   readonly #localPath: readonly string[];
-  /** Topics without local demand that had some, the earliest end first, and whether it was durable. */
+  /** The topics whose local demand has ended, the earliest end first. The value is whether that demand was durable. */
   readonly #ended = new Map<string, boolean>();
   #changeCount = 0;
   /** The queues that wait for a silent node, each with this broker's claim under its previous master, if that is known. */
   readonly #waiting = new Map<string, ExclusiveClaim | null>();
   #isComplete = true;
-  /** What the first and the last route of each virtual host say about this broker. */
+  /**
+   * This broker's first incarnation. It is announced with the first route of each virtual host (the demand for
+   * temporary destinations) and with the last (the general route).
+   */
   readonly #founded: Pick<BrokerDemand, 'founded'>;
   /** The stamp of this broker's general routes. None of its durable demand is older. */
   #presenceSince: DemandStamp;
   /** The interests that this broker passes on because they have no route; by broker, then destination. */
   readonly #stored = new Map<string, Map<string, DemandRoute>>();
-  /** Those that neighbours have passed on since `takeStored`. */
+  /** The interests that neighbours have passed on since the last `takeStored`. */
   #receivedStored: FoundRoute[] = [];
   /** The filters on the way of each general route. */
   readonly #filters = new WeakMap<DemandRoute, readonly LinkFilter[]>();
@@ -111,7 +117,8 @@ export class NetworkDemand {
 
   /**
    * A silent node of this broker may have consumers that are unknown here (ADR 0058). Until `complete`, announcements
-   * lack their last part and this broker's general route, so other brokers take no missing demand for ended.
+   * lack their last part and this broker's general route, so other brokers do not conclude that missing demand has
+   * ended.
    */
   beginIncomplete(): void {
     this.#isComplete = false;
@@ -170,10 +177,12 @@ export class NetworkDemand {
       this.#setPresence(presenceIn(host), want);
   }
 
-  /** Passes on another broker's interest that has no route (`toStoredRoute`); undefined: no longer. */
+  /**
+   * Passes on another broker's interest that has no route (`toStoredRoute`). With `route` undefined, it stops doing so.
+   */
   setStored(broker: string, destination: string, route: DemandRoute | undefined): void {
     const routes = this.#stored.get(broker) ?? new Map<string, DemandRoute>();
-    // Announcing the same one again would restore it at a neighbour that has discarded it.
+    // Announcing an unchanged interest again would restore it at a neighbour that has discarded it.
     if (route !== undefined && compareStamps(route.since, routes.get(destination)?.since ?? [0, 0, 0]) === 0) return;
     if (route !== undefined) this.#stored.set(broker, routes.set(destination, route));
     else if (!routes.delete(destination)) return;
@@ -187,14 +196,15 @@ export class NetworkDemand {
   }
 
   /**
-   * Whether an announcement has not named this durable interest, although it could have: a later one of its broker, or
-   * one of the neighbour that has passed it on.
+   * Whether a durable interest has ended, because a complete announcement could have named it and did not (ADR 0045).
+   * That is a later announcement of the interest's own broker or, for a passed-on interest, an announcement of the
+   * neighbour that passed it on.
    */
   isWithdrawn({ broker, destination, since, via = [] }: RemoteInterest): boolean {
     if (this.#findAdmitting(broker, destination).some((route) => compareStamps(since, route.since) < 0)) return true;
     if (since[2] !== 0 || via.length === 0 || this.#announced.findAll(broker, destination).next().done !== true)
       return false;
-    // A neighbour announces its own routes last.
+    // A neighbour announces its own routes last, so its general route shows that its announcement is complete.
     return this.#findAdmitting(via[0]!, destination).some(({ path }) => path.length === 1);
   }
 
@@ -253,7 +263,9 @@ export class NetworkDemand {
     return this.#announced.measure(link, announcement, (route) => this.mayUse(link, route), this.#neighbours.size);
   }
 
-  /** The next announcement for the remote end of the link; null: it has nothing to tell. More may be due after it. */
+  /**
+   * The next announcement for the remote end of the link; null: there is nothing to announce. More may be due after it.
+   */
   nextAnnouncement(link: string, routesMax: number = Infinity): DemandAnnouncement | null {
     const neighbour = this.#neighbours.get(link)!;
     const routeOf = (broker: string, destination: string): DemandRoute | undefined =>
@@ -303,8 +315,8 @@ export class NetworkDemand {
 
   /**
    * A route to that broker for any topic of the virtual host. The demand for temporary destinations stands in for the
-   * general route, which comes in the last part of an announcement. A broker of version 0.4.0 may never pass the
-   * general route on, because it keeps one for all hosts.
+   * general route, which comes in the last part of an announcement. That also helps behind a broker of version 0.4.0,
+   * which keeps only one general route for all hosts and may never pass on that of this host.
    */
   findAnyRoute(host: string, broker: string): FoundRoute | undefined {
     return this.findRoute(presenceIn(host), broker) ?? this.findRoute(inHost(host, temporaryDestinationDemand), broker);
@@ -322,8 +334,9 @@ export class NetworkDemand {
   }
 
   /**
-   * Turns the demand of local clients into what other brokers learn. A new exclusive consumer comes after all known ones,
-   * whatever the clocks say. One that already holds messages comes first: it was exclusive under the previous master.
+   * Turns the demand of local clients into the demand that is announced, with a claim if they include an exclusive
+   * consumer. A new claim ranks after all known claims of its priority, whatever the clocks say. But the claim of a
+   * consumer that already holds messages ranks first, because that consumer was exclusive under the previous master.
    */
   withClaim(local: LocalDemand | null, queue: string, nowMs: number): BrokerDemand | null {
     const former = this.#waiting.get(queue) ?? null;
@@ -394,7 +407,7 @@ export class NetworkDemand {
     return new Set([...hosts].filter((host) => this.isReached(host, broker)));
   }
 
-  /** Whether `takeChanges` has left some for its next call. */
+  /** Whether `takeChanges` has left changes for its next call. */
   get hasMoreChanges(): boolean {
     return this.#broken.length > 0;
   }
@@ -451,7 +464,10 @@ export class NetworkDemand {
     this.#setLocalRoute({ destination, want, since: this.#presenceSince, path: this.#localPath });
   }
 
-  /** Announces all durable demand again, so that other brokers end the rest. */
+  /**
+   * Gives the general routes and all durable demand new stamps. Other brokers then end each interest with an older
+   * stamp.
+   */
   #renewPresence(): void {
     this.#presenceSince = this.#nextStamp();
     for (const route of this.#localRoutes.values())
@@ -533,7 +549,7 @@ export class NetworkDemand {
   }
 }
 
-/** Whether routes of that destination cross a link with this filter. General ones do, within the link's host. */
+/** Whether routes of that destination cross a link with this filter. General routes do, within the link's host. */
 function isAnnounced(destination: string, filter: LinkFilter): boolean {
   return isPresence(destination) ? destination === presenceIn(filter.host) : filter.passes(destination);
 }

@@ -11,7 +11,7 @@ export const unaddressed = '';
 
 /** A lane whose messages the remote broker refuses. */
 export interface RefusedLane extends Lane {
-  /** When the link sends one again, or has done so. */
+  /** When the link sends the lane's retry, or has sent it. */
   readonly retryMs: number;
 }
 
@@ -20,26 +20,30 @@ export interface OpenTransfers {
   /** Identifies the series that the numbers belong to. */
   readonly series: object;
   readonly settled: number;
-  /** No message that the link has chosen gets a higher number. */
+  /** The highest number that a message already chosen by the link has, or will get. */
   readonly last: number;
 }
 
-/** If nothing was sent this long after a pause, no messages wait any more. */
+/** If a lane has sent nothing this long after its pause, it counts as having no messages. */
 const staleMs = 5000;
 /** Shortest time between two searches for pauses that have ended. */
 const searchEveryMs = 20;
-/** The repeated retries for one broker within the shortest pause. Each that passes allows two more. */
+/**
+ * How many lanes of one addressee may send a second or later retry within the shortest pause. Each retry that passes
+ * allows two more.
+ */
 const retriesPerPause = 50;
 /**
- * A lane does not know whether its messages have expired. Beyond this many lanes, none waits long for the retry that shows
- * it, so that new topics cannot add lanes faster than the old ones end.
+ * With more held lanes than this, retries take no turns, and a lane without messages is forgotten early. Only a retry
+ * shows whether a lane's messages have expired. Without this limit, new topics could add lanes faster than the old
+ * lanes end.
  */
 const crowdedFrom = 25_000;
 
 interface Hold extends Lane {
   /** The number of messages in the present round. 0: the retry is still to come. 1: it is the retry. */
   round: number;
-  /** How many of them the link has not chosen yet. */
+  /** How many messages of the present round the link has not chosen yet. */
   left: number;
   /** The size of the round after the retry. */
   resumedRound: number;
@@ -66,7 +70,10 @@ export class HeldLanes {
   readonly #roundMax: number;
   /** By addressee, then destination. No inner map is empty. */
   readonly #holds = new Map<string, Map<string, Hold>>();
-  /** A hold without messages left is in one of these three, and passes them in this order. */
+  /**
+   * A hold whose `left` is 0 passes these three in order. It is stopped until the next `advance`. It is then settling
+   * until its transfers have their answers. After a refusal, it is finally pausing until `retryMs`.
+   */
   readonly #stopped = new Set<Hold>();
   readonly #settling = new Map<Hold, OpenTransfers>();
   readonly #pausing = new Set<Hold>();
@@ -77,7 +84,7 @@ export class HeldLanes {
   /** When `advance` is due even if no transfer is settled; Infinity: no lane is held. */
   dueMs: number = Infinity;
 
-  /** `roundMax`: a round of more messages has no limit. */
+  /** `roundMax`: once a lane's round would exceed this many messages, the lane sends without rounds. */
   constructor(pause: ReconnectDelay, roundMax: number) {
     this.#pause = pause;
     this.#roundMax = roundMax;
@@ -101,7 +108,8 @@ export class HeldLanes {
       // Of several messages that were in flight together, only the first refusal counts.
       if (known?.round === 0) continue;
       const wasRetry = hold.round === 1 || this.#roundMax === 0;
-      // A copy for several brokers does not show which of them lacks room. Their retries do.
+      // A copy for several brokers does not show which of them lacks room. Their separate retries will show it, so they
+      // need no long pause.
       if (addressees.length === 1)
         hold.pauseMs = Math.max(this.#pause.ms, Math.min(wasRetry ? hold.pauseMs * 2 : 0, this.#pause.msMax));
       else hold.pauseMs = Math.min(hold.pauseMs, this.#pause.ms);
@@ -191,8 +199,8 @@ export class HeldLanes {
 
   /**
    * Ends the pauses that are over. A full broker refuses all its topics, and the retries of thousands of lanes would
-   * fill a slow line, so these take turns. A lane's first retry does not wait for them, because its refusal may have had
-   * a brief cause. Returns when the next pause can end.
+   * fill a slow line, so the lanes take turns. A lane's first retry does not wait for its turn, because its refusal may
+   * have had a brief cause. Returns when the next pause can end.
    */
   #endPauses(nowMs: number, released: Lane[]): number {
     if (nowMs >= this.#allowedUntilMs) {
@@ -219,7 +227,7 @@ export class HeldLanes {
     this.#allowedRetries.set(addressee, (this.#allowedRetries.get(addressee) ?? retriesPerPause) + more);
   }
 
-  /** Forgets the lanes that have not been refused for a long time. Returns when the next one may follow. */
+  /** Forgets the lanes that have not been refused for a long time. Returns when the next lane may be forgotten. */
   #forgetOld(nowMs: number, released: Lane[]): number {
     const keptMs = this.size > crowdedFrom ? 0 : this.#pause.msMax;
     let nextMs = Infinity;

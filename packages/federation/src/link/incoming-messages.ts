@@ -15,8 +15,8 @@ export interface ReceivingStore<M> {
 }
 
 /**
- * The log has refused a proposal that is not committed after this time. The message is then requested again, after a
- * longer time each time.
+ * A proposal that is not committed after this time counts as lost, and the receiver asks the sender for the message
+ * again. The time doubles with each repetition.
  */
 const stalledMs = 1000;
 const stalledMsMax = 30_000;

@@ -3,7 +3,7 @@ import type { LinkedBroker } from '@lockstep/core';
 import type { LinkAction, LinkMessage } from './messages.ts';
 
 /**
- * Reasons why a link transfers nothing although it can connect. It reports the fault, and retries at the longest
+ * Reasons why a link transfers nothing although it can connect. The link reports the fault, and retries at the longest
  * interval.
  */
 export type LinkFault =
@@ -11,15 +11,18 @@ export type LinkFault =
   | 'same-id'
   /** Another link is connected to a different broker with the same id. */
   | 'twin'
-  /** The remote broker knows a later incarnation of this broker. It ends when this broker has taken a new one. */
+  /**
+   * The remote broker knows a later incarnation of this broker. The fault ends when this broker has taken a new
+   * incarnation.
+   */
   | 'outdated'
   /**
    * The remote broker has lost messages that it had confirmed: it was restored from a backup without a new incarnation.
    */
   | 'peer-went-back'
   /**
-   * This broker was restored from a backup without a new incarnation: the remote broker knows more of its series than
-   * it does.
+   * This broker was restored from a backup without a new incarnation: the remote broker has received more of this
+   * broker's series than this broker remembers.
    */
   | 'we-went-back'
   /**
@@ -49,16 +52,19 @@ export const faultTexts: Readonly<Record<LinkFault, string>> = {
 };
 
 /**
- * No clock reaches the limit, and the incarnations after it are still exact numbers. It rises with the time, because a
- * broker that was pushed to it takes a higher one, which its other neighbours show after its next restore.
+ * Returns the highest incarnation that this broker believes when a neighbour reports one. No clock reaches the limit,
+ * and the incarnations above it are still exact numbers.
+ *
+ * The limit rises with the time. If a neighbour reports an incarnation at the limit, this broker takes one just above
+ * it. After this broker's next restore, its other neighbours report that higher incarnation, and must be believed.
  */
 function incarnationMaxAt(nowMs: number): number {
   return 2 ** 52 + Math.min(256 * nowMs, 2 ** 51);
 }
 
 /**
- * Asks for a new incarnation if the message shows that the remote broker knows a later one than `self`. It would
- * otherwise take this broker's series and demand for outdated ones.
+ * Asks for a new incarnation if the message shows that the remote broker knows a later one than `self`. The remote
+ * broker would otherwise treat this broker's series and demand as outdated.
  */
 export function checkIncarnation<M>(
   self: LinkedBroker,

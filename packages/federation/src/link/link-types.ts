@@ -31,7 +31,9 @@ export interface LinkOptions {
   readonly reconnect: ReconnectDelay;
   /** How long the link sends nothing of a lane after the remote broker has refused it. */
   readonly refusalPause: ReconnectDelay;
-  /** Time between the parts of an announcement, and the shortest between two for which no message waits. */
+  /**
+   * The time between two announcements, or two parts of one. A new announcement goes sooner if messages wait for it.
+   */
   readonly announceEveryMs: number;
   /** Most routes in one announcement, because both masters handle it in one turn of the event loop. */
   readonly announcedRoutesMax: number;
@@ -50,7 +52,10 @@ export interface LinkStore<M> extends SendingStore, ReceivingStore<M> {
   availableCredit(all: boolean): Iterable<AvailableCredit>;
   /** Counts the messages whose binding to the link is proposed, and not applied yet. */
   countBinding(): number;
-  /** Whether topic messages are bound to the link that have not taken another route yet, and there is one. */
+  /**
+   * Whether topic messages are bound to the link that have not been rerouted yet, and another link could take one of
+   * them now.
+   */
   canReroute(): boolean;
   /** Whether the broker has the memory for this announcement of the remote broker. */
   hasRoomFor(announcement: DemandAnnouncement): boolean;

@@ -275,7 +275,8 @@ export class Link<M> implements LinkCapacity {
   #disconnect(reason: string, refused: number | null, rarely: boolean, nowMs: number): void {
     if (this.#state === 'waiting' || this.#state === 'paused') return;
     this.#lastError = { reason, atMs: nowMs };
-    // A connection that has ended before the demand arrived says nothing about the claims.
+    // Remembers the remote broker's claims for the next hello. If the connection has ended before that broker's demand
+    // arrived, the claims from the connection before it stay.
     const { host } = this.#options.filter;
     if (this.#demand.findRoute(presenceIn(host), this.peer))
       this.#formerClaims = this.#demand.claimsOf(this.peer, host);
@@ -314,7 +315,8 @@ export class Link<M> implements LinkCapacity {
   #advanceLanes(nowMs: number): void {
     const series = this.#store.bound();
     if (series === null) return;
-    // The reservations lack the bindings of an earlier connection, and the log lacks those that it has not accepted.
+    // Both counts can miss chosen messages, so the larger one applies. The reservations miss the bindings of an earlier
+    // connection, and `countBinding` misses those that the log has not accepted yet.
     const last = series.last + Math.max(this.#outgoing.credit.reservedCount, this.#store.countBinding());
     for (const lane of this.lanes.advance({ series, settled: series.settled, last }, nowMs)) {
       if (lane.addressee === unaddressed) this.#resumed.push(lane.destination);
@@ -336,7 +338,9 @@ export class Link<M> implements LinkCapacity {
     return this.#options.takes && this.#peer?.sends === true;
   }
 
-  /** A remote broker that takes no parts would take incomplete demand for all of it. */
+  /**
+   * An older remote broker takes no announcements in parts. It would mistake incomplete demand for all of the demand.
+   */
   get #mayAnnounce(): boolean {
     return this.#announcesDemand && (this.#demand.isComplete || this.#peer?.takesParts === true);
   }
@@ -412,8 +416,8 @@ export class Link<M> implements LinkCapacity {
       case 'demand':
         if (!this.#store.hasRoomFor(message.announcement)) return 'too-much-demand';
         this.#demand.applyAnnouncement(this.name, message.announcement);
-        // Until the link sends, it drops transient messages, so it waits for no further part. Bound messages whose
-        // demand is not known yet return to their queues.
+        // The link starts to send with the first part of the demand, because it drops transient messages until then.
+        // Bound messages whose demand is not in that part return to their queues.
         if (this.#options.sends && (message.announcement.isComplete || !this.#hasRemoteDemand))
           this.#outgoing.start(this.#store.receiverOf(peer), out);
         this.#hasRemoteDemand = true;

@@ -15,15 +15,24 @@ export interface LinkHello {
   readonly takes: boolean;
   /** This side answers `locate`. Absent: it runs an older program, or is not Lockstep. */
   readonly locates?: boolean;
-  /** This side understands `closeCredit`. Absent: the same. */
+  /** This side understands `closeCredit`. Absent: it runs an older program. */
   readonly closesCredit?: boolean;
-  /** This side understands `DemandAnnouncement.isLastPart`. Absent: the same. */
+  /** This side understands `DemandAnnouncement.isLastPart`. Absent: it runs an older program, or is not Lockstep. */
   readonly takesParts?: boolean;
-  /** This side understands `LocalDemand.collects`. Absent: the same, so it would send a second copy of each message. */
+  /**
+   * This side understands `LocalDemand.collects`. Absent: it runs an older program, or is not Lockstep. It is then not
+   * told of such demand, because it would send a second copy of each message.
+   */
   readonly knowsCollectors?: boolean;
-  /** This side pauses only the lanes that are refused, and marks their retries. Absent: see `locates`. */
+  /**
+   * This side pauses only the lanes that are refused, and marks their retries. Absent: it runs an older program, or is
+   * not Lockstep.
+   */
   readonly holdsLanes?: boolean;
-  /** Those of the other side, which a new master there does not know. */
+  /**
+   * The claims that the other side's exclusive consumers had when the link last broke. A new master there does not know
+   * them.
+   */
   readonly formerClaims?: FormerClaims;
   /** The filter of a duplex link, from the connecting side. Absent: everything passes, or it runs an older program. */
   readonly filter?: LinkFilterOptions;
@@ -85,7 +94,7 @@ export type LinkMessage<M> =
   | { readonly type: 'ended'; readonly series: SeriesId; readonly progress: SeriesProgress }
   /**
    * From the sender, if the receiver's hello has `locates`: asks which id the message with that number has there, for
-   * operators. The hosts ask and reply.
+   * operators. `MessageLocator` in `node` asks and replies, not the `Link`.
    */
   | { readonly type: 'locate'; readonly series: SeriesId; readonly number: number }
   /** The reply. `id` null: the receiver does not know the message any more. */
@@ -116,7 +125,10 @@ export type LinkAction<M> =
   /** An entry for the log. It can be lost when the mastership ends, and then the connection ends too. */
   | { readonly type: 'propose'; readonly command: LinkCommand<M> };
 
-/** Whether the id in a hello is that of a bridge to another product. Only its own link leads to such a broker. */
+/**
+ * Whether the id in a hello is that of a bridge to another product. Only the link that has the bridge leads to such a
+ * broker.
+ */
 export function isOtherProduct(broker: string): boolean {
   return broker.includes(':');
 }

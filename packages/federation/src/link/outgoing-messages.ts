@@ -152,7 +152,7 @@ export class OutgoingMessages<M> {
     if (series === null || (this.#phase !== 'asking' && this.#phase !== 'open')) return null;
     const fault = findOldCopy(series, progress);
     if (fault !== null) return fault;
-    // If it has ended, the reply to an earlier request was lost.
+    // If the receiver has already ended the series, its reply to an earlier `end` was lost, so the link asks again.
     if (progress.ended || (this.#phase === 'asking' && couldOvertakeRefused(series, progress))) {
       this.#phase = 'ending';
       out.push({ type: 'send', message: { type: 'end', series: series.id } });
@@ -265,8 +265,9 @@ export class OutgoingMessages<M> {
 }
 
 /**
- * Whether a new connection must take all messages back, and begin again with the oldest. The receiver refuses those
- * that would overtake a refused one, but only from the memory of its master, which may have changed.
+ * Whether a new connection must take all messages back, and begin again with the oldest. The receiver refuses messages
+ * that would overtake a refused one. But it knows the closed lanes only in its master's memory, and its master may have
+ * changed since the last connection.
  */
 function couldOvertakeRefused(series: BoundSeries<BoundMessage>, { refused }: SeriesProgress): boolean {
   return series.size > 0 && refused.some(({ reason }) => reason === 'destination');

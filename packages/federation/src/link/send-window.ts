@@ -33,12 +33,12 @@ export class SendWindow {
   /** Sizes of the messages that are being bound. */
   #reserved: number[] = [];
   #sent = new Fifo<{ readonly number: number; readonly bytes: number }>();
-  /** Bytes of both. */
+  /** The bytes of `#reserved` and `#sent` together. */
   #inFlight = 0;
   readonly #confirmed = new Fifo<{ readonly atMs: number; readonly bytes: number }>();
   #confirmedBytes = 0;
   #roundTripMs = 0;
-  /** When a message entered the empty window. It waits behind no other, so it measures the round trip. */
+  /** When a message entered the empty window. That message waits behind no other, so it measures the round trip. */
   #probeMs: number | null = null;
   /** The last measurement of the round trip, even if it is implausibly long. */
   #lastProbeMs = 0;
@@ -85,8 +85,9 @@ export class SendWindow {
     if (bytes === 0) return;
     this.#inFlight -= bytes;
     assert(this.#inFlight >= 0, 'only bytes in flight are confirmed');
-    // The time of a large message is mostly that of its bytes. One slow sample may be a pause of either broker, and a
-    // line that it fills would not be measured again.
+    // Limits how far one sample can raise the round trip. The time of a large message is mostly that of sending its
+    // bytes. And a single slow sample may come from a pause of either broker: a window sized by it would keep the line
+    // full, so no message would find the window empty and measure again.
     const roundTripMsMax = Math.min(4 * this.#roundTripMs + 100, isLarge ? bufferedMs : Infinity);
     if (this.#probeMs !== null) {
       this.#lastProbeMs = Math.max(0, nowMs - this.#probeMs);

@@ -1,4 +1,4 @@
-// What waits for brokers, or on links, that can't be reached.
+// The messages that wait for unreachable brokers, or are bound to links that are down.
 import type { BoundCopy, LinkPort, RemoteBacklog } from '@lockstep/core';
 import { forwardQueueName, hostOf } from '@lockstep/kernel';
 
@@ -7,8 +7,8 @@ import type { MessageRouter } from '../routing/message-router.ts';
 import { forwardQueueIn } from '../routing/replaced-brokers.ts';
 
 /**
- * Lists what waits for brokers in the virtual hosts in which they can't be reached, directly or over other brokers, or in
- * which an unrelated cluster has their id.
+ * Lists the backlog of each broker that is away. A broker is away in a virtual host if no route of that host leads to
+ * it, or if an unrelated cluster has connected there under its id.
  */
 export function awayBacklogs(port: LinkPort, demand: NetworkDemand): readonly RemoteBacklog[] {
   const found = new Map<string, RemoteBacklog>();

@@ -23,9 +23,9 @@ interface WatchedKeys {
   readonly polled: Set<string>;
   /** Credit keys whose capacity is used up. They wait for `markRoom`. */
   readonly busy: Set<string>;
-  /** All credit keys, after the link has connected; null: they were examined. */
+  /** After the link has connected: the search through all credit keys; null: it has ended. */
   all: Iterator<string> | null;
-  /** The last turn has left changed credit keys. */
+  /** The last turn could not examine all credit keys that were due. */
   isBehind: boolean;
 }
 

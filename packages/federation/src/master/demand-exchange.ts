@@ -92,8 +92,11 @@ export class DemandExchange {
     const { port, demand, links } = this.#context;
     const hasGeneralRoutes = noteRoutes(port.forwards, demand, links.get(link)!, announcement);
     if (hasGeneralRoutes) this.announceLinks();
-    // This can't wait for the end of the turn. The interests enter the log after the routes, and before the link's next
-    // message. The next announcement may also remove the ended routes of this one, and is measured against its interests.
+    // The announcement is applied now, and not at the end of the turn, for three reasons:
+    //
+    // - Its interests must enter the log after the links that were just noted, and before the link's next message.
+    // - The next announcement may remove the routes with which this one reports ended demand.
+    // - The memory check of the next announcement must count the interests of this one.
     this.applyRemoteDemand();
     if (completesDemand(announcement)) port.dispatch.handleLinkUp(link);
   }

@@ -2,18 +2,18 @@ import type { WaitingForward } from '@lockstep/core';
 
 import type { OriginTurns } from './origin-turns.ts';
 
-/** The messages of one topic that have come the same way. They take the same route, so the first one decides for all. */
+/** The skipped messages of one topic and one path. They all take the same route, so the first one decides for all. */
 interface Skipped {
   first: WaitingForward;
   lastPosition: number;
 }
 
-/** Fewer skipped topics are not worth a search for those whose messages are gone. */
+/** From this many skipped topics on, the cursor searches for those whose messages are gone, and forgets them. */
 const prunedFrom = 64;
 
 /**
- * A link's place in a forward queue, and the messages that it has passed over. It returns to these only when it is told
- * that their topic may have changed, so skipped topics cost a turn nothing.
+ * A link's place in a forward queue, and the messages that it has passed over. The cursor returns to these messages
+ * only when `noteChange` reports that their topic may be able to go, so skipped topics cost a turn nothing.
  *
  * For example, a queue has the messages 1 to 9, of which 2, 3 and 7 are of a held topic. The cursor is at 10. When the
  * topic may send its retry, the cursor moves back to 2. The topic is held again at 3, so the cursor jumps to 10.
@@ -29,11 +29,14 @@ export class ForwardCursor {
   origins: OriginTurns | null = null;
   /** By topic, then `#groupOf`. No inner map is empty. */
   readonly #skipped = new Map<string, Map<string, Skipped>>();
-  /** The topics for which the next `review` asks. */
+  /** The skipped topics that the next `review` examines again. */
   #changed = new Set<string>();
   #isAllChanged = false;
   #pruneAt = prunedFrom;
-  /** Only the messages of `#reopened` remain to be examined before `#frontier`. */
+  /**
+   * The topics and paths for which the cursor has moved back. `#frontier` is where it stood before. Up to there, only
+   * their messages remain to be examined.
+   */
   readonly #reopened = new Set<string>();
   #frontier = 0;
 
@@ -41,7 +44,7 @@ export class ForwardCursor {
     this.keptThrough = keptThrough;
   }
 
-  /** The link may no longer have to pass over that topic; null: over any. */
+  /** The reason for skipping that topic may have ended; null: for all topics. */
   noteChange(topic: string | null): void {
     if (topic === null) this.#isAllChanged = true;
     else if (this.#skipped.has(topic)) this.#changed.add(topic);

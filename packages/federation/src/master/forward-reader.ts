@@ -25,12 +25,12 @@ export const retryMs = 100;
 
 type AnyLink = Link<ForwardedMessage>;
 
-/** How a link shares its room. */
+/** How one link shares its window among the forward queues, and between them and the ordinary queues. */
 interface Turns {
   /** The link has come this far in the log. A queue whose next message is older has a backlog. */
   frontier: number;
   steps: number;
-  /** Its room has last gone to topics, so the other queues come next. */
+  /** The link's window has last gone to forward queues, so the ordinary queues come next. */
   hasServedTopics: boolean;
 }
 
@@ -49,8 +49,14 @@ interface Copy {
 }
 
 /**
- * `skip`: the message takes another link, its lane is held, or it is kept for a former cluster. An event tells when that
- * ends. `wait`: no link takes it at present, and each turn asks again. `excluded`: no link's filter admits it.
+ * What a link does with a message of a forward queue:
+ *
+ * - `send`: it binds the message.
+ * - `skip`: the message takes another link, its lane is held, or it is kept for a former cluster. An event tells the
+ *   link when that ends.
+ * - `wait`: no link takes the message at present, and each turn asks again.
+ * - `oversized`: only its size keeps the message from a link.
+ * - `excluded`: filters stop the message on every way, so it is dropped.
  */
 type Verdict = 'send' | 'skip' | 'wait' | 'oversized' | 'excluded';
 
@@ -62,7 +68,10 @@ export class ForwardReader {
   /** By the name of a queue with messages, then by link. */
   #cursors = new Map<string, Map<AnyLink, ForwardCursor>>();
   readonly #turns = new WeakMap<AnyLink, Turns>();
-  /** What the routes of all topics depend on, as the last turn with messages has found it. */
+  /**
+   * The sending links and the version of `LinkRoutes`, as of the last turn in which a queue had messages. If either
+   * changes, every topic may take another route.
+   */
   #network = { sending: [] as readonly AnyLink[], routesVersion: 0 };
   #queues: readonly ForwardQueue[] = [];
   #nowMs = 0;
@@ -112,8 +121,8 @@ export class ForwardReader {
 
   /**
    * Binds messages to the link, with one copy for all brokers that are at the same message. Each queue is read in the
-   * order of the log, but the origins of a backlog take turns. Returns the position before which none waits for the link
-   * any more. `keepsLogOrder`: no message may go before an older one of another broker or origin.
+   * order of the log, but the origins of a backlog take turns. Returns the log position before which no message waits
+   * for the link any more. `keepsLogOrder`: no message may go before an older one of another broker or origin.
    */
   read(link: AnyLink, keepsLogOrder: boolean): number {
     if (this.#queues.length === 0 || !link.isSending) return Infinity;
@@ -186,7 +195,7 @@ export class ForwardReader {
 
   /** Returns the copy that goes before the message at the cursors of `due`, because its origin has the turn; null: none. */
   #findOvertaking(link: AnyLink, due: readonly Source[], all: readonly Source[]): Copy | null {
-    // The cursor sends the retry and the rounds of a refused lane.
+    // A message of a refused lane never overtakes: its retry and its rounds are sent only from the cursor.
     const maySend = ({ queue }: Source, message: WaitingForward): boolean =>
       !link.lanes.hasRefusedLately(message.destination, queue.broker) && this.#judge(link, queue, message) === 'send';
     for (const source of due) {
@@ -243,7 +252,10 @@ export class ForwardReader {
     for (const cursor of this.#cursors.get(queue)!.values()) cursor.returnTo(message);
   }
 
-  /** A neighbour announces no route that leads back here, although it may have a way around a filter. */
+  /**
+   * Whether the link can carry messages to the queue's broker. A missing route does not rule that out: a neighbour
+   * whose best route leads back through this broker announces none, although it may have a way around a filter.
+   */
   #leadsTo(link: string, { broker, host }: ForwardQueue): boolean {
     const { demand } = this.#context;
     if (demand.leadsTo(link, broker)) return true;
@@ -269,7 +281,7 @@ export class ForwardReader {
     return { queue, cursor, message: this.#port.next(queue.name, cursor.from), excluded: [] };
   }
 
-  /** Whether the link sends the source's message. Otherwise it notes why. */
+  /** Whether the link sends the source's message. If not, the cursor or the source records the reason. */
   #takes(link: AnyLink, { queue, cursor, message: found, excluded }: Source): boolean {
     const message = found!;
     if (message.isLeaving || cursor.origins?.isChosen(message) === true) return false;
@@ -306,7 +318,7 @@ export class ForwardReader {
   }
 }
 
-/** Returns the lowest position above that one at which a source is; Infinity: there is none. */
+/** Returns the lowest position above `position` among the sources' next messages; Infinity: there is none. */
 function firstPositionAfter(position: number, sources: readonly Source[]): number {
   let first = Infinity;
   for (const { message } of sources)
@@ -314,7 +326,10 @@ function firstPositionAfter(position: number, sources: readonly Source[]): numbe
   return first;
 }
 
-/** The oldest message comes first, so that a broker with a backlog catches up, and then shares copies again. */
+/**
+ * Returns the position of the next message to examine. Usually that is the oldest message, so that a broker with a
+ * backlog catches up, and then shares copies again. One step in `stepsPerCurrent` is for the brokers without a backlog.
+ */
 function nextPositionOf(sources: readonly Source[], { steps, frontier }: Turns, keepsLogOrder: boolean): number {
   const isForCurrent = !keepsLogOrder && steps % stepsPerCurrent === 0;
   const current = isForCurrent ? firstPositionAfter(frontier, sources) : Infinity;

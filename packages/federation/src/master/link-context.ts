@@ -38,8 +38,8 @@ export interface LinkContext {
   /** Keeps what the links propose in order while the log accepts nothing. */
   readonly proposals: WaitingProposals;
   /**
-   * The series whose end `LinkReleases` has proposed, which may not be applied yet. A link must not continue one: what
-   * it bound after that entry would be stuck.
+   * The series whose end `LinkReleases` has proposed, which may not be applied yet. A link must not continue such a
+   * series, because messages that it bound after that entry would be stuck.
    */
   readonly releasedSeries: WeakSet<object>;
 }

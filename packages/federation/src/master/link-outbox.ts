@@ -9,7 +9,7 @@ import { UnstoredBuffer } from './unstored-buffer.ts';
 
 type SendAction =
   | Extract<LinkAction<ForwardedMessage>, { type: 'send' | 'sendBound' }>
-  /** The place of the messages of the `UnstoredBuffer` up to that number. */
+  /** At this place in the order, the messages of the `UnstoredBuffer` up to the number `through` are sent. */
   | { readonly type: 'sendUnstored'; readonly through: number };
 
 /** Records that are read from the log at a time. */
@@ -17,7 +17,8 @@ const recordsPerReadMax = 64;
 
 /**
  * The outgoing messages of a link, in order. Transfers wait until their records have been read from the log. No message
- * overtakes the announcement of an earlier subscription to a topic, because the reply to it would be lost.
+ * overtakes the announcement of an earlier subscription to a topic, because a reply to the message on that topic would
+ * find no subscriber, and be lost.
  */
 export class LinkOutbox {
   readonly #link: string;
@@ -61,7 +62,10 @@ export class LinkOutbox {
     return this.#unstored.add(unstored, this.#connections.countUnsentBytes(this.#link));
   }
 
-  /** The outbox has had all of the link's stored topic messages before that log position. */
+  /**
+   * Lets the non-stored messages go that precede that log position. The caller guarantees that all of the link's stored
+   * topic messages before that position have been pushed.
+   */
   releaseUnstored(beforePosition: number): void {
     const through = this.#unstored.release(beforePosition);
     if (through !== null) this.push({ type: 'sendUnstored', through });
@@ -89,7 +93,7 @@ export class LinkOutbox {
       if (action.type === 'send') this.#connections.send(this.#link, action.message);
       else if (action.type === 'sendUnstored') this.#unstored.take(action.through, Infinity, this.#pass);
       else {
-        // The receiver already has messages that were settled since.
+        // A message that is not bound any more was settled while it waited here. The receiver has it, so it is skipped.
         const bound = this.#port.state.bound(this.#link);
         const copy = bound?.at(action.number);
         if (this.#port.checksInvariants && copy !== undefined)

@@ -8,9 +8,9 @@ import { affectsFilters, isIncomingLink, isStillNeeded, linkOfReceived } from '.
 const removedCheckMs = 1000;
 
 /**
- * Deletes what the log keeps about a link: its series, and its route, which records its peer and its filter. Both
- * outlast the link's connection and its entry in the settings, because the link may return. An operator can release a
- * link at any time. The master releases a removed link of its own once nothing depends on it.
+ * Deletes what the log keeps about a link: its series, and its entry in `LinkRoutes`, which records its peer and its
+ * filter. Both outlast the link's connection and its entry in the settings, because the link may return. An operator
+ * can release a link at any time. The master releases a removed link of its own once nothing depends on it.
  */
 export class LinkReleases {
   /** When `releaseRemoved` is due; Infinity: no removed link is left. */
@@ -56,7 +56,7 @@ export class LinkReleases {
       releasedSeries.add(series);
     }
 
-    // A route without exits deletes the link's route.
+    // An entry without exits deletes the link from `LinkRoutes`.
     if (!this.#keepsRoute(link, series !== null))
       port.forwards.noteRoute({ kind: 'own', name: link, host: defaultHost, exits: [] });
     this.#exchange.announceLinks();
@@ -69,13 +69,17 @@ export class LinkReleases {
 
   #keepsRoute(link: string, hadSeries: boolean): boolean {
     const { port, links } = this.#context;
-    // A link of this broker counts as long as the settings have it.
+    // A link of this broker stays in `LinkRoutes` as long as the settings have it.
     if (!isIncomingLink(link)) return links.has(link);
-    // The link of another broker may return, and be the only way around a filter. So it counts until a second release.
+    // The link of another broker may return, and be the only way around a filter. So it stays in `LinkRoutes` until an
+    // operator releases it a second time.
     return hadSeries && affectsFilters(port, link);
   }
 
-  /** The other broker may have removed the link. If not, it opens new series when it connects. */
+  /**
+   * Ends the series that have arrived over the link, because the other broker may have removed it. If that broker still
+   * has the link, it opens new series when it connects.
+   */
   #endReceivedSeries(link: string): void {
     const { port, links } = this.#context;
     const isKnown = (name: string): boolean => links.has(name);

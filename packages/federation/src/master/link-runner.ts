@@ -112,7 +112,10 @@ export class LinkRunner {
     }
   }
 
-  /** If the pace or the log does not permit it now, the link asks again after its next connection. */
+  /**
+   * Proposes a new incarnation. If `renewals.pace` or the log does not permit that now, the link asks again after its
+   * next connection.
+   */
   #renewIncarnation(name: string, known: number): void {
     if (this.hasRenewedIncarnation) return;
     const { port, options } = this.#context;

@@ -25,7 +25,10 @@ export function isIncomingLink(name: string): boolean {
   return name.includes(separator);
 }
 
-/** Returns the name of the link that has brought a series, if the other broker opens it. */
+/**
+ * Returns this broker's name for the link over which a series arrives. It applies only to links that other brokers
+ * open.
+ */
 export function linkOfReceived(port: LinkPort, id: SeriesId, isKnown: (link: string) => boolean): string {
   const hosted = isHostedId(id.link) ? incomingLinkName(id) : idInHost(incomingLinkName(id), defaultHost);
   return isKnown(hosted) || port.state.bound(hosted) !== null ? hosted : incomingLinkName(seriesWithoutHost(id));
@@ -38,7 +41,10 @@ function incomingSeries(port: LinkPort): readonly SeriesId[] {
     .map(({ id }) => id);
 }
 
-/** Whether the link can be a way around a filter. The only link of a virtual host cannot, nor one to another product. */
+/**
+ * Whether the link can be a way around a filter. It cannot if it is the only link of its virtual host, or if it leads
+ * to another product.
+ */
 function canBeDetour(port: LinkPort, { name, host, exits }: LinkRoute): boolean {
   const { peer } = exits[0]!;
   if (isOtherProduct(peer)) return false;
@@ -55,8 +61,9 @@ export function affectsFilters(port: LinkPort, link: string): boolean {
 }
 
 /**
- * Whether the release of a removed link could cost or repeat a message if the link returns. Without its route, the
- * filter of a later link would drop what waits for it, and what its own filter stops would fill the forward queues.
+ * Whether the release of a removed link could lose or repeat a message if the link returns. A release deletes the link
+ * from `LinkRoutes`. The filter of a later link would then drop the messages that wait for the removed link. And the
+ * messages that the removed link's own filter stops would fill the forward queues.
  */
 export function isStillNeeded(port: LinkPort, route: LinkRoute): boolean {
   if (canBeDetour(port, route) || (port.state.bound(route.name)?.size ?? 0) > 0 || port.isSeriesChanging(route.name))
@@ -72,8 +79,9 @@ export function isStillNeeded(port: LinkPort, route: LinkRoute): boolean {
 }
 
 /**
- * Links that have not been opened in this mastership: those of other brokers that have not connected, and removed ones
- * that have messages, or a route among filters. `sinceMs`: when the mastership began.
+ * Lists the links that the log knows, but that have not been added in this mastership. These are the links of other
+ * brokers that have not connected yet, and removed links. A removed link is listed only if messages are bound to it, or
+ * if it is still in `LinkRoutes` and its virtual host has filters. `sinceMs`: when the mastership began.
  */
 export function absentLinks(
   port: LinkPort,

@@ -86,7 +86,10 @@ export class MasterLinks {
     this.#exchange.handleLinkAdded(link);
   }
 
-  /** Closes the link with a reason for the remote broker. Its messages wait for a link of that name, or `release`. */
+  /**
+   * Closes the link with a reason for the remote broker. Its bound messages wait until a link of that name is added, or
+   * until `release`.
+   */
   remove(name: string, reason: string): void {
     const link = this.#context.linkOptions.get(name);
     if (link === undefined) return;
@@ -141,7 +144,8 @@ export class MasterLinks {
     this.#forwards.beginTurn();
     for (const [name, link] of links) {
       const outbox = outboxes.get(name)!;
-      // A message that is not stored has one place among the stored messages of all brokers.
+      // A non-stored message has a fixed place in the order of the log, for all brokers. While such messages wait, the
+      // stored messages must therefore keep that order too.
       const firstWaitingPosition = this.#forwards.read(link, outbox.hasUnstored);
       // Stored messages that are being bound are not in the outbox yet, and the non-stored ones must not overtake them.
       if (port.forwards.isBinding(name)) continue;
@@ -280,8 +284,8 @@ export class MasterLinks {
   }
 
   /**
-   * Takes back the messages bound to the link, which may then be delivered twice. Forgets the link if another broker
-   * opens it, until it connects again. Returns false if the log accepts no proposals now.
+   * Takes back the messages bound to the link, which may then be delivered twice. A link that another broker opens is
+   * also forgotten until that broker connects again. Returns false if the log accepts no proposals now.
    */
   release(link: string): boolean {
     const isReleased = this.#releases.release(link);

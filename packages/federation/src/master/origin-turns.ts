@@ -45,7 +45,10 @@ export class OriginTurns {
   #originOfTopic: Map<string, string> | null = null;
   /** The messages before this position belong to groups. */
   #assignedBefore = 0;
-  /** The bytes that a group has sent if it has always had messages. A group saves up nothing while it has none. */
+  /**
+   * A virtual clock in bytes: how much a group has sent that has never run out of messages. No group is due before it,
+   * so a group saves up no share while it has no messages.
+   */
   #progress = 0;
   /** The positions that the link has chosen in this turn. The queue still has them. */
   readonly #chosen = new Set<number>();
@@ -145,7 +148,10 @@ export class OriginTurns {
     else this.#merge(group, this.#groupOfOrigin.get(other)!);
   }
 
-  /** Most backlogs have one origin, and need no memory for their topics. */
+  /**
+   * A second origin has appeared, so the assignment starts again and records the topics. Most backlogs have one origin,
+   * and never need that memory.
+   */
   #restartWithTopics(): void {
     this.#originOfTopic = new Map();
     this.#groups = [];
@@ -168,7 +174,7 @@ export class OriginTurns {
   }
 }
 
-/** The group has messages between these positions too. */
+/** Widens the group's range to include these positions. */
 function extend(group: Group, from: number, last: number): void {
   group.from = group.from > group.last ? from : Math.min(group.from, from);
   group.last = Math.max(group.last, last);

@@ -5,7 +5,7 @@ import type { OversizedMessages } from './broker-links.ts';
 /** The pause before the next attempt doubles with each one that fails. */
 const pauseMs = 1000;
 const pauseMsMax = 30_000;
-/** If the last messages have not returned after this time, they have passed. */
+/** If the last messages of a group were tried and have not come back within this time, they count as accepted. */
 const staleMs = 5000;
 /** Messages that one entry of the log deletes. */
 const droppedPerEntryMax = 4000;
@@ -19,14 +19,15 @@ interface Group {
   bytesMax: number;
   pauseMs: number;
   dueMs: number;
-  /** The number of messages in the last attempt; 0: one has returned since. */
+  /** The number of messages in the last attempt; 0: one of them has come back since, or there was no attempt yet. */
   tried: number;
 }
 
 /**
- * Topic messages that are too large for a link or a broker. They cannot become dead letters, so they stay in their queue
- * while later ones overtake them. One message of each topic is tried at a time, and twice as many as long as none returns. A
- * new master finds them by trying all.
+ * Topic messages that are too large for a link or a broker. They cannot become dead letters, so they stay in their
+ * queue while later ones overtake them. After a pause, one message of each topic is tried again. As long as none comes
+ * back, each further attempt has twice as many. A new master does not know these messages, and finds them again when it
+ * tries to send them.
  */
 export class OversizedForwards {
   readonly #port: ForwardPort;
@@ -111,7 +112,10 @@ export class OversizedForwards {
     return count;
   }
 
-  /** Expiry, limits and operators remove messages without notice. */
+  /**
+   * Returns the group's positions that are still in the queue. Expiry, limits and operators remove messages without
+   * notice.
+   */
   #present({ queue, positions }: Group): readonly number[] {
     for (const position of positions)
       if (this.#port.next(queue, position)?.position !== position) positions.delete(position);

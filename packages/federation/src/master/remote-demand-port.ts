@@ -17,7 +17,10 @@ import type { MessageRouter } from '../routing/message-router.ts';
 
 /** Greatest difference expected between the clocks of two masters. */
 const clockDifferenceMsMax = 60_000;
-/** A static link gets what no consumer has capacity for, however far away. */
+/**
+ * The distance of a static link. It exceeds that of any demand, so the link gets only what no consumer has capacity
+ * for.
+ */
 const staticDistance = 1000;
 /** Queues that are resumed in one turn, of all that wait for the same link or pattern. */
 const resumedPerTurnMax = 100;

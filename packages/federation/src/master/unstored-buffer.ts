@@ -11,8 +11,9 @@ export function sizeOf({ headerBlock, body }: ForwardedMessage): number {
 }
 
 /**
- * The topic messages of a link that are not stored, in order. They wait here for their own completion, for earlier stored
- * messages and for announcements. No window limits them, so the buffer drops and counts those that exceed it.
+ * The topic messages of a link that are not stored, in order. A message waits here while it is `pending`
+ * (`UnstoredMessage.state`), and until earlier stored messages and announcements are sent. No window limits these
+ * messages, so the buffer drops and counts those for which it has no room.
  */
 export class UnstoredBuffer {
   readonly #port: Pick<OutgoingPort, 'countDropped'>;
@@ -23,7 +24,7 @@ export class UnstoredBuffer {
   #released = 0;
   #taken = 0;
 
-  /** The messages may all leave at once, so no more wait than the link may send in a second. */
+  /** All waiting messages may leave at once, so the buffer holds no more bytes than the link may send in a second. */
   constructor(port: Pick<OutgoingPort, 'countDropped'>, bytesPerSecondMax: number) {
     this.#port = port;
     this.#bytesMax = bytesPerSecondMax;
@@ -45,7 +46,10 @@ export class UnstoredBuffer {
     return true;
   }
 
-  /** Returns the number of the last message that may leave before that log position; null: it is no new one. */
+  /**
+   * Returns the number of the last message that may leave before that log position; null: earlier calls have already
+   * released all such messages.
+   */
   release(beforePosition: number): number | null {
     const from = (this.#released = Math.max(this.#released, this.#taken));
     for (; this.#released < this.#taken + this.#messages.size; this.#released++) {
@@ -55,7 +59,7 @@ export class UnstoredBuffer {
     return this.#released === from ? null : this.#released;
   }
 
-  /** Sends the messages up to that number that come before that log position. False: one of them is not complete. */
+  /** Sends the messages up to that number that come before that log position. False: one of them is still `pending`. */
   take(through: number, beforePosition: number, send: (message: ForwardedMessage) => void): boolean {
     while (this.#taken < through && (this.#messages.peek()?.after ?? Infinity) < beforePosition) {
       const state = this.#messages.peek()!.state();

@@ -10,9 +10,9 @@ import { sizeOf } from './unstored-buffer.ts';
  * Routes the messages that are not stored. They have no numbers and arrive at most once: a message that no link takes
  * now is dropped and counted.
  *
- * For example, a hub receives one for the hub, Lyon and Nice. `receive` delivers it to the hub's subscribers, and gives
- * it to `core` for the other two. `core` notes its place among the stored messages, and calls `send`. That puts one
- * copy into the outbox of each link, addressed to the brokers behind that link.
+ * For example, a hub receives such a message for the hub, Lyon and Nice. `receive` delivers it to the hub's
+ * subscribers, and gives it to `core` for the other two. `core` notes its place among the stored messages, and calls
+ * `send`. That puts one copy into the outbox of each link, addressed to the brokers behind that link.
  */
 export class UnstoredRouter {
   readonly #context: LinkContext;
@@ -54,7 +54,7 @@ export class UnstoredRouter {
       const chosen = router.linkTo(routed, broker);
       const link = chosen && links.get(chosen.name);
       const isRefused = link?.lanes.isPaused(destination, broker, nowMs) === true;
-      // A message must wait before it returns to a broker that it has passed, and this one can't wait.
+      // A message must wait before it returns to a broker that it has passed, and a non-stored message can't wait.
       if (link?.isReady(nowMs) === true && !isRefused && !path.includes(link.peer)) {
         const earlier = targetsByLink.get(link) ?? [];
         targetsByLink.set(link, [...earlier, target]);

@@ -19,7 +19,10 @@ export class WaitingProposals {
     return this.#waiting.length === 0;
   }
 
-  /** `unstored`: the received message that it passes on. No window limits these, so those beyond a limit are dropped. */
+  /**
+   * Makes the proposal now, or after those that wait. `unstored` is set if the proposal passes on a non-stored message
+   * from a link. No window limits such messages, so one is dropped if too many bytes of them wait already.
+   */
   add(proposal: Proposal, unstored: ForwardedMessage | null = null): void {
     if (this.isEmpty && proposal()) return;
     if (unstored !== null && this.#unstoredBytes > memoryBytesMax)

@@ -18,8 +18,9 @@ const cutOffMs = 10_000;
 /**
  * Keeps the replicated interests consistent with the demand that the master learns from other brokers. A route
  * disappears when its link goes down, but an interest stays until its broker withdraws it, so a subscriber behind a
- * broken link misses nothing. Meanwhile, the durable ones are passed on to neighbours. The others end after `holdMs`.
- * A withdrawal cannot pass a filter, so an interest also ends when filters have cut it off.
+ * broken link misses nothing. While it has no route, a durable interest is passed on to neighbours, and any other
+ * interest ends after `holdMs`. A withdrawal cannot pass a filter, so an interest also ends when filters have cut it
+ * off.
  */
 export class InterestSynchronizer {
   readonly #demand: NetworkDemand;
@@ -78,7 +79,7 @@ export class InterestSynchronizer {
   ): readonly InterestChange[] {
     const changes: InterestChange[] = [];
     for (const { destination, broker } of demanded) {
-      // It is the last part of an announcement, and may have withdrawn interests.
+      // A general route is the last part of an announcement, which may have withdrawn interests by not naming them.
       if (isPresence(destination)) this.recheck();
       if (!isTopicDemand(destination)) continue;
       const change = this.#updateInterest(destination, broker, nowMs);
@@ -96,7 +97,10 @@ export class InterestSynchronizer {
     );
   }
 
-  /** Like `NetworkDemand.measure`, for the interests. Those of the brokers in the announcement are the link's own. */
+  /**
+   * Like `NetworkDemand.measure`, for the interests. The interests of the brokers that the announcement names count as
+   * `own`.
+   */
   measure(link: string, { brokers }: DemandAnnouncement): DemandUsage {
     let [all, own, added] = [0, 0, 0];
     for (const bytes of this.#bytesByBroker.values()) all += bytes;
@@ -113,8 +117,9 @@ export class InterestSynchronizer {
   }
 
   /**
-   * Ends the interests of a broker that never returns to some virtual hosts, if `propose` can write the changes to the
-   * log. Returns its result. Those with a route stay: the broker is announcing its demand, and will not repeat them.
+   * Ends the interests of a broker that will never return, in the virtual hosts for which `hasHost` is true. If
+   * `propose` does not accept the changes, nothing happens and the result is false. Interests that have a route stay:
+   * the broker is in the middle of announcing its demand, and will not repeat them.
    */
   endAll(
     broker: string,
@@ -183,7 +188,7 @@ export class InterestSynchronizer {
     return endMs <= nowMs;
   }
 
-  /** Stores an interest that a neighbour has passed on, unless this broker knows better. */
+  /** Stores an interest that a neighbour has passed on, unless this broker has a route or newer knowledge for it. */
   #adopt({ broker, route }: FoundRoute, nowMs: number, changes: InterestChange[]): void {
     const { destination } = route;
     if (!isNamedTopic(destination) || this.#demand.findRoute(destination, broker) !== undefined) return;
@@ -212,7 +217,8 @@ export class InterestSynchronizer {
       return null;
     }
     const order = known === undefined ? 1 : compareStamps(since, known.since);
-    // Also after an outdated announcement: that of a bridge is ordered by a clock, which may have been set back.
+    // Even an outdated announcement shows that the broker is reachable. A bridge stamps its announcements with a clock,
+    // which may have been set back.
     if (want !== null) this.#markReachable(destination, broker);
     // An outdated announcement that took a longer path.
     if (order < 0) return null;

@@ -63,9 +63,11 @@ export class MessageRouter {
   }
 
   /**
-   * Returns the credit with which the link takes a queue's message: that of the nearest broker behind it, or among equally
-   * near ones the largest. A number: the message has passed the link's peer, and may return there at that time. null: the
-   * link does not take it.
+   * Decides whether the link takes a queue's message, and returns the credit that the message uses. That is the credit
+   * of the nearest demand behind the link; among equally near demands, the largest credit.
+   *
+   * The result is a number if the message has already passed the link's peer, and may return there only at that time.
+   * It is null if the link does not take the message.
    */
   routeQueueMessage(message: OfferedMessage, link: LinkCapacity, nowMs: number): ChosenLinkCredit | number | null {
     const { destination, bytes, path, selects } = message;
@@ -86,7 +88,10 @@ export class MessageRouter {
     return isTaken ? { link: link.name, creditKey: null } : null;
   }
 
-  /** Whether messages of that queue that are bound to the link stay bound until it reconnects, or are taken back. */
+  /**
+   * Whether messages of that queue that are bound to the link are still wanted there. If not, the link takes them back
+   * when it reconnects.
+   */
   isWanted(queue: string, link: string): boolean {
     if (this.#links.get(link)?.isStatic(queue) === true) return true;
     return this.#hasDemand(queue, link);
@@ -96,7 +101,7 @@ export class MessageRouter {
     return this.#demand.routesFor(queue).some((found) => found.link === link);
   }
 
-  /** Whether the link takes a message of that queue now, for credit or without. */
+  /** Whether the link takes a message of that queue now, with credit or as a static link. */
   hasCapacity(queue: string, link: LinkCapacity, nowMs: number): boolean {
     for (const { link: name, route } of this.#demand.routesFor(queue))
       if (name === link.name && isTaking(route) && link.availableFor(route.destination, nowMs) > 0)
@@ -154,14 +159,16 @@ export class MessageRouter {
   linkTo({ destination, bytes, path }: RoutedMessage, broker: string): LinkCapacity | undefined {
     const host = hostOf(destination);
     const general = this.#demand.findAnyRoute(host, broker);
-    // Without it, only a part of the broker's routes may be known, and their topics would overtake the others.
+    // Without a general route, only a part of the broker's routes may be known, and their topics would overtake the
+    // others.
     if (general === undefined) return undefined;
     const routes = this.#demand.routesFor(destination);
     const first = this.#demand.findRoute(inHost(host, temporaryDestinationDemand), broker);
     const direct = first?.route.path.length === 1 ? this.#links.get(first.link) : undefined;
     if (direct !== undefined) {
-      // A neighbour announces its own routes last, and its further demand for a topic may arrive over a detour first.
-      // Messages that took the detour meanwhile would lose their order.
+      // The broker is a neighbour. It announces its own routes last, so its demand for a topic may first arrive over a
+      // detour. The direct link is used all the same, because messages that took the detour meanwhile would lose their
+      // order.
       const isPartial = general.route.path.length > 1 || !isPresence(general.route.destination);
       const isPreferred = isPartial || routes.some((found) => found.broker === broker && found.link === direct.name);
       if (isPreferred && direct.passes(destination, bytes)) return direct;

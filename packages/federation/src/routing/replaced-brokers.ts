@@ -41,9 +41,11 @@ export interface EndedSubscriptions {
  * Keeps the backlog of a broker in whose place an unrelated cluster has connected (ADR 0055). For example:
  *
  * 1. Lyon has subscribed durably as incarnation 100, and goes down. 200 messages wait for it.
- * 2. Lyon starts without its volume, and announces that it was founded as incarnation 150. It cannot know the interest
- *    of incarnation 100, so its silence ends nothing. The 200 messages stay, and it gets only later ones that it wants.
- * 3. Lyon starts with its volume, and announces that it was founded as incarnation 100. It gets the rest.
+ * 2. Lyon starts without its volume, and announces that it was founded as incarnation 150. The new cluster cannot know
+ *    the interest of incarnation 100, so not announcing it ends nothing. The 200 messages stay, and the new cluster
+ *    gets only later messages that it wants.
+ * 3. Lyon starts with its volume, and announces that it was founded as incarnation 100. It gets the 200 messages, and
+ *    all others that still wait.
  *
  * If the volume is lost for good, an operator replaces step 3 by `handOver` or `discard`.
  */
@@ -64,7 +66,10 @@ export class ReplacedBrokers {
     this.#interests = interests;
   }
 
-  /** Call it before the interests learn of these changes. Returns the interests that are no longer kept as they were. */
+  /**
+   * Call it before `InterestSynchronizer` gets these changes. Returns the interests of former clusters that have
+   * stopped being kept, which the synchronizer must examine again.
+   */
   update(changes: readonly DemandChange[], nowMs: number): readonly DemandChange[] {
     const ended = new Set<string>();
     for (const { destination, broker } of changes) {
@@ -107,7 +112,7 @@ export class ReplacedBrokers {
     return wanted.length;
   }
 
-  /** Those of the last ten minutes. */
+  /** Lists the brokers whose subscriptions have ended in this way within the last ten minutes. */
   listEnded(nowMs: number): readonly EndedSubscriptions[] {
     return [...this.#newClusters.values()].flatMap(({ ended, atMs }) =>
       ended !== null && nowMs - atMs < reportedMs ? [ended] : [],

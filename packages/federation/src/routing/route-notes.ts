@@ -6,7 +6,11 @@ import { presenceIn } from '../demand/demand-route.ts';
 import type { DemandAnnouncement } from '../demand/demand-route.ts';
 import type { NetworkDemand } from '../demand/network-demand.ts';
 
-/** Notes an own link, and the links of the brokers whose general routes it has announced. False: there are none. */
+/**
+ * Updates `LinkRoutes` from an announcement that has arrived over a link. It notes that link, and the links of each
+ * broker whose general route is in the announcement. False: the announcement has no general route, and nothing was
+ * noted.
+ */
 export function noteRoutes(
   forwards: ForwardPort,
   demand: NetworkDemand,
@@ -26,7 +30,8 @@ export function noteRoutes(
     return general && demand.leadsTo(link, broker, presence) ? [[...general.path.slice(0, -1), broker]] : [];
   });
   for (const name of paths.map((path) => path.at(-1)!)) {
-    // A longer route may bring an outdated list later.
+    // The list comes from the best route, and not from this announcement: a longer route may bring an outdated list
+    // later.
     const exits = demand.findRoute(presence, name)?.route.want?.links?.filter((one) => one.peer !== self);
     if (exits === undefined) infer(name);
     else forwards.noteRoute({ kind: 'announced', name, host, exits });
@@ -44,7 +49,8 @@ export function isCutOff(forwards: ForwardPort, demand: NetworkDemand, interest:
   const { destination, broker, via = [] } = interest;
   const host = hostOf(destination);
   const isAway = (name: string): boolean => demand.findRoute(presenceIn(host), name) === undefined;
-  // A broker may have passed the interest on, and left before it named the link that brought it.
+  // A broker on the interest's path may have passed the interest on, and gone away before it announced the link over
+  // which the interest came. So an absent broker on that path may lead anywhere.
   return (
     !isAway(broker) && forwards.routes.stops(destination, broker, via.filter(isAway)) && forwards.exitsIn(host) !== null
   );

@@ -9,18 +9,20 @@ const lengthLine = '\ncontent-length:';
 const frameEnd = /\0\n+$/;
 
 /**
- * Reads the frames of an ActiveMQ. It writes the true `content-length` of a bytes message, but for other messages it
- * passes on a JMS property of that name. A wrong length therefore proves that the body is text and ends at the first NUL.
+ * Reads the frames of an ActiveMQ. ActiveMQ writes the true `content-length` of a bytes message. For other messages it
+ * passes on any JMS property of that name, whatever its value. A wrong length therefore proves that the body is text
+ * and ends at the first NUL.
  *
- * A length is wrong if it is no number, if no NUL follows that many bytes, or if they reach into the next frame. That
- * frame is recognized by `mark`, which no sender knows. The caller puts it into the ids of subscriptions and receipts.
+ * A length is wrong if it is no number, if no NUL follows that many bytes, or if that many bytes reach into the next
+ * frame. The next frame is recognized by `mark`, a text that no sender knows. The caller puts the mark into the ids of
+ * its subscriptions and receipts, so the frames from ActiveMQ contain it.
  */
 export class ActiveMqParser implements FrameSource<Frame> {
   version: StompVersion = '1.0';
   readonly #mark: string;
   readonly #requestFrame: () => void;
   #parser = createNodeParser();
-  /** They end with the bytes that `#parser` has not returned. */
+  /** The latest chunks, kept for parsing again. They include all bytes that `#parser` has not returned as frames. */
   #chunks: Buffer[] = [];
   /** The last bytes, which may begin a mark. */
   #tail = '';
@@ -70,7 +72,10 @@ export class ActiveMqParser implements FrameSource<Frame> {
     return frame;
   }
 
-  /** `frame` null: it is incomplete. Its own head has one mark. */
+  /**
+   * Whether the frame's length has swallowed the head of the next frame. `frame` is null while it is incomplete. Its
+   * own head has one mark, so a second mark belongs to the next frame.
+   */
   #reachesIntoNext(frame: Frame | null): boolean {
     if (frame === null) return this.#marks[0]! >= this.#receivedBytes - this.#parser.bufferedBytes;
     if (!frame.hasContentLength) return false;
@@ -88,7 +93,10 @@ export class ActiveMqParser implements FrameSource<Frame> {
     this.#requestFrame();
   }
 
-  /** Parses the last `unreadBytes` again, without the first frame's `content-length`. False: it is no MESSAGE with one. */
+  /**
+   * Parses the last `unreadBytes` again, without the first frame's `content-length`. False: that frame is no MESSAGE,
+   * or lacks that header.
+   */
   #dropLength(unreadBytes: number): boolean {
     const all = this.#chunks.length === 1 ? this.#chunks[0]! : Buffer.concat(this.#chunks);
     const bytes = all.subarray(all.length - unreadBytes);

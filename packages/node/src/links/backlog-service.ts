@@ -43,12 +43,12 @@ export class BacklogService {
     return this.#links.oversized;
   }
 
-  /** Only the master knows any. */
+  /** See `MasterLinks.endedSubscriptions`. Empty unless this node is the master. */
   get endedSubscriptions(): readonly EndedSubscriptions[] {
     return this.#links.endedSubscriptions;
   }
 
-  /** Only the master knows any. */
+  /** See `IncomingPort.overflows`. Empty unless this node is the master. */
   get overflows(): readonly LinkOverflow[] {
     return this.#links.overflows;
   }

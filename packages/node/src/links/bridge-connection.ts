@@ -18,7 +18,7 @@ const missingXStream =
 
 /**
  * The connections of a link to a broker that speaks only STOMP, with a bridge between the two. The link is up as long
- * as its first connection is. That one carries only advisories, so no message or destination can end it.
+ * as its first connection is. The first connection carries only advisories, so no message or destination can end it.
  */
 export class BridgeConnection implements LinkTransport {
   readonly #first: ClientConnection;

@@ -22,16 +22,20 @@ export interface HostTransportPorts {
 }
 
 /**
- * The connection of a link as its virtual host sees it. Names are plain on the wire, and each one that arrives is put
- * into the host, as are the other broker's series. It can therefore reach no other host, and need not know of hosts.
+ * Confines a link's connection to the link's virtual host. Destinations on the wire have no mark of a host. This class
+ * adds the mark to each destination that arrives, and to the other broker's series, and removes it from all that it
+ * sends. The other broker can therefore reach no other host, and need not know of hosts.
  */
 export class HostTransport implements LinkTransport {
-  /** For a connection that a slave relays, it is set before the first message. */
+  /** The link's virtual host. For a connection that a slave relays, it is set before the first message. */
   host: string;
   readonly #ports: HostTransportPorts;
   readonly #events: LinkTransportEvents;
   readonly #inner: LinkTransport;
-  /** Fixed at the first message, because a series can change its key only when it is begun or ended. */
+  /**
+   * The value of `separatesHosts` at the first message. If it changes, the connection ends, because a series can change
+   * its key only when it is begun or ended.
+   */
   #separatesHosts: boolean | null = null;
   #isClosed = false;
   #isBroken = false;
@@ -56,7 +60,9 @@ export class HostTransport implements LinkTransport {
 
   readonly #toCanonical: Rename = (name) => (isPresence(name) ? presenceIn(this.host) : inHost(this.host, name));
 
-  /** Without its mark, a name of another host would be taken for one of this host, so the link ends instead. */
+  /**
+   * Removes the mark of the host. A name of another host would then look like a name of this host, so it ends the link.
+   */
   readonly #toPlain: Rename = (name) => {
     if (hostOf(name) !== this.host) this.#break(foreignName);
     return isPresence(name) ? presenceDestination : plainName(name);
@@ -87,7 +93,7 @@ export class HostTransport implements LinkTransport {
   }
 
   #receive(message: Message): void {
-    // A name without a kind can't have a mark, and would belong to the default host.
+    // A name without a prefix such as /queue/ can't have the mark of a host, and would belong to the default host.
     const names = 'message' in message && this.host !== defaultHost ? splitComposite(message.message.destination) : [];
     if (names.some((name) => hostOf(name) !== this.host)) this.#break(withoutKind);
     const separatesHosts = this.#ports.separatesHosts();
@@ -106,7 +112,10 @@ export class HostTransport implements LinkTransport {
   }
 }
 
-/** Puts the series into the host if it is the sender's own. Replies name a series of the broker that gets them. */
+/**
+ * Adds the host to a series in which the other broker sends. The replies `ended` and `located` stay as they are,
+ * because they name a series of this broker.
+ */
 function withHostedSeries(message: Message, host: string): Message {
   if (!('series' in message) || message.type === 'ended' || message.type === 'located') return message;
   const series = seriesInHost(message.series, host);
@@ -130,7 +139,10 @@ function withoutForeignCredit(message: Message): Message {
   return { ...message, creditKeys: message.creditKeys.filter((key) => !hasHostMark(key)) };
 }
 
-/** It has no default case, so that a new kind of message does not compile until it is listed here. */
+/**
+ * Renames all destinations in the message. The switch has no default case, so that a new kind of message does not
+ * compile until it is listed here.
+ */
 function renameAll(message: Message, rename: Rename): Message {
   switch (message.type) {
     case 'hello': {

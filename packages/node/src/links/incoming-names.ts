@@ -14,8 +14,8 @@ export interface IncomingNamesPorts {
 }
 
 /**
- * Names the links that other brokers open. Any broker can state any id, so a link whose name another virtual host uses
- * gets its own host after the name.
+ * Names the links that other brokers open. Any broker can state any id, so links of different virtual hosts may ask for
+ * the same name. If another host already uses the name, the link's own host is appended to it.
  */
 export class IncomingNames {
   readonly #ports: IncomingNamesPorts;

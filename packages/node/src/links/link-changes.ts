@@ -21,7 +21,7 @@ export function compareLinks(before: ReadonlyMap<string, LinkSettings>, after: r
   };
 }
 
-/** A link that gets another filter. `warning` null: it stops no topic that passes now. */
+/** A link that gets another filter. `warning` is null if the new filter stops no topic that passes now. */
 export interface FilterChange {
   readonly link: string;
   readonly filter: LinkFilter;

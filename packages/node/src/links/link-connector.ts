@@ -198,7 +198,11 @@ function orderAddresses(uri: string, random: Random): readonly BrokerAddress[] {
   return order;
 }
 
-/** The default of `host` is the server's name, which may stand for the default host. A configured one must not. */
+/**
+ * Returns the link's extra headers for CONNECT. By default, `host` is the server's name, which the other broker may
+ * take as an alias of its default host. A `host` that the settings name must match exactly, which `lockstep-exact-host`
+ * asks for.
+ */
 function linkHeaders({ name, host, uri }: LinkSettings): readonly (readonly [string, string])[] {
   const namesHost = host !== null && !parseBrokerUri(uri).brokers.some(({ address }) => address.host === host);
   return [['lockstep-link', name], ...(namesHost ? [['lockstep-exact-host', 'true'] as const] : [])];

@@ -55,8 +55,9 @@ export class LinkListener {
   }
 
   /**
-   * Call it when the master may have changed. A silent master closes no connection, so a relayed link would wait for its
-   * heart-beats. This ends the relays to a former master, and their brokers reconnect.
+   * Ends the relays to a former master, so that the other brokers reconnect. Call it when the master may have changed.
+   * A master that has gone silent closes no connection, so a relayed link would otherwise last until its heart-beats
+   * time out.
    */
   followMaster(): void {
     const master = this.#node.master();
@@ -116,6 +117,7 @@ function relayConnections(incoming: Connection, master: Connection, host: string
   master.start(relayTo(incoming, master));
   // See `LinkConnectionEvents.relayed`.
   if (host !== defaultHost) master.write(encodeText(`SEND\n\n${host}\0`));
-  // A link puts whole frames into its WebSocket messages, so the master is between two frames while one arrives.
+  // While a long WebSocket message arrives, heart-beats tell the master that the link is alive. They can't land inside
+  // a frame, because a link puts only whole frames into its WebSocket messages.
   incoming.start({ ...relayTo(master, incoming), receiving: () => void master.write(heartBeat) });
 }

@@ -5,7 +5,7 @@ import type { Logger } from '@lockstep/kernel';
 /** What has been logged about a link since it last changed between up and down. */
 interface LoggedState {
   readonly isUp: boolean;
-  /** Why it is down. Each address of the link can fail for another reason. */
+  /** The logged reasons why the link is down. Each address of the link can fail for another reason. */
   readonly reasons: Set<string>;
 }
 
@@ -71,7 +71,10 @@ export class LinkLogger {
     this.#isCheckDue = true;
   }
 
-  /** For a link that was removed from the configuration, or whose broker has not connected since the master changed. */
+  /**
+   * Returns the reason to log for a link that has bound messages and has never failed in this mastership: it was
+   * removed from the configuration, or its broker has not connected since the master changed.
+   */
   #describeOrphan(name: string, bound: number): string | undefined {
     if (!this.#isReconnectTimeOver || this.#isConfigured(name) || bound === 0) return undefined;
     return `the remote broker has not connected, and ${bound} messages wait for it; \`lockstep links release ${name}\` returns them to their queues`;

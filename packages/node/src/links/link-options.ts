@@ -31,7 +31,7 @@ export function outgoingLinkOptions(
 ): BrokerLink {
   const { name, duplex, preferLocal, bytesPerSecondMax, messageBytesMax, drains } = link;
   const bridged = {
-    // A bridge announces these as demand.
+    // The link itself needs no static queues, because its bridge announces them as demand.
     statics: [],
     refusalPause: bridgeRefusalPause,
     windowBytesMin: bridgeWindowBytes,
@@ -91,7 +91,7 @@ export function bridgeOptions(
   };
 }
 
-/** Each is empty if CONNECTED does not have it. */
+/** Two headers of the remote broker's CONNECTED frame. A missing header is empty. */
 interface ConnectedHeaders {
   readonly session: string;
   readonly server: string;
@@ -103,7 +103,10 @@ function productOf({ peer }: LinkSettings, { server, session }: ConnectedHeaders
   return server.startsWith('ActiveMQ/') || (peer === 'activemq' && !server.includes('Artemis')) ? 'activemq' : 'other';
 }
 
-/** Adds the filter and limits of a duplex link to its hello: only the broker that sends a message can hold it back. */
+/**
+ * Adds the filter and limits of a duplex link to its hello: the other broker must apply them to the messages that it
+ * sends.
+ */
 export function withRestrictions(hello: LinkHello, link: LinkSettings | undefined): LinkHello {
   if (link?.peer !== 'lockstep' || !link.duplex) return hello;
   const { include, exclude, bytesPerSecondMax, messageBytesMax } = link;

@@ -32,13 +32,13 @@ export interface LinkSettings {
   readonly passcode: string | null;
   /** What CONNECT names as `host`; null: that of the address. */
   readonly host: string | null;
-  /** The virtual host that the link serves here; absent: the default one. The patterns above are plain. */
+  /** The virtual host that the link serves here; absent: the default one. The patterns above have no mark of a host. */
   readonly localHost?: string;
   /** Absolute paths. */
   readonly tls: { readonly ca: string | null; readonly cert: string | null; readonly key: string | null };
   readonly inFlightMax: number;
   readonly replayDelayMs: number;
-  /** Infinity: there is no limit; here and below. */
+  /** For this field and the next, Infinity means that there is no limit. */
   readonly bytesPerSecondMax: number;
   readonly messageBytesMax: number;
 }

@@ -8,7 +8,7 @@ import { formatByteCount, formatQuantity } from '../explain/wording.ts';
 export interface LinkView extends LinkDetails {
   /**
    * `here`: this broker's configuration has the link. `there`: the other broker opens it. `nowhere`: it was removed
-   * from this broker's configuration, but messages are bound to it.
+   * from this broker's configuration, but the log still knows it, for example because messages are bound to it.
    */
   readonly configured: 'here' | 'there' | 'nowhere';
   /** The URI that this broker connects to, without login and passcode; null: the other broker connects. */
@@ -17,7 +17,7 @@ export interface LinkView extends LinkDetails {
   readonly duplex: boolean | null;
   /** The virtual host that it serves here; absent: the default one, or it is not known. */
   readonly localHost?: string;
-  /** Set if other brokers behind this link have links between them. It is not known whether these are up. */
+  /** Set if other brokers behind this link have links between them. It is not known whether those links are up. */
   readonly further?: readonly FurtherLink[];
   /** Set if the link drains queues of the other broker. */
   readonly drained?: readonly DrainedQueue[];

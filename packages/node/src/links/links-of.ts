@@ -89,7 +89,8 @@ export function createNodeLinking(node: LinkedNode): NodeLinking {
 }
 
 function localStore(broker: Broker, link: string, host: string): LocalStore {
-  // A bridge also ends after its port has closed, when `master.links` would open another.
+  // `countDropped` keeps the present port. A bridge also counts dropped messages after that port has closed, and
+  // reading `master.links` would then open a new port.
   const port = broker.master?.links;
   return {
     countDropped: ({ destination, to }, cause) =>

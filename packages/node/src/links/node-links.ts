@@ -68,8 +68,8 @@ export interface NodeLinksPorts extends LinkWirePorts, IncomingNamesPorts {
 const openRetryMs = 100;
 
 /**
- * Time that other brokers have to reconnect to a new master, before it reports links without a connection to which
- * messages are bound.
+ * The time that other brokers have to reconnect to a new master. After it, the master reports each link that has bound
+ * messages and no connection.
  */
 const reconnectTimeMs = 60_000;
 
@@ -85,7 +85,10 @@ export class NodeLinks implements ConnectionPort {
   readonly #paused = new Set<string>();
   readonly #locator: MessageLocator;
   #links: BrokerLinks | null = null;
-  /** An attempt to open the links has failed. The master collects changes for them, so the attempts continue. */
+  /**
+   * The links of this mastership are still to be opened. Once an attempt has failed, the master collects changes for
+   * the links, so the attempts must continue.
+   */
   #isOpening = false;
   readonly #connections = new Map<string, LinkTransport>();
   /** The link that each connection belongs to, once known. */
@@ -242,8 +245,8 @@ export class NodeLinks implements ConnectionPort {
   }
 
   /**
-   * Accepts a connection from another broker, direct or relayed by a slave. It ends unless this node is the master.
-   * `host`: the virtual host that has admitted it; null: the slave names it in the first frame.
+   * Accepts a connection from another broker, direct or relayed by a slave. The connection ends unless this node is the
+   * master. `host`: the virtual host that has admitted it; null: the slave names it in the first frame.
    */
   accept(connection: Connection, host: string | null = defaultHost): void {
     const relayed = host === null ? (named: string) => void (link.host = named) : undefined;
@@ -254,7 +257,10 @@ export class NodeLinks implements ConnectionPort {
     this.#ports.wake();
   }
 
-  /** Lets a master that has never had a link keep messages for other brokers, as soon as `hasLinked` is true. */
+  /**
+   * Opens the links of this mastership even though none is configured. A broker that has never had a link can then keep
+   * messages for other brokers, as soon as `hasLinked` is true.
+   */
   open(): void {
     this.#isOpening = true;
     this.#ports.wake();
@@ -301,7 +307,7 @@ export class NodeLinks implements ConnectionPort {
     this.#logger.reset();
   }
 
-  /** Needed on every member, because any of them may become the master. */
+  /** Pauses or resumes a link. Call it on every member, because any of them may become the master. */
   pause(name: string, paused: boolean): void {
     if (paused) this.#paused.add(name);
     else this.#paused.delete(name);

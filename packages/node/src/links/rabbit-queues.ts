@@ -58,7 +58,7 @@ export class RabbitQueues {
   /**
    * RabbitMQ's `reply-to` as a destination of this broker. `listed`: the destinations that the link's configuration
    * names. AMQP clients name a reply queue that often lives no longer than their connection, so the configuration can't
-   * list it. It gets a name here that leads replies to the link, whichever node is the master by then.
+   * list it. Such a queue gets a name here that leads replies to the link, whichever node is the master by then.
    */
   localReplyTo(replyTo: string, listed: readonly string[]): string {
     if (listed.includes(replyTo)) return replyTo;

@@ -41,7 +41,10 @@ export interface RemoteConnectionPorts {
   readonly listed: readonly string[];
   /** Whether the link's settings admit messages for this queue or topic. */
   readonly admits: (destination: string) => boolean;
-  /** Subscriptions at an ActiveMQ that get map and object messages as JSON. Others get those without their content. */
+  /**
+   * Subscriptions at an ActiveMQ that get map and object messages as JSON. Other subscriptions get such messages
+   * without their content.
+   */
   readonly converted: readonly string[];
 }
 
@@ -50,7 +53,9 @@ export class RemoteConnection {
   readonly #id: number;
   readonly #ports: RemoteConnectionPorts;
   readonly #report: (event: RemoteEvent<ForwardedMessage>) => void;
-  /** Follows the ids of subscriptions and of their receipts at the remote broker. */
+  /**
+   * The suffix of the ids of subscriptions and their receipts on the wire (`ActiveMqParser`); empty for other products.
+   */
   readonly #mark: string;
   #client: ClientConnection | null = null;
   /** Actions that wait until the connection is open. */
@@ -231,8 +236,9 @@ export class RemoteConnection {
     ];
     if (selector !== null) headers.push(['selector', selector]);
     if (this.#ports.converted.includes(destination)) headers.push(['transformation', 'jms-json']);
-    // ActiveMQ reports a missing permission only if a receipt is requested. It then starts the deliveries in a second
-    // step, which wakes the queue of that name, but not those of a pattern.
+    // ActiveMQ reports a missing permission only if a receipt is requested. But with a receipt, it starts the
+    // deliveries in a second step, which wakes only a queue of exactly that name. A pattern would not wake its queues,
+    // so it requests no receipt.
     if (!hasWildcard(destination)) {
       headers.push(['receipt', id + this.#mark]);
       this.#unconfirmed.add(id);
@@ -257,7 +263,10 @@ export class RemoteConnection {
   }
 }
 
-/** The same for each delivery of a message. ActiveMQ may change the order of the headers when it adds `redelivered`. */
+/**
+ * Returns a digest that is equal for each delivery of a message. The lines are sorted, because ActiveMQ may change the
+ * order of the headers when it adds `redelivered`.
+ */
 function digestOf(headerBlock: Uint8Array): string {
   return String(crc32(Buffer.from(headerBlock).toString('latin1').split('\n').sort().join('\n')));
 }

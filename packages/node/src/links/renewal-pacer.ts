@@ -4,7 +4,8 @@ const firstPauseMs = 1000;
 
 /**
  * Any linked broker can claim to know a later incarnation of this one, and a new incarnation restarts the links of all
- * virtual hosts. A true claim follows a restore and is rare, so each host waits twice as long after each of its claims.
+ * virtual hosts. A true claim follows a restore and is rare, so after each renewal that a link of a host has caused,
+ * that host must wait before the next one. The wait doubles each time.
  */
 export class RenewalPacer {
   readonly #clock: Pick<Clock, 'monotonicMs'>;
