@@ -58,7 +58,8 @@ t.test('messages go only to brokers with consumers, and prefer local ones', asyn
   acknowledge(local);
   await until('the remaining consumers to receive the rest', () => bodies(local).length + bodies(remote).length === 30);
   t.equal(bodies(third).length, 10);
-  // Messages that came before the end of its demand was known stay until the next broker has confirmed them.
+  // Messages may have reached `c` before the others knew that its demand had ended. They stay at `c` until the next
+  // broker has confirmed them.
   await until(
     'the broker without consumers to be empty',
     async () => (await network.depth('c', '/queue/orders')) === 0,

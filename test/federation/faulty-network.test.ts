@@ -14,7 +14,8 @@ t.test(
   },
 );
 
-// The test above has a moving consumer. In a short run, its kills and topics.test.ts stand for the other two trials.
+// The test above covers the trial with a moving consumer. A short run skips the other two trials, and relies on the
+// kills of that test and on topics.test.ts.
 const sentByTrial = isShortRun ? {} : { 'topic in a ring': 1500, 'SIGKILL of the middle broker': 2000 };
 for (const [name, sent] of Object.entries(sentByTrial)) {
   t.test(`linked brokers deliver each message once, and leave none behind: ${name}`, async (t) => {

@@ -9,7 +9,7 @@ const queue = '/forward/branch';
 const destinations = [
   { match: '/topic/brief', timeToLive: '1s' },
   { match: '/topic/>' },
-  // It would leave one message, if a pattern could match the queue.
+  // If a pattern could match a forward queue, this entry would leave only one message in it.
   { match: '>', maxMessages: 1, whenFull: 'drop-oldest' },
   { match: queue, maxMessages: 5, whenFull: 'drop-oldest' },
 ];

@@ -30,7 +30,7 @@ t.test('after `lockstep recover` of a log without its end, links go on and no me
   const ids: string[] = [];
   const work = async (round: string): Promise<void> => {
     const client = await way.consumer('near', { ack: 'auto' }, '/queue/local');
-    // The topic's demand is the older one, so it is known when the queue's message has passed.
+    // The topic's demand was announced before the queue's, so it is known once the queue's message has arrived.
     await client.send(way.queue, round);
     await consumer.bodiesUpTo(round);
     await client.send('/topic/t', round);
@@ -131,7 +131,7 @@ t.test('`lockstep repair` of a `bind` entry loses no message in transfer, and ma
   await branch.kill(near, 'SIGTERM');
   line.cut();
   line.heal();
-  // The kind of the entry, the link's name, and the number of messages.
+  // These bytes begin the entry that binds ten messages: its kind, the link's name, and the number of messages.
   damage(near.data, '\x07\x03hub\x0a');
   t.match(await lockstep('repair', near.data, '--yes'), {
     code: 0,
@@ -139,7 +139,8 @@ t.test('`lockstep repair` of a `bind` entry loses no message in transfer, and ma
   });
   branch.revive(near);
   await consumer.bodiesUpTo('b9');
-  // Rarely, the first ten are bound in two entries. The damage then hits the entry of the unsent ones.
+  // Rarely, the first ten messages are bound in two entries. The damage then hits the entry that binds the unsent
+  // messages.
   const repeated = consumer.messages.slice(11, -10);
   t.equal(consumer.bodies, ['first', ...received, ...(repeated.length > 0 ? received : []), ...unsent].join(' '));
   t.same(
@@ -164,7 +165,7 @@ t.test(
     await branch.kill(near, 'SIGTERM');
     line.cut();
     line.heal();
-    // It replaces the log by a snapshot.
+    // `recover` replaces the log by a snapshot.
     t.match(await lockstep('recover', near.data, '--sole-member', '--yes'), { code: 0 });
     for (const body of ['queue-2', 'topic-2']) damage(near.data, body);
     t.match(await lockstep('repair', near.data, '--yes'), { code: 0, stdout: /at most 2 messages lost/ });

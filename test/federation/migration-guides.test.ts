@@ -32,7 +32,7 @@ class GuideRunner {
   readonly #directory: string;
   readonly #old: RestartableServer;
   readonly #ports: readonly number[];
-  /** The guide's `export`, which lasts as in one shell. */
+  /** The guide's `export` commands so far. They apply to all later commands, as in a single shell. */
   #exports = '';
 
   constructor(directory: string, old: RestartableServer, ports: readonly number[]) {
@@ -101,7 +101,7 @@ class GuideRunner {
   }
 }
 
-/** The users of the examples have such passwords. */
+/** Connects as a user of the guides' examples, whose password follows from the login. */
 function clientOf(server: RestartableServer, login: string): Promise<RawClient> {
   return remoteClient({ ...server, login, passcode: `${login}-secret` });
 }

@@ -23,7 +23,7 @@ export interface BrokerPlan {
   readonly settings?: Readonly<Record<string, unknown>>;
   /** Adds proxies that can cut the connections between its nodes. */
   readonly wired?: boolean;
-  /** Uses the secured set-up. So must the brokers that link to it. */
+  /** The broker uses the secured set-up. The brokers that link to it must use that too. */
   readonly secured?: boolean;
   /** See `ProcessClusterOptions.age`. */
   readonly age?: Age | null;

@@ -13,7 +13,7 @@ import { Network } from './network.ts';
 
 const bytesPerTick = 5000;
 const tickMs = 100;
-/** It takes 12 s, and a link waits 10 s for a sign of life. */
+/** This body takes 12 s on the slow line, and a link waits 10 s for a sign of life. */
 const body = 'x'.repeat(600_000);
 
 /** A line of 400 kbit/s in each direction to that port. */

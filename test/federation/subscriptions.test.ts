@@ -19,7 +19,7 @@ t.test('topic messages from a slave reach a subscriber beyond a link in order', 
   const way = new Way('order', ends, async () => {});
   t.teardown(() => way.close());
   const [subscriber, consumer] = [await way.consumer('far', {}, '/topic/order.>'), await way.consumer('far')];
-  // The topic's demand is the older one, so it is known when the queue's message has passed.
+  // The topic's demand was announced before the queue's, so it is known once the queue's message has arrived.
   await (await way.connect('near')).send(way.queue, 'first');
   await consumer.next();
   const producer = await RawClient.connected(ends.near.stompPort);

@@ -32,7 +32,7 @@ function nest(path: string, ...inner: readonly string[]): string {
   return path.split('/').reduceRight((text, name) => element(name, {}, text), inner.join('\n'));
 }
 
-/** Spring takes an attribute `name` for that of a bean, which must be unique among all brokers of the process. */
+/** Spring treats an attribute `name` as the name of a bean, which must be unique among all brokers of the process. */
 function named(value: string): string {
   return element('property', { xmlns: 'http://www.springframework.org/schema/beans', name: 'name', value });
 }
@@ -78,7 +78,7 @@ function generateAccess(seed: number, port: number, random: SimRandom): Scenario
   };
   const entries = [
     ...[1, 2, 3].flatMap(() => [entry('queue', queuePatterns), entry('topic', topicPatterns)]),
-    // Without it, ActiveMQ admits nobody.
+    // Without this entry, ActiveMQ admits nobody.
     element('authorizationEntry', { topic: 'ActiveMQ.Advisory.>', read: '*', write: '*', admin: '*' }),
   ];
   const users = Object.entries(groupsOfUsers).map(([username, own]) =>
@@ -229,7 +229,10 @@ function generateRouting(seed: number, port: number, random: SimRandom): Scenari
   };
 }
 
-/** The file of each scenario is one `broker` element with its own port, so that one process can have many. */
+/**
+ * The file of each scenario is one `broker` element with its own port, so that one ActiveMQ process can run many
+ * scenarios.
+ */
 export function generateActiveMq(seed: number, port: number): Scenario {
   return (seed % 2 === 1 ? generateAccess : generateRouting)(seed, port, new SimRandom(`activemq ${seed}`));
 }

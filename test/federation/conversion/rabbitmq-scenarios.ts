@@ -174,8 +174,9 @@ const countingQueue = 'work.b';
 const routingKeys = ['a', 'a.b', 'a.b.c', 'b'];
 
 /**
- * What limits the queues of a scenario. Time and size together would depend on timing. Only one queue refuses messages,
- * because others would fill at different rates.
+ * The kind of limit on a scenario's queues. A scenario has only one kind, because the results of limits on both time
+ * and size would depend on timing. With `refusal`, only one queue refuses messages, because several would fill at
+ * different rates.
  */
 type Limit = 'time' | 'size' | 'refusal';
 const expiryMs = 100;
@@ -230,10 +231,10 @@ function excuseRouting(difference: Difference): readonly RegExp[] {
   ];
 }
 
-/** Its name matches some policies of the work queues, which do not apply to streams. */
+/** The stream's name matches some policies of the work queues, which do not apply to streams. */
 const stream = 'work.log';
 const streamHeaders = { destination: `/amq/queue/${stream}`, 'prefetch-count': '100' };
-/** They subscribe after the last message. The first one leaves all messages to the second. */
+/** These readers subscribe after the last message. The first reader leaves all messages to the second. */
 const streamReaders: readonly Consumer[] = ['first', 'first'].map((offset, i) => ({
   place: `reader${i}`,
   headers: { ...streamHeaders, 'x-stream-offset': offset },
@@ -326,8 +327,8 @@ function generateHost(seed: number, version: string): RabbitMqScenario {
 }
 
 /**
- * Each scenario has its own virtual host, so that one RabbitMQ can have many. Half of them are converted to one broker
- * together with the host of a neighbouring seed.
+ * Each scenario has its own virtual host, so that one RabbitMQ can run many scenarios. Half of the scenarios are
+ * converted to one broker together with the host of a neighbouring seed.
  */
 export function generateRabbitMq(seed: number, version: string): RabbitMqScenario {
   const own = generateHost(seed, version);

@@ -5,7 +5,7 @@ export interface Probe {
   /** Null: the client sends no login. */
   readonly user: string | null;
   readonly passcode?: string;
-  /** Absent: that of the scenario. */
+  /** The virtual host. Absent: that of the scenario. */
   readonly host?: string;
   readonly frame?: {
     readonly command: 'SEND' | 'SUBSCRIBE';
@@ -24,7 +24,7 @@ export interface Consumer {
 /** Messages of a user who may do everything. */
 export interface Traffic {
   readonly user: string;
-  /** They subscribe before the messages are sent, and `consumers` afterwards. */
+  /** These clients subscribe before the messages are sent, and `consumers` subscribe afterwards. */
   readonly subscribers: readonly Consumer[];
   readonly sends: readonly Headers[];
   /** The longest time to live in the configuration. */

@@ -66,7 +66,7 @@ export class WayClient {
     return this.messages[this.#taken++]!;
   }
 
-  /** Resolves with all bodies once that one has arrived. */
+  /** Resolves with all bodies once the message with the body `last` has arrived. */
   async bodiesUpTo(last: string): Promise<string> {
     while ((await this.next()).body.toString() !== last);
     return this.bodies;
@@ -97,7 +97,7 @@ export class Way {
   readonly name: string;
   readonly queue: string;
   ends: Ends;
-  /** Each feature calls it once, at its most delicate point. A fail-over or a restore happens meanwhile. */
+  /** Each feature calls this function once, at its most delicate point. A fail-over or a restore happens meanwhile. */
   readonly interrupt: () => Promise<void>;
   readonly #clients: WayClient[] = [];
 
@@ -126,7 +126,7 @@ export class Way {
     return (await response.json()) as Record<string, unknown>;
   }
 
-  /** Both ends are that node from now on, and the clients connect to it. */
+  /** Makes this node both ends of the way, and connects the clients to it. */
   async moveTo(node: ProcessNode): Promise<void> {
     this.ends = { near: node, far: node };
     const open = this.#clients.filter(({ isOpen }) => isOpen);

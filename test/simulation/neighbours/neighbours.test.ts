@@ -4,7 +4,7 @@ import t from 'tap';
 import { runSeeds } from '../../harness/seed-pool.ts';
 import { troubleKinds } from './troubles.ts';
 
-/** Seeds with a trouble whose neighbours have once paid for it, or with an exception. */
+/** Regression seeds, in which a bug let the trouble slow its neighbours, and seeds that need an `Exception`. */
 const chosenSeeds = {
   'a deploy during a long job': 32,
   'a job that runs alone': 33,

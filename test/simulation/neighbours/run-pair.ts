@@ -59,7 +59,8 @@ class Comparison {
 
   async #checkPaces(run: TeamRun, period: number, calm: Paces, troubled: Paces): Promise<void> {
     const trouble = this.#trouble;
-    // A fair share is the part of its calm pace that the troubled route itself has kept.
+    // Each neighbour must keep half of its calm pace. If it competes with the troubled route, that amount shrinks by
+    // the same factor as the troubled route's own pace.
     const share = Math.min(1, troubled[0]! / calm[0]!);
     for (const [i, route] of this.#routes.entries()) {
       const due = Math.floor((calm[i]! * (trouble.competes?.(route) === true ? share : 1)) / 2);
@@ -83,7 +84,9 @@ class Comparison {
     this.excused[exception.name] = (this.excused[exception.name] ?? 0) + 1;
   }
 
-  /** A neighbour that has become a dead letter, or was dropped, fails here. */
+  /**
+   * Checks that the neighbours' messages arrive. A message that has become a dead letter, or was dropped, fails here.
+   */
   async #checkArrivals(run: TeamRun): Promise<void> {
     const trouble = this.#trouble;
     const neighbours = this.#routes.filter((route) => !trouble.isOwn(route) && trouble.mayLose?.(route) !== true);

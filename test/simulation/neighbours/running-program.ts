@@ -6,7 +6,7 @@ import { SimClient } from '../sim-client.ts';
 import type { ClientScript } from '../sim-client.ts';
 import type { Flow, Program, Receiver, Route } from './team.ts';
 
-/** A sender leaves out the messages of a flow while this many of them have no answer. */
+/** A sender skips a flow's next messages while this many of its earlier ones have no RECEIPT or ERROR. */
 const unansweredMax = 20;
 const replyQueue = '/temp-queue/replies';
 
@@ -31,9 +31,9 @@ export class RunningProgram implements ClientScript {
   readonly #program: Program;
   readonly #flows: readonly Flow[];
   readonly #ports: ProgramPorts;
-  /** Null: it is not connected. */
+  /** Null: the program is not connected. */
   #client: SimClient | null = null;
-  /** Those of the present connection, by their ids. */
+  /** The subscriptions of the present connection, by their ids. */
   readonly #subscriptions = new Map<string, Subscription>();
   /** The numbers of the messages that have no answer, for each flow. */
   readonly #unanswered = new Map<string, Set<number>>();

@@ -35,7 +35,7 @@ export interface Receiver {
   readonly programs: readonly Program[];
   /** The messages that each program handles at a time. */
   readonly concurrency: number;
-  /** Of SUBSCRIBE. */
+  /** The headers of their SUBSCRIBE frames. */
   readonly headers: Headers;
 }
 
@@ -64,7 +64,10 @@ export interface Team {
   readonly flows: readonly Flow[];
 }
 
-/** The way of a flow to one of its receivers. The check compares the pace of each. */
+/**
+ * The way of a flow to one of its receivers. The check compares the pace of each such route with and without the
+ * trouble.
+ */
 export interface Route {
   readonly flow: Flow;
   readonly receiver: Receiver;

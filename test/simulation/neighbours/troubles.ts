@@ -22,11 +22,11 @@ export interface Exception {
 }
 
 export interface Trouble {
-  /** Its drawn details, for the report of a failure. */
+  /** The trouble's drawn details, for the report of a failure. */
   readonly details?: Readonly<Record<string, unknown>>;
-  /** Starts it, and returns the function that ends it. */
+  /** Starts the trouble, and returns the function that ends it. */
   begin(run: TeamRun): () => void;
-  /** Whether the route is the trouble's own, which need not keep any pace. */
+  /** Whether the trouble hits this route directly. Such a route need not keep any pace. */
   isOwn(route: Route): boolean;
   /** Whether the route needs the same line or consumer as the team's first route, and so can only ask for its share. */
   competes?(route: Route): boolean;
@@ -42,7 +42,7 @@ export interface TroubleKind {
   draw(team: TeamBuilder): Trouble;
 }
 
-/** It carries about a third of the large messages. */
+/** The rate of a slow line. It is enough for about a third of the large messages. */
 const slowLineBytesPerSecond = 6000;
 
 const nothingToEnd = (): void => {};
@@ -292,7 +292,9 @@ const transitWaits: readonly Exception[] = [
   })),
 ];
 
-/** The hub's topics share the queue for a branch. Which of their messages it removes depends only on their age. */
+/**
+ * The hub's topics share the queue for a branch. Which of their messages the queue removes depends only on their age.
+ */
 const dropsOldest: Exception = {
   name: 'with drop-oldest, a full forward queue removes the messages of all topics',
   appliesTo: ({ flow, receiver }) =>
@@ -356,7 +358,7 @@ function drawKilledNode(team: TeamBuilder): Trouble {
   };
 }
 
-/** Consecutive seeds take these in turn. */
+/** Consecutive seeds take these kinds in turn. */
 export const troubleKinds: readonly TroubleKind[] = [
   { name: 'a deploy during long jobs', draw: (team) => drawDeploys(team, 1) },
   { name: 'two deploys during long jobs', draw: (team) => drawDeploys(team, 2) },

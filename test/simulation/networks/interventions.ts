@@ -44,7 +44,7 @@ function release({ brokers, random, watch }: NetworkStage): (() => void) | null 
   if (master === null || down.length === 0) return null;
   const { name } = down.find(({ bound }) => bound > 0) ?? random.pick(down);
   const series = master.broker.replica.state.links.bound.get(name)?.series;
-  // A second release says that the link never returns.
+  // A link without a series may have been released already. A second release would declare that it never returns.
   if (series === undefined) return null;
   watch.release(series.id, series.settled);
   return master.services.nodeLinks.release(name) ? () => {} : null;
@@ -115,7 +115,7 @@ async function excuseRestore(
 ): Promise<void> {
   const { history, watch, onRestore } = stage;
   onRestore();
-  // Their senders do not know yet that the broker had them, and it no longer recognises them.
+  // The broker forgets that it has received these messages, and their senders do not know it yet, so they come again.
   history.excuse('copied', [...history.unconfirmedAt(broker), ...watch.unsettledAt(broker)]);
   const old = await (await StoredMessages.read(backup)).holdingsAt();
   const now = await (await StoredMessages.read(present)).holdingsAt();
@@ -140,8 +140,9 @@ function drawRow({ log, records }: Survey, preferred: readonly number[], random:
 }
 
 /**
- * Returns a function that excuses the messages of an entry, and returns those that may be lost. They come from the intact
- * log alone, so no mistake of the repair adds to them.
+ * Examines the entry that is about to be damaged. The returned function excuses the messages that depend on that entry,
+ * and returns those that may be lost. Both follow from the intact log alone, so a mistake of the repair cannot excuse
+ * itself.
  */
 async function examineEntry(stage: NetworkStage, stored: StoredMessages, position: number): Promise<() => Set<string>> {
   const { history, onLostSubscription } = stage;
@@ -189,7 +190,8 @@ async function damageAndRepair(
     ? Infinity
     : counts.reduce((sum, count) => sum + count, 0);
   events.count(`repairs that report ${reportedMax === 0 ? 'no' : 'a'} loss`);
-  // Behind other damage, nothing shows that the last write was never confirmed, so its transactions count as lost.
+  // The log also ends with a torn write. After other damage, the repair can't tell that this write was never confirmed,
+  // so it counts the write's transactions as lost.
   if (stored.survey.damages.some(({ kind }) => kind === 'torn')) history.torn.push(...history.unconfirmedAt(broker));
   history.repairs.push({ destroyed: excuse(), reportedMax });
   await repairDisk(process.disk, data, async () => {}, process);

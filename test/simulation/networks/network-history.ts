@@ -55,7 +55,7 @@ export class NetworkHistory extends History {
     const kind = channel === topicChannel ? 'topic' : 'queue';
     this.#events.count(`${kind} messages delivered ${isLocal ? 'where they were sent' : 'elsewhere'}`);
     const isMarked = frame.header('redelivered') === 'true';
-    // Routes change with the demand.
+    // If several routes lead to a broker, a change of demand can switch between them, and reorder messages.
     const isUnordered = !this.#hasSingleRoutes && !isLocal;
     this.add({ type: 'delivered', id, channel, ...reader, isMarked, isUnordered, address: { destination, wanted } });
   }

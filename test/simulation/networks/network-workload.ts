@@ -47,7 +47,7 @@ interface Durable {
   readonly client: Consumer;
   readonly clientId: string;
   readonly subscription: TopicSubscription;
-  /** A repair has lost it, and its client has not made it again yet. */
+  /** A repair has lost the subscription, and its client has not subscribed again yet. */
   isLost: boolean;
 }
 
@@ -94,7 +94,7 @@ export class NetworkWorkload {
     this.#produce('p3', [orderedQueue]);
     for (const name of ['t1', 't2']) this.#produce(name, topics);
     this.#produce('t3', specialTopics);
-    // Its checks know no lost or repeated requests.
+    // The checks of requests and replies allow no lost or repeated request, so they run only without an intervention.
     if (scenario.intervention === null && this.#random.chance(0.5))
       this.#requests = new RequestReply(this.#featureContext(brokers));
     if (scenario.movesMs !== null) this.#move(scenario.movesMs);

@@ -57,7 +57,10 @@ const rareStates = [
 /** The most messages in a transaction of a `ProducerScript`. */
 const transactionMax = 4;
 
-/** Removes all deliveries afterwards, and returns the confirmed messages of queues that are not reported as lost. */
+/**
+ * Tests the check itself: removes all deliveries from a finished history, and returns the confirmed messages of queues
+ * that the check still does not report as lost.
+ */
 function findUnnoticed(history: NetworkHistory): readonly string[] {
   const { events } = history;
   const noticed = new Set(
@@ -92,7 +95,8 @@ t.test('a network delivers every message once, while links break and masters fai
     for (const [name, times] of Object.entries({ ...seen, ...faults })) if (times > 0) unseen.delete(name);
   };
   for (const options of isShortRun ? chosen.slice(0, 2) : [...chosen, ...drawn]) await run(options);
-  // A change of the broker changes all runs, so further seeds make up for a state that they have missed.
+  // Any change of the broker's code changes all runs, so they may miss a rare state. Further seeds then run until it is
+  // reached.
   for (let seed = 1000; unseen.size > 0 && seed < 1060; seed++) await run({ ...chosen[seed % chosen.length]!, seed });
   t.same([...unseen], [], 'the runs reached every rare state');
 });

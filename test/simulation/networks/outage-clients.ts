@@ -17,7 +17,7 @@ export interface SenderOptions {
   readonly bodyBytes: number;
 }
 
-/** Sends new messages as long as it has `left` any. It repeats none, so only the confirmed ones must arrive. */
+/** Sends new messages as long as `left` is above 0. It repeats no message, so only the confirmed ones must arrive. */
 export class Sender implements ClientScript {
   readonly confirmed: string[] = [];
   readonly errors: string[] = [];

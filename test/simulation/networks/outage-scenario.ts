@@ -13,10 +13,13 @@ export const newsTopic = '/topic/news';
 export const jobsTopic = '/topic/jobs';
 export const jobsQueue = '/queue/jobs';
 
-/** The `maxMessages` of each forward queue. Its own broker's producer fills at most half of it. */
+/** The `maxMessages` of each forward queue. The producer at the queue's own broker fills at most half of this limit. */
 export const forwardLimit = 60;
 
-/** Consumed messages stay on the disk until a snapshot frees their segment, so both must be small beside the limit. */
+/**
+ * Consumed messages stay on the disk until a snapshot frees their segment, so segments and the distance between
+ * snapshots must be small compared with the limit.
+ */
 const smallStore = { hardLimitBytes: 300_000, segmentBytes: 16_384, snapshotBytes: 16_384 };
 
 const policies: Readonly<Record<string, Partial<DestinationPolicy>>> = {
@@ -42,7 +45,8 @@ export function drawOutage(random: SimRandom, choices: NetworkChoices): OutageSc
     event = random.pick(['none', 'none', 'kill', 'break', 'empty', 'empty'] as const),
   } = choices.outage ?? {};
   const branch = shape === 'star' || event === 'empty' || random.chance(0.6) ? ids.at(-1)! : random.pick(ids);
-  // What passes through a broker is lost with its disk.
+  // In a ring or mesh, messages for others pass through the branch and would be lost with its disk, so it keeps the
+  // disk.
   const startsEmpty = event === 'empty' && shape !== 'ring' && shape !== 'mesh';
   const brokers = new Map(network.brokers);
   const cluster = brokers.get(branch)!;

@@ -22,7 +22,10 @@ export const spreadMs = 600;
 export class TopicSubscription {
   readonly reader: Reader;
   readonly #history: NetworkHistory;
-  /** For how long it has had its receipt while all links were up; null: it has none, or is known everywhere. */
+  /**
+   * For how long the subscription has had its receipt while all links were up; null: it has no receipt, or all brokers
+   * already know it.
+   */
   #spreadingMs: number | null = null;
 
   constructor(history: NetworkHistory, reader: Reader) {
@@ -40,7 +43,7 @@ export class TopicSubscription {
     if (this.#spreadingMs >= spreadMs) this.begin();
   }
 
-  /** All brokers know it. */
+  /** Call it when all brokers know the subscription. */
   begin(): void {
     const { consumer, wanted } = this.reader;
     this.#spreadingMs = null;
@@ -121,7 +124,7 @@ export class Consumer extends Receiver {
 /** A subscriber of a topic or pattern whose subscription ends with each connection. */
 export class Subscriber extends Receiver {
   readonly errors: string[] = [];
-  /** Null while there is none. */
+  /** Null while the client has no subscription. */
   subscription: TopicSubscription | null = null;
   #isConfirmed = false;
   readonly #reader: Reader;

@@ -26,7 +26,7 @@ interface Site {
   readonly broker: SimBroker;
   readonly publisher: Sender;
   readonly subscriber: Taker;
-  /** These two use a queue that no other broker knows. */
+  /** This client and the next use a queue that no other broker knows. */
   readonly bystander: Sender;
   readonly localConsumer: Taker;
 }
@@ -135,7 +135,8 @@ class OutageRun {
     const brokers = this.#sites.map(({ broker }) => broker);
     await this.#reach('no message is stranded', () => findStranded(brokers) ?? this.#findTrouble());
     for (const { cluster, invariants } of brokers) invariants.checkDeeply(cluster.views);
-    // A job in transfer returns marked when the empty broker lacks it. The copy on the former disk can come later.
+    // A job that was in transfer returns as redelivered, because the branch lacks it while it runs without its disk.
+    // The branch's former disk may have the job too, and deliver it later without that mark. That is no duplicate here.
     const jobs = worker.doubled.filter((id) => event !== 'empty' || !worker.marked.has(id));
     const doubled = [...jobs, ...this.#sites.flatMap(({ subscriber }) => subscriber.doubled)];
     if (doubled.length > 0) throw new InvariantViolation('a repetition is marked', doubled.join(', '));

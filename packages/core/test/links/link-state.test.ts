@@ -33,7 +33,9 @@ class LinkedBench extends Bench {
     this.enter({ type: 'bind', link: 'l', messages });
   }
 
-  /** Binds a message of /queue/q with the note that `last` was the last number. */
+  /**
+   * Binds a message of /queue/q. The entry's `SeriesNote` says that the series had reached the number `last` before.
+   */
   bindAfter(last: number, position: number): void {
     const messages = [{ queue: '/queue/q', position, creditKey: null }];
     const note = { series: this.series, last, lastRefused: 0, topics: [] };
@@ -276,7 +278,7 @@ t.test('a noted number that no message has used is free again for the later mess
   const [first, second, third] = [...bench.records.positions] as [number, number, number];
   bench.lose();
   bench.bindAfter(0, first);
-  // The master has counted on this entry, which finds no message.
+  // This entry finds no message, but the master has counted a number for it.
   bench.bindAfter(1, first);
   bench.bindAfter(2, second);
   bench.bindAfter(2, third);

@@ -3,7 +3,7 @@ import { DestinationPattern } from '@lockstep/core';
 import type { ConnectionAction, ConnectionFault, RemoteEvent } from '../../src/index.ts';
 import type { Mail } from '../link/bench-store.ts';
 
-/** The size of a message follows a colon in its id. */
+/** Returns the size of a message, which its id states after a colon. */
 export function sizeOf({ id }: Mail): number {
   return Number(id.split(':')[1] ?? 10);
 }
@@ -26,7 +26,7 @@ interface Subscription {
   readonly acknowledges: boolean;
   /** By the id for their ACK, in the order of delivery. */
   readonly held: Map<string, Stored>;
-  /** The message ids for which it accepts an ACK. */
+  /** The message ids for which the broker accepts an ACK. */
   readonly expected: Set<string>;
 }
 
@@ -37,18 +37,21 @@ export class RemoteBroker {
   readonly #queues = new Map<string, Stored[]>();
   /** Events on their way to the client. */
   outbox: RemoteEvent<Mail>[] = [];
-  /** Like RabbitMQ: such a message ends the connection, and the receipts that are on their way are lost. */
+  /**
+   * Like RabbitMQ: a message for which this is true ends the connection, and the receipts that are on their way are
+   * lost.
+   */
   isDeadly: (mail: Mail) => boolean = () => false;
   /** Like ActiveMQ: a destination without permission, which is reported only if a receipt was requested. */
   forbidden: string | null = null;
-  /** A connection that sends such a message is not read until `unblock`. */
+  /** A connection that sends a message for which this is true is not read until `unblock`. */
   blocks: (mail: Mail) => boolean = () => false;
-  /** Like a quorum queue: it drops a message that returns more often, and tells the count. */
+  /** Like a quorum queue: the broker drops a message that returns more often than this, and reports delivery counts. */
   deliveryLimit: number = Infinity;
   /** Like ActiveMQ at its memory limit: a transaction with more messages blocks its connection for ever. */
   transactionMax: number = Infinity;
   transactions: number = 0;
-  /** Connections that it has ended. */
+  /** The number of connections that the broker has ended. */
   failures: number = 0;
   readonly connections: Set<number> = new Set();
   readonly unread: Set<number> = new Set();
@@ -71,7 +74,7 @@ export class RemoteBroker {
     );
   }
 
-  /** Like ActiveMQ with a composite destination, it gives all these copies one id. */
+  /** Stores copies of one message. They all get the same id, as with a composite destination in ActiveMQ. */
   put(...copies: readonly Mail[]): void {
     const number = ++this.#count;
     for (const mail of copies) {

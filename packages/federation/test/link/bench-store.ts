@@ -15,7 +15,7 @@ export interface Mail {
 interface Stored {
   readonly mail: Mail;
   readonly position: number;
-  /** It has a number in the series. */
+  /** The message has a number in the series. */
   bound: boolean;
   /** How often the remote broker has refused the message itself. */
   refusals: number;

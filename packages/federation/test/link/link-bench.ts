@@ -106,7 +106,7 @@ export class Side {
         if (this.losesProposals) break;
         if (action.command.type === 'settleSeries' || action.command.type === 'endSeries')
           for (const { number, reason } of action.command.refused) {
-            // A message that was settled before is no longer bound, and its reason is recorded.
+            // A message that was settled before is not bound any more, and its refusal is already in `refused`.
             const bound = this.state.series!.at(number);
             if (bound !== undefined) this.refused.push(`${bound.mail.id} ${reason}`);
           }

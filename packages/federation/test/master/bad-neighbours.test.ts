@@ -63,7 +63,7 @@ t.test('messages that a broker got by announcing false demand return when there 
   const liar = net.at('b');
   liar.subscribe('c', '/queue/q');
   net.run();
-  // It always announces a consumer with credit, and never the end of its demand.
+  // The liar always announces a consumer with credit, and never the end of its demand.
   const room = { type: 'grant', limits: [['/queue/q', 1_000_000]] } as const;
   net.tamper = (from, message) => {
     if (from !== liar) return [message];

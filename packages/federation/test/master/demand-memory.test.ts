@@ -80,7 +80,8 @@ t.test('all brokers learn of the end of more topics than a broker remembers', as
   for (let i = 0; i < 12; i++) net.at('a').subscribe(`s${i}`, listOf('topic', `t${i}`, 100));
   net.run(400);
   t.same([countInterests(net, 'b'), countInterests(net, 'c')], [1200, 1200]);
-  // The second link has just announced, so the ends and their removal fall into its pause.
+  // This subscription makes the link b-c announce, and then pause for 100 ms. Within that pause, `b` learns that the
+  // topics have ended, and then that their routes are removed.
   net.at('a').subscribe('q', '/queue/q');
   net.run(10);
   for (let i = 0; i < 12; i++) net.at('a').end(`s${i}`);

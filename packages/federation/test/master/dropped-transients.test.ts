@@ -25,7 +25,7 @@ function sendTransients(site: Site, count: number, destination: string = topic):
   for (let i = 0; i < count; i++) site.publish(destination, 'transient', { persistence: 'no' });
 }
 
-/** Each has 2 MiB, because the header block repeats the body. */
+/** Sends large messages. Each has 2 MiB, because the header block repeats the body of 1 MiB. */
 function sendLarge(site: Site, count: number): void {
   for (let i = 0; i < count; i++) site.publish(topic, 'x'.repeat(1 << 20), { persistence: 'no' });
 }
@@ -37,7 +37,7 @@ function missedBy(cause: string, ...brokers: readonly string[]): readonly string
 t.test('a mixed burst that fills the windows arrives whole, and in order', async (t) => {
   const [net, a, b, c] = createChain({ inFlightMax: 3 }, { inFlightMax: 2 });
   const bodies = Array.from({ length: 60 }, (_, i) => String(i));
-  // Runs of both kinds have several lengths, and transient messages come last.
+  // Stored and transient messages alternate in sequences of several lengths, and transient messages come last.
   for (const [i, body] of bodies.entries())
     a.publish(topic, body, i % 7 > 3 || i % 5 === 0 || i > 56 ? { persistence: 'no' } : null);
   net.run();
@@ -110,7 +110,7 @@ t.test('no more messages wait for a full window than the rate limit lets through
   }
   b.isStopped = false;
   net.run();
-  // Each has 21 bytes, and the one that reaches the limit is accepted.
+  // Each message has 21 bytes, and the message that reaches the limit is accepted.
   t.same([b.given.length, a.drops.length], [2 + 5, 2 * 15]);
 });
 
@@ -177,7 +177,7 @@ t.test('a slow line takes stored messages, and no transient ones beyond its limi
   a.publish(topic, 'stored');
   net.run();
   a.unsentBytes = 31 << 20;
-  // Together they exceed the limit, but each one leaves before the next.
+  // Together the messages exceed the limit, but each of them leaves before the next.
   for (let i = 0; i < 4; i++) {
     sendLarge(a, 1);
     net.run();

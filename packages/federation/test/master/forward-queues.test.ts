@@ -193,7 +193,8 @@ t.test('a message takes a longer route if the filter of the shortest one stops i
   t.same([bodiesAt(b), a.forwardCount], ['private returned', 0], 'it outlasts a failure of that route');
 });
 
-// `b` has the subscriber. The link that ends with `!` stops the topic, and the last one is a part of the only way around.
+// `b` has the subscriber. The link marked with `!` stops the topic. The last link in each list is a part of the only
+// way around that filter.
 for (const links of [
   'a-c b-c! c-b',
   'a-c c-b! c-d d-b',
@@ -250,7 +251,7 @@ t.test('a link that another broker opens is a way around a filter until its seco
   ]);
 });
 
-/** Gives the link `withoutPrivate` at both ends. */
+/** Gives the link the filter `withoutPrivate` at both ends. */
 function addFilter(net: Net, link: string): void {
   for (const site of net.sites.values())
     for (const [i, plan] of site.plans.entries())

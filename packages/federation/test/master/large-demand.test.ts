@@ -35,7 +35,8 @@ for (const takesParts of [true, false])
     net.run(3000);
     t.same(
       parts.map(({ length }) => length),
-      // The two routes of the hub count as changes in the second part, but do not return to it.
+      // The second part has only 8 routes. The hub's own two routes count towards its limit of 10, but are not
+      // announced back to the hub.
       takesParts ? [10, 8, 10, 4] : [32],
     );
     t.ok(parts.at(-1)!.includes(presenceDestination), 'the general route comes last');
@@ -306,7 +307,8 @@ t.test('topic messages reach a broker whose general route a hub of version 0.4.0
     ['old', 'b'],
   ] as const)
     net.link(from, to, { filter });
-  // It does so if its one general route to `b` leads through `a`, in another host.
+  // `old` imitates version 0.4.0, and passes on no general route to `b`. That version does so if its only general route
+  // to `b` leads through `a`, in another host.
   net.tamper = ({ name }, said) => {
     if (name !== 'old' || said.type !== 'demand') return [said];
     const brokers = said.announcement.brokers.map((one) => ({

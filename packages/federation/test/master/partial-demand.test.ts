@@ -15,7 +15,10 @@ function subscribeToMany(site: Site, kind: string, count: number): void {
   site.subscribe('others', Array.from({ length: count }, (_, i) => `/${kind}/n.${i}`).join());
 }
 
-/** Subscribes to a queue that is not in the first part, so a series with messages for it ends at each reconnect. */
+/**
+ * Subscribes to a queue that is not in the first part of an announcement, so a series with messages for it ends at each
+ * reconnect.
+ */
 function subscribeLate(site: Site): void {
   subscribeToMany(site, 'queue', 30);
   site.net.run(50);
@@ -63,7 +66,7 @@ t.test('a sender on an old copy of its disk is noticed when it ends its series',
   net.run();
   a.startOldCopy(entries);
   net.run(500);
-  // It has the number of the first, so the receiver would take it for a duplicate.
+  // The old copy gives this message the same number as `first`, so the receiver would mistake it for a duplicate.
   a.publish('/topic/news', 'second');
   net.run();
   t.equal(a.links!.details[0]!.lastError?.reason, faultTexts['we-went-back']);
@@ -112,7 +115,8 @@ t.test('a hub passes transient messages on without waiting for the commit of an 
   for (const name of ['a', 'b']) net.link(name, 'hub', tenAtATime);
   net.at('b').subscribe('server', '/topic/requests');
   net.run();
-  // Only a limited number of them could wait, and the link before the hub releases all that it has held at once.
+  // The hub commits nothing from here on. Transient messages must not wait for it: the hub could keep only a limited
+  // number of them, and the link before the hub releases all that it has held at once.
   net.at('hub').isStopped = true;
   net.at('a').subscribe('asker', '/topic/replies');
   net.at('a').publish('/topic/requests', 'request', { persistence: 'no' });
@@ -163,6 +167,6 @@ for (const destination of ['/queue/work', '/topic/news'])
     a.publish('/topic/news', 'transient', { persistence: 'no' });
     net.run();
     const read = b.given.filter((line) => line.startsWith('reader')).map((line) => line.split(' ')[1]);
-    // It must not overtake a topic message that waits for the window.
+    // The transient message must not overtake a topic message that waits for the window.
     t.same(read, destination === '/queue/work' ? ['transient'] : ['1', '2', '3', 'transient']);
   });

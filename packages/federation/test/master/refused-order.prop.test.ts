@@ -23,7 +23,10 @@ const steps = fc.array(fc.oneof({ weight: 25, arbitrary: step }, { weight: 1, ar
 
 const destinations = ['/topic/t', '/topic/u', '/queue/q'];
 
-/** The hub and two branches want the topics, and only the queue of one branch is small. The hub's own queue is too. */
+/**
+ * The hub and two branches want the topics, and only the queue of one branch is small. The hub's own queue is small
+ * too.
+ */
 function startNetwork(inFlightMax: number, isOlder: boolean): Net {
   const net = new Net('sender', 'hub', 'branch', 'other');
   if (isOlder) net.tamper = (_, said) => [said.type === 'hello' ? { ...said, holdsLanes: false } : said];
@@ -41,7 +44,7 @@ function startNetwork(inFlightMax: number, isOlder: boolean): Net {
 
 t.test('the messages of a destination keep their order although the next broker refuses them for a time', (t) => {
   const property = fc.property(fc.constantFrom(5, 12, 100), fc.nat(3), steps, (inFlightMax, kind, chosen) => {
-    // The receiver keeps only the topics of an older sender in order.
+    // With an older sender, the receiver keeps the order only of topics, and not of queues.
     const isOlder = kind === 0;
     const net = startNetwork(inFlightMax, isOlder);
     const sent: string[] = [];

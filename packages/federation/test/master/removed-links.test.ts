@@ -16,7 +16,10 @@ function start(peer = 'b', options: object = withoutPrivate): [net: Net, a: Site
   return [net, net.at('a'), net.at(peer)];
 }
 
-/** Adds a link whose accepting end begins no series: here, that would look like a link that this end has opened. */
+/**
+ * Adds a link whose accepting end begins no series. In this bench both ends use the same name for a link, so such a
+ * series would look as if the accepting end had opened a link of its own.
+ */
 function add(net: Net, from: string, to: string, options: object = {}): void {
   net.link(from, to, options);
   net.tamper = ({ plans }, said) => {
@@ -41,7 +44,7 @@ function remove(net: Net, how: 'reload' | 'fail-over' = 'reload'): () => void {
   };
 }
 
-/** Whether `old` is listed, and whether it has a route. */
+/** Whether `old` is listed, and whether it is in `LinkRoutes`. */
 function tracesAt({ links, broker }: Site): readonly boolean[] {
   const { routes } = broker.master!.links!.forwards;
   return [links!.details.some(({ name }) => name === 'old'), routes.ofLink('old') !== undefined];

@@ -6,7 +6,7 @@ interface Scene {
   readonly net: Net;
   readonly sender: Site;
   readonly receiver: Site;
-  /** The position of each message, by what its consumer notes. */
+  /** The position of each message, by the text that its consumer records for it. */
   readonly sent: Map<string, number>;
 }
 

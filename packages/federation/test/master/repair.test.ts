@@ -116,7 +116,7 @@ for (const destination of ['/queue/q', '/topic/durable']) {
       receiver.subscribeDurably('durable again', '/topic/durable', 'main');
       holdBack(net, false);
       passTime(net);
-      // The mark is part of the sender's snapshot.
+      // The mark `redelivered` is part of the sender's snapshot.
       sender.replace();
       net.tamper = (_, said) => [said];
       passTime(net);

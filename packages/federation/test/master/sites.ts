@@ -56,7 +56,7 @@ export const plainLink: BrokerLink = {
   statics: [],
   rerouteAfterMs: 5000,
   announceEveryMs: 0,
-  // Few, so that all tests divide announcements.
+  // A small limit, so that announcements are divided into parts in all tests.
   announcedRoutesMax: 2,
   refusalPause: { ms: 50, msMax: 2000 },
   reconnect: { ms: 20, msMax: 2000 },
@@ -84,7 +84,10 @@ export class Site implements ConnectionPort {
   readonly plans: BrokerLink[] = [];
   readonly filters: Map<string, MessageFilter> = new Map();
   retainedTopics: readonly string[] = [];
-  /** The topics and patterns of topics that its clients may read; null: all. They may read the queues of no others. */
+  /**
+   * The topics and patterns of topics that its clients may read; null: all. They may not read the queues of any other
+   * virtual topic.
+   */
   readableTopics: readonly string[] | null = null;
   /** What its connections report as waiting for the network. */
   unsentBytes = 0;
@@ -92,11 +95,11 @@ export class Site implements ConnectionPort {
   readonly policies: Map<string, Partial<DestinationPolicy>> = new Map();
   /** The messages delivered to its sessions, as `session body`. */
   given: string[] = [];
-  /** Those of them that were marked as redelivered, by their index. */
+  /** The indexes in `given` of the messages that were marked as redelivered. */
   readonly redelivered: Set<number> = new Set();
-  /** Those that followed a gap. */
+  /** The indexes in `given` of the messages that followed a gap. */
   readonly gaps: Set<number> = new Set();
-  /** The last of them. */
+  /** The latest delivery. */
   last: Delivery | null = null;
   /** The missed topic messages that it has counted, as `topic cause subscriber`. */
   readonly drops: string[] = [];
@@ -107,7 +110,7 @@ export class Site implements ConnectionPort {
   broker: Broker;
   links: MasterLinks | null = null;
   applied = 0;
-  /** It applies no log entries, so that a master can fail before they take effect. */
+  /** While true, the site applies no log entries, so that a master can fail before they take effect. */
   isStopped = false;
   /** Why its log accepts no messages; null if it accepts them. */
   full: string | null = null;
@@ -334,7 +337,7 @@ export class Site implements ConnectionPort {
     }
   }
 
-  /** Delivers a message, which the client acknowledges at once unless its name begins with `hoarder`. */
+  /** Delivers a message, which the client acknowledges at once unless the client's name begins with `hoarder`. */
   #give(delivery: Delivery): void {
     const { session, subscription, tag, message } = delivery;
     if (delivery.redelivered) this.redelivered.add(this.given.length);

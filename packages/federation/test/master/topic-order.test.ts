@@ -104,7 +104,7 @@ t.test('stored and other messages keep their order over two links, in bursts and
     for (const site of ['b', 'c']) net.at(site).subscribe('s', '/topic/t');
     net.run();
     const expected: string[] = [];
-    // Each kind of message follows each other one.
+    // The sequence puts each kind of message directly after each other kind.
     for (const [i, kind] of 'ppnnPPNNpPnNPpNnPNpn'.split('').entries()) {
       const destination = kind === kind.toUpperCase() ? '/topic/t,/queue/q' : '/topic/t';
       a.publish(destination, String(i), { persistence: kind.toLowerCase() === 'p' ? 'yes' : 'no' });

@@ -179,7 +179,7 @@ t.test('a bridge sends the priority and expiry of a message in the headers of th
   for (const [server, expiry] of [
     [activeMq, `expires:${nowMs + 5000}`],
     [rabbit, lifetime],
-    // With `stomp.hide_server_info`.
+    // A RabbitMQ with `stomp.hide_server_info` names no server.
     ['session:session-0bXhYUpEqLxsB-Zs_1uHRw', lifetime],
   ] as const) {
     const bench = await Bench.open(server);
@@ -384,7 +384,7 @@ async function bodiesAfter(bench: Bench, text: string, chunkBytes: number = Infi
 t.test('a text message with a wrong JMS property `content-length` arrives whole, and so do the next', async (t) => {
   const binary = `a\0\n${jmsMessage('9', {}).replace(mark, '')}`;
   const second = jmsMessage('2', { 'content-length': String(binary.length) }, binary);
-  // With these two, a NUL follows as many bytes of body.
+  // Two wrong lengths that reach into the second frame and end at a NUL, so that they look right.
   const reaching = [second.indexOf('\0'), second.length - 2].map((bytes) => 'été\0\n'.length + 2 + bytes);
   for (const length of ['0', '3', '6', '40', ...reaching, '5000', '100000', '9999999999', '-1', 'long', ''])
     for (const chunkBytes of [1, 7, 100, Infinity]) {

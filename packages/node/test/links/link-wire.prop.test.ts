@@ -16,7 +16,7 @@ const objectOf = <T>(model: { [K in keyof T]: fc.Arbitrary<T[K]> }): fc.Arbitrar
 const id = fc.stringMatching(/^[A-Za-z0-9._-]{1,20}$/);
 const natural = fc.maxSafeNat();
 const text = fc.string({ unit: 'binary', maxLength: 20 });
-/** Headers cannot contain NUL, so the names of destinations and links do not either. */
+/** Headers cannot contain NUL, so the generated names of destinations and links have none. */
 const name = text.map((one) => one.replaceAll('\0', ''));
 const list = <T>(item: fc.Arbitrary<T>): fc.Arbitrary<T[]> => fc.array(item, { maxLength: 4 });
 const series: fc.Arbitrary<SeriesId> = objectOf({ broker: id, link: name, incarnation: natural, opened: natural });

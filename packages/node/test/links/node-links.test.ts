@@ -44,7 +44,7 @@ const frozenClock: Clock = {
   atNextTurn: (callback) => callback(),
 };
 
-/** Lists its calls. A link is open after its hello. */
+/** Stands in for `MasterLinks`, and records the calls that it gets. A link is open after its hello. */
 class FakeLinks implements BrokerLinks {
   readonly calls: string[] = [];
   readonly nextTurnInMs = Infinity;
@@ -161,7 +161,7 @@ class Bench {
     this.links.flush();
   }
 
-  /** Returns the calls for the links of this mastership since the last time. */
+  /** Returns the calls for the links of this mastership since this getter was last read. */
   get calls(): readonly string[] {
     return this.masterships.at(-1)!.calls.splice(0);
   }
