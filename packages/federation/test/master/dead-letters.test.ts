@@ -55,7 +55,7 @@ function retry(site: Site): { readonly returned: number; readonly left: number }
 }
 
 for (const queue of Object.keys(kinds)) {
-  t.test(`a dead letter of ${queue} stays at other brokers, and returns to its queue at its own`, (t) => {
+  t.test(`a dead letter of ${queue} stays at other brokers, and returns to its queue at its home broker`, (t) => {
     const net = createDeadLetter(queue);
     const [a, c] = [net.at('a'), net.at('c')];
     const first = a.last!.message;

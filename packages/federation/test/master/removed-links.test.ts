@@ -86,7 +86,7 @@ t.test('a link to another product is forgotten beside other links', async (t) =>
   t.same(tracesAt(a), [false, false]);
 });
 
-t.test('a link of another virtual host does not keep it', async (t) => {
+t.test('a removed link is forgotten although another virtual host has a link', async (t) => {
   const [net, a] = start();
   add(net, 'a', 'c', { filter: new LinkFilter({ include: [], exclude: [] }, 'shop') });
   remove(net);

@@ -29,7 +29,7 @@ for (const [name, story] of Object.entries(stories)) {
     t.end();
   });
 
-  t.test(`${name}: the same holds for three lost entries in a row`, (t) => {
+  t.test(`${name}: three lost entries in a row cost at most their own messages`, (t) => {
     const firsts = positions
       .filter((position, i) => position > Math.min(...sent.values()) && (!isShortRun || i % 3 === 0))
       .map((position) => position - 2);
