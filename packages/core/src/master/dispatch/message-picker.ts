@@ -85,10 +85,13 @@ export class MessagePicker<T extends InspectionClient> {
     this.#firstPosition = isReserved ? this.#list.position : -1;
     const found = this.views.find(view, this.#examine);
     if (found === cursorDecision.take) return found;
-    // Behind a message that is left to a healthy consumer, an earlier one of this consumer's groups may have returned.
+    // The search stops for two reasons: it has passed the first message that is reserved for this consumer, or it has
+    // met a message that is left to a healthy consumer. In the second case, the consumer gets no reserved message either,
+    // because an older message of the same group may have returned behind that point.
     if (found === cursorDecision.stop && !this.#isBehindFirst(this.#list.priority, this.#list.position))
       return cursorDecision.none;
-    // The view may have stopped, for another consumer, behind the message that waits for this one.
+    // Consumers share the view. If it waits at a place behind this consumer's first reserved message, nothing before
+    // that message is left to examine, and the consumer can have it.
     const isBefore = isReserved && this.#isBehindFirst(view.stoppedAtPriority, view.stoppedAtPosition);
     return found === cursorDecision.wait && !isBefore ? found : this.#findWaiting(groups, consumer);
   }
@@ -274,8 +277,9 @@ export class MessagePicker<T extends InspectionClient> {
   }
 
   /**
-   * `stop`: the consumer hangs, and the message that the list has found has returned, so it waits for a healthy consumer
-   * that selects it. New messages show whether the consumer has recovered.
+   * A stalled consumer would hold a returned message for another timeout. If the list has found such a message, and a
+   * healthy consumer selects it, the result is `stop`. The stalled consumer still gets new messages, because only a
+   * settlement shows that it has recovered.
    */
   #leaveToHealthy(consumer: Consumer): CursorDecision<'take' | 'wait' | 'stop'> {
     if (!consumer.hangs || !this.#list.wasDelivered) return cursorDecision.take;
