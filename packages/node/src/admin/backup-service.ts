@@ -163,7 +163,8 @@ async function* backupCopy(
       return record;
     });
   };
-  // A released record need not mean a settled message: a job that fires and a copy replace the record of a waiting one.
+  // The records must stay readable until the backup ends. The log can release the record of a message that still waits,
+  // because the run of a schedule, or a copy, replaces that record.
   const unpin = records.pinRecords();
   try {
     const [copy, live] = [new Replica(), new LiveSet()];
@@ -176,7 +177,8 @@ async function* backupCopy(
       voters,
       atMs: Math.floor(clock.wallMs()),
     };
-    // Below that level, the file must be readable for versions that take a state for damage.
+    // Below this feature level, older versions must be able to read the file, and they would report a saved state as
+    // damage.
     const savesState = hasState && queue === undefined && records.level >= featureLevels.reconciliations;
     const restore = copy.restore((position) => live.retain(position));
     for (const chunk of replica.snapshot()) {

@@ -53,7 +53,7 @@ interface RowTypes {
   readonly topics: TopicView;
 }
 
-/** One of the three lists. */
+/** One of the three lists about clients: connections, subscriptions or topics. */
 interface ClientList<Row> extends RowDescription<Row> {
   readonly request: ClientListRequest<Row>;
   /** The rows of this node. */
@@ -139,8 +139,8 @@ export class ClientService {
   }
 
   /**
-   * Returns a page of one of these lists, with only the rows that are `isVisible`. If topics have subscribers on several
-   * nodes, `matched` may be a lower bound.
+   * Returns a page of the connections, subscriptions or topics, with only the rows that are `isVisible`. If topics have
+   * subscribers on several nodes, `matched` may be a lower bound.
    */
   async list<What extends ListKind>(
     what: What,
@@ -163,7 +163,7 @@ export class ClientService {
     const counts = pages.map(({ matched }) => matched);
     const matched = what === 'topics' ? Math.max(merged.length, ...counts) : counts.reduce((sum, one) => sum + one, 0);
     const page = maker.page(matched);
-    // If one node has all rows of the page, only its own page shows that more follow.
+    // If all rows of the merged page come from one node, only that node's page shows that more rows follow.
     const next = page.next ?? pages.find((one) => one.next !== null)?.next ?? null;
     return { page: { ...page, next }, missing };
   }
@@ -179,7 +179,7 @@ export class ClientService {
    * does not count as an attempt. Returns false if no node that answers has the connection.
    */
   async close(connection: string): Promise<boolean> {
-    // The client may reconnect at once, to any node.
+    // The client may reconnect at once, to any node, so all nodes first drop the cached login of its user.
     const user = (await this.all('connections', connection)).items.find(({ id }) => id === connection)?.user ?? null;
     if (user !== null) await this.forgetLogins(user);
     const { items } = await this.#ports.requests.closeConnection.collect({ close: connection });

@@ -6,7 +6,7 @@ export interface BrokerBasis extends ComparisonBasis {
   readonly clusterId: string;
   /** The clusters that takeovers have replaced, oldest first. They include those from before feature level 6. */
   readonly formers: readonly { readonly clusterId: string; readonly position: number }[];
-  /** Version 0.5 sends none. */
+  /** Absent in the answers of version 0.5. */
   readonly history?: History | null;
 }
 
@@ -19,8 +19,9 @@ export interface BrokerQueueFacts extends QueueFacts {
 export interface BrokerAnswers extends ComparisonAnswers {
   readonly queues: readonly BrokerQueueFacts[];
   /**
-   * For each of the `ids`: the other SEND, if that is for a topic and not due yet; null: none was found. Versions before
-   * 0.7 send no list.
+   * One item for each duplicate id in the query's `ids`. After a takeover, a producer may have repeated a SEND with
+   * that id. If the repeated SEND is a delayed topic message that is not due yet, the item is its schedule; null: no
+   * such schedule was found. Versions before 0.7 send no list.
    */
   readonly resentJobs?: readonly (PendingJob | null)[];
 }

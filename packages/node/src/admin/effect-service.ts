@@ -18,7 +18,7 @@ const reasonLengthMax = 500;
 const connectionCost = 100;
 const nobody = { user: null, sentHost: null, link: null, count: 1 };
 
-/** Joins the effects that differ only in their number of connections. */
+/** Collects effects. Effects that differ only in their number of connections become one effect. */
 class EffectList {
   readonly #byKey = new Map<string, AccessEffect>();
   readonly #sizeMax: number;
@@ -42,9 +42,9 @@ class EffectList {
 }
 
 /**
- * The owner of the law of changes (ADR 0037): from the settings in force and proposed ones to a list of effects. It
- * decides nothing by itself. Each node asks its sessions, links and queues what they would do under the proposed
- * settings, through the functions that they run when settings come into force.
+ * Predicts what a change of the settings would do, as a list of effects (ADR 0037). This class has no rules of its own.
+ * Each node asks its sessions, links and queues what they would do under the proposed settings, through the same
+ * functions that they run when settings come into force.
  */
 export class EffectService {
   readonly #parts: NodeParts;
@@ -62,8 +62,8 @@ export class EffectService {
   }
 
   /**
-   * Returns the effects of a document on the whole broker. `missing`: the nodes whose clients are not included. `policies`:
-   * those before and after, for a master of an earlier version.
+   * Returns the effects of a document on the whole broker. `missing`: the nodes whose clients are not included.
+   * `policies`: the rules before and after the change, from which a master of an earlier version forecasts the losses.
    */
   async find(
     document: string,
@@ -88,7 +88,10 @@ export class EffectService {
     return this.#parts.broker.replica.durableOwnerOf(queue);
   }
 
-  /** If the master does not answer this either, this node estimates the losses without knowing consumers. */
+  /**
+   * Asks the master for the losses when no preview has included them. If the master does not answer, this node
+   * estimates the losses without knowing the consumers.
+   */
   async #askForLosses(change: RulesChange): Promise<LossForecast> {
     const { reply } = await this.#parts.requests.forecastLosses.ask(change);
     return reply ?? { ...(await this.#forecast(change)), isEstimate: true };
@@ -123,7 +126,7 @@ export class EffectService {
     const ofNode = [...this.#findLinks(proposed, preview), ...this.#findFull(preview), ...preview.findMonitorEffects()];
     for (const effect of ofNode) list.add(effect);
     const changedFilters = broker.isMaster ? this.#linking.nodeLinks.filtersChangedBy(proposed.links) : [];
-    // A node of an earlier version has no text for the other kind.
+    // A node of an earlier version has no text for the kind `filter`.
     const kind = this.#parts.log.level >= featureLevels.filterPreviews ? 'filter' : 'link';
     for (const { link, warning } of changedFilters)
       if (warning !== null) list.add({ kind, ...nobody, link, reason: warning });

@@ -27,10 +27,10 @@ export interface AccessEffect {
 
 /** The effects of proposed settings at one node, or at all. */
 export interface NodeEffects {
-  /** Connections that lose something, and those of them that are closed. */
+  /** `clients`: the connections that lose something by the change. `disconnected`: how many of them are closed. */
   readonly clients: number;
   readonly disconnected: number;
-  /** At most 1,000 of each node. */
+  /** At most 1,000 effects from each node. */
   readonly access: readonly AccessEffect[];
   /** Values of `host` that lead to the default host now, and would lead nowhere. */
   readonly aliases: readonly string[];
@@ -45,14 +45,19 @@ export interface AccessPreview {
   readonly recentLogins: readonly Access[];
   /** Returns the permissions that an open connection would have. */
   accessAfter(access: Access): Access;
-  /** Null: the same CONNECT has the same result as now. `needsAlias`: an alias of the default host would admit it. */
+  /**
+   * Returns what would change for the client's next CONNECT; null: that CONNECT has the same result as now.
+   * `needsAlias`: an alias of the default host would admit the client.
+   */
   findNextConnect(access: Access): { readonly effect: AccessEffect; readonly needsAlias: boolean } | null;
   /** Whether the client loses `read` or `write` for one of the queues, or `write` for one of `sendsTo`. */
   losesPermission(access: Access, queues: readonly string[], sendsTo: readonly string[]): Steps<boolean>;
   findMonitorEffects(): readonly AccessEffect[];
 }
 
-/** What a node would put in force for a document: its own configuration together with it. */
+/**
+ * The settings that a node would put in force for a document: the document combined with the node's own configuration.
+ */
 export interface ProposedSettings {
   readonly destinations: readonly DestinationRule[];
   readonly links: readonly LinkSettings[];

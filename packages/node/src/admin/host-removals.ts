@@ -31,7 +31,7 @@ export interface HostRemovalPorts {
 const closingChecksMax = 20;
 const closingCheckMs = 100;
 const roundsMax = 10;
-/** These deletions share their writes to the disk. */
+/** This many deletions run at once, so that they share their writes to the disk. */
 const deletedAtOnceMax = 16;
 const retryMs = 1000;
 const pollMs = 20;
@@ -51,7 +51,9 @@ export class HostRemovals {
     this.#ports = ports;
   }
 
-  /** Whether a revision can record the hosts that it removes. If not, call `deleteContents` after it. */
+  /**
+   * Whether a revision can record the hosts that it removes. If not, call `deleteContents` after adding the revision.
+   */
   get areRecorded(): boolean {
     return this.#ports.level() >= featureLevels.removingHosts;
   }
@@ -62,7 +64,7 @@ export class HostRemovals {
     return replica.usageOf(host).messages > 0 || replica.state.links.linksWithCopies(host).length > 0;
   }
 
-  /** Counts the messages and jobs that are stored for a virtual host, whether it exists or not. */
+  /** Counts the messages and schedules that are stored for a virtual host, whether it exists or not. */
   async countMessages(host: string): Promise<number> {
     const { broker, queueAdmin } = this.#ports;
     let messages = broker.replica.scheduledJobs(host).length;
@@ -70,20 +72,21 @@ export class HostRemovals {
     return messages;
   }
 
-  /** Resolves with false if the removal of the host is still going on after that time. */
+  /** Resolves with false if the removal of the host is still going on after `limitMs`. */
   async waitFor(host: string, limitMs: number): Promise<boolean> {
     const { broker, clock } = this.#ports;
     for (const endMs = clock.monotonicMs() + limitMs; broker.replica.removingHosts.includes(host);) {
       if (clock.monotonicMs() >= endMs || this.#isClosed) return false;
-      // `close` cancels only the timers of the work itself, so that a request gets its answer.
+      // This timer is not among those that `close` cancels, so the waiting request always gets its answer.
       await sleep(clock, pollMs);
     }
     return true;
   }
 
   /**
-   * Deletes all that the log holds of a removed host. False: some of it remains. Works on any node. `keepsMessages`: it stops
-   * if the host has any. Unless the removal is recorded, the master accepts them until the last connection is closed.
+   * Deletes all that the log holds of a removed host, and works on any node. Returns false if something remains. With
+   * `keepsMessages`, the deletion stops if the host has messages. Messages can still arrive: unless the state records
+   * the removal, the master accepts them until the host's last connection is closed.
    */
   async deleteContents(
     host: string,
@@ -94,7 +97,7 @@ export class HostRemovals {
     for (let i = 0; i < closingChecksMax && (await clients.all('connections', '', [host])).items.length > 0; i++)
       await this.#pause(closingCheckMs);
     for (let round = 0; round < roundsMax && goesOn(); round++) {
-      // It is committed behind the messages in flight, so the lists below include them.
+      // This command is committed behind the messages in flight, so the lists below include those messages.
       const { done } = await queueAdmin.carryOut({ ...deletion, queue: wholeHostName(host) });
       if (!done) return false;
       const scheduled = await jobs.list(host);
@@ -114,7 +117,10 @@ export class HostRemovals {
     for (const timer of this.#timers) timer.cancel();
   }
 
-  /** `withEmpty`: also those that have only counts, which would show their names to a later host. */
+  /**
+   * Returns the host's queues that must be deleted. `withEmpty`: also the queues of which only an account is left,
+   * because a later host of the same name would see these accounts.
+   */
   async #findQueues(host: string, withEmpty: boolean): Promise<ReadonlySet<string>> {
     const { queueAdmin } = this.#ports;
     const queues = new Set<string>();
@@ -125,7 +131,10 @@ export class HostRemovals {
     return queues;
   }
 
-  /** Only the master can end the interests of linked brokers. False: there are none, and no link has topic messages. */
+  /**
+   * Discards what is kept for linked brokers in the host: their interests, which only the master can end, and the topic
+   * messages on links. Returns false if there was nothing to discard.
+   */
   async #discardBacklog(host: string): Promise<boolean> {
     const { broker, links, nodeLinks } = this.#ports;
     const bound = broker.replica.state.links.linksWithCopies(host);
@@ -137,14 +146,20 @@ export class HostRemovals {
     return true;
   }
 
-  /** A link serves one host, so all messages that are bound to it are to be deleted. */
+  /**
+   * Deletes a queue after taking back its messages from links. A link serves only one host, so releasing all messages
+   * of the link affects no other host.
+   */
   async #deleteQueue(queue: string): Promise<void> {
     const { broker, links, queueAdmin } = this.#ports;
     for (const { link } of broker.status.describeQueue(queue).bound) await links.execute({ type: 'release', link });
     await queueAdmin.carryOut({ ...deletion, queue });
   }
 
-  /** Call it when entries are applied or mastership changes, as long as the state lists a host. */
+  /**
+   * Starts the deletions that are due on this master. While the state lists a removed host, call this method whenever
+   * entries are applied or mastership changes.
+   */
   continue(): void {
     const { replica, mastershipNumber } = this.#ports.broker;
     if (replica.removingHosts.length === 0 || mastershipNumber === 0 || this.#isClosed) return;
@@ -158,9 +173,10 @@ export class HostRemovals {
   async #remove(host: string): Promise<void> {
     const { broker, work, hasHost, log } = this.#ports;
     const isWanted = (): boolean => broker.mastershipNumber !== 0 && broker.replica.removingHosts.includes(host);
-    // The log is still applying entries.
+    // `continue` is called while the log applies entries, so the work begins after a pause.
     for (await this.#pause(0); isWanted(); await this.#pause(retryMs)) {
-      // A node's file can have the host, and a repair can lose the end of an earlier removal. Its messages then stay.
+      // A listed host can still exist: a node's file can have it, or a repair can have lost the end of an earlier
+      // removal. The messages of such a host stay.
       if (!hasHost(host) && !(await this.deleteContents(host, { isWanted }))) continue;
       if (this.#isClosed) return;
       if (typeof (await work.proposeAndWait((admin) => admin.endHostRemoval(host))) !== 'number') continue;

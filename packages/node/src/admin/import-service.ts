@@ -55,7 +55,7 @@ interface RunningImport {
   readonly reader: ExportFileReader;
   /** The virtual hosts of its lines so far. */
   readonly hosts: Set<string>;
-  /** The hosts that its command will add afterwards. */
+  /** The hosts that the command `import --settings` will add after the messages. */
   readonly announcedHosts: ReadonlySet<string>;
   number: number;
   outcome: Promise<ImportOutcome>;
@@ -69,7 +69,7 @@ const turnMs = 5;
 const againMs = 10;
 /** An import fails if the log accepts or commits nothing for this time. */
 const progressTimeoutMs = 30_000;
-/** An import without requests for this time is dropped, which allows another one. */
+/** An import without requests for this time is dropped, so that another import can begin. */
 const silenceMs = 60_000;
 /** Maximum number of requests for a master, with a pause after each. */
 const triesMax = 12;
@@ -114,7 +114,8 @@ export class ImportService {
     if (requests === null) return this.#answer(block);
     for (let tries = 1; ; tries++) {
       const { reply: outcome, failure } = await requests.importBlock.ask(block);
-      // The new master does not know whether the previous one completed the import.
+      // The last block was repeated at a new master, which does not know whether the previous master completed the
+      // import.
       if (outcome?.done === false && outcome.why === 'interrupted' && block.last && tries > 1) return unknown;
       if (failure === undefined) return outcome;
       if (tries === triesMax) return block.last ? unknown : noMaster;
@@ -140,7 +141,8 @@ export class ImportService {
     const before = this.#running;
     const order = block.reconciliation === undefined ? null : this.#readOrder(block.reconciliation);
     if (typeof order === 'string') return refusal(order);
-    // A reconciliation brings only what is missing, so its repetition need not wait for one that was killed.
+    // A reconciliation brings only the messages that are missing. If its command was killed, a new reconciliation can
+    // therefore replace it at once.
     const isRepetition = order !== null && (before?.messages.order ?? null) !== null;
     if (before !== null && !before.isOver && before.mastership === broker.mastershipNumber && !isRepetition) {
       return {
@@ -176,7 +178,7 @@ export class ImportService {
     return running.outcome;
   }
 
-  /** Returns the reason if it cannot be carried out. */
+  /** Parses the order of a reconciliation. Returns a text with the reason if the order cannot be carried out. */
   #readOrder(text: string): ReconciliationOrder | string {
     const { level, clusterId } = this.#ports;
     if (level() < featureLevels.reconciliations)
@@ -190,7 +192,7 @@ export class ImportService {
     return this.#ports.clock.setTimer(silenceMs, () => this.#drop(id));
   }
 
-  /** Drops an import. The next mastership start entry in the log voids its messages. */
+  /** Drops an import. Its messages become void with the next entry in the log that starts a mastership. */
   #drop(id: string): void {
     if (this.#running?.id !== id) return;
     const { silence, isOver } = this.#running;
@@ -202,7 +204,8 @@ export class ImportService {
   async #store(running: RunningImport, { text, last }: ImportBlock): Promise<ImportOutcome> {
     const failure =
       (await this.#addLines(running, text)) ?? (await (last ? this.#end(running) : this.#prepareEnd(running)));
-    // The end of a reconciliation drops the messages that have come by another way meanwhile.
+    // The end of a reconciliation drops the messages that the broker has got by another way meanwhile, so the state has
+    // the true count.
     const { reconciliations } = this.#ports.broker.replica.state.recoveries;
     const reconciled = last && running.messages.order !== null ? reconciliations.at(-1) : undefined;
     if (failure === null)
@@ -239,14 +242,20 @@ export class ImportService {
     return this.#until(running, () => messages.isStored);
   }
 
-  /** Its messages would be in no list, and a later host of that name would get them. It can be removed during the import. */
+  /**
+   * Refuses an import with messages for a virtual host that does not exist, or was removed during the import. No list
+   * would show these messages, and a later host of that name would get them.
+   */
   #findMissingHost({ hosts, announcedHosts }: RunningImport): Failure | null {
     for (const host of hosts)
       if (!this.#ports.hasHost(host) && !announcedHosts.has(host)) return refusal(explainMissingHost(host));
     return null;
   }
 
-  /** All members would run out of memory at the same entry, also after a restart. */
+  /**
+   * Refuses an import that does not fit into the heap. Otherwise all members would run out of memory at the same entry,
+   * and again after each restart.
+   */
   #checkHeap({ messages }: RunningImport): Failure | null {
     const { broker, limits } = this.#ports;
     if (broker.replica.state.costs.all.heapBytes + messages.heapBytes <= limits.heapBytesMax) return null;
@@ -272,7 +281,7 @@ export class ImportService {
 
   async #add(running: RunningImport, message: ImportedMessage): Promise<Failure | null> {
     const { limits, broker, sendsRefused } = this.#ports;
-    // The message would become a part of the next import.
+    // This import has been voided, so a message added now would become a part of the next import.
     if (running.messages.isVoid) return interrupted;
     if (message.attributes?.schedule?.named !== undefined && this.#ports.level() < featureLevels.namedSchedules)
       return refusal(
@@ -292,7 +301,10 @@ export class ImportService {
     return failure ?? (added === 'too-large' ? refusal(`a message for ${message.queue} is too large`) : null);
   }
 
-  /** A closing line before the last block announces a change of the settings, which may open links. */
+  /**
+   * Declares the import's subscriptions early if the export's closing line arrives before the last block. The settings
+   * then change before the last block, and that change may open links.
+   */
   async #prepareEnd(running: RunningImport): Promise<Failure | null> {
     if (!running.reader.hasEnded) return null;
     let obstacle = null as ReturnType<MessageImport['declareSubscriptions']>;
@@ -300,7 +312,10 @@ export class ImportService {
     return failure ?? (obstacle === null || obstacle === 'later' ? null : refusal(obstacle.conflict));
   }
 
-  /** Older messages must not take the places of newer ones. */
+  /**
+   * Finds the limited queues whose last message is newer than the imported ones. Imported messages must not displace
+   * newer messages.
+   */
   async #protectNewer({ messages }: RunningImport): Promise<void> {
     const newer: string[] = [];
     for (const { queue, lastPosition: position, importedMs } of messages.findLimitedQueues()) {

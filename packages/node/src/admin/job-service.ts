@@ -7,7 +7,7 @@ import type { DeliveryRecordSource } from '../runner/effect-delivery.ts';
 import type { NodeRequests } from '../requests/node-requests.ts';
 import type { JobOutcome } from './types.ts';
 
-/** A scheduled message, as an item of `GET /api/v1/jobs`. */
+/** A schedule, as an item of `GET /api/v1/jobs`. */
 export interface JobView {
   readonly id: string;
   /** Empty: it has none. */
@@ -41,7 +41,7 @@ export interface JobServicePorts {
   readonly wake: () => void;
 }
 
-/** Maximum number of listed jobs. */
+/** Maximum number of listed schedules. */
 const jobsMax = 10_000;
 const removalTimeoutMs = 3000;
 const pollMs = 20;
@@ -52,7 +52,7 @@ const notMaster: JobOutcome = {
   reason: 'no master that can delete schedules has answered: check the master and its version with `lockstep status`',
 };
 
-/** Lists the jobs of scheduled messages as this node knows them, and lets the master delete jobs. */
+/** Lists the schedules as this node knows them, and lets the master delete schedules. */
 export class JobService {
   readonly #ports: JobServicePorts;
 
@@ -61,7 +61,7 @@ export class JobService {
     ports.requests.removeJob.serve((id) => this.#remove(id));
   }
 
-  /** The jobs of one virtual host, or of all, sorted by the next time. */
+  /** The schedules of one virtual host, or of all hosts, sorted by their next run. */
   async list(host?: string): Promise<readonly JobView[]> {
     const { broker, records } = this.#ports;
     const jobs = broker.replica
@@ -75,13 +75,16 @@ export class JobService {
     });
   }
 
-  /** A job of another virtual host counts as unknown. */
+  /** A schedule of another virtual host counts as unknown. */
   async remove(id: string, host: string = defaultHost): Promise<JobOutcome> {
     if (!/^\d+$/.test(id)) return unknownJob(id, host);
     return (await this.#ports.requests.removeJob.ask(host === defaultHost ? id : `${id} ${host}`)).reply ?? notMaster;
   }
 
-  /** `request`: the id, and unless it is the default one, a blank and the virtual host. */
+  /**
+   * Runs on the master. `request` is the schedule's id, such as `17`. Outside the default host, a blank and the virtual
+   * host follow: `17 shop`.
+   */
   async #remove(request: string): Promise<JobOutcome> {
     const [, id = '', host = defaultHost] = /^([^ ]*)(?: (.*))?$/s.exec(request)!;
     const job = Number(id);

@@ -13,15 +13,15 @@ export interface ListQuery {
   readonly descending: boolean;
   /** The caller reads all pages at once. They may be cut from one reading of the list. */
   readonly readsAll?: boolean;
-  /** Only rows of these virtual hosts; absent: of all. With a single one, `prefixes` apply to its plain names. */
+  /** Only rows of these virtual hosts; absent: of all. With a single host, `prefixes` apply to its plain names. */
   readonly hosts?: readonly string[];
-  /** For queues: those in `/queue/` that start with none of these texts may be left out. */
+  /** For queues: a queue in `/queue/` may be left out if its name starts with none of these texts. */
   readonly prefixes?: readonly string[];
 }
 
 /** A query that goes to no other node. */
 export interface LocalListQuery extends ListQuery {
-  /** Rows that count as matched, but are on no page. `value`: the one that they are sorted by. */
+  /** Selects the rows that count as matched, but are on no page. `value` is the value by which the row is sorted. */
   readonly omits?: (key: string, value: string | number) => boolean;
 }
 
@@ -147,13 +147,17 @@ export function* withCost<Row>(rows: Iterable<Row>, cost: number, isKept?: (row:
   }
 }
 
-/** How many readings of lists are kept, and how long one waits for the request of its next page. */
+/**
+ * A reading is a sorted copy of a list (see `Pager`). These are the number of readings that are kept, and how long each
+ * waits for the request of its next page.
+ */
 const readingsMax = 8;
 const readingKeptMs = 10_000;
 
 /**
- * Builds pages of long lists in several turns of the event loop. For a caller that reads all pages it reads and sorts
- * the list once, and keeps it until the last page. If it has lost that reading, it makes another one.
+ * Builds pages of long lists in several turns of the event loop. For a caller that reads all pages, the pager reads and
+ * sorts the list once, and keeps this *reading* until the last page. If the reading is gone when a page is requested,
+ * the pager reads the list again.
  */
 export class Pager {
   readonly #clock: Clock;
@@ -174,7 +178,8 @@ export class Pager {
     let id = after?.reading ?? '';
     let maker = this.#take(id) as PageMaker<Row> | undefined;
     if (maker === undefined) {
-      // Another node or process may continue the list, and must not take the id for one of its own.
+      // The next page may be requested from another node or process. The time in the id keeps that pager from mistaking
+      // the id for one of its own.
       id = `${this.#clock.monotonicMs()} ${++this.#lastReading}`;
       maker = await this.#read({ ...query, after: null, limit: Infinity }, kind, rows);
       await runInTurns(this.#clock, maker.sortAll());

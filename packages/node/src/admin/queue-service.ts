@@ -113,7 +113,7 @@ export class QueueService {
       const left = `left ${formatQuantity(bound, 'message')} on the way to another broker`;
       return { ...result, warning: `${left}: \`lockstep links release\` returns those of a link that is down` };
     }
-    // A queue need not exist any more for its dead letters to return.
+    // A retry can return dead letters to a queue that does not exist any more, so that case needs no warning.
     if (unknownQueue === undefined || (order.type === 'retry' && result.messages > 0)) return result;
     const { name, nearest: ofAll } = unknownQueue;
     const nearest =
@@ -175,7 +175,8 @@ export class QueueService {
       messages += step?.messages ?? 0;
       const mayHaveWorked = step === undefined ? asked.failure === 'silent' : step.why === 'unknown';
       mayMissMessages ||= mayHaveWorked && order.type !== 'pause' && order.type !== 'resume';
-      // A request with a message count can't be repeated, because it must be known how many messages were moved.
+      // A move with a message count can't be repeated, because nobody knows how many messages the failed step has
+      // moved.
       const isRepeatable = order.type !== 'move' || order.count === null;
       if (attempts++ < attemptsMax && isRepeatable) await sleep(this.#ports.clock, retryMs);
       else if (step !== undefined) return { ...step, messages };
@@ -214,7 +215,9 @@ export class QueueService {
     return (await this.#ports.requests.browseQueue.ask(query)).reply ?? null;
   }
 
-  /** Lets a handler see all messages whose producers have their RECEIPTs. */
+  /**
+   * Wraps a handler, so that it runs only when all messages whose producers have their RECEIPTs are in their queues.
+   */
   #afterAnswered<Request, Reply>(handler: (request: Request) => Promise<Reply>): (request: Request) => Promise<Reply> {
     return async (request) => {
       await this.#ports.work.awaitAnswered();
@@ -240,9 +243,9 @@ export class QueueService {
   }
 
   /**
-   * Returns this node's account of all queues together, and up to `limit` of single ones, empty queues included: first
-   * those that have destroyed the most messages, then the busiest. Null below feature level 5. `omits` gets each
-   * queue with the number of its destroyed messages.
+   * Returns this node's account of all queues together, and the accounts of up to `limit` single queues, empty ones
+   * included. The queues that have destroyed the most messages come first, then the busiest. Null below feature level
+   * 5. `omits` gets each queue with the number of its destroyed messages.
    */
   async localAccounts(
     limit: number,

@@ -49,7 +49,7 @@ export interface QueueWorkPorts {
 const stepMs = 1000;
 /** How long to wait until a command has been applied. */
 const applyTimeoutMs = 1500;
-/** How long a request waits for earlier commands before it begins. Part of its first step. */
+/** How long a request waits for earlier commands before it begins. This time is part of the request's first step. */
 const earlierCommandsMs = 900;
 /** Maximum duration of a turn, so that other work is not delayed longer. */
 const turnMs = 5;
@@ -93,8 +93,8 @@ export class QueueWork {
   }
 
   /**
-   * Continues at `cursor`. Without one, a request for many messages only gets its first cursor. Any step can then be
-   * repeated, also under another master, without reaching messages that have arrived since.
+   * Continues at `cursor`. Without a cursor, a request for many messages only gets its first cursor. Any step can then
+   * be repeated, also under another master, without reaching messages that have arrived since.
    */
   async carryOut(order: QueueAdminRequest, cursor: QueueAdminCursor | null): Promise<QueueAdminStep> {
     const unknownQueue = cursor === null ? this.#findUnknown(order) : null;
@@ -102,7 +102,10 @@ export class QueueWork {
     return unknownQueue === null ? step : { ...step, unknownQueue };
   }
 
-  /** A move to a new queue is usual, so its target counts only if it resembles another queue. */
+  /**
+   * Finds a queue name in the request that may be misspelt. Operators often move messages to a new queue, so an unknown
+   * target is reported only if its name resembles that of another queue.
+   */
   #findUnknown(order: QueueAdminRequest): UnknownQueue | null {
     const { status } = this.#ports.broker;
     const unknown = (name: string): UnknownQueue | null =>
@@ -113,7 +116,7 @@ export class QueueWork {
     return target === null || target.nearest === null || target.nearest === order.queue ? null : target;
   }
 
-  /** Lets non-persistent messages arrive whose producers have their RECEIPTs. */
+  /** Waits until the non-persistent messages whose producers have their RECEIPTs are in their queues. */
   async awaitAnswered(): Promise<void> {
     const { master, replica, mastershipNumber } = this.#ports.broker;
     const through = master?.queueAdmin?.answeredThrough;
@@ -121,7 +124,10 @@ export class QueueWork {
       await this.#waitUntilApplied(through, mastershipNumber, earlierCommandsMs);
   }
 
-  /** Lets messages arrive that clients have just returned or rejected. A failure shows in the step that follows. */
+  /**
+   * Waits until the messages that clients have just returned or rejected are in their queues. A failure shows in the
+   * step that follows.
+   */
   async #awaitEarlierCommands(): Promise<void> {
     const { clock, broker } = this.#ports;
     const endMs = clock.monotonicMs() + earlierCommandsMs;
@@ -134,7 +140,8 @@ export class QueueWork {
 
   async #continue(order: QueueAdminRequest, cursor: QueueAdminCursor | null): Promise<QueueAdminStep> {
     const { clock, hasHost } = this.#ports;
-    // The sender may have stalled while another master finished the removal.
+    // The node that asks may have stalled while another master finished the removal of the host. The host that exists
+    // now is then a new one, and keeps its queues.
     if (order.type === 'delete' && order.ofRemovedHost === true && hasHost(hostOf(order.queue)))
       return { done: false, why: 'refused', reason: `the virtual host of ${order.queue} exists`, messages: 0 };
     if (order.type === 'delete' && isWholeHostName(order.queue))
@@ -175,7 +182,8 @@ export class QueueWork {
     }
     if (order.type === 'delete')
       return this.#runFinalStep((queueAdmin) => queueAdmin.forget(order.queue, through), messages);
-    // A repeated step skips the messages whose commands are still in flight.
+    // A repeated step skips the messages whose commands are still in flight, so the request ends only when these
+    // commands are applied.
     const last = await this.#runFinalStep((queueAdmin) => queueAdmin.inFlight, messages);
     return last.done ? progress(null) : last;
   }
@@ -187,12 +195,13 @@ export class QueueWork {
     const before = countArriving();
     await this.#awaitEarlierCommands();
     const arriving = countArriving();
-    // Copies that make no progress may wait for the room that this request frees.
+    // An earlier move or import is still copying messages into the queue, so the request is refused. If the copying
+    // makes no progress, the request goes ahead, because the copies may wait for the room that it frees.
     if (arriving > 0 && arriving < before) {
       const reason = `${order.queue} is still getting ${formatQuantity(arriving, 'message')} from an earlier move or import: try again in a moment`;
       return { done: false, why: 'busy', reason, messages: 0 };
     }
-    // The delayed messages of a stream wait in the queue of jobs.
+    // The delayed messages of a stream wait in the queue of schedules.
     const hasJobs = order.type === 'delete' && broker.status.describeQueue(order.queue).stream !== undefined;
     const queue = order.type === 'retry' ? '' : hasJobs ? inHostOf(order.queue, jobQueue) : order.queue;
     const left = order.type === 'move' ? order.count : null;
@@ -200,7 +209,7 @@ export class QueueWork {
   }
 
   #refusal(order: QueueAdminRequest): Failure | null {
-    // No list shows this queue, so nobody would see why the jobs have stopped.
+    // No list shows the queue of schedules, so nobody would see why the schedules have stopped.
     if ((order.type === 'pause' || order.type === 'move') && isJobQueue(order.queue)) {
       const reason = `${order.queue} holds the schedules, and is no queue to ${order.type}: \`lockstep jobs\` lists and deletes them`;
       return { done: false, why: 'refused', reason };
@@ -279,7 +288,9 @@ export class QueueWork {
     );
   }
 
-  /** Deletes the jobs that are delayed messages of the stream. Those that repeat go on, like other producers. */
+  /**
+   * Deletes the schedules that are delayed messages for the stream. Repeating schedules go on, like other producers.
+   */
   #dropDelayed(stream: string, cursor: QueueAdminCursor): Promise<StepResult> {
     return this.#changePage(
       cursor,
@@ -311,7 +322,8 @@ export class QueueWork {
     const matching = older.filter((one, i) => found[i] instanceof Uint8Array && selects(one, found[i]));
     const positions = matching.slice(0, left ?? Infinity).map(({ position }) => position);
     const done = await this.proposeAndWait((queueAdmin) => change(queueAdmin, positions));
-    // Some of the chosen messages may be gone by now. Others on this page then take their place.
+    // Some of the chosen messages may be gone by now. The next step therefore continues right behind them, so that
+    // other matching messages of this page can take their place.
     const examined = positions.length < matching.length ? positions.at(-1)! : last.position;
     return typeof done === 'number' ? { messages: done, next: examined + 1 } : done;
   }

@@ -4,7 +4,10 @@ import { inHostOf, isTopic, jobQueue } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
 import type { ReplicatedLog } from '@lockstep/raft-log';
 
-/** Limits of the jobs that are read. Producers repeat their SENDs first, so these are among the first after a takeover. */
+/**
+ * Limits for the number and the size of the schedules that are read. After a takeover, producers first repeat their
+ * unconfirmed SENDs, so the wanted schedules are among the first new ones.
+ */
 const examinedMax = 2000;
 const examinedBytesMax = 16 * 1024 * 1024;
 
@@ -29,7 +32,7 @@ function keyOf(send: Send): string {
   return `${send.timestampMs} ${duplicateKey(send)}`;
 }
 
-/** Returns the SEND of a job; null: the job may have run. */
+/** Returns the SEND that created a schedule; null: the schedule may have had a run. */
 function readWaitingSend(record: Uint8Array, job: PendingJob): Send | null {
   const position = job.position as LogPosition;
   const { attributes, timestampMs } = readMessage(record, { position, destination: jobQueue, deadLetter: null });

@@ -39,10 +39,16 @@ export interface SettingsServicePorts extends AskingNode {
 
 /** How long a request waits for a master, so that it outlasts a fail-over. */
 const masterWaitMs = 6000;
-/** The feature level of a new cluster rises with its first election, which a change of the settings may precede. */
+/**
+ * How long a change of the settings waits for the feature level. A new cluster raises its level with its first
+ * election, and the change may arrive before that.
+ */
 const levelWaitMs = 3000;
 const pollMs = 20;
-/** Longer than a command waits for the answer to a dry run. */
+/**
+ * How long the hosts that a dry run has proposed count as announced (`takeAnnouncedHosts`). This is longer than a
+ * command waits for the answer to a dry run.
+ */
 const announcementMs = 60_000;
 
 const outdated = { done: false, why: 'outdated', reason: 'the settings have been changed meanwhile' } as const;
@@ -64,7 +70,10 @@ export class SettingsService {
     requests.confirmSettings.serve((revision) => this.#confirm(revision));
   }
 
-  /** Returns that revision, or with null the latest. The value is null if the history does not have it. */
+  /**
+   * Returns the revision with that number, or with null the latest. The value is null if the history lacks the
+   * revision.
+   */
   async read(revision: number | null): Promise<SettingsAnswer<SettingsRevision | null>> {
     const { reply, failure } = await this.#ports.requests.readSettings.ask(revision);
     return { value: (reply ?? this.#find(revision))[0] ?? null, confirmed: failure === undefined };
@@ -129,8 +138,8 @@ export class SettingsService {
   }
 
   /**
-   * Returns the virtual hosts that a dry run has just proposed to add, once. `import --settings` makes such a dry run,
-   * sends the messages, and adds their hosts afterwards.
+   * Returns the virtual hosts that a dry run has just proposed to add, and forgets them. `import --settings` makes such
+   * a dry run, sends the messages, and adds their hosts afterwards.
    */
   takeAnnouncedHosts(): readonly string[] {
     const { applied, clock, replica } = this.#ports;
@@ -151,7 +160,7 @@ export class SettingsService {
   }: NewRevision): Promise<boolean | Declined> {
     const { applied, level, replica } = this.#ports;
     if (added.revision === applied.current.revision + 1 && level() >= featureLevels.settings) {
-      // The node that asks may not know of the removal yet.
+      // The node that asks may not know yet that one of the added hosts is still being removed.
       if (addedHosts.some((host) => replica.removingHosts.includes(host))) return false;
       if (!(await this.#propose(added, removedHosts, keepsMessages === true))) return declined;
     }
@@ -160,8 +169,9 @@ export class SettingsService {
   }
 
   /**
-   * Proposes the revision, unless it would delete messages that must be kept. False: the outcome is unknown. The hosts
-   * accept no messages from the count on, so none arrives between it and the revision, or behind that.
+   * Proposes the revision, unless `keepsMessages` is set and a removed host has messages. Returns false if the outcome
+   * is unknown. The removed hosts are closed before their messages are counted, so no message arrives between the count
+   * and the revision, or behind the revision.
    */
   async #propose(
     revision: SettingsRevision,

@@ -104,7 +104,10 @@ function toFigures(name: string, queue: QueueState, account: QueueAccount | null
   };
 }
 
-/** A topic exists only while it has subscribers. A single one also counts those whose pattern matches it. */
+/**
+ * A topic exists only while it has subscribers. The figures of a single topic also include the subscribers whose
+ * pattern matches that topic.
+ */
 function* findTopics(text: string, topics: readonly TopicView[], isVisible: IsVisible): Steps<readonly NamedFigures[]> {
   const pattern = hasWildcard(text) ? DestinationPattern.parse(text) : null;
   const found: NamedFigures[] = [];

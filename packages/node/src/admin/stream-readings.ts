@@ -10,7 +10,10 @@ export interface StreamReadingsPorts {
   readonly broker: { readonly edge: Pick<Edge, 'countReaders'> };
 }
 
-/** Adds readers and lag to the descriptions of streams. Only its own node knows a reader. */
+/**
+ * Adds readers and lag to the descriptions of streams. A reader is known only to the node to which its client is
+ * connected.
+ */
 export class StreamReadings {
   readonly #ports: StreamReadingsPorts;
 
@@ -19,7 +22,7 @@ export class StreamReadings {
     ports.requests.countReaders.serve((streams) => runInTurns(ports.clock, this.#count(streams)));
   }
 
-  /** `scope`: whose readers count. */
+  /** `scope` says whether only this node's readers count, or those of the whole broker. */
   async addTo<Queue extends QueueStatus>(
     queues: readonly Queue[],
     scope: 'node' | 'broker',

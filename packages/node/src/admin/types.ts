@@ -17,11 +17,17 @@ export type QueueAdminRequest =
       readonly selector: string | null;
       readonly count: number | null;
     }
-  /** Returns dead letters to their original queues: those that are in `queue` or came from it; null: all of `host`, by default of the default one. */
+  /**
+   * Returns dead letters to their original queues. With a `queue`, these are the dead letters that are in that queue or
+   * came from it. With null, they are all dead letters of `host`, or of the default host if `host` is absent.
+   */
   | { readonly type: 'retry'; readonly queue: string | null; readonly host?: string }
   | MessageRequest
   | { readonly type: 'pause' | 'resume'; readonly queue: string }
-  /** Deletes the queue with all its messages. `forced`: even if it has consumers. `ofRemovedHost`: not if its host exists. */
+  /**
+   * Deletes the queue with all its messages. `forced`: even if it has consumers. `ofRemovedHost`: refuse the deletion
+   * if the queue's virtual host exists.
+   */
   | { readonly type: 'delete'; readonly queue: string; readonly forced: boolean; readonly ofRemovedHost?: boolean };
 
 /** Returns one dead letter to its original queue, or deletes one message. Earlier versions decline these types. */
@@ -37,7 +43,7 @@ export interface QueueAdminRefusal {
   readonly why: 'refused' | 'not-found' | 'busy' | 'no-leader' | 'unknown';
   /** For operators. */
   readonly reason: string;
-  /** Number of messages that were certainly processed before that. */
+  /** Number of messages that were certainly processed before the request ended. */
   readonly messages: number;
 }
 
@@ -84,7 +90,7 @@ export interface PageQuery {
   readonly queue: string;
   /** The first message id; messages are listed in the order in which they were sent. */
   readonly from: number;
-  /** For a stream: older messages than about this are left out, in seconds since the epoch. */
+  /** For a stream: a time in seconds since the epoch. The page begins with the messages from about this time. */
   readonly since?: number | undefined;
   readonly limit: number;
   /** Bytes to return of each body. */
@@ -277,7 +283,7 @@ export type RulesChange = readonly [before: readonly DestinationRule[], after: r
 /** A revision without its document. */
 export type SettingsChange = Omit<SettingsRevision, 'document'>;
 
-/** A revision with the virtual hosts that it adds and removes. The latter need the feature `removingHosts`. */
+/** A revision with the virtual hosts that it adds and removes. Removed hosts need the feature `removingHosts`. */
 export interface NewRevision extends SettingsRevision {
   readonly addedHosts?: readonly string[];
   readonly removedHosts?: readonly string[];

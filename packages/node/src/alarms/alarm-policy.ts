@@ -1,4 +1,4 @@
-/** Without `alarmAfter` in the policy, a fault raises its alarm after this time. */
+/** Without `alarmAfter` in the policy, a problem raises its alarm after this time. */
 export const faultAlarmMs = 60_000;
 /** Without `alarmAfter` in the policy, a smaller backlog than this may wait for any time. */
 export const backlogMin = 1000;
@@ -6,11 +6,11 @@ export const backlogMin = 1000;
 const hourMs = 3_600_000;
 const advisedTimesMs = [hourMs, 24 * hourMs, 30 * 24 * hourMs];
 
-/** The policy `alarmAfter` of destinations. A durable subscription has that of its topic. */
+/** The policy `alarmAfter` of destinations. A durable subscription has the policy of its topic. */
 export interface AlarmPolicies {
   /** See `DestinationPolicy.alarmAfterMs`. */
   readonly alarmAfterMs: (destination: string) => number | null;
-  /** Tells an operator how to set `alarmAfter` to that value; null: no policy can name the destination. */
+  /** Tells an operator how to set `alarmAfter` to `alarmAfterMs`; null: no policy can name the destination. */
   readonly adviseAlarmAfter: (destination: string, alarmAfterMs: number) => string | null;
 }
 

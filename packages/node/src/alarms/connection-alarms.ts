@@ -74,7 +74,10 @@ export class ConnectionAlarms {
   }
 }
 
-/** The master's list shows two slaves that refuse each other as alive. This adds their alarms as obstacles. */
+/**
+ * Adds the alarms `members-disconnected` to the list of members, as obstacles. Otherwise the list would not show that
+ * two slaves refuse each other, because the master sees both as alive.
+ */
 export function withConnectionAlarms(answer: MembersAnswer, alarms: readonly Alarm[]): MembersAnswer {
   const members = answer.members.map((member) => {
     const alarm = alarms.find(({ code, node }) => code === 'members-disconnected' && node === member.id);

@@ -41,7 +41,8 @@ export function memberAlarms(input: MemberAlarmInput): readonly AlarmCondition[]
   const duplicates = input.members.flatMap(({ id, duplicate }) =>
     duplicate === undefined ? [] : [runsTwice(id, duplicate, id === input.node)],
   );
-  // To the refused process, all other members seem to be down.
+  // If this node runs twice, the other members refuse this process, and all seem to be down. That needs no further
+  // alarms.
   const isRefused = duplicates.some(({ about }) => about === input.node);
   if (isRefused) return duplicates;
   return [...duplicates, ...availabilityAlarms(input), ...(input.awaited ?? []).map((id) => notJoined(id, input))];
@@ -114,7 +115,7 @@ function removal(node: NodeId, entries: RemovedEntries): AlarmCondition {
   if (entries.kind === 'replicated') {
     const remedy =
       'the members have all of its messages: stop it and delete its data; to rejoin, it must be added again';
-    // The log has a line of its own.
+    // The replicated log has already logged the removal.
     return { code: 'removed', severity: 'warning', about: null, reason: removed, remedy, isLogged: true };
   }
   if (entries.kind === 'missing') {
@@ -127,7 +128,10 @@ function removal(node: NodeId, entries: RemovedEntries): AlarmCondition {
   return { code: 'removed', severity: 'warning', about: null, reason, remedy };
 }
 
-/** A witness cannot be restored, but its log can have the only copies of the latest messages. */
+/**
+ * The remedy for a witness. A backup cannot be restored into a witness, but the witness's log can have the only copies
+ * of the latest messages.
+ */
 const besideWitness =
   'stop all nodes, restore a backup into a node that is no witness, and add the latest messages from the witness with `lockstep restore DATA --admin URL`';
 

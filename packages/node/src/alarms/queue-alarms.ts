@@ -112,8 +112,9 @@ export class QueueAlarms {
       this.#backlogs.delete(name);
       return void this.#grown.delete(name);
     }
-    // Queues of dead letters are observed as long as they hold any, so an unknown queue was empty. At the first
-    // check of a mastership, its dead letters may be old.
+    // A dead letter queue is observed as long as it holds messages, so a queue that is not in `#backlogs` was empty,
+    // and its dead letters are new. The exception is the first check of a mastership, at which the dead letters may be
+    // old.
     const before = this.#backlogs.get(name) ?? (holdsDeadLetters && !isFirst ? 0 : Infinity);
     const backlog = holdsDeadLetters ? queue.depth : countBacklog(queue);
     const grewAtMs = backlog > before ? now : this.#grown.get(name)?.grewAtMs;

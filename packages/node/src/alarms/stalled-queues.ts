@@ -280,8 +280,8 @@ function measureProgress(
 }
 
 /**
- * Returns since when the consumer counts as stuck. With `alarmAfter`, that is the delivery of the oldest message that it
- * holds. Without, any settlement restarts the time. `masterSinceMs`: the start of the mastership.
+ * Returns since when the consumer counts as stuck. With `alarmAfter`, that is the delivery of the oldest message that
+ * it holds. Without `alarmAfter`, any settlement restarts the time. `masterSinceMs`: the start of the mastership.
  */
 function stuckSinceMs(
   { longestSinceMs, settledAtMs = 0 }: ConsumerDetails,
@@ -290,7 +290,8 @@ function stuckSinceMs(
 ): number {
   if (longestSinceMs === null) return Infinity;
   if (!times.hasLimit) return Math.max(longestSinceMs, settledAtMs);
-  // An earlier master has delivered the message, and a long `alarmAfter` must not begin again.
+  // An earlier master delivered the message at an unknown time. The consumer counts as stuck already, so that a
+  // fail-over does not restart the wait of a long `alarmAfter`.
   return longestSinceMs < masterSinceMs + takeoverMs ? -Infinity : longestSinceMs;
 }
 

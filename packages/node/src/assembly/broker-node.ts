@@ -57,8 +57,8 @@ export class BrokerNode implements RunningNode {
   readonly #clients: ClientServer;
   readonly #role: RoleTracker;
   /**
-   * Null until the log is open. Code that needs the log is called from outside the node or by the log itself, so it
-   * runs later.
+   * Null until the log is open. Code that needs the log is called from outside the node or by the log itself, and
+   * therefore only after the log has opened.
    */
   #log: ReplicatedLog | null = null;
   /** Null until the log is open. */

@@ -24,7 +24,10 @@ export interface NodeBrokerPorts {
   readonly settings: () => AppliedSettings;
 }
 
-/** By the map of hosts, which each change of the settings replaces. */
+/**
+ * Caches the number of virtual hosts that have `maxBytes`. The key is the map of hosts, which each change of the
+ * settings replaces.
+ */
 const limitedCounts = new WeakMap<object, number>();
 
 function countLimited(hosts: NodeAccess['virtualHosts']): number {
@@ -34,7 +37,7 @@ function countLimited(hosts: NodeAccess['virtualHosts']): number {
   return limitedCounts.get(hosts)!;
 }
 
-/** By revision of the settings. */
+/** Caches the policies of earlier revisions of the settings. */
 const earlierPolicies = new WeakMap<SettingsRevision, DestinationPolicies>();
 
 /** See `BrokerOptions.retainedUntilMs`. */

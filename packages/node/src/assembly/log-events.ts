@@ -104,7 +104,7 @@ export class LogEvents {
     role.setSite(status);
     if (status.site?.standby?.hasCaughtUp === true) {
       appliedSettings.update(true);
-      // The first site may be lost before the next regular request.
+      // Asks now which members have users, because the first site may be lost before the next regular request.
       void services.memberUsers?.ask();
     }
     role.updateClientListeners();

@@ -49,7 +49,7 @@ export interface BrokerNodeOptions {
   /** Absent: the node shares its process, and uses the bytes that it counts. */
   readonly memoryGauge?: MemoryGauge;
   readonly listeners: readonly ListenerOptions[];
-  /** Authentication and authorisation; absent: anyone may do anything. */
+  /** Authentication and authorisation; absent: any client may do anything. */
   readonly access?: NodeAccess;
   readonly cluster: ClusterOptions;
   /** Whether a slave accepts clients. With `refuse`, its listeners are closed. */
@@ -131,11 +131,11 @@ export interface NodeAccess {
   onChange(listener: () => void): void;
   readonly hasUsers: boolean;
   /**
-   * Equal on nodes with the same users and permissions; null without users. It must not leave this node: see
-   * `UserAlarms`.
+   * A digest that is equal on nodes with the same users and permissions; null without users. It must not leave this
+   * node: see `UserAlarms`.
    */
   readonly usersDigest: string | null;
-  /** Compares this node with the other members: without users, it refuses clients while another member has some. */
+  /** Compares this node with the other members: a node without users refuses clients while another member has users. */
   compareWith(members: OtherMembers): void;
   /** Call this when `OtherMembers.withUsers` has changed. */
   membersChanged(): void;
@@ -149,7 +149,7 @@ export interface OtherMembers {
   readonly withUsers: readonly string[] | null;
   /** Whether the other members have been asked. */
   readonly isKnown: boolean;
-  /** Asks them now. Never rejects. */
+  /** Asks the other members now. Never rejects. */
   ask(): Promise<void>;
 }
 
@@ -195,7 +195,8 @@ export interface JournalOptions {
   readonly fsync: 'always' | 'interval' | 'never';
   readonly segmentBytes: number;
   /**
-   * A snapshot is taken when the journal has grown by this much since the last one and by the size of that snapshot.
+   * A snapshot is taken when the journal has grown since the last snapshot by at least this many bytes, and by at least
+   * the size of that snapshot.
    */
   readonly snapshotBytes: number;
   /**
@@ -216,7 +217,10 @@ export interface LimitOptions extends StompLimits {
   readonly indexBytes: number;
   /** The memory of the whole process. Absent: unlimited. */
   readonly processBytes?: number;
-  /** The heap for lasting objects, less that of the program itself. Beyond it, the process ends. Absent: unknown. */
+  /**
+   * The heap that is available for lasting objects, without the heap that the program itself takes. The process ends if
+   * it needs more. Absent: unknown.
+   */
   readonly heapBytes?: number;
   readonly connections: number;
   /** Messages that may wait for a topic subscription before its client is disconnected as too slow. */

@@ -25,7 +25,7 @@ export interface NodeServices extends AdminServices, NodeLinking, Monitoring {
   readonly handover: DiskHandover;
   /** Null: the node has no access control. */
   readonly memberUsers: MemberUsers | null;
-  /** Nothing is asked of other members any more. */
+  /** Stops the requests that the services send to other members. */
   stop(): void;
 }
 

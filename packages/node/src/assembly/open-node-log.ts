@@ -14,7 +14,7 @@ interface NodeLogParts {
   readonly broker: Broker;
   readonly runner: BrokerRunner;
   readonly machine: StateMachine;
-  /** The other members name them to their clients, for a fail-over. */
+  /** This node's listeners. The other members tell their clients these addresses, for a fail-over. */
   readonly listeners: readonly BoundListener[];
 }
 

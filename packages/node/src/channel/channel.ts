@@ -28,8 +28,8 @@ export interface ChannelLimits {
   /** Maximum size of one received message. */
   readonly frameBytesMax: number;
   /**
-   * Bytes that the operating system has not accepted yet. Above it the channel is closed, unless the messages of a
-   * single turn are larger than that.
+   * Bytes that the operating system has not accepted yet. Above this limit the channel is closed, unless the messages
+   * of a single turn are larger than that.
    */
   readonly unsentBytesMax: number;
 }
@@ -73,7 +73,7 @@ export class Channel<Outgoing, Incoming> {
   /** Holds a message that is still being written. It is sent before the content of `#writer`. */
   #unfinishedWriter: ChannelFrameWriter | null = null;
   #isReading = false;
-  /** Bytes written by the latest turn that began with at most `unsentBytesMax` unsent bytes. */
+  /** The bytes that were written in the latest turn at whose start at most `unsentBytesMax` bytes were unsent. */
   #lastTurnBytes = 0;
   #isClosed = false;
 
@@ -106,7 +106,7 @@ export class Channel<Outgoing, Incoming> {
     if (this.#isClosed) return;
     let remaining = this.#codec.write(this.#writer, message);
     if (remaining === null) return;
-    // A second long message behind the first is rare, so it is written at once.
+    // A second long message rarely follows while the first is being written, so the second is written in this one turn.
     if (this.#unfinishedWriter !== null) while (remaining !== null) remaining = remaining.runNextStep();
     else {
       this.#unfinishedWriter = this.#writer;
@@ -160,8 +160,8 @@ export class Channel<Outgoing, Incoming> {
   }
 
   #data(chunk: Uint8Array): void {
-    // A closing connection delivers its last bytes even while it is paused. They can be ignored, because the connection
-    // is lost anyway.
+    // A closing connection delivers its last bytes even while it is paused. These bytes can be ignored, because the
+    // connection is lost anyway.
     if (this.#isClosed || this.#isReading) return;
     this.#reader.push(chunk);
     this.#read();

@@ -131,7 +131,10 @@ const consumerTerms: Fields<Omit<ConsumerRequest, 'consumer' | 'client' | 'desti
   ),
 };
 
-/** From feature level 8 on, an empty text and the client can precede the destination. No session has the key 0. */
+/**
+ * Encodes a consumer's request. From feature level 8 on, the client can precede the destination, and an empty text
+ * announces it. The number 0 stands for the client `worker`, because no session has that key.
+ */
 function consumerRequest<Rest>(
   rest: FrameField<Rest>,
 ): FrameField<Pick<ConsumerRequest, 'consumer' | 'client' | 'destination'> & Rest> {
@@ -187,7 +190,7 @@ const published: Fields<PublishedMessage> = {
 
 const event = encoded(encodeEvent, decodeEvent, { kind: 'Connection', destination: null, details: {} });
 
-/** By hand, because every SEND at a slave needs it. Both columns have the same length. */
+/** Encoded by hand for speed, because every SEND at a slave needs this message. Both columns have the same length. */
 const propose: FrameField<Extract<NodeMessage, { type: 'propose' }>> = {
   write(out, message) {
     out.number(message.number);
@@ -280,7 +283,10 @@ export function writeHello(out: ChannelFrameWriter, { node, run }: Omit<ChannelH
   out.end();
 }
 
-/** Returns null if the message has been written. Otherwise nothing else may be written to `out` until it has. */
+/**
+ * Returns null if the message has been written. Otherwise nothing else may be written to `out` until the returned task
+ * has finished.
+ */
 export function writeNodeMessage(out: ChannelFrameWriter, message: NodeMessage): SteppedTask<null> | null {
   return message.type === 'attach' ? SteppedTask.start(writeAttach(out, message)) : fromNode.write(out, message);
 }

@@ -21,7 +21,10 @@ export interface ClientListenersOptions {
   readonly onBindFailed: (error: Error) => void;
 }
 
-/** `unnamed`: only those with port 0. No client knows their ports in advance, and another program could get them. */
+/**
+ * Which listeners are open. `unnamed`: only the listeners that are configured with port 0. No client knows their ports
+ * in advance, and another program could take such a port while it is closed.
+ */
 export type OpenListeners = 'all' | 'unnamed' | 'none';
 
 /** The listeners for this node's clients. They are closed while the node does not serve clients. */
@@ -29,13 +32,13 @@ export class ClientListeners {
   readonly #options: ClientListenersOptions;
   /** The addresses that were bound first, in the order of the options. */
   readonly #addresses: Address[];
-  /** By their index in the options. */
+  /** The open listeners, by their index in the options. */
   readonly #open = new Map<number, StompListener>();
   #wanted: OpenListeners = 'none';
   #isAdjusting = false;
   #adjusted: Promise<void> = Promise.resolve();
   #closed = false;
-  /** Why the last attempt to open a listener has failed; null: it has not. */
+  /** Why the last attempt to open a listener has failed; null: the attempt has succeeded. */
   #obstacle: string | null = null;
 
   constructor(options: ClientListenersOptions) {
@@ -50,7 +53,8 @@ export class ClientListeners {
   async open(wanted: OpenListeners): Promise<void> {
     this.#wanted = wanted;
     for (const [index, address] of this.#addresses.entries()) {
-      // A client that connects while the port is open for a moment loses its connection, and some libraries then die.
+      // A listener that is not wanted yet is checked without opening it, if possible. A client that connects while the
+      // port is open for a moment would lose its connection, and some client libraries then crash.
       if (!this.#isWanted(index) && address.port !== 0 && (await this.#options.network.isFree?.(address))) continue;
       await this.#openOne(index);
       if (!this.#isWanted(index)) await this.#closeUnwanted();
@@ -120,7 +124,9 @@ export class ClientListeners {
     this.#addresses[index] = opened.address;
   }
 
-  /** Closes them together, so that a client that is turned away does not find the next one still open. */
+  /**
+   * Closes the unwanted listeners together, so that a client that is turned away does not find the next one still open.
+   */
   async #closeUnwanted(): Promise<void> {
     const unwanted = [...this.#open].filter(([index]) => !this.#isWanted(index));
     for (const [index] of unwanted) this.#open.delete(index);

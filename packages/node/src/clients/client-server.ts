@@ -23,14 +23,20 @@ import type { HostLimits } from '../limits/host-limits.ts';
 
 /** How long a stop waits for a consumer that sends nothing. The operating system delivers the rest after the exit. */
 const quietReadersWaitMs = 5000;
-/** The same for a consumer that sends heart-beats or frames. After the exit, these would reset its connection. */
+/**
+ * How long a stop waits for a consumer that sends heart-beats or frames. After the exit, its next bytes would make the
+ * operating system reset the connection.
+ */
 const sendingReadersWaitMs = 25_000;
 const readersCheckMs = 1000;
 
 /** How long a connection above the limit stays open before it is closed. */
 const excessWaitMs = 1500;
 
-/** A client that connects while memory is short must get to work within this time, or leave its place to a worker. */
+/**
+ * A client that connects while memory is short must subscribe or send within this time. Otherwise it is closed, to
+ * leave its place to a worker.
+ */
 const spareIdleMs = 5000;
 
 /** What a connection takes outside the heap and its buffers: in libuv, in OpenSSL, or in a client thread. */
@@ -76,7 +82,9 @@ export class ClientServer {
   #isClosed = false;
   /** Until its listeners open for the first time, the node is starting. Null afterwards. */
   #failStart: ((error: Error) => void) | null = null;
-  /** Resolves if a port has been taken since the node has checked it. */
+  /**
+   * Resolves if another program has taken a port between the node's check of the port and the opening of its listener.
+   */
   readonly startFailure: Promise<Error> = new Promise((resolve) => (this.#failStart = resolve));
 
   constructor(options: BrokerNodeOptions, parts: ClientServerParts) {
@@ -156,7 +164,8 @@ export class ClientServer {
     };
     this.#outageTimer?.cancel();
     if (isServing || this.#parts.runner.isStalled) return setHasMaster(isServing);
-    // Well before the node closes the connections, whose clients come back at once.
+    // The ports close well before the node closes its connections, because the clients of these connections reconnect
+    // at once.
     this.#outageTimer = clock.setTimer(cluster.masterWaitMs / 2, () => setHasMaster(false));
   }
 
@@ -253,7 +262,8 @@ export class ClientServer {
       log.info(`this node is ${unfit} and serves no clients on ${formatAddresses(this.#listeners.addresses)}`);
     const isPromoted = unfit === null && this.#reportedUnfitReason !== null;
     this.#reportedUnfitReason = unfit;
-    // As in a fail-over, a CONNECT can wait for the moment in which this node attaches.
+    // This node has just become the master, or ceased to be a standby member. Its listeners open at once: as in a
+    // fail-over, a CONNECT can wait until the node has attached.
     if (!this.#hasMaster && (isLeading || isPromoted)) {
       this.#hasMaster = true;
       this.handleServing(false);
@@ -268,7 +278,10 @@ export class ClientServer {
     this.#serve(connection, () => {}, null, access);
   }
 
-  /** `listener`: the one whose failover URI the client gets; null for an operator. `access`: absent if it may do everything. */
+  /**
+   * `listener`: the listener whose failover URI the client gets; null for an operator. `access`: absent if the client
+   * may do everything.
+   */
   #serve(connection: Connection, onClosed: () => void, listener: ListenerKind | null, access?: AccessControl): void {
     const kind = listener ?? 'stomp';
     const { broker, limits, clock, log, version } = this.#options;
@@ -305,7 +318,10 @@ export class ClientServer {
       clock.setTimer(spareIdleMs, () => this.#closeIfIdle(session, served));
   }
 
-  /** A producer may stay until the step `refusing`. */
+  /**
+   * Closes a connection that was accepted while memory was short, if it has no subscription. A client that has sent
+   * messages may stay until the memory reaches the step `refusing`.
+   */
   #closeIfIdle(session: SessionId, { subscriptionCount, client }: StompConnection): void {
     const { memory, sessions } = this.#parts.runner;
     if (!memory.refusesConnections() || subscriptionCount > 0) return;

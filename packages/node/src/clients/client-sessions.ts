@@ -9,7 +9,7 @@ import type { Traffic } from '../watch/traffic.ts';
 /** The client of a session. */
 export interface ClientFacts {
   readonly address: string;
-  /** Bytes that it has not received yet. */
+  /** Bytes that the client has not received yet. */
   readonly unsentBytes: number;
   /** See `NodeSubscription.outputWaitMs`. */
   readonly outputWaitMs?: number;

@@ -5,7 +5,7 @@ import { isForwardQueue } from '@lockstep/kernel';
 import type { Reason } from './types.ts';
 import { formatQuantity } from './wording.ts';
 
-/** Follows a number of messages. */
+/** Each text follows a number of messages, as in `480 displaced`. */
 export const leaveTexts: Readonly<Record<LeaveReason, string>> = {
   acknowledged: 'acknowledged',
   autoAcknowledged: 'sent with ack:auto',
@@ -59,7 +59,10 @@ export function destroyedReasons({ name, account, stream }: QueueDetails): reado
   return [{ code: 'destroyed', text, messages, counts }];
 }
 
-/** Says where the messages of an empty queue are. `expired`: those that this master has removed. */
+/**
+ * Says where the messages of an empty queue are. `expired`: the number of expired messages that this master has
+ * removed.
+ */
 export function formatWhereabouts({ account }: QueueDetails, expired: number): string {
   if (!account) {
     if (expired === 0) return 'all messages sent to it have been consumed or removed';

@@ -381,7 +381,7 @@ export class Explainer {
  * the message, only the reasons that block that consumer apply.
  */
 function appliesToMessage({ code, node, session }: Reason, { holder }: MessageDetails, input: ExplainInput): boolean {
-  // The message has its own reason for being a dead letter.
+  // A dead letter has a reason of its own, so the queue's reasons about dead letters would repeat it.
   if (code === 'dead-letters' || code === 'died') return false;
   if (holder === null) return true;
   const { consumer } = holder;

@@ -83,7 +83,10 @@ function markNormal(reasons: Reason[], codes: ReadonlySet<Reason['code']>): void
   for (const [i, reason] of reasons.entries()) if (codes.has(reason.code)) reasons[i] = { ...reason, isNormal: true };
 }
 
-/** Names the consumer that has held a message longest, if it may hang. `windows-full` misses one that has room for more. */
+/**
+ * Names the consumer that has held a message longest, if it may hang. The reason `windows-full` misses a hanging
+ * consumer that has room for more messages.
+ */
 function hangingReason(dispatch: DispatchDetails, input: ExplainInput): readonly Reason[] {
   const [consumer] = describeConsumers(input, dispatch, dispatch.consumers);
   if (consumer === undefined || (consumer.longestMs ?? 0) < hangMs) return [];

@@ -31,7 +31,10 @@ export function formatTimestamp(ms: number): string {
   return `${new Date(ms).toISOString().slice(0, 19).replace('T', ' ')} UTC`;
 }
 
-/** Returns the command for the virtual host of a destination, in backticks. By default that is also its argument. */
+/**
+ * Returns a command of `lockstep` for the virtual host of a destination, in backticks. By default, the command's
+ * argument is the destination's plain name.
+ */
 export function formatCommand(command: string, destination: string, argument: string = plainName(destination)): string {
   return `\`lockstep ${command}${argument && ` ${quoteForShell(argument)}`}${hostOption(hostOf(destination))}\``;
 }

@@ -105,7 +105,10 @@ function* exportedMessages(replica: ExportSource['replica']): Generator<LiveMess
   for (const live of replica.linkRecovery.topicMessages()) if (isSingleTopic(live.destination)) yield live;
 }
 
-/** Null: no import could take the message. `boundTopics`: the topics of the queues that keep messages of topics. */
+/**
+ * Returns the message in the form of an export; null: no import could take it. `boundTopics`: the topics of the queues
+ * that keep messages of topics.
+ */
 export function exportMessage(
   live: LiveMessage,
   record: Uint8Array,
@@ -114,7 +117,10 @@ export function exportMessage(
   return withoutTemporary(toImportedMessage(live, record, boundTopics));
 }
 
-/** Temporary destinations end with their connections, so no import could fill them. Null: the message has no other. */
+/**
+ * Removes the temporary destinations from a message. They end with their connections, so no import could fill them.
+ * Null: the message has no other destination.
+ */
 function withoutTemporary(message: ImportedMessage): ImportedMessage | null {
   const destinations = splitComposite(message.queue);
   if (!destinations.some(isTemporary)) return message;
@@ -172,7 +178,7 @@ function toImportedMessage(
   const schedule = attributes?.schedule ?? null;
   if (!isJobQueue(queue) || schedule === null)
     return { ...message, ...originalTopicOf(live, record, stored.topic ?? null) };
-  // The exported job continues from its current state: its next time becomes its first one.
+  // The exported schedule continues from its current state: its next run becomes its first run.
   const { delayMs, periodMs, repeat } = schedule;
   const followsClock = schedule.cron !== '' || schedule.named !== undefined;
   const runsDone = periodMs === 0 || followsClock ? 0 : Math.round((notBeforeMs - timestampMs - delayMs) / periodMs);

@@ -60,7 +60,10 @@ import type { ExportedStream } from './export-streams.ts';
 const exportVersion = 1;
 /** Earlier versions refuse an export with streams or virtual hosts, which they would import as queues of the default host. */
 const extendedVersion = 2;
-/** Earlier versions would take the lines of a log for damage. */
+/**
+ * The version of a file that has the lines of a log. Earlier programs refuse this version; otherwise they would report
+ * these lines as damage.
+ */
 const logVersion = 3;
 const deliveriesMax = 0xffff;
 
@@ -274,7 +277,7 @@ function parseMessage(fields: Fields, soleTopics: ReadonlyMap<string, string>): 
  * has succeeded.
  */
 export class ExportFileReader {
-  /** See `headLine`. Empty until that is read, and if it has none. */
+  /** See `headLine`. Empty until the first line is read, and if that line has no origin. */
   origin = '';
   readonly #hash = createHash('sha256');
   #lines = 0;
@@ -289,8 +292,8 @@ export class ExportFileReader {
   readonly #isRedirected: boolean;
 
   /**
-   * `onDamage`: receives damage, which is then skipped. Without it, damage is thrown. `isRedirected`: all messages go to
-   * another queue, so their own ones need no binding.
+   * `onDamage`: receives damage, which is then skipped. Without it, damage is thrown. `isRedirected`: all messages go
+   * to another queue, so their original queues need no binding.
    */
   constructor(onDamage: ((damage: ExportFileError) => void) | null = null, isRedirected = false) {
     this.#onDamage = onDamage;

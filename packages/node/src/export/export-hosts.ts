@@ -19,7 +19,7 @@ export function toPlainFields(fields: Fields & { readonly queue: string }): Fiel
   return host === defaultHost ? fields : { host, ...renameFields(fields, plainName) };
 }
 
-/** The reverse of `toPlainFields`: all names of a line are in one host. Null: `host` is invalid. */
+/** The reverse of `toPlainFields`: puts the line's `host` into all of its names. Null: `host` is invalid. */
 export function toCanonicalFields(fields: Fields): Fields | null {
   const { host = defaultHost } = fields;
   if (typeof host !== 'string' || (host !== defaultHost && !isHostName(host))) return null;

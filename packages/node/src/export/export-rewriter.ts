@@ -33,7 +33,10 @@ export class ExportRewriter {
     return this.#line(headLine('', undefined, isExtended, origin));
   }
 
-  /** Returns the line for a message or a binding. A single queue needs no binding, because no topic sends to it. */
+  /**
+   * Returns the line for a message or a binding. If all messages go to a single queue, bindings are left out, because
+   * no topic sends to that queue.
+   */
   rewrite(one: ImportedMessage | ExportedBinding | ExportedStream | null): string {
     if (one === null) return '';
     if ('kind' in one) return this.#queue === null ? this.#line(streamLine(one)) : '';

@@ -44,7 +44,8 @@ export function findGrowth(samples: readonly DepthSample[], nowMs: number): Back
     );
     if (first === undefined || second === undefined || third === undefined) continue;
     const rise = Math.min(second.depth - first.depth, third.depth - second.depth);
-    // A sample can miss the lowest level by as much as leaves between two samples.
+    // A sample can miss the lowest level by the number of messages that leave between two samples, so a smaller rise
+    // proves nothing.
     if (rise > findLargestFall(recent) && reachesNewPeaks(recent, nowMs))
       return { messages: third.depth - first.depth, spanMs: third.atMs - first.atMs };
   }

@@ -39,8 +39,9 @@ export function keyOf(name: string): number {
 }
 
 /**
- * The key of a second row, for the messages that left the queue without being consumed: `inPerSecond` has those that
- * went to another queue, and `outPerSecond` the destroyed ones. Nodes that do not know such rows keep and merge them.
+ * The key of a second row, for the messages that left the queue without being consumed: `inPerSecond` has the messages
+ * that went to another queue, and `outPerSecond` the destroyed ones. Nodes that do not know such rows keep and merge
+ * them.
  */
 export function unconsumedKeyOf(key: number): number {
   return key + 2 ** 48;

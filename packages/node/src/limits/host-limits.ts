@@ -8,7 +8,7 @@ import type { NodeAccess } from '../assembly/node-options.ts';
 /** A virtual host with its stored messages, as this node knows them. A limit of 0 is none. */
 export interface HostView extends MessageTotals {
   readonly name: string;
-  /** Those at this node. */
+  /** The host's connections at this node. */
   readonly connections: number;
   readonly maxConnections: number;
   readonly maxBytes: number;
@@ -25,7 +25,10 @@ export interface HostLimitsPorts {
 const nearlyFull = 0.9;
 const unlimited = { maxConnections: 0, maxBytes: 0 };
 
-/** Limits the connections of each virtual host, and reports those that are full. The master limits what they store. */
+/**
+ * Limits the connections of each virtual host, and reports the hosts that are full. The master limits what the hosts
+ * store.
+ */
 export class HostLimits {
   readonly #ports: HostLimitsPorts;
   readonly #connections = new Map<string, number>();
@@ -64,7 +67,10 @@ export class HostLimits {
     };
   }
 
-  /** All nodes know the same bytes, so only the master reports them. `admission` null: this node is a slave. */
+  /**
+   * Returns the alarms about full hosts. All nodes know the same stored bytes, so only the master reports those.
+   * `admission` null: this node is a slave.
+   */
   findAlarms(admission: Mastership['admission'] | null): readonly AlarmCondition[] {
     const ofHosts = admission?.reachedBounds.filter(({ owner }) => owner === 'host');
     const reached = new Map(ofHosts?.map((bound) => [bound.host, bound]));

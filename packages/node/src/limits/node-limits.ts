@@ -41,8 +41,8 @@ export const segmentBytesMax: number = 2048 * mebibyte;
 /** Minimum for one request, however small the configured transactions are. */
 const requestBytesMin = 256 * mebibyte;
 /**
- * SENDs of one node that may be in flight. Above it the node stops reading from its clients. Well below the size at
- * which the log refuses commands.
+ * SENDs of one node that may be in flight. Above this limit the node stops reading from its clients. The limit is well
+ * below the size at which the log refuses commands.
  */
 const windowBytesMax = 32 * mebibyte;
 const uncommittedBytesMax = 256 * mebibyte;
@@ -55,16 +55,22 @@ const tailBytesMax = 64 * mebibyte;
 export const programHeapBytes: number = 48 * mebibyte;
 /** What a process takes besides its heap and buffers: Node.js itself, compiled code and the young generation. */
 const runtimeBytes = 48 * mebibyte;
-/** The rest of the budget is for memory that the allocators have freed, but not returned. */
+/**
+ * The share of the process's memory budget that the node may use. The rest is for memory that the allocators have
+ * freed, but not returned.
+ */
 const usableShare = 0.9;
-/** A smaller budget or heap limits only the state, because no client could work with their shares. */
+/**
+ * Minimums for the process's budget and for its heap. A budget or heap below its minimum limits only the state, because
+ * the shares for clients would be too small for any client to work.
+ */
 const processBytesMin = 192 * mebibyte;
 const heapBytesMin = 64 * mebibyte;
 /** Shares of the heap for the subscriptions of linked brokers, and for caches of names. */
 const heapShares = { demand: 0.1, caches: 0.01 } as const;
 /**
- * The share of the memory for unsettled messages of queues. With the program's own heap, it stays below the first of
- * `memorySteps`. A smaller one would stop more workers that acknowledge in large batches.
+ * The share of the memory for unsettled messages of queues. Together with the program's own heap, this share stays
+ * below the first of `memorySteps`. A smaller share would stop more workers that acknowledge in large batches.
  */
 const deliveriesShare = 0.45;
 
@@ -100,7 +106,7 @@ export interface NodeLimits {
  */
 export function nodeLimits(limits: LimitOptions): NodeLimits {
   const ownMessageBytesMax = limits.headerBytes + limits.bodyBytes;
-  // Twice, because the destinations of many small messages take about as much space again.
+  // The factor is two, because the destinations of many small messages take about as much space as the messages.
   const ownRequestBytesMax = Math.min(requestBytesMax, Math.max(requestBytesMin, 2 * limits.transactionBytes));
   const heapBytesMax = stateHeapShare * (limits.heapBytes ?? Infinity);
   const processBytes = Math.max(processBytesMin, limits.processBytes ?? Infinity);

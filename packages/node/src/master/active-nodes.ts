@@ -2,12 +2,13 @@ import type { MasterMessage } from '@lockstep/core';
 import type { NodeId } from '@lockstep/kernel';
 
 /**
- * The nodes with which the master has exchanged messages lately. Their clients may wait for a commit, so they learn of
- * each one at once. The others hear of it with the next entries or heartbeat, which saves a message per commit.
+ * The nodes with which the master has exchanged messages lately. Their clients may wait for a commit, so these nodes
+ * learn of each commit at once. The other nodes hear of a commit with the next entries or heartbeat, which saves a
+ * message per commit.
  */
 export class ActiveNodes {
   readonly #changed: (nodes: ReadonlySet<NodeId>) => void;
-  /** Active since the last or the last but one call of `expire`. */
+  /** The nodes that have been active since the last but one call of `expire`. */
   #nodes: ReadonlySet<NodeId> = new Set();
   readonly #sinceExpiry = new Set<NodeId>();
 
@@ -21,7 +22,10 @@ export class ActiveNodes {
     if (!this.#nodes.has(node)) this.#replace(new Set(this.#nodes).add(node));
   }
 
-  /** The time goes to all nodes each second, so it does not show that a node has clients. */
+  /**
+   * Notes messages that the master has sent to a node. The message `time` does not count, because it goes to all nodes
+   * each second, whether they have clients or not.
+   */
   noteSent(node: NodeId, messages: readonly Pick<MasterMessage, 'type'>[]): void {
     if (messages.some(({ type }) => type !== 'time')) this.add(node);
   }

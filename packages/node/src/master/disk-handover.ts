@@ -5,7 +5,10 @@ import type { AskingNode } from '../requests/node-requests.ts';
 
 type Pressure = DiskState['pressure'];
 
-/** Consumers or an operator may free space before. */
+/**
+ * How long the master waits with a full disk before it transfers mastership. Consumers or an operator may free space
+ * meanwhile.
+ */
 const delayMs = 10_000;
 /** Time between two attempts while no other disk has space. */
 const retryMs = 30_000;
@@ -40,11 +43,13 @@ export class DiskHandover {
     else if (this.#timer === null) this.#startTimer(delayMs);
   }
 
-  /** The disk of this master is slow. `best`: the member that is closest to its log. */
+  /**
+   * Transfers mastership because this master's disk is slow. `best`: the member whose log is closest to the master's.
+   */
   async leaveSlowDisk(best: NodeId): Promise<void> {
     const { log, transfer } = this.#ports;
     const pressures = await this.#askOthers();
-    // Version 0.1.0 does not know the request.
+    // Version 0.1.0 does not report the pressure on its disk, so a member without an answer counts as suitable.
     if (suitable.includes(pressures.get(best) ?? 'none')) return transfer(best);
     const other = findSuitable(pressures);
     if (other !== null) return transfer(other);

@@ -5,13 +5,16 @@ import type { Clock, Timer } from '@lockstep/kernel';
 const usualSilenceMs = 2000;
 /** The part of the lease that a node relies on. The rest is for the transit of the master's last message. */
 const silenceShare = 0.9;
-/** The longest suspension, as a part of the lease. After a shorter one, the node has time to read its sockets. */
+/**
+ * The longest suspension, as a part of the lease. After a shorter suspension, the node has time to read its sockets.
+ */
 const suspensionShare = 0.5;
 
 /**
  * The node's side of its lease (`NodeLeases` is the master's). A node usually loses its connection to the master long
- * before the lease expires. It misses that if its process is suspended, or if the end of the channel does not reach it.
- * Its sockets and buffers then hold deliveries of messages that other consumers may have got since.
+ * before the lease expires. But the node does not notice the loss if its process is suspended, or if the close of the
+ * channel does not reach it. The node's sockets and buffers then hold deliveries of messages that other consumers may
+ * have got since.
  */
 export class LeaseWatch {
   readonly #clock: Clock;
@@ -21,7 +24,10 @@ export class LeaseWatch {
   #ranAtMs = 0;
   /** When the last message came from a master on another node; null: none has accepted this node. */
   #heardAtMs: number | null = null;
-  /** Messages that arrive after a gap may be older than it, so only a new connection clears this. */
+  /**
+   * The master was silent, or this process was suspended, for so long that the lease may have expired. Messages that
+   * arrive afterwards may have been sent before that gap, so only a new connection clears this flag.
+   */
   #hadGap = false;
 
   constructor(clock: Clock, leaseMs: number) {
@@ -43,7 +49,10 @@ export class LeaseWatch {
     this.#hadGap = false;
   }
 
-  /** A message has come from a master on another node. `isAcceptance`: it answers the attachment. */
+  /**
+   * A message has come from a master on another node. `isAcceptance`: with this message, the master accepts the node's
+   * attachment.
+   */
   noteMessage(isAcceptance: boolean): void {
     if (this.#heardAtMs === null && !isAcceptance) return;
     const nowMs = this.#clock.monotonicMs();

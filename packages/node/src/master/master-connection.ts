@@ -31,8 +31,8 @@ type MasterChannel = Channel<NodeMessage, MasterMessage>;
 const codec = { write: writeNodeMessage, read: readMasterMessage };
 
 /**
- * This node's connection to the current master. It is in process if this node is the master, otherwise a channel that
- * is dialled until it opens.
+ * This node's connection to the current master. The connection is within the process if this node is the master.
+ * Otherwise it is a channel that is dialled until it opens.
  */
 export class MasterConnection {
   readonly #options: RunnerOptions;
@@ -40,7 +40,7 @@ export class MasterConnection {
   readonly #lease: LeaseWatch;
   #master: NodeId | null = null;
   #connection: MasterChannel | 'here' | null = null;
-  /** Results of earlier attempts are ignored. */
+  /** Counts the attempts to connect, so that the results of earlier attempts can be ignored. */
   #attempt = 0;
   #retry: Timer | null = null;
   #closed = false;
@@ -151,7 +151,7 @@ export class MasterConnection {
   async #dial(master: NodeId): Promise<void> {
     this.#attempt++;
     const attempt = this.#attempt;
-    // It is rejected if that node does not lead or can't be reached.
+    // The dial is rejected if that node does not lead or can't be reached.
     const dial = async (): Promise<Connection> => this.#options.log().dialChannel(master);
     const connection = await dial().catch(() => null);
     if (attempt !== this.#attempt) connection?.destroy();

@@ -109,7 +109,8 @@ export class MasterService {
   handleNodeMessage(node: string, message: NodeMessage): boolean {
     const { master, replica } = this.#options.broker;
     if (master === null) return false;
-    // A sync in the event loop would hold a producer that is ahead of the log to the pace of the disk (ADR 0026).
+    // A producer has got answers for messages that the log has not applied yet. A sync that blocks the event loop would
+    // slow this producer to the pace of the disk (ADR 0026).
     if (message.type === 'askAccepted' && master.proposer.answeredThrough > replica.applied)
       this.#options.avoidBlocking();
     if (!master.handleNodeMessage(node, message)) return false;
@@ -145,8 +146,8 @@ export class MasterService {
   }
 
   /**
-   * While this is set, no node may send more, because mastership is being transferred. Requests in flight are completed
-   * in any case.
+   * While `isPaused` is set, no node may send more, because mastership is being transferred. Requests in flight are
+   * completed in any case.
    */
   pauseSends(isPaused: boolean): void {
     this.#areSendsPaused = isPaused;
@@ -193,8 +194,9 @@ export class MasterService {
   }
 
   /**
-   * A new master counts every node as silent until its first answer, so it looks twice. Early deliveries change the order
-   * of messages, which a node that attaches a moment later must not cause.
+   * Begins early deliveries if all nodes that the master awaits are silent at two checks in a row. One check is not
+   * enough, because a new master counts every node as silent until the node's first answer. Early deliveries change the
+   * order of messages, and a node that attaches a moment later must not cause that.
    */
   #checkAwaitedNodes(): void {
     const { broker, log } = this.#options;
@@ -208,8 +210,9 @@ export class MasterService {
   }
 
   /**
-   * A removed node disconnects its clients and reports that if it can. At the second check the master releases whatever
-   * those clients still hold.
+   * Cleans up after nodes that were removed from the broker while they had clients. Such a node disconnects its
+   * clients, and reports that if it can. If the clients are still listed at the next check, the master releases
+   * whatever they hold.
    */
   #checkRemovedNodes(): void {
     const { broker, log } = this.#options;

@@ -35,7 +35,7 @@ export function membershipChange(
     return refusal(`${text} is beyond loopback, where anybody could pose as a member: ${hint}`);
   }
   const agreed = raft?.configuration.configuration.addresses;
-  // This node may reach a member elsewhere than the log says: by its own configuration.
+  // The addresses in the log count. This node's own configuration may give it another address for a member.
   const addressOf = ({ id: member, address: seen }: (typeof members)[number]): string | undefined =>
     agreed === undefined ? (seen === null ? undefined : formatAddress(seen)) : agreed[member];
   const holder = members.find((member) => addressOf(member) === text);

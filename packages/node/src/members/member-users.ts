@@ -48,9 +48,9 @@ export interface MemberUsersPorts extends AskingNode {
  */
 export class MemberUsers {
   readonly #ports: MemberUsersPorts;
-  /** The last answer of each member. It stays valid while the member is down, also across a restart. */
+  /** The last answer of each member. An answer stays valid while the member is down, also across a restart. */
   readonly #answers = new Map<NodeId, boolean>();
-  /** The members in the file; null: it must be written. */
+  /** The members in the file; null: the file must be written. */
   #stored: string | null;
   #isKnown = false;
   #asking: Promise<void> | null = null;

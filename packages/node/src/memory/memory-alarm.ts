@@ -68,7 +68,10 @@ function describeStep({ share, waitReason, refusesConsumers }: MemoryPressure): 
   return 'clients had to wait or were refused in the last minute';
 }
 
-/** Empty unless most of the memory has no known user. Below the first step, that is only the program itself. */
+/**
+ * Returns a remark for the alarm if most of the memory is taken by neither clients nor the state; otherwise an empty
+ * text. Below the first of `memorySteps`, there is no remark, because such memory is only the program itself.
+ */
 function describeUnknown({ share, usedBytes, clientBytes }: MemoryPressure, stateBytes: number): string {
   const unknownBytes = Math.round(usedBytes - clientBytes - stateBytes);
   if (share < memorySteps.limitingHosts || unknownBytes <= usedBytes / 2) return '';

@@ -35,13 +35,22 @@ export interface MemoryPressureParts extends MemoryOptions {
 const checkMs = 250;
 /** Clients that take less than this share of the memory together are not the cause of the pressure. */
 const harmlessShare = 1 / 16;
-/** The least part of the clients' memory that is freed at a time. The next measurement shows whether that was enough. */
+/**
+ * At the step `closing`, clients are closed until at least this share of all clients' memory is freed. The next
+ * measurement shows whether that was enough.
+ */
 const closedShare = 1 / 8;
-/** Connections and subscriptions that take this share of the memory are a main cause of its use at the first step. */
+/**
+ * If connections and subscriptions take this share of the memory, they count as a main cause of the pressure, and new
+ * ones are refused from the first of `memorySteps` on.
+ */
 const crowdedShare = 1 / 4;
-/** A pattern for this many queues takes less memory than the gauge can notice. */
+/** A subscription to a pattern that matches this many queues takes less memory than the gauge can notice. */
 const fewQueues = 100;
-/** What a pattern takes for a moment, besides its consumer, to deliver the first message of a queue. */
+/**
+ * The memory that a subscription to a pattern takes for a moment, besides its consumer, to deliver the first message of
+ * a queue.
+ */
 const firstDeliveryBytes = 1024;
 
 const waitReason = 'this node is short of memory';
@@ -61,7 +70,10 @@ export class MemoryPressure {
   readonly #producerWait: ProducerWait;
   readonly #unseen = { heapBytes: 0, totalBytes: 0 };
   #transportBytes = 0;
-  /** The queues for which the node keeps the room of a pattern's consumer. */
+  /**
+   * The number of queues for which the node keeps memory free, so that a subscription to a pattern can add a consumer
+   * to each of them.
+   */
   #unmatchedQueues = 0;
   #reading: MemoryReading | null = null;
   #countedAtMs = -Infinity;
@@ -85,7 +97,7 @@ export class MemoryPressure {
     return this.#producerWait.isOn ? waitReason : null;
   }
 
-  /** The memory at the last reading, with what no gauge sees. */
+  /** The memory at the last reading, plus the memory that no gauge sees. */
   get usedBytes(): number {
     return (this.#reading?.totalBytes ?? 0) + this.#unseen.totalBytes;
   }
@@ -114,10 +126,12 @@ export class MemoryPressure {
   update(): number {
     const { broker, limit, countNodes, clock, gauge } = this.#parts;
     const unseen = this.#unseen;
-    // A slave must be able to become the master of its own consumers, and of as many at each other node.
+    // A slave keeps memory free for the case that it becomes the master. It must then hold the master's state for its
+    // own consumers, and it assumes as many consumers at each other node.
     const consumers = broker.isMaster ? 0 : broker.edge.namedConsumers;
     unseen.heapBytes = consumers === 0 ? 0 : consumers * countNodes() * clientPrices.subscription;
-    // No step refuses a pattern that drains the queues, so others must leave its room free. `#count` includes that room.
+    // A worker may subscribe to a pattern in order to drain all queues, and no step refuses that. Other clients must
+    // therefore leave room for one consumer of each queue. Without a gauge, `#count` includes that room.
     const queues = gauge === undefined ? 0 : broker.replica.state.costs.matchableQueues;
     this.#unmatchedQueues = queues > fewQueues ? Math.max(0, queues - broker.edge.matchedConsumers) : 0;
     unseen.heapBytes += this.#unmatchedQueues * clientPrices.subscription;
@@ -131,7 +145,7 @@ export class MemoryPressure {
     if (isSlowing && !wasSlowing) this.#slowingSinceMs = clock.monotonicMs();
     const needsCheck = this.share >= memorySteps.limitingHosts || reading.isResidentHigh || this.#parts.pool.isTight;
     const isNews = reading.number !== before?.number && needsCheck;
-    // What no gauge sees can pass a step without a new reading.
+    // The memory that no gauge sees can raise the share beyond a step, although there is no new reading.
     const isUnwatched = this.#timer === null && this.share >= memorySteps.limitingHosts;
     if ((isNews || isUnwatched || isSlowing !== wasSlowing) && !this.#isClosed) {
       this.#timer?.cancel();
@@ -184,7 +198,10 @@ export class MemoryPressure {
     void runInTurns(clock, broker.edge.compactTopics()).then(() => (this.#isCompacting = false));
   }
 
-  /** A few messages are no reason to freeze the windows, which can stop a worker that acknowledges in batches. */
+  /**
+   * Whether unsettled messages take a notable share of the memory. A few messages are no reason to freeze the prefetch
+   * windows, which can stop a worker that acknowledges in batches.
+   */
   #hasManyUnsettled(): boolean {
     let unsettled = 0;
     for (const outbox of this.#parts.outboxes.values()) unsettled += outbox.unsettled;
@@ -195,30 +212,38 @@ export class MemoryPressure {
     return Math.min(this.#parts.limit.heapBytes, this.#parts.limit.totalBytes);
   }
 
-  /** Waiting producers free nothing that idle clients take, so further ones are refused first. */
+  /**
+   * Whether connections and subscriptions themselves take much of the memory. Making producers wait does not free that
+   * memory, so the node first refuses further connections and subscriptions.
+   */
   #isCrowded(): boolean {
     const { outboxes } = this.#parts;
     let bytes = this.#transportBytes + outboxes.size * clientPrices.connection;
-    for (const { endpoint } of outboxes.values())
-      bytes += endpoint.subscriptionCount * clientPrices.subscription;
+    for (const { endpoint } of outboxes.values()) bytes += endpoint.subscriptionCount * clientPrices.subscription;
     return bytes >= crowdedShare * this.#limitBytes;
   }
 
-  /** Waiting producers would never free what subscribers hold that do not read, nor stop the producers of other nodes. */
+  /**
+   * Frees memory by force, at most once for each reading: relieves the backlogs of topic subscribers, and at the step
+   * `closing` closes the largest clients. Making producers wait would neither free the messages of subscribers that do
+   * not read, nor stop the producers at other nodes.
+   */
   #relieve(): readonly BrokerEffect[] {
     const { broker, clock, logger } = this.#parts;
     const effects: BrokerEffect[] = [];
     if (this.#reading!.number === this.#relievedAt) return effects;
     this.#relievedAt = this.#reading!.number;
     const keptBytes = harmlessShare * this.#limitBytes;
-    // A pattern that drains the queues must not reach the last step itself: it would be the largest client.
+    // The share includes the first deliveries of a future subscription to a pattern that drains the queues. If that
+    // subscription itself brought the node to the last step, its client would be the largest, and be closed.
     const share = this.share + (this.#unmatchedQueues * firstDeliveryBytes) / this.#limitBytes;
     const users = share >= memorySteps.closing ? this.listUsers() : [];
     const bytes = sumBytes(users);
     const isDueToTopics = users.reduce((sum, one) => sum + one.topicBytes, 0) > bytes / 2;
     const hasLasted = clock.monotonicMs() - this.#slowingSinceMs >= waitMsMax;
     broker.edge.relieveTopics(isDueToTopics ? 'all' : hasLasted ? 'lagging' : 'stalled', keptBytes, effects);
-    // Workers pass every step, and can take more until the next reading than a fixed part would free.
+    // No step refuses workers, so they can take more memory until the next reading than `closedShare` would free. The
+    // node therefore frees all that exceeds the step `refusing`, if that is more.
     const excessBytes = Math.min((share - memorySteps.refusing) * this.#limitBytes, bytes - keptBytes);
     let left = isDueToTopics || bytes <= keptBytes ? 0 : Math.max(closedShare * bytes, excessBytes);
     for (const { outbox, bytes: own } of users) {
@@ -227,13 +252,16 @@ export class MemoryPressure {
       const { session, endpoint } = outbox;
       logger.warn('out of memory: connection closed', { session, client: endpoint.client, bytes: Math.round(own) });
       broker.edge.closeForMemory(session, closeReason, effects);
-      // The ERROR would wait behind the output.
+      // Otherwise the ERROR would wait behind the output that the client has not read.
       if (outbox.heldBytes > own / 2) endpoint.dropUnread();
     }
     return effects;
   }
 
-  /** Bodies are outside the heap, but the objects of a small message take more than its bytes. */
+  /**
+   * Estimates a reading for a node without a gauge. Bodies are outside the heap, but the objects of a small message
+   * take more than its bytes.
+   */
   #count(): MemoryReading {
     const { broker, clock, outboxes, pool } = this.#parts;
     const nowMs = clock.monotonicMs();

@@ -5,7 +5,9 @@ import type { SessionOutbox } from '../runner/session-outbox.ts';
 export interface OutputPoolOptions {
   /** When the output of all sessions takes this much, the pool is empty, and only its reserve is left. */
   readonly bytesMax: number;
-  /** The part that any session may take. Beyond it, a session gets messages only below its own share. */
+  /**
+   * The part that any session may take. When this part is used up, a session gets messages only below its own share.
+   */
   readonly sharedBytesMax: number;
   /**
    * The part of `sharedBytesMax` that may be read from the disk at the same time. These reads delay the log's own writes.
@@ -23,23 +25,29 @@ export function outputPoolOptions(bytesMax: number): OutputPoolOptions {
 
 /** A client whose socket has accepted no output for this long does not read. */
 const stallMs = 2000;
-/** The same for a consumer of a queue, which may not read during a job. */
+/**
+ * How long the socket of a queue's consumer may accept no output before the consumer is closed. A worker may stop
+ * reading while it runs a job.
+ */
 const workerStallMs = 30_000;
-/** An empty pool is relieved until it is this full. */
+/** When the pool is empty, stalled clients are closed until only this share of the pool is in use. */
 const relievedShare = 0.75;
 /** The size of the reserve beyond an empty pool, from which clients that read get their messages. */
 const reserveShare = 1 / 8;
-/** A client that has stalled is expected to stall again for this long. It covers the longest job that keeps a worker. */
+/**
+ * A client that has stalled is expected to stall again for this long. The time covers the longest job during which a
+ * worker is not closed.
+ */
 const distrustMs = 2 * workerStallMs;
 
 /**
  * Counts the memory for the output of all sessions: records that are being read, and frames that the operating system
  * has not accepted. Messages for which it has no room wait in their outboxes as references.
  *
- * Clients that do not read can empty the pool. The others then use a reserve, of which one message may take half of what
- * is left. For example, the reserve has 8 MiB, and three new workers each take a job of 2 MiB from it, and stall. The next
- * such job waits, but a quick worker still gets jobs of up to 1 MiB. When the three have read their jobs, they are known
- * to stall, so the whole reserve stays free for quick workers.
+ * Clients that do not read can empty the pool. The other clients then use a reserve. One message may take at most half
+ * of what is left of the reserve. For example, the reserve has 8 MiB, and three new workers each take a job of 2 MiB
+ * from it, and stall. The next such job waits, but a quick worker still gets jobs of up to 1 MiB. When the three have
+ * read their jobs, they are known to stall, so the whole reserve stays free for quick workers.
  */
 export class OutputPool {
   bytes = 0;
@@ -80,7 +88,10 @@ export class OutputPool {
     return (reserveShare * this.#options.bytesMax - this.#borrowedBytes) / 2;
   }
 
-  /** The shares together take half of what is not shared, because each can be exceeded by one message. */
+  /**
+   * Whether the session holds less than its own share. The shares of all sessions add up to only half of the pool's
+   * unshared part, because each session can exceed its share by one message.
+   */
   isBelowShare({ heldBytes }: SessionOutbox): boolean {
     const { bytesMax, sharedBytesMax, sessionShareBytes } = this.#options;
     return heldBytes < sessionShareBytes && 2 * heldBytes * this.#outboxes.size < bytesMax - sharedBytesMax;
@@ -89,7 +100,8 @@ export class OutputPool {
   /** `bytes`: the size of the session's next message. */
   hasRoomFor(outbox: SessionOutbox, bytes: number): boolean {
     if (!this.isEmpty) return this.hasSharedRoom || this.isBelowShare(outbox);
-    // Small messages always pass, whatever others have borrowed. Together they take at most a second reserve.
+    // Small messages always pass, whatever other sessions have borrowed. Together these messages take at most as much
+    // again as the reserve.
     if ((outbox.heldBytes + bytes) * this.#outboxes.size <= reserveShare * this.#options.bytesMax) return true;
     return bytes <= this.loanBytesMax && this.mayBorrow(outbox);
   }
@@ -104,7 +116,7 @@ export class OutputPool {
     return this.#outboxes.get(session) ?? this.#leaving.get(session);
   }
 
-  /** Counts a message until the next `update` finds its frame. */
+  /** Counts a message as the session's output, until the next `update` counts the message's frame instead. */
   add(outbox: SessionOutbox, bytes: number): void {
     outbox.heldBytes += bytes;
     const loanBytes = bytes > 0 && this.isEmpty ? bytes : 0;
@@ -114,13 +126,13 @@ export class OutputPool {
     this.bytes += bytes;
   }
 
-  /** Marks bytes as those of records that are not delivered yet. Negative: they no longer are. */
+  /** Counts bytes of records that are requested and not delivered yet. A negative number ends that count. */
   addRequested(outbox: SessionOutbox, bytes: number): void {
     outbox.requestedBytes += bytes;
     this.#requestedBytes += bytes;
   }
 
-  /** Counts the session's output anew. `hasRead`: its socket has accepted some. */
+  /** Counts the session's output anew. `hasRead`: its socket has accepted some output. */
   update(outbox: SessionOutbox, hasRead: boolean): void {
     const { session, endpoint } = outbox;
     const bytes = endpoint.outputBytes;
@@ -132,13 +144,13 @@ export class OutputPool {
     else this.#leaving.set(session, outbox);
   }
 
-  /** Notes the clients that do not read, and closes those that have not for the longest, until the others have room. */
+  /** Notes the clients that do not read. Closes them, the longest stalled first, until the other clients have room. */
   closeStalled(): void {
     const nowMs = this.#clock.monotonicMs();
     for (const outbox of this.#outboxes.values()) this.#noteSettlements(outbox);
     const isStalled = ({ unreadSinceMs }: SessionOutbox): boolean => nowMs - unreadSinceMs >= stallMs;
     const suspects = [...this.#outboxes.values(), ...this.#leaving.values()].filter(isStalled);
-    // A socket does not report a write that it has accepted at once.
+    // A socket does not report a write that it has accepted at once, so the output of each suspect is counted anew.
     for (const outbox of suspects) this.update(outbox, false);
     const stalled = suspects.filter(isStalled);
     for (const outbox of stalled) outbox.stalledAtMs = nowMs;

@@ -3,7 +3,10 @@ import type { Clock } from '@lockstep/kernel';
 
 /** Memory that has not been freed after this time is not freed by waiting. */
 export const waitMsMax = 5000;
-/** After such a wait, producers wait again when the memory has grown by this share. The gauge notices no smaller change. */
+/**
+ * After a wait that has not freed the memory, producers wait again when the memory has grown by this share. The gauge
+ * notices no smaller change.
+ */
 const growthShare = 1 / 20;
 
 /**

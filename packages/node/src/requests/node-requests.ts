@@ -49,7 +49,7 @@ export const settingsMs = 2000;
  * is never `null`, which declines: a reply that says "there is none" is `'none'` or an empty list.
  */
 export class NodeRequests extends RequestRouter {
-  // Queues and jobs
+  // Queues and schedules
 
   /** Carries out an operator's request for some time, and returns where to continue. */
   readonly changeQueue: MasterRequest<[admin.QueueStepRequest], admin.QueueAdminStep> = this.toMaster(
@@ -135,7 +135,7 @@ export class NodeRequests extends RequestRouter {
 
   // Settings
 
-  /** That revision, or with null the latest. The reply is empty if the history does not have it. */
+  /** The revision with that number, or with null the latest. The reply is empty if the history does not have it. */
   readonly readSettings: MasterRequest<[revision: number | null], readonly SettingsRevision[]> = this.toMaster(
     valueAt('settings.read', orNull(isNumber)),
     arrayOf(check.isRevision),

@@ -1,6 +1,6 @@
 /**
- * Checks of the arguments and replies in `NodeRequests`. Of a reply, they check the fields that this node computes
- * with, and only require those that all released versions send.
+ * Checks of the arguments and replies in `NodeRequests`. In a reply, only the fields that this node computes with are
+ * checked, and only the fields that all released versions send are required.
  */
 import { parseSelector, Selector } from '@lockstep/core';
 import type {
@@ -90,7 +90,7 @@ export function pageOf<Row>(isRow: JsonCheck<Row>): JsonCheck<Page<Row>> {
   return withFields<Page<Row>>({ items: arrayOf(isRow), matched: isCount, next: orNull(isText) });
 }
 
-// Queues and jobs
+// Queues and schedules
 
 /** The name goes into the log, where all nodes rely on it. */
 function isQueueName(json: unknown): json is string {

@@ -82,7 +82,7 @@ abstract class RequestKind<Args extends Arguments, Reply> {
     this.#isReply = isReply;
   }
 
-  /** Sets the handler of this node, which gets only well-formed requests. Without one, the node declines. */
+  /** Sets the handler of this node, which gets only well-formed requests. Without a handler, the node declines. */
   serve(handler: Handler<Args, Reply>): void {
     assert(this.handler === null, `the request ${this.form.name} has two handlers`);
     this.handler = handler;
@@ -97,7 +97,7 @@ abstract class RequestKind<Args extends Arguments, Reply> {
   protected outcomeOf(outcome: QuestionOutcome): RequestOutcome<Reply> {
     if (typeof outcome === 'string') return { failure: outcome === 'no-leader' ? 'no-master' : outcome };
     if (this.#isReply(outcome.answer)) return { reply: outcome.answer };
-    // Some requests are repeated every second.
+    // Some requests are repeated every second, so only the first failure is logged.
     if (!this.#hasWarned) {
       const problem = `ignored a malformed reply to the request ${this.form.name}`;
       this.ports.log.warn(`${problem}: compare the versions of the nodes with \`lockstep members\``);

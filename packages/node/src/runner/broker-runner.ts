@@ -34,7 +34,7 @@ const changesPerTurn = 2500;
 
 /**
  * There is no event for a majority that responds again or a slow disk that has caught up. While something waits for one
- * of these, turns run at this interval.
+ * of these conditions, turns run at this interval.
  */
 const recheckMs = 20;
 

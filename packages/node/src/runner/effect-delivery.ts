@@ -60,9 +60,9 @@ export class EffectDelivery {
   #activeOutboxes = new Set<SessionOutbox>();
   /** Outboxes with messages for which the pool has no room. */
   readonly #blockedOutboxes = new Set<SessionOutbox>();
-  /** Those of them that are below their share. */
+  /** The blocked outboxes that hold less than their share of the pool. */
   readonly #starvedOutboxes = new Set<SessionOutbox>();
-  /** The size of the smallest message among them that waits only for room in the pool's reserve. */
+  /** The size of the smallest message of a starved outbox that waits only for room in the pool's reserve. */
   #wantedLoanBytes = Infinity;
   #isPoolCheckDue = false;
   #outboxesToFlush = new Set<SessionOutbox>();
@@ -87,7 +87,7 @@ export class EffectDelivery {
     if (this.#activeOutboxes.size > 0) this.#advanceAll();
   }
 
-  /** The node stops: messages of queues that have not been passed on stay there. */
+  /** Called when the node stops. Messages that have not been passed on yet stay in their queues. */
   stop(): void {
     this.#isStopping = true;
   }
@@ -98,7 +98,8 @@ export class EffectDelivery {
       outbox.endpoint.flush();
       this.#recount(outbox, false);
     }
-    // `clear` links a set's old table to its new one, so the tables of all turns would survive minor collections.
+    // The set is replaced and not cleared: in V8, `clear` links a set's old table to its new one, so the tables of all
+    // turns would survive minor collections.
     if (this.#outboxesToFlush.size > 0) this.#outboxesToFlush = new Set();
     if (this.pool.isEmpty) this.#checkPoolLater();
   }
@@ -132,7 +133,10 @@ export class EffectDelivery {
     for (const outbox of this.#starvedOutboxes) this.#offerReserve(outbox);
   }
 
-  /** The readers may have freed a little by then, which the others would take at once. */
+  /**
+   * Plans a search for clients that do not read. The search runs even if the pool is not empty by then: clients that
+   * read may have freed a little room, which the stalled clients would take at once.
+   */
   #checkPoolLater(): void {
     if (this.#isPoolCheckDue || this.#isStopping) return;
     this.#isPoolCheckDue = true;
@@ -179,7 +183,10 @@ export class EffectDelivery {
     this.#activeOutboxes.add(outbox);
   }
 
-  /** An unwanted message returns to its queue when the subscription ends. A browser must not miss one unnoticed. */
+  /**
+   * Whether the session should still get the message. An unwanted message returns to its queue when the subscription
+   * ends. A client that browses a queue always gets its messages, because it would not notice a missing one.
+   */
   #isWanted({ endpoint }: SessionOutbox, { attachment }: StoredDelivery): boolean {
     return attachment === localAttachment || (endpoint.isReceiving && !this.#isStopping);
   }
@@ -190,7 +197,10 @@ export class EffectDelivery {
     this.#outboxesToFlush.add(outbox);
   }
 
-  /** Deliveries that the session has not received yet have returned to their queues. */
+  /**
+   * Removes the session at once. Its waiting deliveries are dropped, because their messages have already returned to
+   * their queues.
+   */
   #endSession(outbox: SessionOutbox, effect: Extract<BrokerEffect, { type: 'closeSession' | 'abandonSession' }>): void {
     const { session, endpoint } = outbox;
     this.#parts.sessions.remove(session);
@@ -241,7 +251,7 @@ export class EffectDelivery {
       return;
     }
     this.pool.add(outbox, -effect.size);
-    // The consumer may get another message instead.
+    // This message is not delivered, and the next turn may give the consumer another one.
     this.#parts.wake();
     if (typeof record !== 'string') return;
     if (!edge.handleUndeliverable(effect)) return;
@@ -260,7 +270,7 @@ export class EffectDelivery {
       const { effect } = next;
       if (isMessage(effect) && !this.pool.hasRoomFor(outbox, bytesOf(effect))) {
         this.#blockedOutboxes.add(outbox);
-        // The flush counts its output anew.
+        // The flush counts the session's output anew, which may show that the pool has room.
         this.#outboxesToFlush.add(outbox);
         return;
       }

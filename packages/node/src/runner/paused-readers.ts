@@ -1,12 +1,12 @@
 import type { SessionEndpoint } from '@lockstep/core';
 
-/** Stands for the node's memory among the queues for which connections wait. */
+/** Takes the place of a queue's name for the connections that wait for the node's memory, and not for a full queue. */
 export const noDestination = '';
 
 export interface PausedReadersPorts {
   /** See `BrokerPort.isAccepting`. */
   readonly isAccepting: () => boolean;
-  /** `noDestination`: whether producers wait for memory. */
+  /** Whether the queue is full. For `noDestination`: whether producers wait for memory. */
   readonly isFull: (destination: string) => boolean;
 }
 

@@ -33,7 +33,10 @@ export class SessionOutbox implements WatchedSession {
   requestedBytes = 0;
   /** The part of `heldBytes` that is from the pool's reserve. */
   borrowedBytes = 0;
-  /** Since when its next message waits for the pool, although its client has read the earlier ones; Infinity: none does. */
+  /**
+   * Since when the session's next message has waited for the pool, although the client has read the earlier messages;
+   * Infinity: no message waits like this.
+   */
   starvedSinceMs: number = Infinity;
   /** When its client was last found not to read while the pool was empty. */
   stalledAtMs: number = -Infinity;

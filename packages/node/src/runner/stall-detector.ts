@@ -16,8 +16,9 @@ export interface StallDetectorPorts {
 
 /**
  * Detects a node that is connected to the master but makes no progress: requests or deliveries wait, and no entry is
- * applied. A snapshot may take that long or lack records that no member provides, or the disk may hang. The master
- * still hears the node, so its lease does not expire, but its clients should connect to another node.
+ * applied. For example, the installation of a snapshot takes long, the snapshot lacks records that no member provides,
+ * or the disk hangs. The master still hears the node, so the node's lease does not expire, but the node's clients
+ * should connect to another node.
  */
 export class StallDetector {
   readonly #ports: StallDetectorPorts;

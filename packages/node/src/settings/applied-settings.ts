@@ -18,7 +18,10 @@ export interface SettingsCheck {
   readonly localKeys: readonly string[];
   /** Whether that configuration has users, a directory or an issuer. Versions before 0.4 do not say. */
   readonly hasLocalLogins?: boolean;
-  /** Its users that the document lacks, or has with other values. Versions before 0.4 do not say. */
+  /**
+   * The users in the node's own configuration that the document lacks, or has with other values. Versions before 0.4 do
+   * not say.
+   */
   readonly prevailingUsers?: readonly string[];
 }
 
@@ -74,8 +77,8 @@ export function writeSettingsFile(disk: Disk, revision: SettingsRevision): Promi
 
 /**
  * The revision of the broker's settings that is in force at this node. A restarted node applies its log only when a
- * master tells it to, and then from its snapshot on. So it keeps the revision in a file, and never returns to an older
- * one.
+ * master tells it to, and begins at its snapshot, which may have an older revision. The node therefore keeps the
+ * revision in a file, and never returns to an older revision.
  */
 export class AppliedSettings {
   readonly #options: Pick<BrokerNodeOptions, 'node' | 'clock' | 'disk' | 'log' | 'cluster'>;
@@ -111,7 +114,10 @@ export class AppliedSettings {
     return this.#current;
   }
 
-  /** The revisions that this node has, oldest first. After a restart, the one in force can be ahead of its state. */
+  /**
+   * The revisions that this node has, oldest first. After a restart, the revision in force can be ahead of the node's
+   * replicated state.
+   */
   get revisions(): readonly SettingsRevision[] {
     return [
       ...this.#broker.replica.settings.filter(({ revision }) => revision < this.#current.revision),
@@ -184,10 +190,14 @@ export class AppliedSettings {
     return this.#options.cluster.witness === true || (this.#stored?.revision ?? 0) >= revision;
   }
 
-  /** Call it when the replicated state has changed. `isCurrent`: a standby member, which opens no stream, has caught up. */
+  /**
+   * Call it when the replicated state has changed. `isCurrent`: this node is a standby member that has caught up. Such
+   * a member has no entry of its own by which to tell that.
+   */
   update(isCurrent = false): void {
     const { replica } = this.#broker;
-    // The log opens a stream for each process, and the node reads no client's frame before it has applied that entry.
+    // Each process begins with an entry of its own in the log. When the node has applied that entry, it has all earlier
+    // revisions. It reads no client's frame before then.
     const hasCaughtUp = !this.#isCaughtUp && (isCurrent || replica.runOf(this.#options.node) === this.#run);
     if (hasCaughtUp) this.#isKnown = this.#isCaughtUp = true;
     if (!this.#isKnown) return;
@@ -213,12 +223,15 @@ export class AppliedSettings {
     this.#store();
   }
 
-  /** A repair can remove committed entries. Without its settings, the broker would be open on all other nodes. */
+  /**
+   * On the master, proposes the revision in force again if the replicated state lacks it. That happens when a repair
+   * has removed committed entries. Without the lost settings, all other nodes would admit any client.
+   */
   #restoreLost(): void {
     const { master, mastershipNumber } = this.#broker;
     if (!master?.queueAdmin || mastershipNumber === this.#restoredIn || this.#level() < featureLevels.settings) return;
     this.#restoredIn = mastershipNumber;
-    // The log is still applying entries.
+    // This method is called while the log applies entries, so the proposal waits for the next turn.
     this.#options.clock.atNextTurn(() => {
       if ((this.#broker.master?.queueAdmin?.addSettings(this.#current) ?? null) === null) this.#restoredIn = 0;
     });
@@ -234,7 +247,7 @@ export class AppliedSettings {
         await writeSettingsFile(disk, revision);
         this.#stored = revision;
       } catch (error) {
-        // The log has the revision, and reports a broken disk itself.
+        // A warning is enough: the replicated log has the revision too, and reports a broken disk itself.
         log.warn(`${settingsFileName} was not written`, { why: (error as Error).message });
         this.#retryTimer?.cancel();
         if (!this.#isClosed) this.#retryTimer = clock.setTimer(storeRetryMs, () => this.#store());

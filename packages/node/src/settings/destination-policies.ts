@@ -142,7 +142,7 @@ export class DestinationPolicies {
   #retentionRulesOf(host: string): readonly RetentionRule[] {
     return this.#byHost.of(host).flatMap(({ rule: { match, glob, retain, retainFor = 0, retainBytes = 0 } }) => {
       if (match !== '>' && !isNamedTopic(match)) return [];
-      // Links know neither globs nor levels behind a `>`, so these become the pattern of their first levels.
+      // Links know neither globs nor levels behind a `>`, so such a `match` becomes the pattern of its first levels.
       const levels = bareName(match).split('.');
       const open = levels.findIndex((level) => level === '>' || (glob === true && /[*?]/.test(level)));
       const topics =
@@ -203,8 +203,9 @@ export class DestinationPolicies {
   }
 
   /**
-   * A pattern can match `A::A` by accident. It must not keep messages from the consumers of a queue `A` as a stream, nor
-   * remove messages that the rule of `A` keeps.
+   * Weakens a rule that matches an alias only by accident. The name `A::A` can stand for the queue `A`, and a pattern
+   * can match `A::A` without matching `A`. The pattern's rule must then not make the alias a stream, which would keep
+   * messages from the consumers of `A`. Nor must it remove messages that the rule of `A` keeps.
    */
   #adaptToAlias(rule: DestinationRule, destination: string): DestinationRule {
     const target = rule.match.includes('::') ? null : aliasTargetOf(destination);

@@ -9,7 +9,10 @@ const downMs = 5000;
 /** All members have usually heard of a takeover after this time. */
 const takeoverMs = 10_000;
 
-/** The nodes must return empty: with their data, they could elect a master before they are told to set it aside. */
+/**
+ * The remedy for the nodes of a replaced site. They must return empty: with their old data, they could elect a master
+ * before they are told to set that data aside.
+ */
 const returnEmpty =
   'bring their messages over with `lockstep restore DATA... --admin URL`, move their data directories away, and start them with empty ones; use `lockstep members add` for those that do not join by themselves';
 
@@ -63,7 +66,10 @@ function secondBroker({ by, cause }: NonNullable<SiteStatus['rival']>, isStandby
   return { code: 'two-takeovers', severity: 'critical', about: null, reason, remedy, afterMs };
 }
 
-/** The alarm of a restored node that does not serve. It replaces `no-majority`, which would advise another restore. */
+/**
+ * The alarm of a restored node that does not serve. This alarm replaces `no-majority`, which would advise another
+ * restore.
+ */
 export function gateAlarms(
   node: NodeId,
   { closedBy }: NonNullable<ReplicatedLogStatus['gate']>,
@@ -81,7 +87,7 @@ function setAside(node: NodeId, folders: readonly string[]): AlarmCondition {
   return { code: 'replaced', severity: 'critical', about: null, reason, remedy };
 }
 
-/** The alarm of a node whose start has continued a log without its end. */
+/** The alarm of a node that found at its start that the last entries of its log are lost, and went on without them. */
 export function lostEndAlarms({ lostEnd }: Pick<ReplicatedLogStatus, 'lostEnd'>): readonly AlarmCondition[] {
   if (lostEnd === undefined) return [];
   const remedy =

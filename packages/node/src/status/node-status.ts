@@ -151,7 +151,7 @@ export function membersAnswer(
 export interface ServingInputs extends Pick<BrokerNodeOptions, 'slaveClients'> {
   /** Null: the node is connected to the master. */
   readonly waiting: MasterWait | null;
-  /** See `AppliedSettings.isKnown`; absent: it does. */
+  /** See `AppliedSettings.isKnown`; absent: the node knows the settings. */
   readonly knowsSettings?: boolean;
   readonly listeners?: readonly Pick<ListenerOptions, 'anonymous'>[];
   readonly access?: Pick<NodeAccess, 'refusesClients'>;
@@ -229,7 +229,7 @@ function waitingText(waiting: MasterWait | null): string {
   return `; ${formatQuantity(clients, 'client')} of this node ${clients === 1 ? 'waits' : 'wait'} for a master${end}`;
 }
 
-/** `forMs`: since when; null: that is not known. */
+/** Explains why the node has no master. `forMs`: how long it has had none; null: unknown. */
 function whyNoMaster({ raft, members, node, site }: ReplicatedLogStatus, forMs: number | null): string {
   const since = forMs === null ? '' : ` for ${formatDuration(forMs)}`;
   if (site?.rival)

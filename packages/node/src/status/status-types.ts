@@ -54,8 +54,8 @@ export interface ClusterMemberStatus {
   readonly matchIndex: number | null;
   readonly lagEntries: number | null;
   /**
-   * For a standby member. From the master: the age of the oldest entry that it lacks. From itself: the time since it last
-   * knew that it had everything. Absent: this node does not know it.
+   * Only for a standby member. The master reports the age of the oldest entry that the member lacks. The member itself
+   * reports the time since it last knew that it had all entries. Absent: this node does not know the lag.
    */
   readonly lagSeconds?: number;
   readonly alive: boolean | null;

@@ -163,7 +163,7 @@ function createSpaceCheck({ options, log, broker }: NodeParts): AlarmCheck {
       reached: broker.master?.admission.reachedBounds ?? [],
       messageBytes: bytes / Math.max(1, messages),
     });
-    // SENDs that are refused are not also slowed.
+    // While SENDs are refused for a full store, the disk's alarm that they are slowed would mislead.
     const isRefusing = ofStore.some(({ code }) => code === 'store-full');
     const findings = [...(isRefusing ? [] : diskAlarms(log.disk.state, broker.isMaster)), ...ofStore];
     return log.level >= featureLevels.stallAlarms ? largest.addTo(findings) : findings;

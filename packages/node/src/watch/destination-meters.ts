@@ -9,8 +9,8 @@ export interface DestinationRate {
 }
 
 /**
- * Counts messages by destination, for a limited number of destinations. Those with hardly any make room for new ones, so a busy
- * destination soon finds a place, and keeps it.
+ * Counts messages by destination, for a limited number of destinations. Destinations with hardly any messages make room
+ * for new destinations, so a busy destination soon finds a place, and keeps it.
  */
 export class DestinationMeters {
   readonly #sizeMax: number;
@@ -18,7 +18,7 @@ export class DestinationMeters {
   /** Most messages have the destination of the one before, and need no lookup. */
   #lastDestination = '';
   #lastMeter: Meter | undefined;
-  /** The interval in which such destinations were last removed. */
+  /** The last interval in which quiet destinations were removed. They are removed at most once in each interval. */
   #sweptSpan = -1;
 
   constructor(sizeMax: number) {
@@ -56,7 +56,10 @@ export class DestinationMeters {
   }
 }
 
-/** Like `DestinationMeters`, with a limit for each virtual host, so that none displaces the destinations of another. */
+/**
+ * Like `DestinationMeters`, with a limit for each virtual host, so that no host displaces the destinations of another
+ * host.
+ */
 export class HostMeters {
   readonly #sizeMax: number;
   readonly #ofDefault: DestinationMeters;

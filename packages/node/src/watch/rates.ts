@@ -11,8 +11,8 @@ export class RateMeter {
   #samples: ReadonlyMap<NodeId, Sample> = new Map();
 
   /**
-   * `atMs` is monotonic time. A node that is new has rates from the next measurement on; one that has missed a
-   * measurement has them since its last one.
+   * `atMs` is monotonic time. A node that is new has rates from the next measurement on; for a node that has missed a
+   * measurement, the rates cover the time since its last measurement.
    */
   update(nodes: readonly NodeFigures[], atMs: number): ReadonlyMap<NodeId, Rates> {
     const previous = this.#samples;
@@ -37,7 +37,10 @@ function calculateRates(previous: Sample | undefined, current: NodeFigures, atMs
 /** After a longer pause, the rates since the previous reading are not the current ones. */
 const pauseMsMax = 5000;
 
-/** Rates need two readings, so the first one, and the first after a pause, returns null. */
+/**
+ * Rates need two readings, so the returned function gives null for the first reading, and for the first reading after a
+ * pause.
+ */
 export function withoutFirstReading<Figures>(
   read: () => Promise<Figures>,
   clock: Pick<Clock, 'monotonicMs'>,

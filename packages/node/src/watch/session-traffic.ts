@@ -14,12 +14,18 @@ export interface ConnectionRates {
   readonly sendsTo: readonly DestinationRate[];
 }
 
-/** A client that answers requests sends to a new destination for each of its own clients. */
+/**
+ * Limits the destinations that are counted, because a client that answers requests sends to a new destination for each
+ * of its callers.
+ */
 const countedMax = 32;
-/** A page of connections is one message between nodes. */
+/** Limits the destinations that are listed, because a page of connections must fit into one message between nodes. */
 const listedMax = 10;
 
-/** Counts the messages of one session. A node can have very many sessions, so each part begins with its first message. */
+/**
+ * Counts the messages of one session. A node can have very many sessions, so each counter is created only with its
+ * first message.
+ */
 export class SessionTraffic {
   #received: Meter | null = null;
   #delivered: Meter | null = null;

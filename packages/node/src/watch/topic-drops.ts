@@ -48,16 +48,19 @@ const causes: Readonly<Record<TopicDropCause, readonly [reason: TopicDropReason,
   ],
 };
 
-/** Pairs of topic and cause with a count of their own: those with the latest drops. */
+/** The number of pairs of topic and cause that have a count of their own. The pairs with the latest drops are kept. */
 const rowsMax = 1000;
-/** Bounds the log if very many topics drop messages. The others are logged with a later drop. */
+/** Bounds the log if very many topics drop messages. A topic beyond this limit is logged at a later drop. */
 const linesPerMinuteMax = 20;
 
 interface Row {
   readonly topic: string;
   readonly cause: TopicDropCause;
   readonly host: string;
-  /** Of the host. The row does not count for a later one of that name. */
+  /**
+   * The generation of the virtual host. If the host is removed and added again, the row does not count for the new
+   * host.
+   */
   readonly generation: number;
   messages: number;
   lastMs: number;

@@ -5,7 +5,7 @@ import t from 'tap';
 import { JobService } from '../../src/admin/job-service.ts';
 import { RequestNetwork } from '../requests/request-network.ts';
 
-/** The service of a master with job 17, whose removal takes that many turns. Infinity: it never finishes. */
+/** The service of a master with schedule 17, whose removal takes `turns` turns. Infinity: it never finishes. */
 function serviceOf(turns: number): JobService {
   let nowMs = 0;
   const clock = {
