@@ -4,8 +4,9 @@ import type { IncomingMessage } from './incoming-message.ts';
 const PATIENCE_MS = 10_000;
 
 /**
- * The messages of refused transactions. A broker that closes the connection delivers them again, and programs rely on
- * that. Over a connection that stays open, they would remain unacknowledged for ever.
+ * Watches the messages whose ACK or NACK was in a transaction that the broker has refused. A broker that closes the
+ * connection after a refusal delivers these messages again, and programs rely on that. If the connection stays open,
+ * the messages would remain unacknowledged for ever, so the client gives them back after a while.
  */
 export class AbandonedMessages {
   readonly #clock: ClientClock;
@@ -30,7 +31,10 @@ export class AbandonedMessages {
     });
   }
 
-  /** The program tries again. Its COMMIT can wait long for a full queue. */
+  /**
+   * Stops watching messages that the program has put into another transaction. The COMMIT of that transaction can wait
+   * long for a full queue.
+   */
   remove(messages: readonly IncomingMessage[]): void {
     for (const message of messages) this.#messages.delete(message);
   }
@@ -40,7 +44,7 @@ export class AbandonedMessages {
     this.#messages.clear();
   }
 
-  /** Forgets the messages that need no help. Returns whether any are left. */
+  /** Forgets the messages that are settled, or whose subscription has ended. Returns whether any messages are left. */
   #prune(): boolean {
     for (const message of this.#messages) {
       if (message.isSettled || !this.#isInProgram(message)) this.#messages.delete(message);

@@ -60,8 +60,8 @@ export interface KeyOptions {
   /** The queue knows the message by this text while it waits, is delayed or is with a consumer. Up to 255 bytes. */
   readonly key?: string;
   /**
-   * What happens to a message that has the key already. `keep` (default): it stays, and the new one is not stored.
-   * `replace`: the new one is stored, and the old one is not delivered any more.
+   * What happens to a message that has the key already. `keep` (default): the old message stays, and the new message is
+   * not stored. `replace`: the new message is stored, and the old message is not delivered any more.
    */
   readonly ifExists?: 'keep' | 'replace';
 }
@@ -157,7 +157,10 @@ export interface Job<Data = unknown> extends ReceivedMessage<Data> {
    * job then counts as unfinished, even if the handler returns.
    */
   readonly signal: AbortSignal;
-  /** Shows a value to the job's handles, as JSON. It may skip values, and has no effect for a job of `send`. */
+  /**
+   * Shows a value to the job's handles, as JSON. The handles may miss some values. The call has no effect for a job
+   * that was added with `send`.
+   */
   progress(value: unknown): void;
   /**
    * Returns the job to its queue for this number of milliseconds, without using an attempt. The handler should then
@@ -239,7 +242,10 @@ export interface ReceivedMessage<Data = unknown> {
   readonly destination: string;
   /** All headers. Of repeated ones, the first counts (STOMP 1.2, Repeated Header Entries). */
   readonly headers: ReadonlyMap<string, string>;
-  /** A view of received bytes. Copy it if the program keeps it for long, since it keeps its neighbours in memory. */
+  /**
+   * A view of received bytes. Copy the body if the program keeps it for long, since the view also keeps the bytes of
+   * neighbouring messages in memory.
+   */
   readonly body: Uint8Array;
   /** Whether the broker may have delivered the message before, or the caller of `request` has sent it again. */
   readonly redelivered: boolean;
@@ -250,8 +256,8 @@ export interface ReceivedMessage<Data = unknown> {
   /** The place of the message in its stream; null if it is not from one. */
   readonly offset: number | null;
   /**
-   * As `from`, it continues behind this message. Unlike `offset + 1`, it leads to a gap at a broker that was set up anew.
-   * Null if the message is not from a stream.
+   * Pass this value as the option `from` to continue behind this message. If the broker has been set up anew meanwhile,
+   * the reader then gets `gap`, which it would not get with `offset + 1`. Null if the message is not from a stream.
    */
   readonly resumeFrom: StreamPlace | null;
   /** Whether the reader of a stream may have missed messages before this one. */
@@ -369,7 +375,7 @@ export interface JobHandle<Result = unknown> {
   cancel(): Promise<boolean>;
 }
 
-/** With a `key`, each run has that key, so at most one of them waits. */
+/** With a `key`, each run has that key, so at most one run waits in the queue. */
 export type ScheduleOptions = KeyOptions & {
   /** The queue or topic that gets a message at each run. */
   readonly destination: string;
@@ -396,7 +402,10 @@ export type ScheduleOptions = KeyOptions & {
 
 /** The calls that need Lockstep. For these, a page imports `connect` from `lockstep/client/jobs`. */
 export interface JobCalls {
-  /** Adds a job to a queue, like `send`, and resolves to its handle. If the queue keeps a job with that `key`, to the handle of that one. */
+  /**
+   * Adds a job to a queue, like `send`, and resolves to its handle. If the queue keeps an earlier job with the same
+   * `key`, the call resolves to the handle of that earlier job.
+   */
   submit<Result = unknown>(
     queue: string,
     body: MessageContent | object,
@@ -484,7 +493,10 @@ export interface StompClient extends JobCalls {
   ): Promise<ClientWorker>;
   /** Whether the queue has a message with that key which has not been replaced or removed. */
   hasKey(queue: string, key: string, options?: Pick<SendOptions, 'signal'>): Promise<boolean>;
-  /** Removes the message with that key, and resolves to whether there was one. A consumer that has it can still finish it. */
+  /**
+   * Removes the message with that key, and resolves to whether there was one. A consumer that already has the message
+   * can still finish it.
+   */
   removeKey(queue: string, key: string, options?: Pick<SendOptions, 'signal'>): Promise<boolean>;
   /** Counts the messages and consumers of one queue. */
   counts(queue: string, options?: Pick<RequestOptions, 'timeoutMs' | 'signal'>): Promise<QueueCounts>;

@@ -12,9 +12,9 @@ export class BrokerAbilities {
   /** A SEND subscribes the connection to the temporary queue in its `reply-to`. */
   readonly subscribesToReplies: boolean;
   readonly hasStreams: boolean;
-  /** It knows `drain` in UNSUBSCRIBE, `action:release` in NACK, and named schedules. */
+  /** The broker knows `drain` in UNSUBSCRIBE, `action:release` in NACK, and named schedules. */
   readonly knowsWorkers: boolean;
-  /** It obeys or refuses keys, and `action:postpone` in NACK. Other brokers would ignore them. */
+  /** The broker obeys or refuses keys, and `action:postpone` in NACK. Other brokers would ignore them. */
   readonly knowsKeys: boolean;
   /** This connection may use keys: all members know them, and its user is not restricted. */
   readonly permitsKeys: boolean;

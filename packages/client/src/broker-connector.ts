@@ -76,12 +76,14 @@ export class BrokerConnector {
       const result = await this.#tryAll();
       if (result instanceof ClientConnection) return result;
       this.#failedAttempts++;
-      // A client that has been connected waits for a free place. A new one reports that all nodes are full.
+      // When all nodes are full, a client that has been connected before keeps trying until a place is free. A client
+      // that connects for the first time reports the error.
       const mayPass = isUncheckedLogin(result) || (!isFirst && isFullNode(result));
       const isPassing = result.code === 'unreachable' || (attemptsMax !== 0 && mayPass);
       if (!isPassing) this.#refusals++;
       const isRefused = this.#refusals >= (isFirst ? 1 : REFUSED_RECONNECTS_MAX);
-      // Without reconnects, this one follows an ERROR, and only a missing broker ends it.
+      // With a limit of 0 attempts, the client reconnects only after an ERROR. It then tries again after a refusal, and
+      // gives up at once after any other failure.
       const isLast = attemptsMax >= 0 && this.#failedAttempts >= attemptsMax;
       if (isRefused || (isLast && (attemptsMax > 0 || result.code !== 'refused'))) throw result;
       this.#ports.onFailedAttempt(result);
@@ -167,7 +169,7 @@ function isFullNode({ code, message }: StompClientError): boolean {
   return code === 'refused' && /has reached its limit of \d+ connections at this node/.test(message);
 }
 
-/** The message with that of the network. */
+/** Returns the error's message, followed by the message of the network error that caused it. */
 function describeFailure({ message, cause }: StompClientError): string {
   if (cause === undefined) return message;
   const { message: reason, code } = cause as { readonly message: string; readonly code?: unknown };

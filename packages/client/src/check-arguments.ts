@@ -12,7 +12,10 @@ import type {
   WorkOptions,
 } from './api.ts';
 
-/** Programs in JavaScript have no compiler that checks these. */
+/**
+ * The type of the options of each call. The client checks options at run time, because programs in JavaScript have no
+ * compiler that does.
+ */
 interface OptionsOf {
   readonly connect: ConnectOptions;
   readonly tls: ClientTlsOptions;

@@ -19,7 +19,7 @@ interface ActiveSubscription {
   readonly stopListening: () => void;
   /** The broker has confirmed it once, so the client renews it after a fail-over. */
   isEstablished: boolean;
-  /** The program has left before that. */
+  /** The program has left the subscription. If the broker has not confirmed it yet, it ends after the confirmation. */
   isCancelled: boolean;
   /** Set while the client waits to repeat a renewal that the broker has refused. */
   retry?: ClientTimer | undefined;
@@ -159,7 +159,10 @@ export class ClientSubscriptions {
     });
   }
 
-  /** An id is in use. @throws StompClientError `misuse` if the program has chosen it to name a durable subscription */
+  /**
+   * Returns a free id for a subscription whose `askedId` is in use.
+   * @throws StompClientError `misuse` if the program has chosen `askedId` to name a durable subscription
+   */
   #replaceId(call: string, askedId: string, ownId: string, given: HeaderList): string {
     if (askedId !== ownId && hasHeader(given, 'auto-delete') && !hasHeader(given, 'x-queue-name')) {
       const message = `${call}: another subscription of this client has the id ${askedId}`;
@@ -176,7 +179,7 @@ export class ClientSubscriptions {
       ['id', id],
       ['drain', 'true'],
     ] as const;
-    // It fails only with its connection.
+    // This request fails only if the connection is lost, which ends the subscription anyway.
     this.#submit({ frames: [{ command: 'UNSUBSCRIBE', headers }], isRepeatable: false }).catch(() => {});
     return true;
   }
@@ -187,7 +190,7 @@ export class ClientSubscriptions {
     subscription.isCancelled = true;
     if (!subscription.isEstablished) return;
     this.#forget(id);
-    // The broker does not have it.
+    // The broker has refused the renewal of this subscription, so no UNSUBSCRIBE is needed.
     if (subscription.retry !== undefined) return;
     const ending = this.#submit({ frames: [{ command: 'UNSUBSCRIBE', headers: [['id', id]] }], isRepeatable: false });
     const release = (): boolean => this.#ending.delete(id);

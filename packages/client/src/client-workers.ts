@@ -68,7 +68,10 @@ export class ClientWorkers {
     return this.#start('respond', destination, options, options.concurrency ?? RESPOND_CONCURRENCY, runner);
   }
 
-  /** Resolves when all workers have stopped, or after that time. Null: none runs. Later workers start no job. */
+  /**
+   * Resolves when all workers have stopped, or after `waitMs`. Returns null if no worker runs. Later workers start no
+   * job.
+   */
   stopAll(waitMs: number): Promise<unknown> | null {
     this.#isClosing = true;
     if (this.#running.size === 0) return null;
@@ -131,7 +134,8 @@ function attemptHeaders(
       'Set attempts: 1, so that a failed job is rejected at once.',
     );
   }
-  // A single attempt needs no count, and a job whose connection is lost then still runs again.
+  // With a single attempt, the broker gets no limit of deliveries. A job whose connection is lost can then still run
+  // again.
   if (attempts === 1) return [];
   const headers: [string, number][] = [];
   if (attempts !== undefined) headers.push(['max-deliveries', attempts > ATTEMPTS_MAX ? 0 : attempts]);
@@ -142,8 +146,10 @@ function attemptHeaders(
 }
 
 /**
- * Runs the handler of `work`. The broker makes the dead letter when it gets the NACK of the last attempt. A finished job
- * that comes again is only acknowledged: one that blocks the event loop would lose each of its connections.
+ * Runs the handler of `work`. The broker makes the dead letter when it gets the NACK of the last attempt.
+ *
+ * If the ACK of a finished job is lost with the connection, the job comes again. The worker then only acknowledges it.
+ * Otherwise a job that blocks the event loop would lose the connection at each run, and never end.
  */
 function retryingRunner(attempt: JobAttempt, report: JobRunner['report']): JobRunner {
   const unconfirmed = new Set<string>();

@@ -38,7 +38,10 @@ type AttemptOf = ClientWorkersPorts['attemptOf'];
 const NO_OPTIONS = {};
 const REPLY_SOURCE = { id: REPLIES, isReader: false };
 
-/** A STOMP client that reconnects: see `StompClient`. It has what all pages load, and `JobClient` adds the rest. */
+/**
+ * A STOMP client that reconnects: see `StompClient`. This class has the code that every web page loads, and `JobClient`
+ * adds the calls for jobs and schedules.
+ */
 export abstract class FailoverClient implements Omit<api.StompClient, keyof api.JobCalls>, MessageSettler {
   /** The broker of the current connection, or of the last one. */
   broker: BrokerAbilities = new BrokerAbilities({ connectedHeader: () => '' });
@@ -316,7 +319,7 @@ export abstract class FailoverClient implements Omit<api.StompClient, keyof api.
   protected async enqueueKeyed(frame: OutgoingFrame, signal?: AbortSignal): Promise<KeyReceipt> {
     let receipt!: ReceivedFrame;
     await this.enqueue({ frames: [frame], isRepeatable: true, onReceipt: (given) => (receipt = given) }, signal);
-    // That of a schedule has no result.
+    // The RECEIPT for a schedule has no result.
     const result = (receipt.header('lockstep-key-result') ?? 'stored') as KeyReceipt['result'];
     return { result, alias: receipt.header(ALIAS_HEADER) };
   }
@@ -352,7 +355,10 @@ export abstract class FailoverClient implements Omit<api.StompClient, keyof api.
     return epoch === this.#epoch && this.#connection !== null;
   }
 
-  /** Returns all unacknowledged messages. After a DISCONNECT, the broker counts no failed delivery. */
+  /**
+   * Gives all unacknowledged messages back to the broker, by replacing the connection. After a DISCONNECT, the broker
+   * counts no failed delivery.
+   */
   async #reconnect(cause: StompClientError): Promise<void> {
     const epoch = this.#epoch;
     await ignoreFailure(this.enqueue({ frames: [{ command: 'DISCONNECT', headers: [] }], isRepeatable: false }));
@@ -406,7 +412,7 @@ export abstract class FailoverClient implements Omit<api.StompClient, keyof api.
     });
     this.#renewTokens(connection);
     this.#notify(() => this.#options.onConnected?.(describeEndpoint(connection.broker.address)));
-    // Last, because it reports at once if the connection is lost already.
+    // This call comes last, because `listen` reports at once if the connection is lost already.
     connection.listen({
       frame: (frame) => this.#handleFrame(frame),
       closed: (error) => this.#handleLoss(error),
@@ -463,7 +469,8 @@ export abstract class FailoverClient implements Omit<api.StompClient, keyof api.
     this.noteChange(false);
     this.#notify(() => this.#options.onDisconnected?.(error));
     if (this.#isClosing || this.#isClosed) return;
-    // An ERROR is about one frame. It is no reason to give up the others.
+    // An ERROR is about one frame, and is no reason to give up the other requests. So even a client without fail-over
+    // reconnects after an ERROR.
     if (!this.#connector.reconnects && error.code !== 'refused') return this.#finish(error);
     this.#connector.connect().then(
       (connection) => this.#use(connection),

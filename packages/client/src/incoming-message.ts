@@ -25,7 +25,10 @@ export interface SourceSubscription {
   readonly id: string;
   /** True if the subscription reads a stream. */
   readonly isReader: boolean;
-  /** The broker of the current connection's offsets. Its RECEIPT can follow the first messages. */
+  /**
+   * The broker to which the offsets of the current connection belong. The first messages can arrive before the RECEIPT
+   * that names this broker.
+   */
   readonly sender?: { readonly origin: string | null };
   /** Whether the job has timed out, and has come again into the buffer of its worker. */
   hasCopyOf?(job: IncomingMessage): boolean;
@@ -47,11 +50,11 @@ export class IncomingMessage implements Job {
   readonly source: SourceSubscription;
   /** The program has called `nack`, or has committed one. */
   isRejected = false;
-  /** The options of that NACK. */
+  /** The options of the program's NACK. */
   rejection: NackOptions | undefined;
   /** The program has added its ACK or NACK to a transaction. */
   isInTransaction = false;
-  /** An acknowledgement timeout has taken it from its worker, and it should not run. */
+  /** An acknowledgement timeout has taken the message from its worker, so its job should not run. */
   isRevoked = false;
   /** Its worker has got the message again. */
   isSuperseded = false;
@@ -62,7 +65,10 @@ export class IncomingMessage implements Job {
   /** While it is a worker's job: its index among the running ones, and its message group. */
   jobIndex = 0;
   group: string | undefined = undefined;
-  /** Null while a handler of `work` has it and has needed no run yet. */
+  /**
+   * The current attempt, if the message is a job. Null while a handler of `work` has the message and has not needed a
+   * `JobRun` yet.
+   */
   jobRun: JobRun | null | undefined;
 
   constructor(frame: ReceivedFrame, source: SourceSubscription, epoch: number, settler: MessageSettler) {
@@ -106,7 +112,7 @@ export class IncomingMessage implements Job {
   }
 
   get attempt(): number {
-    // At other brokers, the header is one that a sender has copied.
+    // Only Lockstep sets `delivery-count`. At other brokers, a sender has copied the header from another message.
     return (this.#settler.broker.isLockstep && Number(this.#frame.header('delivery-count'))) || 1;
   }
 
@@ -114,7 +120,7 @@ export class IncomingMessage implements Job {
     return this.#frame.header('lockstep-message-key') ?? null;
   }
 
-  /** Outside of a stream, this header and `gap` are those of a sender. */
+  /** Outside of a stream, the headers for the offset and for `gap` can only come from the sender, and are ignored. */
   get offset(): number | null {
     return this.source.isReader ? readOffset(this.#frame) : null;
   }
@@ -201,7 +207,8 @@ export class IncomingMessage implements Job {
     const { requeue = true, delayMs, error } = (this.rejection = options);
     const headers = [...toHeaderList(options.headers)];
     if (!requeue) headers.unshift(['requeue', 'false']);
-    // The timeout has counted this failure, and the NACK meets a delivery that has not run.
+    // The job has timed out, and the broker has counted that failure and delivered the job again. The NACK applies to
+    // this new delivery, which has not run, so it must not count as another failure.
     else if (delayMs === undefined && this.#settler.broker.knowsWorkers && this.source.hasCopyOf?.(this) === true)
       headers.push(['action', 'release']);
     if (error !== undefined) headers.push(errorHeader(error));

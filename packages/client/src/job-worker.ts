@@ -28,7 +28,7 @@ export class JobWorker implements ClientWorker {
   readonly #runner: JobRunner;
   /** Jobs whose handlers run, also those of lost connections. */
   #running = 0;
-  /** These, and jobs whose acknowledgements have no receipt yet. */
+  /** The running jobs, plus the jobs whose acknowledgements have no receipt yet. */
   #unsettled = 0;
   #wake: (() => void) | null = null;
 
@@ -36,7 +36,8 @@ export class JobWorker implements ClientWorker {
     this.pause = pause;
     this.#messages = messages;
     this.#runner = runner;
-    // The first handler may close the client, which must know the worker by then.
+    // The loop starts a moment later, because the first handler may close the client, and the client must know this
+    // worker by then.
     const loop = Promise.resolve().then(() => this.#loop(concurrency));
     this.ended = loop.catch(() => {});
     // A promise of its own, so that a failure that the program ignores is an unhandled rejection.
@@ -74,9 +75,11 @@ export class JobWorker implements ClientWorker {
     this.#running++;
     this.#unsettled++;
     const outcome = await this.#runner.run(message, this);
-    // A handler that settles its message itself learns the result, and may rely on the next delivery.
+    // If a handler settles its message itself, it learns whether that succeeded, and may rely on the next delivery.
+    // Such a job is therefore not remembered as finished.
     const isFinished = outcome === 'done' && !message.isSettled && !message.isInTransaction;
-    // The message may be the next job already.
+    // If the connection is lost, the broker may have delivered the message again, and it may be the very next job. The
+    // loss is therefore reported before that job starts.
     const isLost = isFinished && message.isStale;
     if (isLost) this.#reportLoss(message);
     let settling = isLost ? null : settle(message, outcome);
@@ -84,7 +87,8 @@ export class JobWorker implements ClientWorker {
     const next = this.#messages.endJob(message);
     if (next === undefined) this.#notifyLoop();
     else void this.#work(next);
-    // A message that stays unsettled takes its place in the prefetch for ever.
+    // The ACK or NACK is repeated after a temporary refusal, because an unsettled message takes its place in the
+    // prefetch window for ever.
     while (settling !== null) {
       try {
         if (!(await settling) && isFinished) this.#reportLoss(message);

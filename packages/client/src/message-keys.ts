@@ -10,7 +10,7 @@ export const ALIAS_HEADER = 'lockstep-key-alias';
 /** What the RECEIPT of a SEND says about its key. */
 export interface KeyReceipt {
   readonly result: 'stored' | 'kept' | 'removed' | 'present' | 'outdated' | 'absent';
-  /** Of the message that was kept. */
+  /** The alias of the message that the queue has kept. */
   readonly alias: string | undefined;
 }
 

@@ -38,7 +38,10 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
   nextOffset: number | null = null;
   /** The broker to which `nextOffset` belongs; null: it has not said. */
   origin: string | null = null;
-  /** The same for the offsets of the current connection, and whether `nextOffset` is one of them. */
+  /**
+   * The broker to which the offsets of the current connection belong; null: it has not said. `#hasNewOffset` tells
+   * whether `nextOffset` is such an offset.
+   */
   sender: { origin: string | null } = { origin: null };
   #hasNewOffset = false;
   readonly #ack: AcknowledgedBy;
@@ -47,20 +50,24 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
   #messages = new Backlog<IncomingMessage>();
   #bufferedBytes = 0;
   /**
-   * After an acknowledgement timeout, a busy worker gets the same jobs again. By the id for ACK: the last of these copies
-   * in the buffer, and whether it is still to run.
+   * After an acknowledgement timeout, a busy worker gets the same jobs again, as *copies*. For each id for ACK, this
+   * map has the last copy in the buffer, and whether an ACK or NACK has already settled that copy, so that it must not
+   * run.
    */
   readonly #copies = new Map<string, { readonly last: IncomingMessage; isSettled: boolean }>();
   /** A worker's running jobs, in no order. A set would slow down short jobs. */
   readonly #jobs: IncomingMessage[] = [];
-  /** The groups of these jobs, with the messages that wait for them. A line feed begins that of a job and its copies. */
+  /**
+   * The message groups of the running jobs, with the messages that wait for each group. A job without a group gets a
+   * private group if copies must wait for it. The name of a private group begins with a line feed.
+   */
   readonly #groups = new Map<string | undefined, Backlog<IncomingMessage>>();
   /** While a worker drains: the ids for ACK of its last jobs. */
   #keptIds: ReadonlySet<string> | null = null;
   readonly #readers: Reader[] = [];
   /** Undefined while the subscription lasts; null after an orderly end. */
   #end: StompClientError | null | undefined = undefined;
-  /** Messages of the current connection that the program has taken, and those of them that it has settled. */
+  /** Messages of the current connection that the program has taken, and how many of them it has settled. */
   #takenCount = 0;
   #settledCount = 0;
   /** The iteration has ended, and the subscription lasts until the program has settled its messages. */
@@ -93,7 +100,8 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
   handleReceipt(offset: number | null, origin: string | null, isGap: boolean): void {
     this.isReader ||= offset !== null;
     this.sender.origin = origin ?? this.origin;
-    // The same request leads to the same gap again, which the program has yet to see.
+    // The program has not seen the gap yet. `nextOffset` therefore stays, so that the request after a fail-over leads
+    // to the same gap again.
     if (isGap) return;
     this.nextOffset ??= offset;
     this.#hasNewOffset = true;
@@ -145,8 +153,8 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
 
   /**
    * Ends the iteration now, and the subscription when the program has settled the messages that it has taken. An
-   * earlier UNSUBSCRIBE would give those to another consumer while their jobs still run. A worker returns its other
-   * messages at once.
+   * earlier UNSUBSCRIBE would give these messages to another consumer while their jobs still run. A worker returns its
+   * other messages at once.
    */
   stop(): void {
     if (this.#end !== undefined) return;
@@ -184,14 +192,14 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
     return undefined;
   }
 
-  /** A worker's job has ended. Returns the next one of its group, which must run in its place. */
+  /** A worker's job has ended. Returns the next job of the same message group, which must run in its place. */
   endJob(job: IncomingMessage): IncomingMessage | undefined {
     const last = this.#jobs.pop()!;
     if (last !== job) this.#jobs[(last.jobIndex = job.jobIndex)] = last;
     const name = job.group;
     if (name === undefined) return undefined;
     const group = this.#groups.get(name)!;
-    // Only its own copies have waited for it.
+    // This is a private group, in which only copies of this job have waited.
     if (name.startsWith('\n')) this.#groups.delete(name);
     for (let message = group.shift(); message !== undefined; message = group.shift())
       if (this.#leaveBuffer(message)) return this.#handOver(message);
@@ -246,7 +254,8 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
   }
 
   #unsubscribeUnobserved(): void {
-    // A broker has no reason to refuse it, and the program has left the loop that could throw.
+    // An error is ignored: a broker has no reason to refuse the UNSUBSCRIBE, and the program has left the loop that
+    // could throw the error.
     this.unsubscribe().catch(() => {});
   }
 
@@ -255,8 +264,10 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
   }
 
   /**
-   * Notes that a message has come again. If its job still runs and is not the overdue one, the copy waits for that job,
-   * whose ACK settles it. Returns the place for that wait, unless the job's group is one.
+   * Notes that a message has come again while its job may still run. If the copy has a higher attempt, the running job
+   * is the one that timed out, and the copy may run beside it. Otherwise the copy waits for the running job, whose ACK
+   * also settles the copy. Returns the private group in which the copy must wait; undefined if it need not wait, or
+   * waits in its message group.
    */
   #supersede(copy: IncomingMessage): Backlog<IncomingMessage> | undefined {
     const { ackId } = copy;
@@ -278,7 +289,10 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
     return this.#groups.get(name)!;
   }
 
-  /** Buffered messages are released in their turn. The copies that the broker sends now would cross an earlier NACK. */
+  /**
+   * Marks the messages that an acknowledgement timeout has taken from this worker. A buffered message gets its NACK
+   * only when its turn comes: an earlier NACK could cross a copy that the broker is sending now.
+   */
   #markRevoked(ackIds: ReadonlySet<string>): void {
     for (const backlog of [...this.#groups.values(), this.#messages])
       for (const message of backlog.all) message.isRevoked ||= ackIds.has(message.ackId);
@@ -286,8 +300,9 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
   }
 
   /**
-   * The first run of a job outlasts its timeout, because its late ACK may count. Further ones beside it do not, or one job
-   * that hangs would take all places.
+   * Aborts a job that has timed out while an earlier run of the same job still goes on. The first run may outlast its
+   * timeout, because its late ACK may count. If further runs could do that too, one job that hangs would take all
+   * places of the worker.
    */
   #abortIfSurplus(job: IncomingMessage): void {
     const isEarlierRun = (other: IncomingMessage): boolean =>
@@ -299,7 +314,10 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
     if (job.redelivered && this.#jobs.some(isEarlierRun)) job.markRevoked();
   }
 
-  /** False: it must not run, because it is a copy or the worker has lost it. */
+  /**
+   * Takes a message out of the buffer. Returns false if the message must not run, because a copy has replaced it, it is
+   * settled, or a timeout has taken it from the worker.
+   */
   #leaveBuffer(message: IncomingMessage): boolean {
     this.#bufferedBytes -= message.size;
     this.#events.changed(-message.size);
@@ -311,7 +329,10 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
     return !message.isRevoked;
   }
 
-  /** Returns a message of a draining worker, unless it is a copy of a job. If that fails, it returns at the end. */
+  /**
+   * Gives a message of a draining worker back to the broker, unless it is a copy of a running job. If the NACK fails,
+   * the message returns to its queue when the subscription ends.
+   */
   #release(message: IncomingMessage): void {
     if (this.#keptIds?.has(message.ackId) === false) message.nack(RELEASE).catch(() => {});
   }
@@ -338,7 +359,7 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
     this.#hasNewOffset = true;
   }
 
-  /** Returns the messages. */
+  /** Discards the messages that the program has not taken, and returns them. */
   #discardUnread(): readonly Backlog<IncomingMessage>[] {
     const bytes = this.#bufferedBytes;
     const unread = [...this.#groups.values(), this.#messages];

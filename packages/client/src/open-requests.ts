@@ -17,7 +17,7 @@ interface OpenRequest {
   /** Withdraws the SEND if it has no receipt yet. */
   readonly sending: AbortController;
   readonly end: (result: ReceivedMessage | Error) => void;
-  /** Until then, the queue of requests repeats the SEND. */
+  /** The broker has confirmed the SEND. Until then, the `RequestQueue` repeats the SEND after a fail-over. */
   isConfirmed: boolean;
 }
 
@@ -149,7 +149,10 @@ function checkRequest(destination: string, options: RequestOptions): RequestOpti
   return options;
 }
 
-/** With a duplicate id, the broker would drop the repetition of a request. */
+/**
+ * Returns the program's headers for a request, and refuses those that would keep the reply away. For example, a
+ * duplicate id would make the broker drop the repetition of a request.
+ */
 function toRequestHeaders(options: RequestOptions): HeaderList {
   const headers = toHeaderList(options.headers);
   const taken = ['reply-to', 'correlation-id', 'duplicate-id', '_AMQ_DUPL_ID'].find((name) => hasHeader(headers, name));

@@ -46,7 +46,8 @@ export function frameWithBody(own: HeaderList[number][], body: unknown, given: H
   }
   const isText = typeof content === 'string';
   const bytes = isText ? encodeUtf8(content as string) : (content as Uint8Array);
-  // ActiveMQ takes a message without this header for text. The program may have copied it from another message.
+  // ActiveMQ takes a message without `content-length` for text. The program may have copied that header from another
+  // message.
   if (!isText || (content as string).includes('\0') || hasHeader(given, 'content-length')) {
     own.push(['content-length', String(bytes.length)]);
   }

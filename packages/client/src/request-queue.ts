@@ -13,7 +13,10 @@ export interface ClientRequest {
   readonly frames: readonly OutgoingFrame[];
   /** Whether the frames mean the same over another connection. */
   readonly isRepeatable: boolean;
-  /** Returns as many other frames, which are written instead if the broker may have the first ones. */
+  /**
+   * Returns the frames for a repetition, which are as many as `frames`. They are written instead of `frames` if the
+   * broker may already have received the request.
+   */
   readonly repetition?: () => readonly OutgoingFrame[];
   /** Sees the RECEIPT before the frames that follow it. */
   readonly onReceipt?: (receipt: ReceivedFrame) => void;
@@ -59,8 +62,9 @@ export type SubmitRequest = (request: ClientRequest, signal?: AbortSignal) => Pr
 /**
  * The requests of a client that await a receipt, in order. It repeats them over the next connection.
  *
- * Lockstep can refuse a frame and go on. Otherwise an ERROR ends the connection, and some brokers do not say which frame it is about. The requests are then repeated one
- * at a time, until the refused one is alone with its ERROR. Otherwise the client would repeat that one for ever.
+ * Lockstep can refuse a frame and go on. Any other ERROR ends the connection, and some brokers do not say which frame
+ * it is about. The requests are then repeated one at a time, until an ERROR arrives while only one request is written.
+ * Without this *search*, the client would repeat the refused request for ever.
  */
 export class RequestQueue {
   readonly #clock: ClientClock;
@@ -113,7 +117,7 @@ export class RequestQueue {
     this.#requests = new Map();
     renew((request, signal) => this.#untilAborted(this.#add(request), signal));
     for (const [id, request] of earlier) {
-      // Such a broker would deliver even a removal or a question as a message.
+      // A broker that knows no keys would deliver even a `removeKey` or a `hasKey` as a message.
       const isMisread = !broker.knowsKeys && request.frames.some(({ headers }) => hasHeader(headers, KEY_HEADER));
       if (isMisread) request.reject(failureOf(request, lacksKeys('send', broker)));
       else this.#requests.set(id, request);
@@ -141,8 +145,8 @@ export class RequestQueue {
   }
 
   /**
-   * A RECEIPT has arrived, or an ERROR that leaves the connection open. Those for the first frames of a transaction are
-   * ignored, because the answer to its COMMIT repeats a refusal.
+   * A RECEIPT has arrived, or an ERROR that leaves the connection open. Answers to the first frames of a transaction
+   * are ignored, because the answer to its COMMIT repeats a refusal.
    */
   answer(frame: ReceivedFrame, refusal: StompClientError | null): void {
     const wasSearching = this.#isSearching;
@@ -161,7 +165,8 @@ export class RequestQueue {
     const written = [...this.#requests.values()].filter(({ isWritten }) => isWritten);
     const named = written.find(({ id, frames }) => Number(receipt) <= id && Number(receipt) > id - frames.length);
     if (named !== undefined) return this.#take(named.id)?.reject(error);
-    // The renewal can wait behind other frames, which are not at fault.
+    // The renewal of a token can wait behind other frames until the token expires. These frames have not caused the
+    // ERROR.
     if (/^The token of .* has expired/.test(error.message)) return;
     if (this.#isSearching && written.length === 1) this.#take(written[0]!.id)?.reject(error);
     this.#isSearching = this.#requests.size > 0;
@@ -214,7 +219,7 @@ export class RequestQueue {
 
   #withdraw(request: QueuedRequest): void {
     request.isWithdrawn = true;
-    // It keeps its place in a window until the broker answers.
+    // A written request keeps its place in its window until the broker answers.
     if (this.#windows !== null && request.isWritten) return;
     const wasSearching = this.#isSearching;
     this.#take(request.id);
@@ -248,7 +253,10 @@ function failureOf({ isInDoubt }: QueuedRequest, error: StompClientError): Stomp
   return code === 'lost' ? new StompClientError(code, message, cause, NOT_SENT) : error;
 }
 
-/** A queue can be too full for a repetition, although it has the first copy. */
+/**
+ * Returns the error for a refused request. If the request was repeated, the queue may be too full for the repetition
+ * although it has stored the first copy.
+ */
 function refusalOf({ isRepeated }: QueuedRequest, refusal: StompClientError): StompClientError {
   if (!isRepeated || !refusal.isTemporary) return refusal;
   return new StompClientError('refused', refusal.message, undefined, IN_DOUBT, true);

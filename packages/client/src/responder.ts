@@ -67,7 +67,8 @@ export class Responder implements JobRunner {
 }
 
 function resultReply(request: IncomingMessage, result: unknown): OutgoingFrame {
-  // `send` checks other objects, but takes neither primitive values nor those that stand for one, such as a Date.
+  // `send` checks and encodes ordinary objects itself. It takes neither primitive values nor objects that stand for a
+  // primitive value, such as a Date.
   if (isContent(result) || (typeof result === 'object' && result !== null && !('toJSON' in result))) {
     return replyTo(request, result, NO_HEADERS);
   }

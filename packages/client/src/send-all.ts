@@ -102,7 +102,10 @@ async function* toAsync(messages: Iterable<SourceItem>): AsyncGenerator<SourceIt
   yield* messages;
 }
 
-/** An object is always a message, because it could be a body with a field `body` as well. */
+/**
+ * An item that is an object always counts as a `MessageToSend` and never as a JSON body, because a JSON body could have
+ * a field `body` as well.
+ */
 function sendItem(send: Send, item: SourceItem, forwarded: SendOptions): Promise<void> {
   if (isContent(item) || typeof item !== 'object' || item === null) return send(item, forwarded);
   if (!('body' in item)) {

@@ -11,7 +11,7 @@ export interface WindowedRequest {
 interface DestinationWindow<Request> {
   /** The cost of the SENDs that have no answer. */
   bytes: number;
-  /** Requests that the others pass. */
+  /** The requests that wait because this destination is full. Requests for other destinations pass them. */
   readonly aside: Backlog<Request>;
 }
 
@@ -25,17 +25,20 @@ const FRAME_BYTES = 640;
 const PATIENCE_MS = 250;
 
 /**
- * Limits the unanswered SENDs of one connection for each destination. Lockstep lets other frames pass those that wait
- * for a full queue, but stops reading the connection when too many wait.
+ * Limits the unanswered SENDs of one connection for each destination. Lockstep lets other frames pass the SENDs that
+ * wait for a full queue, but stops reading the connection when too many SENDs wait.
  *
- * All requests keep their order while the destinations confirm their messages. Those for a destination that does not
- * then wait aside, in their order.
+ * All requests keep their order while the destinations confirm their messages. If one destination stops confirming, its
+ * requests wait aside, in their order, and the requests for other destinations pass them.
  */
 export class SendWindows<Request extends WindowedRequest> {
   readonly #clock: ClientClock;
   readonly #write: (request: Request) => void;
   readonly #windows = new Map<string, DestinationWindow<Request>>();
-  /** Begins with a SEND whose window is full. */
+  /**
+   * The requests that are not written yet, in order. The first is a SEND whose window is full, and all others wait
+   * behind it.
+   */
   readonly #line = new Backlog<Request>();
   #timer: ClientTimer | null = null;
   #writtenBytes = 0;
@@ -93,7 +96,10 @@ export class SendWindows<Request extends WindowedRequest> {
     return true;
   }
 
-  /** DISCONNECT follows all SENDs, and the SEND of a transaction those to its destination. */
+  /**
+   * Writes the requests that wait aside and must precede this frame. DISCONNECT must follow all SENDs, and a SEND in a
+   * transaction must follow the earlier SENDs to its destination.
+   */
   #writeEarlierThan({ command, headers }: OutgoingFrame): void {
     if (command !== 'SEND' && command !== 'DISCONNECT') return;
     const window = this.#windows.get(headers.find(([name]) => name === 'destination')?.[1] ?? '');
@@ -101,7 +107,10 @@ export class SendWindows<Request extends WindowedRequest> {
     else if (window !== undefined) this.#writeAside(window, true);
   }
 
-  /** Each destination takes half of what the others leave, so that several full queues stay below the broker's limit. */
+  /**
+   * A destination may take half of the bytes that the other destinations leave, so that several full queues stay below
+   * the broker's limit.
+   */
   #hasRoom({ bytes }: DestinationWindow<Request>): boolean {
     return bytes === 0 || bytes < SHARED_BYTES - this.#unansweredBytes;
   }

@@ -42,7 +42,8 @@ export class TokenRenewal {
     const lifetimeMs = (exp - iat) * 1000;
     const restMs = exp * 1000 - this.#ports.wallMs();
     this.#token = token;
-    // The broker has accepted the token. A rest outside of its lifetime therefore shows that this machine's clock is wrong.
+    // The broker has accepted the token. If the remaining time is negative or longer than the token's lifetime, this
+    // machine's clock is wrong, and the lifetime counts instead.
     this.#expiresMs = this.#ports.clock.monotonicMs() + (restMs > 0 ? Math.min(restMs, lifetimeMs) : lifetimeMs);
   }
 
@@ -72,8 +73,8 @@ export class TokenRenewal {
 }
 
 /**
- * Once the function has returned a JWT, any other text counts as its failure. That is usually the error page of a web
- * server. As a passcode it would be refused, and the client gives up after refused logins.
+ * Once the function has returned a JWT, any other text counts as a failure of the function. Such a text is usually the
+ * error page of a web server. The broker would refuse it as a passcode, and the client gives up after refused logins.
  */
 export function withTokenCheck(getToken: TokenRenewalPorts['getToken']): TokenRenewalPorts['getToken'] {
   let expectsJwt = false;

@@ -2,7 +2,7 @@ import t from 'tap';
 
 import { ClientBench, codeOf, FAILOVER, LOCKSTEP } from './support.ts';
 
-/** Five fill the window of a destination. */
+/** Five such bodies fill the window of a destination. */
 const large = (name: string): string => name.padEnd(110_000);
 
 async function connected() {

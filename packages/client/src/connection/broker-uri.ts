@@ -76,7 +76,8 @@ function parseAddress(part: string, whole: string): BrokerAddress {
   if (match === null)
     throw invalidUri(whole, `${part === '' ? 'an address' : withoutLogin(part)} is not of the form tcp://host:port`);
   const [, scheme, login, passcode, host, port, path, query] = match;
-  // The system would take the number for an IPv4 address. With a port, it is one, such as 0.
+  // In `tcp://61613`, the system would take the port for an IPv4 address. If a port follows, as in `tcp://0:61613`, the
+  // number really is an address.
   if (port === undefined && /^\d+$/.test(host!))
     throw invalidUri(whole, `it has no host: write ${scheme}://127.0.0.1:${host} for this machine`);
   const transport = TRANSPORTS.get(scheme!);

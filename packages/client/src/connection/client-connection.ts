@@ -15,7 +15,7 @@ export type HeaderList = readonly (readonly [name: string, value: string])[];
 
 export interface OutgoingFrame {
   readonly command: ClientCommand;
-  /** Those of a SEND begin with `destination`, unless it is in a transaction. */
+  /** The headers of a SEND begin with `destination`, unless the SEND is in a transaction. */
   readonly headers: HeaderList;
   readonly body?: Uint8Array | undefined;
 }
@@ -317,7 +317,8 @@ export class ClientConnection<Parsed extends ReceivedFrame = Frame> {
 
   #handleData(chunk: Uint8Array): void {
     if (this.#successor !== null) return this.#successor.data(chunk);
-    // A `content-length` that is too large makes the heart-beats part of a body, which would take hours to fill.
+    // A single line feed in the middle of a frame is no sign of life. If a frame's `content-length` is too large, the
+    // broker's heart-beats become part of its body, and the client would wait hours for the end of that body.
     if (chunk.length > 1 || chunk[0] !== LF || this.#parser.isMidFrame !== true) this.#heartBeats?.noteReceived();
     this.#parser.feed(chunk);
     try {

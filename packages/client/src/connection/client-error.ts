@@ -88,7 +88,8 @@ export class HandlerError extends Error {
 }
 
 /**
- * The port accepts connections, but does not answer as the scheme of the URI demands. Without a master, no port does.
+ * The port accepts connections, but does not answer as the scheme of the URI demands. A node without a master can cause
+ * this error even at the right port.
  */
 export class WrongPortError extends StompClientError {
   constructor(code: 'unreachable' | 'untrusted', message: string, cause: unknown) {

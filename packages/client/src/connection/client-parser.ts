@@ -81,7 +81,7 @@ export class ClientParser implements FrameSource<ReceivedFrame> {
   /** The chunks that follow an incomplete frame. They are joined only when they can complete it. */
   #chunks: Uint8Array[] = [];
   #chunkBytes = 0;
-  /** By the `content-length` of the incomplete frame. */
+  /** The bytes that the incomplete frame still lacks, according to its `content-length`. */
   #missingBytes = 0;
   #isWaiting = false;
 

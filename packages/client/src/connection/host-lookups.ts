@@ -50,7 +50,7 @@ interface Name {
 const PROMPT_MS = 100;
 /** A lookup that takes longer is reported. */
 const SLOW_MS = 1000;
-/** A name that nobody has looked up for this long is not in use, or is connected. */
+/** A name that nobody has looked up for this long is not reported: it is not in use, or its connection is open. */
 const REPORTED_MS = 30_000;
 const IP_ADDRESS = /^\d+\.\d+\.\d+\.\d+$|:/;
 
@@ -123,7 +123,7 @@ export class HostLookups {
   }
 
   #askSystem(host: string): Promise<HostAddress[]> {
-    // With this hint, Windows finds no `localhost` while it has no network.
+    // With the hint `ADDRCONFIG`, Windows finds no `localhost` while it has no network.
     const hints = host === 'localhost' ? 0 : this.#system.ADDRCONFIG;
     return new Promise((resolve, reject) => {
       this.#system.lookup(host, { all: true, hints }, (error, found) => (error ? reject(error) : resolve(found)));

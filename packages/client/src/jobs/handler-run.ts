@@ -12,10 +12,13 @@ import type { MessageStream } from '../message-stream.ts';
 import type { JobRecord } from './job-records.ts';
 import type { JobStates } from './job-states.ts';
 
-/** One attempt at a job. A job without a handle or a time limit gets one only when its handler asks for the signal. */
+/**
+ * One attempt at a job. For a job without a handle or a time limit, this object is created only when the handler asks
+ * for the signal.
+ */
 export class HandlerRun {
   readonly job: IncomingMessage;
-  /** Why it should stop. The first reason counts. */
+  /** Why the handler should stop. The first reason counts. */
   reason: StompClientError | HandlerError | null = null;
   #controller: AbortController | null = null;
 
@@ -30,7 +33,7 @@ export class HandlerRun {
     return this.#controller.signal;
   }
 
-  /** The handler has the signal, so it may have returned early because of it. */
+  /** The handler has asked for the signal, so an abort may have made the handler return early. */
   get isObserved(): boolean {
     return this.#controller !== null;
   }
@@ -78,7 +81,7 @@ export class RecordedRun extends HandlerRun {
   readonly id: string;
   readonly states: JobStates;
   readonly #ports: RecordedRunPorts;
-  /** The record of a progress that waits for the receipt of the one before. */
+  /** The latest progress record. It waits until the broker has confirmed the previous progress record. */
   #nextProgress: string | null = null;
   #isSendingProgress = false;
   #hasEnded = false;
@@ -105,7 +108,10 @@ export class RecordedRun extends HandlerRun {
     return !this.#hasEnded && !this.isCancelled && !this.job.isStale;
   }
 
-  /** Resolves to whether the handler may run. A full stream does not keep workers from draining their queue. */
+  /**
+   * Resolves to whether the handler may run. The handler may run even if the state stream is full, so that workers can
+   * drain their queue.
+   */
   async start(): Promise<boolean> {
     const isWanted = (): boolean => this.reason === null && !this.isCancelled;
     const hasLostKey = isKeyedId(this.id) && this.job.key === null;
@@ -137,7 +143,10 @@ export class RecordedRun extends HandlerRun {
     this.states.attempts.add(this.#record({ state: 'waiting' })).stored.catch(() => {});
   }
 
-  /** The handler settles its job. It may go on for long afterwards, or die, so the record cannot wait for its end. */
+  /**
+   * Called when the handler itself acknowledges or rejects its job. Returns the record for that. The handler may go on
+   * for long afterwards, or die, so the record cannot wait for the handler's end.
+   */
   beginSettlement(command: 'ACK' | 'NACK'): OwnSettlement {
     const { job, states } = this;
     const nack = command === 'NACK' ? job.rejection! : null;
@@ -173,7 +182,8 @@ export class RecordedRun extends HandlerRun {
       if (excess !== null) throw excess;
       return this.#settle(record, 'done');
     } catch (cause) {
-      // Another attempt would do the work again, and end the same way.
+      // The result cannot be stored. The job fails for good, because another attempt would do the work again and fail
+      // in the same way.
       const error = new StompClientError('misuse', `work: cannot store the result: ${messageOfError(cause)}`, cause);
       this.#ports.report(error, job);
       return this.fail(error, { requeue: false, error });
@@ -190,7 +200,10 @@ export class RecordedRun extends HandlerRun {
     return job.rejection!;
   }
 
-  /** The handler need not have awaited its NACK or its transaction, which the broker can still refuse. */
+  /**
+   * Whether the handler's own settlement has rejected the job, or may still do so. The handler need not have awaited
+   * its NACK or its transaction, which the broker can still refuse.
+   */
   get #mayBeRejecting(): boolean {
     return this.#ownSettlement !== null && (this.job.isRejected || !this.job.isSettled);
   }
@@ -215,7 +228,10 @@ export class RecordedRun extends HandlerRun {
     return this.#record({ state: 'running', progress, keyless: true, resultDueMs });
   }
 
-  /** An acknowledged job does not depend on its connection, so these records are repeated after a fail-over. */
+  /**
+   * While the handler of an acknowledged job runs on, repeats the record that extends the wait for its result. Such a
+   * job does not depend on its connection, so these records are also sent after a fail-over.
+   */
   #planRenewal(): void {
     if (this.#hasEnded || this.reason !== null) return;
     this.#renewal = this.states.stream.runtime.clock.setTimer(RENEWAL_MS, () => {
@@ -239,15 +255,18 @@ export class RecordedRun extends HandlerRun {
         await stored;
         return outcome;
       } catch {
-        // The connection is lost, the stream is full, or one job of the batch has timed out. The worker settles the job.
+        // The connection is lost, the stream is full, or one job of the batch has timed out. The worker then settles
+        // the job without the transaction.
         job.isInTransaction = false;
       }
     }
-    // The broker has not counted this failure, and delivers the job again.
+    // The connection is lost, so the broker has not counted this failure, and delivers the job again. The failure gets
+    // no record.
     if (outcome !== 'done' && job.isStale && !isSettled) return outcome;
     states.attempts.flush();
     const storing = this.#store(record);
-    // The worker must learn of a lost acknowledgement before the job comes again.
+    // After a lost connection, this call does not wait for the record, because the worker must learn of the lost
+    // acknowledgement before the job comes again.
     if (!job.isStale) await storing;
     return outcome;
   }

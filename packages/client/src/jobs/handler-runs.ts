@@ -11,7 +11,10 @@ import type { IncomingMessage } from '../incoming-message.ts';
 import type { JobRunner } from '../job-worker.ts';
 import type { JobStates } from './job-states.ts';
 
-/** The id of a job with a handle, and the states of its queue, which the caller must release. Null: it has none. */
+/**
+ * Returns the id of a job that has a handle, and the states of its queue, which the caller must release. Null: the job
+ * has no handle.
+ */
 type FindHandle = (job: IncomingMessage) => { readonly id: string; readonly states: JobStates } | null;
 
 const COMES_AGAIN = 'The broker delivers the job again.';
@@ -39,7 +42,8 @@ export class HandlerRuns {
     const { attempts = Infinity, timeoutMs = Infinity } = options;
     if (timeoutMs !== Infinity) checkMs('work', 'timeoutMs', timeoutMs, 1);
     const call = timeoutMs === Infinity ? handler : (job: IncomingMessage) => this.#limit(handler, job, timeoutMs);
-    // With one attempt, the broker is told no limit, and repeats a job that its handler returns.
+    // With `attempts: 1`, the broker gets no limit of deliveries. If the handler returns the job with a NACK, the
+    // broker therefore delivers it again.
     const ports = { attempts: attempts === 1 ? Infinity : attempts, report };
     return async (job) => {
       job.jobRun = null;
@@ -58,7 +62,8 @@ export class HandlerRuns {
         if (recorded?.isCancelled === true) return 'done';
         if (run?.reason && run.reason.code !== 'timeout' && (run.isObserved || !hasStarted)) {
           if (hasStarted) report(run.reason, job);
-          // The NACK shows the broker that this worker is free again. It must not meet a later delivery.
+          // After an acknowledgement timeout, a NACK shows the broker that this worker is free again. No NACK is sent
+          // if the job has come again, because the NACK would apply to that later delivery.
           return job.isRevoked && !job.isSuperseded && !job.isStale && !this.#isClosing ? RELEASE : 'left';
         }
         if (!hasFailed) return recorded === null ? 'done' : await recorded.succeed(result);
@@ -113,7 +118,7 @@ export class HandlerRuns {
       run.abort(new StompClientError('lost', 'the connection of the job was lost', undefined, COMES_AGAIN));
   }
 
-  /** Does not wait for a handler that is late: it may hang for ever. */
+  /** Runs the handler with a time limit. Does not wait for a handler that is late, because it may hang for ever. */
   #limit(handler: JobHandler, job: IncomingMessage, timeoutMs: number): Promise<unknown> {
     return new Promise((resolve, reject) => {
       const timer = this.#clock.setTimer(timeoutMs, () => {

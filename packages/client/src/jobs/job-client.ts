@@ -51,9 +51,11 @@ export class JobClient extends FailoverClient implements api.StompClient {
   readonly #runtime: ClientRuntime;
   readonly #heartBeatMs: number;
   readonly #runs: HandlerRuns;
-  /** By queue. */
+  /** The states of jobs, by the name of their queue. */
   readonly #states = new Map<string, JobStates>();
-  /** Withdraw the calls for schedules that have no receipt. */
+  /**
+   * One controller for each call of `schedule` or `unschedule` that has no receipt yet. Aborting it withdraws the call.
+   */
   readonly #scheduling = new Set<AbortController>();
   #wakeCheck: WakeCheck | null = null;
   /** A handler's own ACK or NACK may wait in a batch. The program's next request must not overtake it. */
@@ -92,7 +94,10 @@ export class JobClient extends FailoverClient implements api.StompClient {
     });
   }
 
-  /** Resolves to the id of the job that the queue has. `idAs`: the header that makes the id a key; null: it is none. */
+  /**
+   * Sends a job, and resolves to its id, or to the id of an earlier job that the queue keeps instead. `idAs`: the
+   * header that makes the id a key of the message; null: the id is no key.
+   */
   async #addJob(queue: string, body: unknown, options: api.SubmitOptions, idAs: string | null): Promise<string> {
     const { signal, delayMs = 0 } = options;
     const random = (idAs === null ? '' : KEYED_MARK) + this.#runtime.createId();
@@ -114,8 +119,9 @@ export class JobClient extends FailoverClient implements api.StompClient {
   }
 
   /**
-   * Resolves to the id of the job that has the key; null: the new job is stored. The message of a job can outlast its end,
-   * after a cancellation or a lost acknowledgement, and must not keep the new job out.
+   * Sends a job with a key. Resolves to null if the new job is stored, and otherwise to the id of the unfinished job
+   * that has the key. After a cancellation or a lost acknowledgement, the message of an ended job can still be in the
+   * queue. Such a message is removed, so that it does not keep the new job out.
    */
   async #sendUnlessUnderWay(
     queue: string,
@@ -164,7 +170,7 @@ export class JobClient extends FailoverClient implements api.StompClient {
   }
 
   override async close(options?: api.CloseOptions): Promise<void> {
-    // Programs bind `close` to events, whose arguments it has always ignored.
+    // Programs bind `close` to events, so `options` can be any value, and unknown options are ignored.
     const timeoutMs = options?.timeoutMs ?? Infinity;
     if (timeoutMs !== Infinity) checkMs('close', 'timeoutMs', timeoutMs, 0);
     await super.close(options);
@@ -212,7 +218,10 @@ export class JobClient extends FailoverClient implements api.StompClient {
     }
   }
 
-  /** The first record comes before the job, so that no job runs if its states are refused. Resolves to the id. */
+  /**
+   * Stores the first record of a job, and resolves to the job's id. The record is sent before the job, so that no job
+   * runs if the broker refuses its state stream.
+   */
   async #addRecord(queue: string, rest: string): Promise<string> {
     const states = this.#holdStates(queue);
     try {
@@ -241,7 +250,8 @@ export class JobClient extends FailoverClient implements api.StompClient {
     const id = job.header(JOB_ID_HEADER);
     if (id === undefined || firstOffsetOf(id) === null || !this.broker.isLockstep) return null;
     const queue = job.header(JOB_QUEUE_HEADER) ?? '';
-    // A sender must not choose where the worker writes.
+    // The header names the queue whose state stream the worker writes to. It must be the job's own queue, or a sender
+    // could choose where the worker writes.
     const isOwnQueue = SINGLE_QUEUE.test(queue) && bareNameOf(queue) === bareNameOf(job.destination);
     return isOwnQueue ? { id, states: this.#holdStates(queue) } : null;
   }
@@ -254,7 +264,10 @@ export class JobClient extends FailoverClient implements api.StompClient {
       throw this.broker.lacks(call, 'keep the state of a job', 'Use send, or request.');
   }
 
-  /** Other brokers would deliver the frame as a message, so it must not reach one after a fail-over either. */
+  /**
+   * Sends the frame that creates or removes a schedule. Other products would deliver this frame as a message, so it
+   * must not reach such a broker, not even after a fail-over.
+   */
   async #changeSchedule(
     call: 'schedule' | 'unschedule',
     name: string,
@@ -282,7 +295,7 @@ export class JobClient extends FailoverClient implements api.StompClient {
   }
 }
 
-/** A MESSAGE names its queue as the SUBSCRIBE has. */
+/** Returns the name without its prefix. A MESSAGE names its queue in the form that the SUBSCRIBE has used. */
 function bareNameOf(queue: string): string {
   // oxlint-disable-next-line lockstep/no-destination-literals -- the client has no `kernel`
   return queue.replace(/^(?:\/amq)?\/queue\//, '');

@@ -1,10 +1,16 @@
 import type { ClientClock, ClientTimer } from '../connection/streams.ts';
 import type { JobKeys } from './job-keys.ts';
 
-/** A handler that settles its job itself records the end a little later. */
+/**
+ * How long a handle still waits for a final record after its job has left the queue. A handler that settles its job
+ * itself records the end a little later.
+ */
 const GRACE_MS = 2000;
 
-/** Tells one call of a handle that its job has left the queue, and when no final state is to be expected any more. */
+/**
+ * Watches a job for one call of its handle. `hasLeft`: the job has left its queue. `isOverdue`: the job left so long
+ * ago that no final record is to be expected any more.
+ */
 export class JobDeparture {
   hasLeft = false;
   isOverdue = false;

@@ -4,21 +4,30 @@ import type { ClientClock } from '../connection/streams.ts';
 import type { FailoverClient } from '../failover-client.ts';
 
 const ROUND_MS = 1000;
-/** With more waiting handles, they take turns. */
+/** The number of jobs that one round asks about. If more handles wait, they take turns. */
 const QUESTIONS_PER_ROUND = 1000;
-/** A request for a key waits behind the client's own messages for a full queue. A handle does not wait with it. */
+/**
+ * How long a handle waits for the answer about a key. The request can be held up behind the client's own messages for a
+ * full queue.
+ */
 const PATIENCE_MS = 2000;
-/** Refused questions would otherwise fill the broker's log. */
+/**
+ * How long the client asks nothing after the broker has refused a question. Refused questions would otherwise fill the
+ * broker's log.
+ */
 const REFUSED_PAUSE_MS = 600_000;
 
 interface Watcher {
   readonly id: string;
-  /** Most jobs end before their first question. */
+  /** When the watch began. The first question comes a little later, because most jobs have ended by then. */
   readonly sinceMs: number;
   readonly onLeft: () => void;
 }
 
-/** Asks for the messages of a queue's jobs, and removes them. The id of a job is a key of its message (ADR 0057). */
+/**
+ * Asks the broker whether the messages of jobs are still in their queue, and removes such messages. The id of a job is
+ * a key of its message (ADR 0057).
+ */
 export class JobKeys {
   readonly #queue: string;
   readonly #client: FailoverClient;
@@ -35,7 +44,7 @@ export class JobKeys {
     this.#clock = clock;
   }
 
-  /** Resolves to the result of `ask`; null: it is not known. */
+  /** Asks whether the queue has the job's message. Resolves to `present` or `absent`; null: the answer is not known. */
   async ask(id: string): Promise<string | null> {
     const asking = new AbortController();
     const timer = this.#clock.setTimer(PATIENCE_MS, () => asking.abort());

@@ -3,7 +3,10 @@ import type { JobStatus } from '../api.ts';
 
 export interface JobRecord extends Omit<JobStatus, 'state'> {
   readonly id: string;
-  /** `waiting` in attempt 0 is the first record of a job, and `running` without `progress` that of an attempt. */
+  /**
+   * `waiting` in attempt 0 is the first record of a job. `running` without `progress` is the first record of an
+   * attempt.
+   */
   readonly state: Exclude<JobStatus['state'], 'unknown'> | 'cancelled';
   /** The job goes on without its key, so a missing key no longer means that the broker has removed it. */
   readonly keyless?: true;
@@ -14,7 +17,10 @@ export interface JobRecord extends Omit<JobStatus, 'state'> {
   readonly resultDueMs?: number;
 }
 
-/** The headers of a job with a handle. In any other queue, such as that of dead letters, it is a plain job. */
+/**
+ * The headers of a job with a handle. If the message moves to another queue, such as a dead letter queue, it is a plain
+ * job there.
+ */
 export const JOB_ID_HEADER = 'job-handle';
 export const JOB_QUEUE_HEADER = 'job-handle-queue';
 
@@ -36,7 +42,10 @@ export function isKeyedId(id: string): boolean {
   return id.includes(`-${KEYED_MARK}`);
 }
 
-/** No record of the job has a lower offset. Null: this is no id of a job. */
+/**
+ * Returns the offset in a job's id. No record of the job has a lower offset in the state stream. Null: the text is no
+ * id of a job.
+ */
 export function firstOffsetOf(id: string): number | null {
   const offset = Number(JOB_ID.exec(id)?.[1]);
   return Number.isSafeInteger(offset) ? offset : null;
@@ -54,7 +63,10 @@ export function isFirstRecord({ state, attempt }: JobRecord): boolean {
   return state === 'waiting' && attempt === 0;
 }
 
-/** No later record changes it. A job that has failed otherwise runs again if an operator retries its dead letter. */
+/**
+ * Whether no later record can change the status: the job is done or cancelled. A failed job that was not cancelled runs
+ * again if an operator retries its dead letter.
+ */
 export function isFinalStatus({ state, error }: JobStatus): boolean {
   return state === 'done' || error === CANCELLATION;
 }
@@ -64,7 +76,8 @@ export function applyRecord(status: JobStatus, record: JobRecord): JobStatus {
   const { state, attempt, progress, result, error } = record;
   if (state === 'cancelled') return { ...status, state: 'failed', error: CANCELLATION };
   if (state === 'running' && progress === undefined) return { state, attempt };
-  // An attempt that has exceeded the broker's acknowledgement timeout runs on beside a later one.
+  // An attempt that has exceeded the broker's acknowledgement timeout can run on beside a later attempt. Of the earlier
+  // attempt, only the record `done` counts.
   if (state !== 'done' && attempt < status.attempt) return status;
   if (state === 'running') return status.error === undefined ? { state, attempt, progress } : status;
   return {

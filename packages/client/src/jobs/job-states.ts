@@ -10,22 +10,28 @@ import type { RecordBatch } from './record-batches.ts';
 import type { StateReader, StateStream } from './state-stream.ts';
 
 export interface JobStatesEvents {
-  /** More jobs are cancelled. */
+  /** Called when further cancellations have arrived. */
   cancelled(): void;
-  /** Nothing has used it for a while, and it has ended its subscriptions. */
+  /** Called when the `JobStates` has been unused for a while, and has ended its subscriptions. */
   closed(): void;
 }
 
-/** Headers by which a worker selects the messages with cancellations, and its own. */
+/**
+ * Headers by which a worker selects two kinds of messages in the state stream: those with cancellations, and those that
+ * the worker has sent itself.
+ */
 const CANCELS = 'lockstepCancels';
 const WORKER = 'lockstepWorker';
 const BATCH = 'lockstepBatch';
 const IDLE_MS = 30_000;
-/** A worker repeats its record if it has not come back after this time, since a limit may have removed it. */
+/**
+ * A worker repeats its record if the record has not come back after this time, since a limit of the stream may have
+ * removed it.
+ */
 const ECHO_MS = 5000;
 /** How often a result is offered to a stream that is full. */
 const OFFERS_MAX = 60;
-/** Readers skip it. */
+/** A record that readers skip. It is sent only to see it come back (`findCancellation`). */
 const NO_RECORD = 'null';
 
 /** What one client does with the state stream of one queue. */
@@ -35,7 +41,10 @@ export class JobStates {
   /** First records and cancellations are repeated after a fail-over. */
   readonly additions: RecordBatches;
   readonly #cancellations: RecordBatches;
-  /** A worker's records end with their connection, like its jobs. Later, they could follow those of another worker. */
+  /**
+   * The records of a worker's attempts. They are not repeated after a fail-over: the jobs then go to another worker,
+   * and a late record could follow the records of that worker.
+   */
   readonly attempts: RecordBatches;
   readonly #events: JobStatesEvents;
   readonly #token: string;
@@ -43,7 +52,10 @@ export class JobStates {
   #connection = new AbortController();
   /** The reader of cancellations, and the last batch of `attempts` that has come back to it. */
   #watch: { readonly from: number; readonly reader: Promise<StateReader>; echoed: number } | null = null;
-  /** Jobs come roughly in order, so that reader starts somewhat earlier, and each time much earlier. */
+  /**
+   * The reader of cancellations starts this many offsets before the first offset of a job, because jobs arrive only
+   * roughly in order. Each time that an even older job forces a new reader, the lead grows eightfold.
+   */
   #lead = 1000;
   /** The ids of cancelled jobs, with the offsets of these records. */
   readonly #cancelled = new Map<string, number>();
@@ -98,15 +110,19 @@ export class JobStates {
     return earliestStartOf(id) > this.stream.runtime.wallMs();
   }
 
-  /** Like `isCancelled`, for all cancellations that are confirmed now. It reads no other records, as a worker does. */
+  /**
+   * Like `isCancelled`, but first reads all cancellations that the broker has confirmed so far. Like a worker, this
+   * method skips the other records of the stream.
+   */
   async findCancellation(id: string): Promise<boolean> {
     await this.start(NO_RECORD, firstOffsetOf(id)!, () => !this.isCancelled(id));
     return this.isCancelled(id);
   }
 
   /**
-   * The delay of a job can outlast the records of the stream. Unless its message `isRemoved`, the broker therefore adds
-   * this record again before the job is due.
+   * Records the cancellation of a job. The stream may drop this record before a long delay of the job is over. Unless
+   * the job's message `isRemoved`, the record is therefore also scheduled to be added again shortly before the job is
+   * due.
    */
   async cancel(id: string, isRemoved: boolean): Promise<void> {
     const { client, name, headers } = this.stream;
@@ -122,8 +138,8 @@ export class JobStates {
   }
 
   /**
-   * Records the start of an attempt, unless `isWanted` says no, and waits until that record comes back. The stream has one
-   * order, so the worker then knows of every cancellation before it.
+   * Records the start of an attempt, unless `isWanted` says no, and waits until that record comes back. The stream has
+   * one order, so the worker then knows of every cancellation that precedes the record.
    */
   async start(record: string, firstOffset: number, isWanted: () => boolean): Promise<void> {
     for (;;) {
@@ -138,7 +154,10 @@ export class JobStates {
     }
   }
 
-  /** Sends a record at once, and again after a fail-over. Rejects at the first refusal, but goes on trying if that may pass. */
+  /**
+   * Sends a record at once, and again after a fail-over. Rejects at the first refusal, but goes on trying if the
+   * refusal is temporary.
+   */
   async store(record: string, offersLeft: number = OFFERS_MAX): Promise<void> {
     try {
       await this.#send(`[${record}]`);
@@ -194,7 +213,7 @@ export class JobStates {
     this.#events.cancelled();
     if (this.#cancelled.size < this.#pruneAtSize) return;
     this.#pruneAtSize = 2 * this.#cancelled.size;
-    // The limits of the stream then also bound this memory.
+    // Cancellations that the stream has dropped are forgotten, so the limits of the stream also bound this map.
     const prune = (first: number): void => {
       for (const [id, at] of this.#cancelled) if (at < first) this.#cancelled.delete(id);
       this.#pruneAtSize = 2 * this.#cancelled.size + 10_000;

@@ -1,6 +1,6 @@
 /**
- * The ACKs and NACKs that handlers send themselves get the records of their jobs (ADR 0062). After a refusal they are
- * sent again without these, because a full stream must not keep workers from draining their queue.
+ * When a handler sends an ACK or NACK itself, the client adds the job's record to it (ADR 0062). After a refusal, the
+ * ACK or NACK is sent again without the record, because a full stream must not keep workers from draining their queue.
  */
 import { messageFrame } from '../outgoing-message.ts';
 import { RecordedRun } from './handler-run.ts';
@@ -47,7 +47,7 @@ export async function commitWithRecords(
     const run = 'message' in step ? findOpenRun(step.message) : null;
     if (run === null) continue;
     const settlement = run.beginSettlement(step.command as 'ACK' | 'NACK');
-    // The job's progress comes first.
+    // The job's progress records must reach the stream before the record of its settlement.
     run.states.attempts.flush();
     const { name, headers, client } = run.states.stream;
     settlements.push(settlement);

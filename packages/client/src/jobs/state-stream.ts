@@ -36,7 +36,10 @@ export class StateStream {
   readonly runtime: ClientRuntime;
   /** The offset of the newest message. An empty stream gives the offset that `next` has. */
   readonly findLast: () => Promise<number> = shareRuns(() => this.find('last'));
-  /** A SEND needs it too, or it would make an ordinary queue of a stream that was deleted. */
+  /**
+   * The headers that declare the stream. A SEND needs them too: if the stream was deleted, the SEND would otherwise
+   * create an ordinary queue.
+   */
   #declaration = DECLARATION;
   #end: { readonly offset: Promise<number>; readonly atMs: number; readonly broker: BrokerAbilities } | null = null;
 
@@ -46,7 +49,7 @@ export class StateStream {
     this.runtime = runtime;
   }
 
-  /** Of a SEND. */
+  /** The headers of a SEND to the stream. */
   get headers(): HeaderList {
     return [JSON_TYPE, ...this.#declaration];
   }
@@ -61,7 +64,10 @@ export class StateStream {
     return this.#end.offset;
   }
 
-  /** The offset at which such a reader would start. Only the RECEIPT of a SUBSCRIBE tells it. */
+  /**
+   * Returns the offset at which a reader with this `from` would start. Only the RECEIPT of a SUBSCRIBE tells that
+   * offset, so the method subscribes for a moment.
+   */
   find(from: 'first' | 'last' | 'next'): Promise<number> {
     return this.#declaring(async (declaration) => {
       const id = ['id', this.runtime.createId()] as const;
@@ -92,7 +98,10 @@ export class StateStream {
     }
   }
 
-  /** Restricted users may declare nothing, and the stream may have been declared with other limits. */
+  /**
+   * Subscribes with the headers that declare the stream, and after a lasting refusal without them. Restricted users may
+   * declare nothing, and the stream may have been declared with other limits.
+   */
   async #declaring<T>(subscribe: (declaration: HeaderList) => Promise<T>): Promise<T> {
     const declaration = this.#declaration;
     try {
@@ -100,7 +109,7 @@ export class StateStream {
     } catch (error) {
       if (declaration === NO_HEADERS || !isLastingRefusal(error)) throw error;
       const result = await subscribe(NO_HEADERS).catch((other: unknown) => {
-        // The first refusal says why it could not become one.
+        // If the queue is no stream, the first refusal says why it could not become a stream.
         throw /is no stream/.test((other as Error).message) ? error : other;
       });
       this.#declaration = NO_HEADERS;
@@ -121,7 +130,7 @@ export interface StateReaderEvents {
 
 /** A subscription to a state stream. */
 export class StateReader {
-  /** It has had all messages below this offset. */
+  /** The reader has had all messages below this offset. */
   position: number;
   hasEnded = false;
   readonly #messages: ClientSubscription;
@@ -162,7 +171,7 @@ export class StateReader {
         this.#wake?.(true);
       }
     } catch {
-      // Its users start another reader, whose SUBSCRIBE gets the error again.
+      // The error can be dropped: the callers start another reader, whose SUBSCRIBE gets the error again.
     }
     this.hasEnded = true;
     events.ended?.();

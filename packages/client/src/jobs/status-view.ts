@@ -15,7 +15,7 @@ import type { StateReader, StateStream } from './state-stream.ts';
 
 export interface KnownJob {
   readonly id: string;
-  /** Null until its earlier records are read. */
+  /** Null until the job's earlier records are read. */
   status: JobStatus | null;
   /** The status includes the messages below this offset. */
   position: number;
@@ -26,7 +26,7 @@ export interface KnownJob {
   isKeyless: boolean;
   /** See `JobRecord.resultDueMs`; 0: its handler has not acknowledged it. */
   resultDueMs: number;
-  /** The calls that use it. Each is told of changes, and of the end of the view. */
+  /** The calls that use this job. Each is told of changes, and of the end of the view. */
   readonly holders: (() => void)[];
 }
 
@@ -39,7 +39,9 @@ interface StateMessage {
 /** The memory for jobs that no call uses, and what a job takes besides its records. */
 const RECENT_BYTES_MAX = 16 * 1024 * 1024;
 const JOB_BYTES = 500;
-/** A search also learns this much of later jobs, since programs ask for one after the other. */
+/**
+ * A search also keeps the states of later jobs, up to this size, since programs often ask for one job after the other.
+ */
 const AHEAD_BYTES_MAX = RECENT_BYTES_MAX / 2;
 
 /**
@@ -47,7 +49,7 @@ const AHEAD_BYTES_MAX = RECENT_BYTES_MAX / 2;
  * recent jobs. Calls for other jobs share a search, which starts at the lowest of their first offsets.
  */
 export class StatusView {
-  /** It may have missed records, so its users need another one. */
+  /** The view has ended and may have missed records, so its callers need a new view. */
   hasEnded = false;
   readonly #stream: StateStream;
   readonly #reader: Promise<StateReader>;
@@ -164,13 +166,16 @@ export class StatusView {
 /** One pass over the older part of the stream. */
 class JobSearch {
   readonly from: number;
-  /** It has ended before the end of the stream, because the wanted jobs cannot change any more. */
+  /** The search has stopped before the end of the stream, because the wanted jobs cannot change any more. */
   hasStopped = false;
   readonly #jobs = new Map<string, KnownJob>();
   /** The wanted jobs without a final status. */
   readonly #open: Set<string>;
   #aheadBytes = 0;
-  /** It reads as many messages again as the wanted jobs have needed. */
+  /**
+   * When all wanted jobs have a final status, the search reads on for as many messages as it has read until then. This
+   * counts the messages that are left.
+   */
   #messagesLeft = 0;
   #position = 0;
   #isFinished = false;
@@ -189,7 +194,10 @@ class JobSearch {
     return !this.hasStopped;
   }
 
-  /** Returns the jobs whose status it knows. `later`: the messages from a point that it has reached, unless it has stopped. */
+  /**
+   * Ends the search, and returns the jobs whose status it knows. `later`: the messages that the view's reader has got
+   * meanwhile. Unless the search has stopped early, it has reached the first of these messages.
+   */
   finish(later: readonly StateMessage[]): readonly KnownJob[] {
     this.#isFinished = true;
     if (this.hasStopped) return [...this.#jobs.values()].filter(({ status }) => isFinalStatus(status!));

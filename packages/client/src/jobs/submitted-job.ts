@@ -11,12 +11,12 @@ interface WaitOptions {
 }
 
 /**
- * The statuses that a call wants. `end`: only the last one, so it can wait on one that is not the newest. `recorded`: also
- * that of a job which has left its queue.
+ * The statuses that a call wants. `all`: every change. `end`: only the final status, so the call need not update a
+ * status that is under way. `recorded`: the last recorded status, even if the job has left its queue.
  */
 type Wanted = 'all' | 'end' | 'recorded';
 
-/** The handle of a job. Between its calls, the client does not know it. */
+/** The handle of a job. Between its calls, the client keeps no reference to the handle. */
 export class SubmittedJob<Result> implements JobHandle<Result> {
   readonly id: string;
   readonly #holdStates: () => JobStates;
@@ -52,7 +52,8 @@ export class SubmittedJob<Result> implements JobHandle<Result> {
   async cancel(): Promise<boolean> {
     const states = this.#holdStates();
     try {
-      // A delayed job cannot have ended otherwise, and the search for its status would read the records of all later jobs.
+      // A job that is still delayed cannot have run, so removing its message is enough. The search for its status would
+      // read the records of all later jobs.
       const isDelayed = states.isDelayed(this.id);
       if (isDelayed && (await states.keys.remove(this.id))) {
         await states.cancel(this.id, true);
@@ -73,7 +74,8 @@ export class SubmittedJob<Result> implements JobHandle<Result> {
   async removeIfEnded(signal: AbortSignal | undefined): Promise<boolean> {
     const states = this.#holdStates();
     try {
-      // The cheaper search fails if the connection breaks.
+      // For a delayed job, looking for a cancellation is cheaper than reading the status. That search fails if the
+      // connection breaks, and the status is then read after all.
       const cheaply = states.isDelayed(this.id) ? states.findCancellation(this.id).catch(() => null) : null;
       const isCancelled = cheaply && (await abortable(cheaply, signal, abortedWait));
       const status = isCancelled === null ? await firstOf(this.#follow(signal, 'recorded')) : null;
@@ -101,7 +103,8 @@ export class SubmittedJob<Result> implements JobHandle<Result> {
         const { view } = states;
         const job = view.hold(this.id, onChange);
         try {
-          // The update then includes all records from the time of grace, or from before the result was due.
+          // `isOverdue` and the time are read before the update. The update then includes every record that was stored
+          // before the job became overdue, or before its result was due.
           const { isOverdue } = departure;
           const isUrgent = isOverdue || job.resultDueMs > 0;
           const needsUpdate = wanted !== 'end' || isUrgent || job.status === null || !isUnderWay(job.status);

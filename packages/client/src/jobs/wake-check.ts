@@ -5,12 +5,13 @@ import type { FailoverClient } from '../failover-client.ts';
 /** Shorter pauses happen on busy machines, and no gateway forgets a connection so soon. */
 const PAUSE_MS_MIN = 10_000;
 const ANSWER_MS = 1000;
-/** It has no effect, and never waits for a queue. */
+/** The frame that tests the connection. It has no effect at the broker, and never waits for a queue. */
 const QUESTION = { command: 'UNSUBSCRIBE', headers: [['id', 'lockstep-client-wakes']] } as const;
 
 /**
- * Tests the connection after the process was frozen for so long that the broker may have given it up. A gateway that has
- * forgotten it sends no reset, and the heart-beats would need two more intervals to notice.
+ * Tests the connection after the process was frozen for so long that the broker may have closed the connection. A
+ * gateway that has forgotten the connection sends no reset, and the heart-beats would reveal the loss only after two
+ * more intervals.
  */
 export class WakeCheck {
   readonly #client: FailoverClient;
@@ -43,7 +44,7 @@ export class WakeCheck {
 
   #awaitAnswer(): void {
     this.#after(ANSWER_MS, (tookMs) => {
-      // The process was held up again, so the answer may be yet to read.
+      // The process was frozen again, so the answer may have arrived and still be unread.
       if (tookMs > 1.25 * ANSWER_MS) return this.#awaitAnswer();
       this.#client.dropConnection(new StompClientError('lost', 'the connection was lost while the process was frozen'));
     });

@@ -15,14 +15,14 @@ interface PagePort {
 declare const MessageChannel: new () => { readonly port1: PagePort; readonly port2: PagePort };
 
 /**
- * Timers that keep their time in a hidden tab. Browsers delay timers there, Chrome those that a chain of timers has set
- * by up to a minute. They do not delay messages. So callbacks run from a message of a channel, which ends the chain,
- * and every message of the broker, such as its heart-beat, runs the timers that are due.
+ * Timers that keep their time in a hidden tab. Browsers delay timers there: Chrome delays a timer by up to a minute if
+ * a chain of timers has set it. Browsers do not delay messages. So callbacks run from a message of a channel, which
+ * ends the chain, and every message of the broker, such as its heart-beat, runs the timers that are due.
  */
 export class BrowserClock implements ClientClock {
   readonly #timers = new Set<PageTimer>();
   readonly #channel = new MessageChannel();
-  /** Each has a message in the channel. */
+  /** The callbacks that wait to run. For each of them, one message is in the channel. */
   readonly #tasks: (() => void)[] = [];
   /** No timer is due earlier. */
   #nextDueMs = Infinity;
