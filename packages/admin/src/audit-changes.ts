@@ -109,7 +109,8 @@ function actionOf({ method, routeOptions: { url } }: FastifyRequest): string | n
 }
 
 /**
- * Without required logins there is nothing to record, and wrong logins are recorded where the passcode is checked.
+ * Whether a login or logout needs no event here. If no login is required, there is nothing to record. A wrong login is
+ * recorded where the passcode is checked.
  */
 function isRecordedByLogin(action: string, { isGuarded, access }: FastifyRequest, statusCode: number): boolean {
   const isWrong = statusCode >= 400 && (access?.user ?? null) === null;

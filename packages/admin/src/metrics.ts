@@ -81,8 +81,8 @@ function labelsOf(label: string, canonical: string): Record<string, string> {
 
 /**
  * Temporary destinations and the users' own topics are as many as the visitors of a web page, and would displace the
- * series of the services. They therefore have series only while messages wait in them. The retained messages of a user's
- * topic have none, because it is normal that they stay, and that newer ones displace them.
+ * series of the services. They therefore have series only while messages wait in them. The retained messages of a
+ * user's topic have no series, because it is normal that such messages stay, and that newer messages displace them.
  */
 function createOmissions(permissions: readonly PermissionRule[]): Omissions {
   const isOwnTopic = createOwnTopicTest(permissions);

@@ -57,7 +57,7 @@ function replaceEventLoopDelays(registry: Registry, eventLoop: DelayHistogram): 
     const name = `nodejs_eventloop_lag_${figure}_seconds`;
     const help = `Delay of due timers since the last read of the metrics: ${figure}.`;
     registry.removeSingleMetric(name);
-    // The first one is read first, and updates all.
+    // The first gauge is read first, so its `collect` updates all gauges.
     const collect = gauges.size === 0 ? update : undefined;
     gauges.set(figure, new Gauge({ name, help, registers: [registry], ...(collect && { collect }) }));
   }

@@ -123,7 +123,7 @@ function withoutHiddenNames(access: Access, reason: Reason): Reason {
   const hidden = new Set(names.filter((name) => !sees(access, name)));
   if (hidden.size === 0) return reason;
   const hide = (one: Reason): Reason => (hidden.has(one[key] as string) ? { ...one, [key]: hiddenName } : one);
-  // A name can be the start of another one.
+  // Longer names are replaced first, because a name can be the start of another name.
   let { text } = reason;
   for (const name of [...hidden].sort((one, other) => other.length - one.length))
     for (const end of ' ,:') text = text.replaceAll(` ${name}${end}`, ` ${hiddenName}${end}`);

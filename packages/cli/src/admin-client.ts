@@ -16,7 +16,8 @@ const DEFAULT_ADMIN = 'http://127.0.0.1:8161';
 /** Timeout of a request. A membership change waits for a master and for a majority's disks. */
 const ANSWER_MS = 20_000;
 /**
- * Limits for nodes that answer nothing. Changes wait longer, because it stays unknown whether the node performs them.
+ * Limits for nodes that answer nothing. Changes wait longer, because after a timeout it stays unknown whether the node
+ * performs the change.
  */
 const READ_LIMITS: SilenceLimits = { pauseMs: 1000, silenceMs: 3000 };
 const CHANGE_LIMITS: SilenceLimits = { pauseMs: 1000, silenceMs: 10_000 };
@@ -190,7 +191,7 @@ function connectionError(url: URL, error: NodeJS.ErrnoException): CommandError {
   return new CommandError(exitCodes.unreachable, `cannot connect to ${url.host}: ${hint}`, error);
 }
 
-/** The cause of the error is the status. */
+/** Converts a response that reports a failure into an error, whose `cause` is the HTTP status. */
 function responseError(url: URL, response: AdminResponse, answer: unknown): CommandError {
   const { reason, error } = (answer ?? {}) as ErrorAnswer;
   if (response.status === 401) {

@@ -23,7 +23,7 @@ export interface HttpRequest {
 }
 
 function start({ url, ca, method = 'GET', headers = {}, body, signal }: HttpRequest): ClientRequest {
-  // Without it, Node.js does not frame the body of a DELETE.
+  // Without `content-length`, Node.js does not frame the body of a DELETE.
   const length = body === undefined ? {} : { 'content-length': Buffer.byteLength(body) };
   const options = { agent: false, method, headers: { ...headers, ...length }, signal, ...(ca === null ? {} : { ca }) };
   const request = (url.protocol === 'https:' ? httpsRequest : httpRequest)(url, options);

@@ -75,7 +75,10 @@ async function checkCertificates(settings: NodeSettings): Promise<readonly strin
   return [...untrusted, ...rootless.map((problem) => `${problem}: ${missingRootRemedy}`)];
 }
 
-/** Users who have their own destinations are usually strangers to each other. `values` must be valid. */
+/**
+ * Warns if the permissions give users their own destinations. Such users are usually strangers to each other, and could
+ * see each other at the admin port. `values` must be valid.
+ */
 function adviseOnAdminPort(values: SettingsDocument): readonly string[] {
   const permissions = (values['permissions'] ?? []) as readonly { readonly match: string }[];
   if (!permissions.some(({ match }) => match.includes(USER_PLACEHOLDER))) return [];

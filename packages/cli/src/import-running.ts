@@ -131,9 +131,13 @@ export function warnOfLeftOut({ messages }: CheckedExport, imported: number, mac
     machine.warn(`left out: ${formatCount(messages - imported, 'message')} that would displace newer ones`);
 }
 
-/** Call it after an import, which no `maxBytes` stops, because a restore must be whole. */
+/**
+ * Warns of virtual hosts that exceed their `maxBytes` after an import. That limit does not stop an import, because a
+ * restore must be complete.
+ */
 export async function warnOfFullHosts(flags: ImportRunningFlags): Promise<void> {
-  // The import has succeeded, and an error would invite its repetition. Its settings may have removed this user.
+  // Errors are ignored: the import has succeeded, and an error would tempt the operator to repeat it. This request can
+  // fail because the imported settings have removed this user.
   const hosts = (await askAdmin(adminUrlOf(flags), 'GET', '/api/v1/hosts').catch(() => [])) as readonly ListedHost[];
   for (const { name, bytes, maxBytes } of hosts)
     if (maxBytes > 0 && bytes > maxBytes && name === (flags.host ?? name))
@@ -171,7 +175,11 @@ async function importMissing(
   return true;
 }
 
-/** A dry run accepts the removal of a virtual host with messages, and the change itself does not. @throws CommandError */
+/**
+ * Checks the settings before any message is imported. A dry run accepts the removal of a virtual host with messages,
+ * but the real change refuses it, so this function checks that case itself.
+ * @throws CommandError
+ */
 async function checkSettings(settings: object, flags: ImportRunningFlags): Promise<void> {
   const { differences } = await requestChange('/api/v1/settings', settings, flags, { dryRun: true });
   const removed = differences.filter(({ section, change }) => section === 'virtualHosts' && change === 'removed');
@@ -181,7 +189,10 @@ async function checkSettings(settings: object, flags: ImportRunningFlags): Promi
   if (used !== undefined) throw refuseHostRemoval(used.name, used.messages);
 }
 
-/** A node of version 0.5 or earlier gets the settings after the last block. Other failed imports can be repeated. */
+/**
+ * Handles a failed change of the settings at a node of version 0.5 or earlier. Such a node gets the settings only after
+ * the last block, so the messages are already imported. Unlike other failed imports, this import must not be repeated.
+ */
 function warnOfImported(error: unknown): never {
   if (!(error instanceof CommandError)) throw error;
   const remedy = 'run `lockstep settings apply` with the file';

@@ -280,7 +280,8 @@ export function makeProgram(startNode?: StartNode): Command {
     command.copyInheritedSettings(program);
     for (const inner of command.commands) inner.copyInheritedSettings(program);
   }
-  // Otherwise the program would take `-V…` from among the arguments of a command. The commands do not inherit this.
+  // Without positional options, the program would take an argument `-V…` of a command for its own option. This call
+  // comes last, so that the commands do not inherit the setting.
   return program.enablePositionalOptions();
 }
 

@@ -68,7 +68,8 @@ export function App(): JSX.Element {
   const isFirst = useRef(true);
   const place = `${now.page}/${now.name}`;
   useLayoutEffect(() => {
-    // Keyboards and screen readers continue where the new page begins, also with a key that comes before the next paint.
+    // After a change of page, keyboards and screen readers continue where the new page begins. A layout effect does
+    // that in time for a key that is pressed before the next paint.
     if (isFirst.current) isFirst.current = false;
     else {
       void refreshSession();

@@ -5,7 +5,10 @@ import type { Signal } from '@preact/signals';
 
 const query = 'location' in globalThis ? location.search : '';
 
-/** It is in the URL before `#`, so that links keep it, and a change loads the page again without the other host's data. */
+/**
+ * The selected virtual host. It is in the URL before `#`, so that links keep it, and so that a change of host loads the
+ * page again without the previous host's data.
+ */
 export const currentHost: string = new URLSearchParams(query).get('host') ?? defaultHost;
 
 /** The virtual hosts that the user may use. */
@@ -16,7 +19,10 @@ export function hasHosts(): boolean {
   return knownHosts.value.some(({ name }) => name !== defaultHost);
 }
 
-/** Settings belong to the broker, and their entries name their own host. The alarms have `alarmsFeed`. */
+/**
+ * The paths of the API that get no `host`. Settings belong to the broker, and their entries name their own host. For
+ * the alarms, `alarmsFeed` chooses the host.
+ */
 const withoutHost = /^api\/(?:openapi|v1\/(?:settings|hosts|alarms))/;
 
 /** Adds the current host to a path of the API. */

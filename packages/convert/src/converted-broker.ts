@@ -75,9 +75,9 @@ export interface ConvertedHost {
 export interface ConvertedBroker {
   name: string;
   listeners: ConvertedListener[];
-  /** Absent if the listeners with TLS have to wait for the operator. */
+  /** Absent if the listeners with TLS stay disabled until the operator has prepared their files. */
   tls?: TlsValues | undefined;
-  /** The files that these listeners will use then. */
+  /** The files that the disabled listeners with TLS will use once the operator enables them. */
   laterTls?: TlsValues | undefined;
   adminPort?: number | undefined;
   limits: Record<string, string | number>;
@@ -90,7 +90,7 @@ export interface ConvertedBroker {
   collectors: Map<string, { readonly match: string; readonly topics: string[]; readonly selector: string | undefined }>;
   exchanges?: readonly ExchangeEntry[] | undefined;
   hosts?: readonly string[] | undefined;
-  /** If present, these have the permissions, policies, exchanges and links. */
+  /** If present, these hosts have the permissions, policies, exchanges and links. */
   virtualHosts?: readonly ConvertedHost[] | undefined;
   /** The link that fetches the old broker's messages. */
   move?: ConvertedLink | undefined;

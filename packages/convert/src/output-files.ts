@@ -58,7 +58,8 @@ function newPasscode(): string {
 
 /** The administrators get `admin` in every entry, because only the first matching one counts. */
 function formatEntries({ permissions, hasAdvisories }: ConvertedAccess, watch?: readonly string[]): readonly object[] {
-  // These topics show what the old broker shows to no client, such as logins and the actions of administrators.
+  // Only administrators may read these advisory topics. They show what the old broker shows to no client, such as
+  // logins and the actions of administrators.
   const match = advisoryTopicName(hasAdvisories === true ? 'Audit' : '>');
   const isOpen = permissions.some(
     (entry) => entry.read !== undefined && intersectPatterns(entry.match, match) !== null,
@@ -97,7 +98,11 @@ function formatSection(
   return broker.virtualHosts?.flatMap(({ name, content }) => withHost(name, entriesOf(content))) ?? entriesOf(broker);
 }
 
-/** Adds `topics` to the entry that a queue has. The others come last, because `topics` counts in every entry. */
+/**
+ * Returns the entries of `destinations`. If a queue that collects topics has an entry, its `topics` go into that entry.
+ * The other collectors get entries at the end, which works because `topics` counts in every entry, and not only in the
+ * first match.
+ */
 function formatDestinations({ destinations, collectors }: ConvertedBroker): readonly object[] {
   const entries = new Map(destinations.map((entry) => [entry.match, entry]));
   const further: object[] = [];
@@ -119,7 +124,8 @@ function formatNodeFile(broker: ConvertedBroker, nodeKeys: object): string {
       clientCertificates,
       proxyProtocol,
       anonymous,
-      // The old brokers accept every page. With a login, that is the default.
+      // The old brokers accept WebSocket connections from pages of every origin. A listener that requires a login does
+      // that by default.
       origins: anonymous && kind.startsWith('ws') ? ['*'] : undefined,
     };
   };

@@ -8,7 +8,7 @@ const WILDCARD_PATTERNS_MAX = 3000;
 
 /** Whether the text is a queue, a topic or a pattern of them that has `>` only as its last level. */
 export function isPattern(text: string): boolean {
-  // For the other broker, it is plain text.
+  // The old broker reads `{user}` as plain text, and Lockstep would read it as a placeholder.
   if (text.includes(USER_PLACEHOLDER)) return false;
   // oxlint-disable-next-line no-control-regex -- it detects control characters
   if (!isNamedDestination(text) || /[,\u0000-\u001f]/.test(text)) return false;

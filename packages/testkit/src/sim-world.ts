@@ -163,7 +163,7 @@ export class SimHost {
     }
   }
 
-  /** Replaces the disk by that one, or by an empty one. No process may be running. */
+  /** Replaces the disk by `device`, or by an empty disk. No process may be running. */
   replaceDisk(device?: SimDevice): void {
     assert(this.#processes.length === 0, `${this.name}: its disk is in use`);
     this.#device = device ?? new SimDevice(this.#random.fork(`device ${++this.#crashes}`));

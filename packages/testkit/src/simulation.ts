@@ -224,7 +224,8 @@ export class Simulation {
   #isEventDueBy(timeMs: number): boolean {
     if (this.#turnEnd.length > 0) return true;
     let event = this.#queue.peek();
-    // Skip events that will not run. Otherwise the step taken for one would run a later event, after that time.
+    // Skip events that will not run. Otherwise the step for such an event would run the next event instead, which may
+    // be due after the time limit.
     while (event !== undefined && (event.run === null || event.owner?.state === 'dead')) {
       this.#queue.pop();
       event = this.#queue.peek();

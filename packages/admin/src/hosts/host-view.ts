@@ -10,8 +10,9 @@ import type { HostScope } from './scopes.ts';
 export type AdminNode = Omit<RunningNode, 'onFailure' | 'onRoleChange' | 'publishAdvisory' | 'stop'>;
 
 /**
- * Each service must be listed, so a new one does not compile until its place is decided. A method that is left out
- * does not exist for a route of a virtual host, which then fails instead of showing another host.
+ * Each service must be listed, so a new service does not compile until somebody decides what a virtual host may see of
+ * it. A method that is left out does not exist for a route of a virtual host, which then fails instead of showing
+ * another host.
  */
 type ServicesView = { readonly [Name in keyof OperatorServices]: Partial<OperatorServices[Name]> | null };
 
@@ -80,7 +81,7 @@ function listsOfHosts(services: OperatorServices, scope: HostScope): ServicesVie
       },
     },
     queueAdmin: {
-      // The caller's prefixes are those of the default host.
+      // The caller's `prefixes` are valid only for the default host, so they are dropped for other hosts.
       list: (query) =>
         queueAdmin.list({
           ...query,
@@ -125,7 +126,10 @@ function listsOfHosts(services: OperatorServices, scope: HostScope): ServicesVie
   };
 }
 
-/** The host of another broker's link is known only while it is up. Errors can name addresses and other hosts. */
+/**
+ * Returns the links that the user may see in these hosts. The host of a link that another broker opens is known only
+ * while the link is up. A link's last error is left out, because it can name addresses and other hosts.
+ */
 function linksOfHosts(links: readonly LinkView[] | null, scope: HostScope): readonly LinkView[] | null {
   const own = links?.filter(({ localHost = defaultHost }) => hostsIn(scope).includes(localHost)) ?? null;
   if (own === null || scope.seesBroker()) return own;
@@ -134,7 +138,10 @@ function linksOfHosts(links: readonly LinkView[] | null, scope: HostScope): read
     .map((link) => ({ ...link, lastError: null }));
 }
 
-/** An explanation says no more about links that are down than their list. */
+/**
+ * Removes from an explanation the details about links that are down, if the list of links hides these details from the
+ * user.
+ */
 async function withVisibleLinks(
   reasons: readonly Reason[],
   { links }: OperatorServices,
@@ -159,7 +166,10 @@ function alarmsOfHosts(alarms: readonly Alarm[], scope: HostScope): readonly Ala
   );
 }
 
-/** For answers that are made of names and sentences. Messages must not pass through it. */
+/**
+ * Turns the canonical names in an answer into the plain names of the host. Use it only for answers that consist of
+ * names and sentences, and never for messages.
+ */
 function withPlainTexts<Value>(host: string, value: Value): Value {
   return JSON.parse(withPlainNames(host, JSON.stringify(value))) as Value;
 }
@@ -247,14 +257,17 @@ function servicesOfHost(services: OperatorServices, host: string, scope: HostSco
       },
     },
     history: { ofQueue: (name, spanMs) => history.ofQueue(inHost(host, name), spanMs) },
-    // Its session takes the host from the access.
+    // The publisher's session takes the virtual host from the access.
     publisher: {
       publish: (message, by, access) => publisher.publish(message, by, new HostAccess(access ?? fullAccess, host)),
     },
   };
 }
 
-/** Ids of messages are positions in the one log, so the answer shows only one that is in the host. */
+/**
+ * Returns `explain` for one virtual host. The id of a message is a position in the log that all hosts share, so a
+ * message of another host is reported as unknown.
+ */
 function explainerOfHost(node: AdminNode, host: string, scope: HostScope): AdminNode['explain'] {
   return async (text, isVisible) => {
     const subject = parseSubject(text);

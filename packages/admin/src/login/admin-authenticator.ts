@@ -118,8 +118,9 @@ export class AdminAuthenticator {
   }
 
   /**
-   * A witness gets no settings with the log, but passes requests on to the master, so it asks for the permissions
-   * first. `needsMaster`: the request is refused without an answer; others get the permissions that it last knew.
+   * A witness gets no settings with the log, but passes requests on to the master, so the witness first asks the master
+   * for the permissions. If no master answers, a request with `needsMaster` is refused, and any other request is
+   * checked with the permissions that the witness last knew.
    */
   async learnPermissions(request: RequestKind, needsMaster: boolean): Promise<EntranceRefusal | null> {
     const { clock, fetchPermissions, security } = this.#options;
@@ -138,7 +139,10 @@ export class AdminAuthenticator {
     }
   }
 
-  /** A node that is catching up is about to know better who may come in, so a request that it could serve waits, too. */
+  /**
+   * Whether a request should wait before it is admitted or refused. A node that is catching up may be about to learn of
+   * new users, so even a request that it could serve now waits.
+   */
   #shouldWait(request: RequestKind): boolean {
     const { contact, settings } = this.security.situation;
     if (contact === 'catching-up' && (settings === 'unknown' || !isWatching(request))) return true;
@@ -178,7 +182,8 @@ export class AdminAuthenticator {
   /** Remembers the request of a monitoring tool, so that the preview of a change can say what the tool loses. */
   noteMonitor(target: ScopeTarget, access: Access): void {
     const { isOpen } = this;
-    // A session ends by itself, and such a port admits anybody under all settings.
+    // Two kinds of requests are not noted: those of a console session, which ends by itself, and those at an anonymous
+    // port, which admits anybody under all settings.
     if (this.#options.port === 'anonymous-admin' || (!isOpen && access instanceof SessionAccess)) return;
     this.security.recent.noteMonitor({
       route: target.url,
@@ -231,9 +236,10 @@ export class AdminAuthenticator {
    * queue is checked separately, and so is `create`, which needs the master.
    */
   explainMissingMoveRight(access: Access, from: string, to: string): string | null {
-    // Otherwise the user could read messages in the target queue that they may not read in the source queue.
-    // It is the user's clients that count, because one of them can own an exclusive queue, or consume `A::A` as `A`.
-    // The move makes the queue exist, so its readers need no `create`.
+    // A move needs `read` for the source queue if the user may read the target queue. Otherwise a move would show the
+    // user messages that they may not read in the source queue. The check asks what any client of the user may read,
+    // because a client can own an exclusive queue, or consume `A::A` as `A`. The move creates the target queue, so its
+    // readers need no `create`.
     const isRead = (destination: string | null): boolean =>
       destination !== null &&
       findDenied(access, [{ action: 'read', destination, createsNothing: true }], anyConnection) === null;
@@ -246,7 +252,10 @@ export class AdminAuthenticator {
     return findDenied(access, plan)?.reason ?? (reads ? this.#explainUnknownSource(access) : null);
   }
 
-  /** It is revoked when the node learns more, because an event stream would outlast the time without logins. */
+  /**
+   * Returns the access of a request that needs no login. The access is revoked when the node begins to require logins,
+   * because an event stream would otherwise stay open.
+   */
   #accessWithoutLogin(): Access {
     const isServed = (request: RequestKind): boolean => this.#decide(request) === 'anybody';
     if (isServed('watch')) return new SessionAccess(fullAccess, () => isServed('watch'));

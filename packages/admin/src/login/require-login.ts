@@ -112,7 +112,8 @@ export function requireLogin(server: TypedServer, gate: AdminAuthenticator | nul
     const refusal = gate.explainMissingRight(request.access, right, destinationIn(request));
     return refusal === null ? undefined : reply.code(403).send({ reason: refusal });
   });
-  // A client can hold back its body while it loses its rights. The target of a move is known only here, too.
+  // Checks the rights again once the body has arrived, because a client can hold back its body while it loses its
+  // rights. The target of a move is also known only from the body.
   server.addHook('preHandler', async (request, reply) => {
     const { access, method, routeOptions } = request;
     const right = routeOptions.url === undefined ? 'open' : rightFor(method, routeOptions.url);

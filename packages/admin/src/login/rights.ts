@@ -98,7 +98,10 @@ export function isHealthCheck(route: string): boolean {
   return /^\/api\/(?:aliveness-test|healthchecks|health)\//.test(route);
 }
 
-/** Whether the request makes the master do something: all changes but those of this node, and a backup. */
+/**
+ * Whether the request makes the master do something: that is true of a backup, and of all changes except those that
+ * only this node carries out.
+ */
 function needsMaster(method: string, route: string): boolean {
   if (route === '/api/v1/backup') return true;
   return method !== 'GET' && method !== 'HEAD' && route !== '/api/v1/reload' && route !== '/api/v1/connections/:id';
@@ -115,7 +118,7 @@ const diagnosisRoutes = ['/api/v1/diagnosis', '/api/v1/profile'];
 
 /** For a route that is not `open`. */
 export function kindOfRequest(method: string, route: string): RequestKind {
-  // It is needed when there is no master, so the users that the node last knew must do.
+  // A takeover is needed when there is no master, so the node must rely on the users that it last knew.
   if (route === '/api/v1/takeover') return 'private';
   if (needsMaster(method, route)) return 'change';
   if (readsPrivateData(route)) return 'private';

@@ -11,13 +11,16 @@ export interface ProcessLimits {
   readonly certificatesEndingWithin: (ms: number) => readonly string[];
 }
 
-/** Adds a call below `/api/`. `vhost`: the one in the path, or else the first one. */
+/** Adds a call below `/api/`. `vhost`: the virtual host in the path, or else the first accepted host. */
 export type AddCall = (
   path: string,
   answer: (request: FastifyRequest, reply: FastifyReply, vhost: string) => unknown,
 ) => void;
 
-/** Checks add `rabbit@` to the name that they are given, so the names have this form. */
+/**
+ * Returns a node's name in RabbitMQ's form. Monitoring checks add `rabbit@` to the name that they are given, and look
+ * for the result.
+ */
 export function nodeName(id: string): string {
   return `rabbit@${id}`;
 }

@@ -138,7 +138,10 @@ async function showQueue(request: FastifyRequest, _reply: FastifyReply, vhost: s
   return selectColumns(request, queueDescriber(request, vhost)({ ...figures, name }));
 }
 
-/** In RabbitMQ, the subscriptions that `x-queue-name` has made are the queue of that name. */
+/**
+ * Adds to a queue's figures those of the subscriptions that clients have named after it with `x-queue-name`. In
+ * RabbitMQ, these subscriptions are the queue of that name.
+ */
 async function addNamedSubscriptions(
   { node, access }: FastifyRequest,
   queue: string,
@@ -149,7 +152,8 @@ async function addNamedSubscriptions(
   for await (const found of visibleQueues(node.services.queueAdmin, access, search)) {
     for (const one of found) {
       if (queueOfNamedSubscription(one.name, one.topic ?? '') !== queue) continue;
-      // Messages pass through the queue, so its rates and counters would count them twice.
+      // Only the present amounts are added up. Messages pass through the queue into the subscription, so a sum of rates
+      // or counters would count them twice.
       const keys = ['depth', 'bytes', 'consumers', 'unsettled'] as const;
       sum = { ...one, ...Object.fromEntries(keys.map((key) => [key, sum[key] + one[key]])) };
     }

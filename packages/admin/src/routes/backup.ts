@@ -122,7 +122,8 @@ export function addBackupRoutes(server: TypedServer, ports: SettingsPorts | unde
   server.post('/api/v1/import', options, async ({ body: { settings, ...block }, node, access }, reply) => {
     const { imports } = node.services;
     if (settings === undefined) return sendOutcome(reply, await imports.take(block));
-    // One request makes both changes, because the new settings may lock its user out.
+    // One request changes the settings and ends the import, because the new settings may lock out the user who would
+    // send a second request.
     try {
       if (!block.last || ports === undefined)
         throw new SettingsRefusal('refused', 'settings: only the last block can have them');
@@ -140,7 +141,7 @@ export function addBackupRoutes(server: TypedServer, ports: SettingsPorts | unde
       return await sendOutcome(reply, { ...outcome, ...more });
     } catch (error) {
       if (!(error instanceof SettingsRefusal)) throw error;
-      // An invalid line ends the import, so that the next one need not wait for it.
+      // The import is ended on purpose with an invalid line, so that the next import need not wait for it.
       await imports.take({ ...block, text: 'refused' });
       const refusal = { done: false, why: error.why, reason: `${error.message}: nothing was imported` } as const;
       return sendOutcome(reply, refusal);

@@ -118,7 +118,8 @@ export function addLinkRoutes(server: TypedServer): void {
   server.delete('/api/v1/backlogs/:broker', { schema: discard }, async ({ params: { broker }, node }, reply) =>
     sendOutcome(reply, await node.services.backlogs.discard(broker), 409),
   );
-  // Earlier versions would ignore a parameter of the route above, and delete everything.
+  // This is a route of its own. Earlier versions would ignore a parameter of the route above, and delete the whole
+  // backlog.
   server.delete(
     '/api/v1/backlogs/:broker/oversized',
     { schema: discardOversized },

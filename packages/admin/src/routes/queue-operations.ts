@@ -74,7 +74,10 @@ const summaries = {
   retry: 'Return dead letters that are in the queue, or came from it, to their original queues',
 } as const;
 
-/** The login checks the other permissions. Only the master knows whether an empty queue exists. */
+/**
+ * Returns why the user may not create the destination, or null. `requireLogin` checks the other permissions. `create`
+ * is checked here, because only the master knows whether an empty queue exists.
+ */
 async function explainMissingCreate(
   { access, node }: FastifyRequest,
   action: 'write' | 'moveTo',
@@ -145,7 +148,7 @@ const headers = z
     textInput,
     {
       error: (issue) =>
-        // Otherwise, the reason would be lost.
+        // For an invalid header name, zod's own message would hide the reason.
         issue.code === 'invalid_key' ? issue.issues[0]?.message : 'must be an object with strings as values',
     },
   )

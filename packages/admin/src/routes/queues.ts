@@ -199,7 +199,10 @@ export function addQueueRoutes(
   );
 }
 
-/** The messages come from the master, which may know of a client's binding that this node has not applied yet. */
+/**
+ * Returns the permissions that reading needs for the topics to which the queue is bound. The master is asked for the
+ * binding, because the messages come from the master, and this node may not have applied a client's new binding yet.
+ */
 async function planBoundTopics({ services }: AdminNode, queue: string): Promise<Plan> {
   const address = qualifiedTopicOf(queue);
   const bound = address !== null || isDurableQueue(queue) ? (await services.queueAdmin.queue(queue))?.topic : null;

@@ -62,7 +62,7 @@ const removeJob = {
   answers: { 200: z.object({ done: z.literal(true) }) },
 };
 
-/** Adds the routes for clocks and scheduled jobs. Every node accepts them and forwards changes to the master. */
+/** Adds the routes for clocks and schedules. Every node accepts them and forwards changes to the master. */
 export function addTimeRoutes(server: TypedServer): void {
   server.get('/api/v1/clocks', { schema: listClocks }, async ({ node }, reply) => {
     const answer = await node.services.clocks.list();

@@ -27,7 +27,7 @@ async function edit(change: Edit, flags: SettingsFlags): Promise<void> {
   if (asks ? addsNames || change.section === 'destinations' : flags.keepAliases === true) {
     const { effect } = await requestChange(entriesPath, change, flags, { dryRun: true });
     if (asks && effect.destroyed > 0) return void (await confirmChange(entriesPath, change, flags));
-    // A node of an earlier version sends none.
+    // A node of an earlier version sends no `aliases`.
     const { aliases: sent = [] } = effect as Partial<SettingsEffect>;
     if (sent.length > 0 && (flags.keepAliases === true || (await offerAliases(sent)))) aliases = [...aliases, ...sent];
   }

@@ -81,7 +81,7 @@ export async function applySettings(file: string | undefined, flags: SettingsFla
     return void (await confirmChange('/api/v1/settings', { document: await readExportedSettings(file, []) }, flags));
   }
   const yaml = file === undefined ? null : (await readYamlFile(file, 'settings')).yaml;
-  // Here, the errors have their positions in the file.
+  // The broker checks the document too, but only this check can name the positions of errors in the file.
   if (yaml !== null) checkDocument(yaml.values, yaml);
   const document = yaml?.values ?? (await readSettings(flags)).document;
   await confirmChange('/api/v1/settings', { document }, flags);
@@ -154,7 +154,7 @@ function quoteArgument(value: string): string {
 function printPlan({ differences, effect, warnings }: ChangeResult, print: (text: string) => void): void {
   if (differences.length > 0)
     print([...differences.map(formatDifference), `effect: ${effect.text}`, ...effectLines(effect)].join('\n'));
-  // A node of an earlier version sends none.
+  // A node of an earlier version sends no `aliases`.
   const { aliases = [] } = effect as Partial<SettingsEffect>;
   const command = escapeControls(`lockstep hosts aliases add ${aliases.map(quoteArgument).join(' ')}`);
   if (aliases.length > 0) printError(`warning: to let these clients enter the default host, run: ${command}`);
@@ -169,7 +169,7 @@ export function printChange(result: ChangeResult, flags: SettingsFlags): ChangeR
 
 function describeOutcome(result: ChangeResult): string {
   const { revision, changed, differences, pending } = result;
-  // A node of an earlier version sends none.
+  // A node of an earlier version sends no `overrides`.
   const { overrides = [] } = result as Partial<ChangeResult>;
   if (differences.length === 0) return `no differences: revision ${revision} stays in force`;
   if (!changed) return `nothing was changed: revision ${revision} stays in force`;

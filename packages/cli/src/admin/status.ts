@@ -73,7 +73,10 @@ export async function showNodeStatus(flags: StatusFlags): Promise<void> {
   });
 }
 
-/** A node without a master has the way out in its critical alarms. */
+/**
+ * Returns the remedies of the critical alarms of a node without a master. They tell the operator how to get a master
+ * again.
+ */
 async function findRemedies(url: AdminUrl, { node, master }: NodeStatus): Promise<readonly string[]> {
   const alarms = master === null ? await askAdmin(url, 'GET', '/api/v1/alarms').catch(() => []) : [];
   return (alarms as readonly Alarm[])
@@ -81,7 +84,10 @@ async function findRemedies(url: AdminUrl, { node, master }: NodeStatus): Promis
     .map(({ code, reason, remedy }) => escapeControls(`${code}: ${reason}; ${remedy}`));
 }
 
-/** Only the master knows the log entries of all members, so a slave asks it. Without its answer, they stay unknown. */
+/**
+ * Only the master knows the log entries of all members, so a slave asks the master. Without an answer, the entries stay
+ * unknown.
+ */
 async function addLogPositions(url: AdminUrl, status: NodeStatus): Promise<NodeStatus> {
   if (status.master === null || status.master === status.node) return status;
   const { confirmed, members } = (await askAdmin(url, 'GET', '/api/v1/members')) as MembersAnswer;

@@ -31,7 +31,10 @@ export async function requestTakeover(flags: TakeoverFlags): Promise<void> {
   printText([...lines, ...removed, ...(yes ? [] : [`nothing was changed: to go on, ${confirmation}`])].join('\n'));
 }
 
-/** The node refuses every request that needs a right, and can't know that the master will not return. */
+/**
+ * Adds a remedy to the error of a node that does not know the broker's settings. Such a node refuses every request that
+ * needs a permission, and can't know that the master will not return.
+ */
 function addRemedy(error: unknown): never {
   if (!(error instanceof CommandError) || !error.message.includes(unknownSettings)) throw error;
   const remedy =

@@ -136,7 +136,8 @@ export class Load {
         void this.#send(client, rate === 0 ? performance.now() : dueMs).then(() => {
           open--;
           if (receipts) pump();
-          // Without receipts only the network limits the rate, so it gets a turn of the event loop.
+          // Without receipts, only the network limits the rate, so the next messages wait a turn in which the sockets
+          // can write.
           else if (open === 0) setImmediate(pump);
         });
         dueMs += intervalMs;

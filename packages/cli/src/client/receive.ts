@@ -76,12 +76,16 @@ class Reception {
 
   async #acknowledge(message: ReceivedMessage): Promise<void> {
     if (this.#mode === 'auto') return;
-    // Otherwise the client has reconnected, and the broker delivers the message again.
+    // If the ACK fails, the client has reconnected, and the broker delivers the message again. The message must not
+    // count twice.
     if (!(await message.ack()) && !isOfStream(message)) this.#receivedCount -= 1;
   }
 }
 
-/** The client resumes behind such a message, whether it is acknowledged or not. */
+/**
+ * Whether the message comes from a stream. After a reconnect, the client resumes behind such a message, whether it is
+ * acknowledged or not.
+ */
 function isOfStream({ id, headers }: ReceivedMessage): boolean {
   return headers.get('x-stream-offset') === id;
 }

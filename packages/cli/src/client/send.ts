@@ -60,7 +60,10 @@ function openLines(texts: readonly string[], { file = '-', count }: SendFlags): 
   }
 }
 
-/** Reads nothing, because the input may belong to a loop of the shell, or never end. */
+/**
+ * Whether standard input is a pipe, a socket or a file with content. Reads nothing from it, because the input may
+ * belong to a loop of the shell, or never end.
+ */
 function hasRedirectedInput(): boolean {
   const input = fstatSync(0);
   return input.isFIFO() || input.isSocket() || (input.isFile() && input.size > 0);
@@ -91,7 +94,7 @@ export async function send(
   const inFlight = new Set<Promise<void>>();
   const fail = (error: unknown): void => {
     errors.push(error);
-    // The next line may be a long time in coming.
+    // Stops reading, so that the command does not wait for a next line that may take long to come.
     input?.destroy();
   };
   try {

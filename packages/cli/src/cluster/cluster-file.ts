@@ -4,7 +4,7 @@ import { join } from 'node:path';
 /** The default of `lockstep cluster --data`. */
 export const defaultClusterDirectory = '.lockstep/cluster';
 
-/** The same with `--brokers`. */
+/** The default of `lockstep cluster --data` if `--brokers` is given. */
 export const defaultNetworkDirectory = '.lockstep/network';
 
 const fileName = 'cluster.json';
@@ -19,7 +19,8 @@ export interface LocalNode {
 
 /** Records the nodes that this process runs in the directory. `shape`: that of a network. */
 export function writeClusterFile(directory: string, nodes: readonly LocalNode[], shape?: string): void {
-  // A node of another broker must not answer in place of the first one.
+  // Commands try these admin ports one after the other, so only the nodes of the first broker are listed. A node of
+  // another broker must not answer in their place.
   const ports = nodes.filter(({ broker }) => broker === nodes[0]!.broker).map(({ admin }) => admin);
   const content = { nodes: nodes.map(({ id }) => id), admin: ports, pid: process.pid, shape };
   writeFileSync(join(directory, fileName), `${JSON.stringify(content)}\n`);

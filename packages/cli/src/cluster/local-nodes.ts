@@ -2,7 +2,7 @@ import { CommandError, exitCodes, printError } from '@lockstep/platform/program'
 
 import type { LocalNode } from './cluster-file.ts';
 
-/** The nodes of a local cluster, which answer in place of the first one while that is down or paused. */
+/** The nodes of a local cluster. While the first node is down or paused, the others answer in its place. */
 export class LocalNodes {
   /** The node that answered last comes first. */
   #nodes: readonly LocalNode[];

@@ -34,7 +34,10 @@ export function parseNetworkPlan(brokers: string | undefined, shape: string | un
   return { brokers: count, shape: found };
 }
 
-/** The first broker opens all its links, because only the opening side can give up `preferLocal`. */
+/**
+ * Assigns the nodes and links to the brokers. The first broker opens all of its links itself, because only the side
+ * that opens a link can turn off `preferLocal`.
+ */
 export function brokerLayouts(layout: readonly NodeLayout[], shape: NetworkPlan['shape']): readonly BrokerLayout[] {
   const ids = [...new Set(layout.map(({ broker }) => broker!))];
   const targetsOf = (index: number): readonly string[] => {

@@ -5,7 +5,7 @@ const CHECK_MS = 500;
 const PARENTS_MAX = 16;
 
 interface Parent {
-  /** Parent id of the process before it in the chain. */
+  /** The id of this ancestor, which is the parent id of the previous process in the chain. */
   readonly pid: number;
   readonly command: string;
 }

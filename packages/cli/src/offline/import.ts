@@ -74,7 +74,10 @@ function requireUsedHosts(log: SingleMemberLog, settings: SettingsDocument): voi
   if (host !== undefined) throw refuseHostRemoval(host, log.replica.usageOf(host).messages);
 }
 
-/** No `maxBytes` stops an import, because a restore must be whole. */
+/**
+ * Warns of virtual hosts that exceed their `maxBytes`. That limit does not stop an import, because a restore must be
+ * complete.
+ */
 function warnOfHostLimits(log: SingleMemberLog, settings: SettingsDocument): void {
   for (const { name, maxBytes } of entriesOf(settings, 'virtualHosts')) {
     const [bytes, limit = 0] = [log.replica.usageOf(String(name)).bytes, parseBytes(maxBytes)];

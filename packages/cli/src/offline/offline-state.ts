@@ -142,9 +142,10 @@ async function replayLog(
 /** Returns whether later entries have removed the message of a lost entry from all queues that may have had it. */
 function isSettled({ replica }: Broker, lost: LogPosition): boolean {
   const queues = [...replica.removedLostFrom(lost)];
-  // A message to a topic is in several queues. The lost entry does not show in which.
+  // A message to a topic is in several queues, and the lost entry does not show in which. It is settled only if all
+  // bound queues have removed it.
   const isOfTopic = queues.length > 0 && queues.every((queue) => replica.topicOf(queue) !== null);
-  // Nor does it show which other brokers were to get it.
+  // The lost entry does not show either which linked brokers were to get the message.
   if (isOfTopic && replica.hasLinked) return false;
   return isOfTopic ? replica.boundQueues().every((queue) => queues.includes(queue)) : queues.length > 0;
 }

@@ -115,7 +115,8 @@ async function save(
 async function holdsLog(file: string, log: SavedLog, machine: MachinePorts): Promise<boolean> {
   const saved = (await hasLog(file, machine)) ? await openLogFile(file, machine).catch(() => null) : null;
   await saved?.close();
-  // The file `committed` is not synced, so a power failure between two runs can lower its index.
+  // The comparison ignores the committed index: the file `committed` is not synced, so a power failure between two runs
+  // of the command can lower that index.
   return (
     saved !== null &&
     JSON.stringify({ ...saved, committedIndex: log.committedIndex, history: log.history }) === JSON.stringify(log)

@@ -109,8 +109,8 @@ export async function repairDisk(
 ): Promise<void> {
   const plan = await planRepair(found, ports.clock.wallMs());
   await writeRepairFile(disk, plan);
-  // The history file describes the entries as they were before the repair. It goes only after the plan is stored,
-  // because it may be the only trace of lost entries.
+  // The history file describes the entries as they were before the repair. The file is removed only after the plan is
+  // stored, because it may be the only trace of lost entries.
   await disk.remove(historyPath);
   await disk.syncDirectory('.');
   if (found.survey.isUncut) await restoreCutOffFiles(disk);

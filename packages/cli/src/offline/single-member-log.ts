@@ -225,7 +225,7 @@ export class SingleMemberLog {
       await new Promise<void>((resolve) => void this.#clock.setTimer(10, resolve));
   }
 
-  /** Makes the document the latest revision of the broker's settings, and returns that. */
+  /** Makes the document the latest revision of the broker's settings, and returns that revision. */
   async addSettings(document: SettingsDocument): Promise<SettingsRevision> {
     const latest = this.#replica.settings.at(-1);
     const differences = findDifferences(this.settings, document);

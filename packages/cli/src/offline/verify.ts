@@ -19,7 +19,7 @@ export const uncutText =
 
 function countMessages({ state }: OfflineData): { readonly messages: number; readonly queues: number } {
   const queues = state.broker.status.queues();
-  // Messages of scheduled jobs are in no queue.
+  // The messages of schedules are in no queue.
   const jobs = state.broker.replica.scheduledJobs().length;
   const known = queues.reduce((sum, { depth }) => sum + depth, jobs);
   // Messages that wait for linked brokers are not counted, so their missing records are not subtracted.

@@ -67,7 +67,10 @@ export class PolledResource<T> {
     };
   }
 
-  /** Requests the path at once. `isOutdated`: the last answer is known to be wrong, and goes if the request fails. */
+  /**
+   * Requests the path at once. `isOutdated`: the last answer is known to be wrong, and is discarded if the request
+   * fails.
+   */
   async refresh(isOutdated: boolean = false): Promise<void> {
     // The answer to a request in flight may be older than the change.
     while (this.#asking !== null) await this.#asking;

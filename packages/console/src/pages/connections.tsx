@@ -37,7 +37,10 @@ function transportText({ transport, tls }: ConnectionView): string | null {
   return tls === true ? 'TLS' : 'TCP';
 }
 
-/** Other pages link to a connection by its id, which can be the beginning of other ids. */
+/**
+ * Returns the connections that match the search. Other pages link to a connection by searching for its id. An exact
+ * match is therefore shown alone, since that id can be the beginning of other ids.
+ */
 function findShown(connections: readonly ConnectionView[]): readonly ConnectionView[] {
   const named = connections.find(({ id }) => id === route.value.query['search']);
   return named === undefined ? connections.filter(isShown) : [named];

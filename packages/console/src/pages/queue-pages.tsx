@@ -22,7 +22,7 @@ interface QueuePagesProps {
   readonly title: string;
   /** Singular name of the items. */
   readonly one: string;
-  /** Text that is part of the names of these queues only. */
+  /** A text that occurs only in the names of the queues to be listed. */
   readonly kind: string;
   /** The key of each column is the name of its field in the API. */
   readonly columns: readonly Column<ListedQueue>[];

@@ -63,7 +63,8 @@ export function Queues(): JSX.Element {
       <QueuePages
         title="Queues"
         one="queue"
-        // Without its first slash, the prefix is also the end of that of temporary queues.
+        // Without its first slash, the prefix of queues also occurs in the names of temporary queues, so the list
+        // includes those.
         kind={queueNamed('').slice(1)}
         columns={columns}
         none="There are no queues yet. The first message or subscription creates one."

@@ -41,7 +41,7 @@ export function TopicPage({ topic }: { readonly topic: string }): JSX.Element {
   );
 }
 
-/** Not for patterns, about whose actions the node cannot be asked. */
+/** Shows nothing for a pattern, because the node cannot be asked what the user may do with a pattern. */
 function SendButton({ topic }: { readonly topic: string }): JSX.Element | null {
   if (!useActions(topic).includes('write')) return null;
   return (

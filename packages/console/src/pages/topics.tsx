@@ -37,7 +37,7 @@ const columns: readonly Column<TopicView>[] = [
   { key: 'dropped', title: 'Dropped', isNumber: true, isMinor: true, value: ({ droppedMessages }) => droppedMessages },
 ];
 
-/** Shows the topics with subscribers, and the backlog of these. */
+/** Shows the topics with subscribers, and the backlog of these subscribers. */
 export function Topics(): JSX.Element {
   const resource = useResource<readonly TopicView[]>('api/v1/topics');
   return (

@@ -35,7 +35,9 @@ export function Explain({ subject, isConsumed = false }: ExplainProps): JSX.Elem
   );
 }
 
-/** Codes of reasons that require no action. A queue that works goes through the first ones many times a second. */
+/**
+ * Codes of reasons that require no action. A queue that works goes through the `momentary` codes many times a second.
+ */
 const momentary: ReadonlySet<string> = new Set(['moving', 'empty', 'settling']);
 const calm: ReadonlySet<string> = new Set(['collects', 'stored', 'stream', 'consumer-joining', 'delayed', 'scheduled']);
 
@@ -43,12 +45,18 @@ function isMomentary({ code, isNormal }: Reason): boolean {
   return momentary.has(code) || isNormal === true;
 }
 
-/** It is normal that a consumer holds a message. For a queue, that is named only if the consumer may hang. */
+/**
+ * Whether a reason requires no action. For a single message, it is normal that a consumer holds it. For a queue, the
+ * reason `held` is given only if the consumer may hang.
+ */
 function isCalm(reason: Reason, kind: Explanation['kind']): boolean {
   return isMomentary(reason) || calm.has(reason.code) || (reason.code === 'held' && kind === 'message');
 }
 
-/** The last sentence about a dead letter can quote a consumer. The message's dialog shows that as plain text. */
+/**
+ * Returns the reason's text without its last sentence, if that sentence quotes a consumer's error. The message's dialog
+ * shows the error as plain text.
+ */
 function withoutError({ text, error }: Reason): string {
   return typeof error === 'string' ? text.slice(0, text.lastIndexOf('. ', text.length - error.length - 1)) : text;
 }

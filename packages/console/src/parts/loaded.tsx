@@ -12,8 +12,8 @@ interface LoadedProps<T> {
 }
 
 /**
- * Shows data of the API with its state: loading, failed, outdated or incomplete. Every page uses it, and so says nothing
- * about data that it lacks.
+ * Shows data of the API with its state: loading, failed, outdated or incomplete. Every page uses this component, so
+ * that no page makes a statement about data that it has not received.
  */
 export function Loaded<T>({ resource, what, children }: LoadedProps<T>): JSX.Element {
   const { value, error, isLate, atMs, missing } = resource;

@@ -231,7 +231,7 @@ export function readBeans(file: InputFile, context: BeanContext): Bean {
 
   const addReferenced = (id: string, parent: Bean, above: readonly Element[]): void => {
     const target = byId.get(id);
-    // A broker stays at the top, where it is converted once.
+    // A reference to a broker is not replaced: the broker stays at the top of the file, where it is converted once.
     if (target === undefined || above.includes(target) || nameOf(target) === 'broker') {
       new Bean('ref', parent.place, parent, context).attributes.set('bean', id);
       return;

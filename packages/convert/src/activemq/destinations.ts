@@ -156,7 +156,8 @@ function convertRedelivery(bean: Bean): readonly PolicyEntry[] {
     redeliveryBackoff: factor,
     redeliveryDelayMax: longest > 0 ? Math.max(longest, later) : undefined,
   };
-  // A delay that grows once up to its maximum gives ActiveMQ's two delays.
+  // ActiveMQ has one delay for the first redelivery and another for the later ones. A delay that reaches its maximum in
+  // one step gives the same two delays.
   const step = first < later &&
     later <= first * 100 && { redeliveryBackoff: Math.ceil(later / first), redeliveryDelayMax: later };
   const isExact = first === later || (growth ? first > 0 : step !== false);

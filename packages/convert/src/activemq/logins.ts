@@ -183,7 +183,8 @@ function convertUserFiles(
     const commonName = /(?:^|,)\s*CN=([^,\\]+)(?:,|$)/i.exec(value)?.[1]?.trim() ?? 'COMMON-NAME';
     const entry = `{ name: ${commonName}, groups: [${userGroups.join(', ')}] }`;
     const text = `Lockstep compares only the common name of a certificate. If \`tls.ca\` signs no other with this one, add \`${entry}\` to \`users\`.`;
-    // The file may be one with passwords.
+    // The value is shown only if it looks like the subject of a certificate, because the file may contain passwords
+    // instead.
     report.add(place, `${key}=${/\b(?:CN|OU?)=/i.test(value) ? value : HIDDEN}`, ['todo', text]);
   }
   const missing = names.filter((_, i) => [userFile, groupFile][i] === undefined);

@@ -55,7 +55,8 @@ export function convertMove(
     source.report(others ? ['todo', `${text} ${remedy}`] : ['converted', text], 'advisorySupport');
   }
 
-  // These topics arrive in their queues, and would arrive again as topics.
+  // The link excludes the topics that queues collect. It fetches their messages from those queues, and would otherwise
+  // fetch them a second time from the topics.
   const collected = [...broker.collectors.values()].flatMap(({ topics }) => topics);
   const exclude = [...new Set([allVirtualTopics, ...collected.filter((topic) => !covers(allVirtualTopics, topic))])];
   broker.move = {

@@ -146,7 +146,8 @@ export function convertTransports(source: Bean, broker: ConvertedBroker): string
     connector.bean.report([outcome, verdicts.map(([, text]) => text).join(' ')], 'name', 'uri');
   }
   convertKeyStores(source, broker);
-  // The certificate was the only check, so a listener without TLS must not admit everybody.
+  // The old broker checked only the clients' certificates. The new broker must require logins, or a listener without
+  // TLS would admit everybody.
   if (
     connectors.length > 0 &&
     broker.access === null &&

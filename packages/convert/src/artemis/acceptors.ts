@@ -13,14 +13,14 @@ const TUNING =
 
 const URI = /^(\w+):\/\/\[?([^?]*?)\]?(?::([^:?\]]*))?(?:\?(.*))?$/s;
 
-/** Followed by its name, the attribute of `acceptors` that has the URI of an acceptor. */
+/** The prefix of the attributes of `acceptors`. The attribute `acceptor NAME` has the URI of the acceptor NAME. */
 export const ACCEPTOR = 'acceptor ';
 
 export function withAcceptorParameter(uri: string, name: string, value: string): string {
   const [, scheme = 'tcp', host = '', port = '', query = ''] = URI.exec(uri) ?? [];
   const [newHost, newPort] = [name === 'host' ? value : host, name === 'port' ? value : port];
   const options = query.split(/[;&]/).filter((option) => option !== '' && !option.trim().startsWith(`${name}=`));
-  // The report hides a password only up to a separator.
+  // A secret is hidden here already, because the report would hide it only up to the first separator in it.
   if (name !== 'host' && name !== 'port') options.push(`${name}=${SECRET_NAME.test(name) ? HIDDEN : value}`);
   return `${scheme}://${newHost.includes(':') ? `[${newHost}]` : newHost}:${newPort}?${options.join(';')}`;
 }

@@ -54,7 +54,7 @@ function groupLister(
   const rolesWith = (setting: Bean, type: string): readonly string[] => {
     const permissions = setting.find('permission').filter((bean) => bean.get('type') === type);
     const roles = new Set(permissions.flatMap((bean) => splitList(bean.certain('roles')).flatMap(withMapped)));
-    // These come from broker properties, which Artemis applies after the mappings.
+    // The `role` elements come from broker properties, which Artemis applies after the mappings.
     for (const role of setting.find('role')) {
       if (role.flag(type) === true) roles.add(role.get('name') ?? '');
       else if (role.flag(type) === false) roles.delete(role.get('name') ?? '');
@@ -63,7 +63,7 @@ function groupLister(
   };
   return (setting, type) =>
     (setting === undefined ? [] : rolesWith(setting.bean, type))
-      // It is a plain name at Artemis.
+      // For Artemis, `*` is an ordinary name of a role. For Lockstep, it would mean every user.
       .filter((role) => role !== '*')
       .flatMap((role) => [renameGroup(role, logins), ...(role === logins.anonymousGroup ? [ANONYMOUS_GROUP] : [])])
       .filter(isConvertibleName);
@@ -104,7 +104,7 @@ export function convertArtemisAccess(
   sources: Sources,
 ): ConvertedAccess | null {
   const includes = core.find('include');
-  // An included file cannot override this element.
+  // An included file cannot override `security-enabled`.
   const isOpen = core.flag('security-enabled') === false && isComplete;
   const risk = isOpen ? '' : ` It may restrict access. ${CLOSED}`;
   for (const bean of includes)
@@ -117,7 +117,8 @@ export function convertArtemisAccess(
   const logins = convertLogins(core, bootstrap, sources);
   const groupsOf = groupLister(core, logins);
   const settings = addresses.settings(core, 'security-setting');
-  // The most specific setting applies alone, so one that is unknown may deny what the others allow.
+  // In Artemis, only the most specific setting applies. A setting that the converter does not know may therefore deny
+  // what the other settings allow.
   const unknown = [
     ...settings.filter(({ patterns }) => patterns.length === 0).map(({ bean }) => bean),
     ...core.find('security-settings').flatMap((list) => list.find('security-setting-plugin')),

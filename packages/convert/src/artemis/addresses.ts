@@ -30,7 +30,10 @@ interface DeclaredQueue {
   readonly bean: Bean;
 }
 
-/** An address is a queue and a topic, unless clients write one of the prefixes, which is then part of its name. */
+/**
+ * Returns the destinations for an address of Artemis. An address is both a queue and a topic, unless its name begins
+ * with a prefix such as `/queue/`, which Artemis treats as part of the name.
+ */
 function destinationsOf(address: string): readonly string[] {
   if (isNamedDestination(address)) return [address];
   return address.includes('::') ? [queueNamed(address)] : [queueNamed(address), topicNamed(address)];

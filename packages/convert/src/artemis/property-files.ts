@@ -13,7 +13,7 @@ const PROFILE = /^artemis\.profile(?:\.cmd)?$/i;
 const DEPTH_MAX = 32;
 
 export interface BrokerProperties {
-  /** Those of each source, in the order in which Artemis applies them. */
+  /** The properties of each source, in the order in which Artemis applies them. */
   readonly sources: readonly (readonly Property[])[];
   /** The places that name a file which is not there. */
   readonly missing: readonly { readonly place: string; readonly name: string }[];
@@ -69,8 +69,9 @@ function readProfile({ name, text }: InputFile): readonly Property[] {
 }
 
 /**
- * Finds the broker properties. `given`: the files on the command line that have some. `prefix`: begins the names of system
- * properties that are broker properties. @throws CommandError
+ * Finds the broker properties. `given`: the files on the command line that have broker properties. `prefix`: begins the
+ * names of system properties that are broker properties.
+ * @throws CommandError
  */
 export function findBrokerProperties(
   given: readonly InputFile[],

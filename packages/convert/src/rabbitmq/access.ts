@@ -121,9 +121,13 @@ function patternsOf({ read, write }: KeyLimits): readonly string[] {
   return [...read.patterns, ...write.patterns];
 }
 
-/** Gives all users the same limits with `ANY_USER`, for each exchange where that grants the same as their own limits. */
+/**
+ * Replaces the users' own limits of routing keys by one set of limits for all users, in which `ANY_USER` stands for the
+ * user's name. This is done for each exchange where the shared limits grant the same as the users' own.
+ */
 function shareLimits(definitions: Definitions, byUser: ReadonlyMap<string, Rights>, exchanges: Exchanges): void {
-  // A client without a login has no name. RabbitMQ puts a name into the expression as it is.
+  // Limits can be shared only if all names are plain: a client without a login has no name, and RabbitMQ puts a name
+  // into the regular expression without escaping it.
   const hasPlainNames = [...byUser].every(([name, { groups }]) => {
     return !groups.includes(ANONYMOUS_GROUP) && levelOfUser(name) === name && !/[\\^$|?+()[\]{}]/.test(name);
   });
@@ -135,7 +139,8 @@ function shareLimits(definitions: Definitions, byUser: ReadonlyMap<string, Right
     if (texts.size !== 1 || [...byUser.values()].some(({ keys }) => !keys.has(exchange.name))) continue;
     const limits = limitsOf(rules[0]!, exchange, ANY_USER);
     const patterns = [...patternsOf(limits), ...exchanges.all.map(({ prefix }) => prefix)];
-    // The destinations of such a user would overlap with those of another entry.
+    // If a user's name is also a fixed level of a pattern, the destinations of that user would overlap with those of
+    // another entry.
     const hasNameAsLevel = patterns.some((pattern) =>
       bareName(pattern)
         .split('.')
@@ -274,7 +279,7 @@ function readRights(
       .map((binding) => binding.text('destination')),
   );
   const named = [...bound].filter((name) => !isSubscriberQueue(name));
-  // The limits of the keys are known only here.
+  // The permissions are reported last, because the limits of the routing keys are known only now.
   for (const [definition, rights] of converted) definition.report(...describeRights(rights, exchanges, named));
   return all;
 }

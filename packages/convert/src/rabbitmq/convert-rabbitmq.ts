@@ -48,7 +48,10 @@ function findDefinitions(given: readonly InputFile[], conf: Conf, files: InputFi
   return given.length > 0 ? given : [...found.values()];
 }
 
-/** Adds the user that RabbitMQ creates if no definitions have users. Only one that the file names or opens is certain. */
+/**
+ * Adds the user that RabbitMQ creates if no definitions have users. The user is added only if the configuration shows
+ * that it exists: by giving its name or password, or by letting it connect from other machines.
+ */
 function withDefaultUser(definitions: Definitions, conf: Conf, report: Report): Definitions {
   const [name, password] = [conf.get('default_user'), conf.get('default_pass')];
   const opening = conf.find(/^loopback_users(?:\.guest)?$/).find(({ value }) => value === 'none' || value === 'false');
@@ -338,7 +341,7 @@ export async function convertRabbitMq(
   const users = convertUsers(definitions, conf, node, sharesBroker);
   const anonymous = await findAnonymousUser(conf, users, report);
   const place = files.given[0]!.name;
-  // From version 4 on, its default is that of Lockstep.
+  // From version 4 on, RabbitMQ's default for the size of a message is the same as Lockstep's.
   if ((version ?? 3) < 4) allowDefaultBodies(node, 128 * MIB, place, report);
   if (definitions.users.length === 0)
     report.add(place, '', [

@@ -101,7 +101,8 @@ export class Exchanges {
         isInternal: false,
       });
     }
-    // One exchange must not get the messages of another, so no prefix begins another one or a bound key of amq.topic.
+    // One exchange must not get the messages of another exchange. So no exchange's prefix may be the beginning of
+    // another prefix, or of a routing key that is bound to amq.topic.
     const bound = (this.#bindings.get(topicExchange) ?? []).map((binding) =>
       topicNamed(`${binding.text('routing_key').split('.')[0]}.`),
     );
@@ -124,7 +125,7 @@ export class Exchanges {
     return [...this.#exchanges.values()];
   }
 
-  /** Returns the exchange to which a topic or a narrower pattern than its own belongs. */
+  /** Returns the exchange whose topics include this topic or pattern. */
   ofTopic(pattern: string): ConvertedExchange {
     const exchange = this.all.find(({ name, prefix }) => name !== topicExchange && covers(`${prefix}>`, pattern));
     return exchange ?? this.#exchanges.get(topicExchange)!;

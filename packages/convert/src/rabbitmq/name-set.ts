@@ -14,7 +14,10 @@ const TOKEN = /\[\^\\?\.\][+*]|\.[*+]|\(\?(?:[:=!]|<[=!]|P?<\w+>)|\[(?:\\.|[^\]]
 
 const PRINTABLE = Array.from({ length: 94 }, (_, i) => String.fromCharCode(33 + i));
 
-/** Returns the characters of `[a-c]` or `\d`; null if the class is negated, or has more than these. */
+/**
+ * Returns the characters of `[a-c]` or `\d`; null if the class is negated, or uses a notation that this function does
+ * not read.
+ */
 function charactersOf(token: string): readonly string[] | null {
   const inner = token === '\\d' ? '0-9' : /^\[((?:[\w.:/@=+~-]|\\[d._-])+)\]$/.exec(token)?.[1];
   const expression = inner === undefined ? null : compile(`[${inner}]`);
@@ -75,7 +78,7 @@ class Expansion {
         powers.push(powers.at(-1)!.flatMap((text) => texts.map((one) => text + one)));
       return powers.slice(Number(least)).flat();
     }
-    // An entry for each character of a class would help nobody.
+    // A large class such as `\d` is left out, because an entry for each of its characters would help nobody.
     const once = texts.length > 3 ? [] : texts;
     return this.#only(quantifier === '*' ? ['', ...once] : quantifier === '+' ? once : []);
   }
@@ -200,7 +203,10 @@ export class NameSet {
     return this.#hasAll(`${this.#prefix}>`);
   }
 
-  /** Returns the set for the keys of subscriptions: if `a.#` is allowed, it has `a`, too, which that key matches. */
+  /**
+   * Returns the set as it applies to the routing keys of subscriptions. If the expression allows the key `a.#`, the
+   * result also has `a`, because `a.#` matches `a`.
+   */
   asBindingKeys(): NameSet {
     const roots = this.#included.filter((one) => one.endsWith('.*.>')).map((one) => one.slice(0, -'.*.>'.length));
     const added = roots.filter((root) => this.has(`${root.slice(this.#prefix.length)}.#`) && !this.covers(root));
@@ -211,7 +217,10 @@ export class NameSet {
     );
   }
 
-  /** Returns keys with wildcards whose text the expression matches, but not all keys that they stand for. */
+  /**
+   * Returns the routing keys with wildcards that give a subscriber more than the set has. The expression matches the
+   * text of such a key, but not all keys that its wildcards stand for.
+   */
   findWiderKeys(): readonly string[] {
     const starts = this.patterns.flatMap((pattern) => {
       const levels = pattern.slice(this.#prefix.length).split('.');

@@ -67,7 +67,10 @@ function appliesToType({ appliesTo, settings }: Rule, type: string): boolean {
 interface RuleOrder {
   /** The first policies, which become entries with `glob` in the order of their priorities. */
   readonly globbed: readonly Rule[];
-  /** The policies behind one whose names are not all known. Their `expires` could delete the queues of that one. */
+  /**
+   * The policies that follow a policy whose pattern could not be converted exactly. Their `expires` could delete queues
+   * to which that earlier policy applies in RabbitMQ.
+   */
   readonly uncertain: readonly Rule[];
 }
 
@@ -162,7 +165,10 @@ function describeQueue(
 
 type Entry = ConvertedBroker['destinations'][number];
 
-/** Like `toFirstMatch`, with entries for globs before all other patterns. Names that differ from their glob precede it. */
+/**
+ * Like `toFirstMatch`, with entries for globs before all other patterns. A single queue whose policy differs from that
+ * of its glob gets an entry before the glob.
+ */
 function toEntries(
   patterns: readonly string[],
   globs: readonly Entry[],

@@ -18,7 +18,7 @@ export interface StreamPath {
   readonly link: SimLink;
   /** Whether no data passes, because the link is cut or a host has no power. */
   isBlocked(): boolean;
-  /** The same for the opposite direction, on which the sender is notified of a free window. */
+  /** Whether no data passes in the opposite direction, on which the sender is notified of a free window. */
   isReverseBlocked(): boolean;
   /** How long a sender retransmits before its connection breaks. */
   readonly giveUpMs: number;
@@ -184,7 +184,8 @@ export class SimStream {
 
   #deliverIn(delayMs: number): void {
     const at = this.#simulation.nowMs + delayMs;
-    // The events of a dead process never run, so an earlier one must not replace this one.
+    // If an earlier delivery is planned, no further one is needed, unless the receiver is closed: its process may be
+    // dead, and the events of a dead process never run.
     if (at >= this.#deliverAt && !this.#receiver.isClosed) return;
     this.#deliverAt = at;
     const number = ++this.#deliveries;

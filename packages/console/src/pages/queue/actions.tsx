@@ -133,7 +133,10 @@ export async function resumeQueue({ name }: QueueAdminView): Promise<void> {
   }
 }
 
-/** The master does not count the readers of a stream. If their number is unknown, the broker refuses the deletion. */
+/**
+ * Asks for the readers of a stream, which the master does not count. If the request fails, the result is 0, and the
+ * broker itself refuses the deletion of a stream with readers.
+ */
 async function countReaders(stream: string): Promise<number> {
   const path = `api/v1/subscriptions?limit=1000&search=${encodeURIComponent(stream)}`;
   const page = await ask<{ readonly items: readonly { readonly destination: string }[] }>('GET', path).catch(

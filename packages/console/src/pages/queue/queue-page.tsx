@@ -61,7 +61,7 @@ export function QueuePage({ queue }: { readonly queue: string }): JSX.Element {
   const { value, atMs } = known;
   const may = useActions(queue);
   const isStream = value?.stream !== undefined;
-  // Their errors are the reason to open the page.
+  // Operators open the page of a dead letter queue to see the errors of its messages.
   const hasDeadLetters = isDefaultDeadLetterQueue(queue) || resemblesDeadLetterQueue(queue);
   const messages = may.includes('read') && (
     <Messages queue={queue} mayManage={may.includes('manage')} isStream={isStream} />
