@@ -42,9 +42,12 @@ export class DriverContext {
   live: LiveSet;
   /** The state machine has been told that this member leads (`RaftLoop`). */
   isLeadershipReported = false;
-  /** A takeover has replaced this node's cluster, or it still asks whether one has (`SiteWatch`). */
+  /** A takeover has replaced this node's cluster, or the node is still finding out whether that is so (`SiteWatch`). */
   isSiteFenced = false;
-  /** This node is restored, and waits or is closed (`RestoreGate`). */
+  /**
+   * This node was restored, and may not serve: it still asks whether another node was restored too, or has found one
+   * (`RestoreGate`).
+   */
   isGated = false;
   /** The log has failed or is closing, and nothing may be changed any more. */
   isStopped = false;
@@ -133,8 +136,8 @@ export class DriverContext {
   }
 
   /**
-   * Tells the Raft node how many ticks have passed. This precedes every other input, so that after a stall no message is
-   * handled, and no leadership trusted, by an old clock.
+   * Tells the Raft node how many ticks have passed. This precedes every other input. Otherwise, after a stall of this
+   * process, the Raft node would handle messages and trust its leadership as if no time had passed.
    */
   elapse(): void {
     const { raft, clock } = this;
@@ -143,11 +146,11 @@ export class DriverContext {
     const ticks = Math.floor((nowMs - this.#tickedAtMs) / tickMs);
     if (ticks < 1 || raft === null || this.isStopped) return;
     this.#tickedAtMs += ticks * tickMs;
-    // Without a stall, the last turn was one tick ago.
+    // `unread`: the ticks since the last read from the peers. One tick passes between two reads even without a stall.
     const unread = Math.max(0, Math.floor((nowMs - this.#readToMs) / tickMs) - 1);
     raft.step({ type: 'tick', ticks, unread });
-    // This process may be too busy to read from its peers, so their silence counts only up to the last read. While they
-    // are heard, that does not matter: the first tick after that notes it.
+    // This process may be too busy to read from its peers, so their silence counts only up to the last read. The time
+    // of that read matters only when the peers seem silent, so it is noted from the first tick without contact on.
     if (!this.#isAwaitingRead && !raft.isInContact) this.#noteReadTime(nowMs);
   }
 

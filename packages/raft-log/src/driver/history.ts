@@ -12,7 +12,10 @@ export interface HistoryPoint {
 /** The committed first entry of a term. */
 export interface TermStart extends HistoryPoint {
   readonly previousTerm: number;
-  /** Of the entry's record, which names the leader's process: two leaders of one term differ in it. */
+  /**
+   * The checksum of the entry's record. That record names the leader's process, so two leaders of one term have
+   * different checksums.
+   */
   readonly checksum: number;
 }
 
@@ -77,7 +80,7 @@ function isSameStart(one: TermStart, other: TermStart): boolean {
   return one.term === other.term && one.index === other.index && one.checksum === other.checksum;
 }
 
-/** Terms never fall within a log, and each term begins once. */
+/** Whether the two histories cannot belong to one log, in which terms never fall and each term begins once. */
 function contradicts(one: History, other: History): boolean {
   const points = pointsOf(other);
   if (pointsOf(one).some((point) => points.some(({ index, term }) => index >= point.index && term < point.term)))

@@ -159,11 +159,17 @@ export interface ReplicatedLogStatus {
   readonly state: MemberState;
   /** Members that have not connected yet, while the cluster is being founded or joined. */
   readonly waitingFor: readonly NodeId[];
-  /** A node with data, such as a standby member, that counts this empty one as a member. This one then founds no cluster. */
+  /**
+   * A node with data, such as a standby member, that counts this empty node as a member. This node then founds no
+   * cluster.
+   */
   readonly holder?: NodeId;
   /** The nodes in the configuration of a restored node that have not joined it yet. */
   readonly awaited?: readonly NodeId[];
-  /** This restored node serves nobody. `closedBy`: another restored node; null: it still asks whether there is one. */
+  /**
+   * Set while this restored node serves nobody. `closedBy`: another restored node, to which this node has given way;
+   * null: this node still asks whether there is such a node.
+   */
   readonly gate?: { readonly closedBy: NodeId | null };
   /** Null until `state` is `founded`. */
   readonly raft: RaftStatus | null;
@@ -202,13 +208,14 @@ export interface SiteStatus {
   readonly unsaved?: readonly string[];
 }
 
-/** Another cluster of this broker, which `by` reports. Both have the entries up to `position`. */
+/** Another cluster of this broker, which the node `by` reports. Both clusters have the entries up to `position`. */
 export interface Rival {
   readonly by: NodeId;
   /**
-   * `takeover`: both have replaced the same cluster. `removed`: a member that this cluster has removed has taken over.
-   * `unreplaced`: the cluster that this one has replaced goes on, or has not heard of that yet. `founded`: one of them
-   * was founded or restored at the place of members of the other.
+   * - `takeover`: both clusters have replaced the same cluster.
+   * - `removed`: a member that this cluster has removed has taken over.
+   * - `unreplaced`: this cluster has replaced the other, which goes on or has not heard of the takeover yet.
+   * - `founded`: one cluster was founded or restored on the nodes of the other cluster's members.
    */
   readonly cause: 'takeover' | 'removed' | 'unreplaced' | 'founded';
   readonly position: number;

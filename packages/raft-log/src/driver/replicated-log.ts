@@ -275,7 +275,7 @@ export class ReplicatedLog {
     this.#register(() => this.#cluster.membership.onRemoved(listener));
   }
 
-  /** The listener is called when `status.site` has changed in more than a lag. */
+  /** The listener is called when `status.site` has changed. A change of the lag alone does not count. */
   onSiteChange(listener: () => void): void {
     this.#register(() => (this.#cluster.site.onChange = listener));
   }
@@ -286,8 +286,9 @@ export class ReplicatedLog {
   }
 
   /**
-   * Gives an empty machine the whole log of a standby member, which holds only committed entries. Its own machine gets
-   * them only when a leader says so. False: this node is none, has not caught up, or the log has changed meanwhile.
+   * Applies the whole log of this standby member to the empty `machine`. That is safe, because a standby member holds
+   * only committed entries. The node's own state machine gets them only when a leader reports them as committed. False:
+   * this node is no standby member, has not caught up, or the log has changed meanwhile.
    */
   async replayStandbyLog(machine: StateMachine): Promise<boolean> {
     const { members, storage } = this.#context;
@@ -390,7 +391,10 @@ export class ReplicatedLog {
     register();
   }
 
-  /** Adds the formats of a new feature level to `formats.json`. Until then, the level in the log keeps older programs out. */
+  /**
+   * Adds the formats of a new feature level to `formats.json`. Until that file is written, the feature level in the log
+   * keeps older programs from opening the data.
+   */
   #storeFormats(): void {
     const { disk, program = null, machine } = this.#context.options;
     const { level } = this;

@@ -28,12 +28,14 @@ export interface Identity extends TakeoverIdentity {
   readonly witnesses?: readonly NodeId[];
   /** `founding`: this node is prepared, but no member has yet reported that all are; it has no vote yet. */
   readonly state: 'founding' | 'founded';
-  /** Describes what the journal has lost at its end. It stays until the log has skipped the lost positions. */
+  /** Describes what the journal has lost at its end. The field stays until the log has skipped the lost positions. */
   readonly lostEnd?: string;
-  /** After a restore, until the configured nodes have joined: those that have been members since. */
+  /**
+   * Set after a restore, until all configured nodes have joined: the nodes that have been members since the restore.
+   */
   readonly admitted?: readonly NodeId[];
   readonly restore?: Exclude<RestorePhase, 'none'>;
-  /** The other restored node because of which this one is closed. */
+  /** The other restored node to which this node has given way (`RestoreGate`). */
   readonly closedBy?: NodeId;
 }
 

@@ -5,7 +5,10 @@ import type { LivePositions } from './live-set.ts';
 export const keptTailBytes: number = 4 * 1024 * 1024;
 /** Entries are examined in stretches of about this size. */
 const stretchBytes = 1024 * 1024;
-/** A stretch with more live records stays. A few messages that wait for long must not keep everything behind them. */
+/**
+ * A stretch with more bytes of live records stays in memory. A stretch with fewer goes, so that a few messages that
+ * wait for long do not keep all later entries in memory.
+ */
 const liveBytesMax = stretchBytes / 32;
 
 /**

@@ -47,7 +47,7 @@ function reliesOnDisk(message: RaftMessage): boolean {
 function checkMessage(member: Member, message: RaftMessage): void {
   const { id, term, votedFor, log } = member;
   assert(message.from === id && message.to !== id, 'a member sends in its own name, and only to others');
-  // Both name the term of a planned campaign.
+  // A pre-vote request and its reply name the term of a planned campaign, which no member has entered.
   if (message.type === 'preVoteRequest' || message.type === 'preVoteReply') return;
   assert(message.term <= term, 'a member sends only in terms that it has entered');
   // The member has entered a later term since, in the same turn.

@@ -224,7 +224,10 @@ export class Elections {
     return now < this.#countedUntil && others.some((peer) => peer !== candidate && !dead.has(peer));
   }
 
-  /** Campaigns if the log of a candidate is older than this member's: the candidate can't win this vote. */
+  /**
+   * Called for a candidate whose log is older than this member's. That candidate can't get this member's vote, so this
+   * member campaigns itself.
+   */
   #campaignInstead(): void {
     if (this.#phase === 'none' && this.#member.role !== 'leader') this.campaign();
   }

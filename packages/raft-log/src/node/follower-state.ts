@@ -237,7 +237,8 @@ export class FollowerState {
     if (term === 0) return;
     const keptIndex = this.#keptIndex;
     const keptTerm = log.termAt(keptIndex) ?? 0;
-    // Terms never fall within a log, which also judges entries that this member has compacted.
+    // Terms never fall within a log. So even if this member has compacted its entry at `index`, the leader's entry
+    // there must not have a later term than the entry at `keptIndex`.
     const ownTerm = index > keptIndex ? 0 : (log.termAt(index) ?? 0);
     const isPossible = index > keptIndex ? term >= keptTerm : ownTerm === 0 ? term <= keptTerm : term === ownTerm;
     if (!isPossible) throw new DivergenceError(leader === null ? [] : [leader], isFirst ? index : null);

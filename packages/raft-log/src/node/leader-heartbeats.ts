@@ -43,8 +43,8 @@ export class LeaderHeartbeats {
   }
 
   /**
-   * Begins a round. A member that replies to it has not followed a later leader before. Unless `asksAll`, the
-   * followers of a healthy cluster take turns: as many are asked for a reply as a majority needs.
+   * Begins a round. A reply to it proves that the follower had not accepted a later leader when the round began. Unless
+   * `asksAll`, the followers of a healthy cluster take turns: as many are asked for a reply as a majority needs.
    */
   beginRound(asksAll: boolean): void {
     const { now, options } = this.#member;

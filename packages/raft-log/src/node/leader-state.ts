@@ -123,7 +123,8 @@ export class LeaderState {
     if (this.#peers.hasQuorumWithinElectionTimeout) this.#missedQuorumTicks = 0;
     else if (unread === 0) this.#missedQuorumTicks++;
     if (this.#missedQuorumTicks >= MISSED_QUORUM_TICKS_MAX) return false;
-    // A witness never serves, so it can try again in the same term.
+    // After a transfer has timed out, a leader must not serve in this term again (`LeadershipTransfer`). A witness
+    // never serves anyway, so it keeps its term and tries another transfer.
     this.#needsNewTerm = this.#transfer.expire() && !this.#member.isWitnessItself;
     if (this.#needsNewTerm) return false;
     if (this.#isRetiring && !this.#transfer.isInProgress) return false;

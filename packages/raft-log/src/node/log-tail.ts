@@ -5,8 +5,8 @@ import type { PackedEntries } from './packed-entries.ts';
 import type { Entry } from './types.ts';
 
 /**
- * Entries are packed in groups of this size. As many of the newest ones stay unpacked, because they are read soon, for
- * delivery.
+ * Entries are packed in groups of this size. The same number of newest entries stays unpacked, because these are read
+ * soon, for delivery.
  */
 const packedGroupSize = 512;
 /** An array is shortened when more than this many slots at its front are empty. */

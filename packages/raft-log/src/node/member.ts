@@ -72,9 +72,9 @@ export class Member {
   }
 
   /**
-   * True for voters, and for a member that was a voter until an entry which is not known to be committed. It may be the
-   * only member that holds that entry: the remaining voters would then ask for its vote and be refused forever (thesis
-   * §4.2.2, figure 4.6).
+   * True for voters, and for a member that has lost its vote by an entry which is not known to be committed. That
+   * member may be the only one that holds the entry. The remaining voters then still need its vote, and it refuses them
+   * because their logs are older. So it must be able to lead itself (thesis §4.2.2, figure 4.6).
    */
   get canLead(): boolean {
     if (this.isVoter(this.id)) return true;

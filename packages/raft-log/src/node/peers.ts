@@ -97,7 +97,10 @@ export class Peers {
     this.hasQuorumForRecentRound = now < this.#confirmedUntil;
   }
 
-  /** Returns the first tick at which that event is `ticks` old for too many members. This member always counts. */
+  /**
+   * Returns the first tick at which no majority is left whose `event` is less than `ticks` old. This member itself
+   * always counts towards the majority.
+   */
   #lastsUntil(event: 'heardAt' | 'confirmedAt', ticks: number, needsVote: boolean): number {
     return this.#member.majorities.reached((id) => {
       const peer = this.#byId.get(id);

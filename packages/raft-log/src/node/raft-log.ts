@@ -106,7 +106,7 @@ export class RaftLog {
     this.tail.push(entry);
     if (entry.configuration !== undefined)
       this.configurations.append({ index: entry.index, configuration: entry.configuration });
-    // The next write takes this entry along, so it also shares the append of the entries that are due.
+    // If a write is due anyway, it takes this entry along. The entry is then due too, even if it could wait.
     if (!canWait || this.#submittedIndex < this.dueIndex) this.dueIndex = entry.index;
   }
 

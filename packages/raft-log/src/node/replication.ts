@@ -117,8 +117,9 @@ export class Replication {
   }
 
   /**
-   * A standby member gets only committed entries, so the logs of all of them are beginnings of one log. It gets them
-   * once per tick, because an append for each commit would take the leader's time from its clients.
+   * The last entry that this follower may be sent now. A standby member gets only committed entries, so each standby
+   * member's log is a prefix of the same log. New entries become due to it once per tick, because an append for each
+   * commit would take the leader's time from its clients.
    */
   #lastDueTo(peer: FollowerProgress): number {
     const { log, now, commitIndex } = this.#member;
@@ -183,7 +184,7 @@ export class Replication {
       this.#sendSnapshot(peer);
       return null;
     }
-    // Entries that wait go nowhere before this member writes them too.
+    // An entry that waits for a later batch is not sent to followers before this member writes it to its own disk.
     const countMax = Math.min(options.turnEntriesMax - peer.turnEntries, this.#lastDueTo(peer) - from + 1);
     const inMemory = log.tail.sliceWithin(from, options.appendBytesMax, countMax);
     if (inMemory !== null) {
@@ -205,8 +206,8 @@ export class Replication {
     const isAlive = peer.heardAt !== null && now - peer.heardAt < options.electionTicks;
     if (log.snapshotIndex === 0 || peer.isSendingSnapshot || !isAlive) return;
     const toWitness = this.#member.isWitness(peer.id);
-    // A witness that leads has no state to send. Another member with a state machine can be brought up to date from its
-    // log.
+    // A witness that leads has no state to send to this follower. It may still bring another member with a state
+    // machine up to date from its log.
     if (!toWitness && this.#member.isWitnessItself) {
       peer.needsState = true;
       return;
@@ -230,7 +231,8 @@ export class Replication {
     peer.shapeSentAt = now;
     const oldest = log.configurations.oldestCommitted(commitIndex);
     if (oldest === null) return;
-    // A shape needs a configuration, and the snapshot may be older than all that this member knows.
+    // A shape needs a configuration. The snapshot may be older than every configuration that this member knows, and the
+    // shape is then taken at the oldest known one.
     const index = Math.max(log.snapshotIndex, oldest.index);
     const configuration = log.configurations.at(index);
     outbox.sendNow({ type: 'shape', from, to: peer.id, term, index, shapeTerm: log.termAt(index)!, configuration });

@@ -31,7 +31,8 @@ export class RoleTransitions {
       const { canHelpNobody, needsNewTerm } = this.leadership;
       if (canHelpNobody) this.elections.pauseCampaigns();
       this.#becomeFollower(null);
-      // The followers vote for their own leader without waiting for an election timeout.
+      // The leadership has ended only because a transfer has timed out. Followers vote for their own leader without
+      // waiting for an election timeout, so this member campaigns at once.
       if (needsNewTerm) this.elections.campaign();
     }
   }
@@ -108,7 +109,7 @@ export class RoleTransitions {
         outbox.sendNow({ type: 'voteReply', from, to, term, granted: false });
         break;
       case 'preVoteReply':
-        // A voter with an earlier term replies with its own term.
+        // A voter in an earlier term refuses a pre-vote with its own term, so this refusal is not late, and counts.
         if (!message.granted) this.elections.onPreVoteReply(message);
         break;
       case 'voteReply':

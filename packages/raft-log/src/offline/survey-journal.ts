@@ -29,8 +29,8 @@ export class JournalSurvey {
   readonly #leastIndex: number;
 
   /**
-   * @param leastIndex an entry that the log is known to have reached; 0: none. A write before it was acknowledged, so a
-   * crash did not interrupt it.
+   * @param leastIndex an entry that the log is known to have reached; 0: none. The writes before that entry were
+   * acknowledged, so damage in them is not the result of a crash.
    */
   constructor(found: FoundDamage[], leastIndex: number) {
     this.#found = found;

@@ -24,16 +24,19 @@ interface PeerView {
 }
 
 const repeatMs = 500;
-/** A refused node dials again within 2 s, so it has stopped when it has been silent for this long. */
+/**
+ * How long a silent node keeps this one from founding a cluster (`hold`). A node that this one refuses dials again
+ * within 2 s, so after this long a silence it has stopped.
+ */
 const holdMs = 10_000;
 const logAgainMs = 30_000;
 
 /**
  * Makes a node with an empty disk a member of a cluster. An empty journal gives no vote, because the node may have
  * acknowledged entries before it lost its disk. A cluster is therefore founded only when all members have reported that
- * they are empty and have stored `founding`; an empty node that hears the leader of a cluster joins it as
- * `abstaining`. A node that is still `founding` when another is `founded` has kept its disk since, and has never voted
- * or acknowledged entries: it becomes a voter.
+ * they are empty and have stored `founding`; an empty node that hears the leader of a cluster joins it as `abstaining`.
+ * A node that is still `founding` when another is `founded` has kept its disk since it stored `founding`, and has never
+ * voted or acknowledged entries: it becomes a voter.
  *
  * The member with the lowest id founds the cluster. If it loses its disk midway, it adopts the cluster id that the
  * others have stored.
@@ -57,9 +60,14 @@ export class ClusterBootstrap {
   readonly #foundsFromMs: number;
   #loggedAtMs = Number.NEGATIVE_INFINITY;
   #isDone = false;
-  /** This node belonged to a site that was replaced: it founds no cluster, and does not return to the old one. */
+  /**
+   * Set if a takeover has replaced this node's site. The node then founds no cluster, and does not return to its former
+   * cluster.
+   */
   rejoin: RejoinFile | null = null;
-  /** The nodes with data that count this one as a member, and until when each holds up a founding. */
+  /**
+   * The nodes with data that count this node as a member, and until when each of them keeps it from founding a cluster.
+   */
   readonly #heldUntilMs: Map<NodeId, number> = new Map();
 
   /**
@@ -112,7 +120,9 @@ export class ClusterBootstrap {
     this.#heldUntilMs.delete(node);
   }
 
-  /** A takeover has replaced this node's site. It waits to be added, as after `members rejoin`. */
+  /**
+   * A takeover has replaced this node's site. The node waits to be added to the new cluster, as after `members rejoin`.
+   */
   awaitAddition(rejoin: RejoinFile): void {
     const { members, options, clock } = this.#context;
     if (this.rejoin !== null) return;
@@ -134,8 +144,9 @@ export class ClusterBootstrap {
   }
 
   /**
-   * Called when a leader treats this node as a member. Without a leader, the node could neither catch up nor vote, and the
-   * id of a lost cluster would only keep it from founding or joining another one.
+   * Called when a leader treats this node as a member. An empty node joins a cluster only on such a sign of a leader.
+   * In a cluster without one, the node could neither catch up nor vote. If that cluster is lost for good, its stored id
+   * would only keep the node from founding or joining another cluster.
    */
   followLeader(leader: NodeId): void {
     const view = this.#views.get(leader);
@@ -144,15 +155,18 @@ export class ClusterBootstrap {
     void this.#joinCluster(view.clusterId, view.level);
   }
 
-  /** Called with the feature level of each announced configuration. The peer's hello may be from before it had one. */
+  /**
+   * Called with the feature level of each configuration that a peer announces. The level in the peer's hello may be
+   * outdated, because the peer may have sent the hello before it had a configuration.
+   */
   noteLevel(peer: NodeId, level: number): void {
     const view = this.#views.get(peer);
     if (view !== undefined) this.#views.set(peer, { ...view, level });
   }
 
   /**
-   * Called when messages reach that peer. Its view of this node dates from the start of the handshake and may be
-   * outdated.
+   * Called when messages can reach that peer. The peer knows this node's state only from the start of the handshake, so
+   * this node announces its current state.
    */
   reachable(peer: NodeId): void {
     this.#announceTo(peer);
@@ -162,7 +176,7 @@ export class ClusterBootstrap {
     switch (message.type) {
       case 'announce':
         this.#handleAnnouncement(from, message.state, message.clusterId);
-        // An announcement of a node that is not a member yet is also a question.
+        // A node that is not a member yet announces itself also to ask for this node's state, so it gets an answer.
         if (message.state !== 'founded' && this.state === 'founded') this.#announceTo(from);
         return;
       case 'prepare':
@@ -221,7 +235,10 @@ export class ClusterBootstrap {
     }
   }
 
-  /** An empty node accepts the members of any cluster. As a member, it must meet them again. */
+  /**
+   * Called when this node becomes a member. While it was empty, it accepted connections with the members of any
+   * cluster. It ends those with other clusters, so that a new handshake judges them again.
+   */
   #disconnectOtherClusters(): void {
     for (const [node, { state, clusterId }] of this.#views) {
       if (state !== 'founded' || clusterId === this.clusterId) continue;

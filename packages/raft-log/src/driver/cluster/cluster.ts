@@ -41,7 +41,9 @@ interface Loop {
 
 /** Allowance for the envelope around one record. */
 const envelopeBytesMax = 4096;
-/** For the questions about standby members that are repeated anyway. */
+/**
+ * The timeout of a lag mark or a question that concerns standby members. It is short, because both are repeated anyway.
+ */
 const askMs = 1000;
 
 /**
@@ -284,7 +286,10 @@ export class Cluster {
     else if (isFromLeader(message)) this.bootstrap.followLeader(from);
   }
 
-  /** A caller that is no peer names the members. They become peers if this node is one of them. */
+  /**
+   * Handles the announcement of a caller that is no peer (`mayIntroduceMembers`). If the announced configuration
+   * contains this node, its members become this node's peers.
+   */
   #receiveIntroduction(message: Announce, from: NodeId): void {
     const { members, options } = this.#context;
     const configuration = message.configuration === null ? null : decodeConfiguration(message.configuration);

@@ -1,8 +1,8 @@
 import type { Clock, NodeId } from '@lockstep/kernel';
 
 /**
- * Both in election timeouts. The Raft node aborts a transfer after one; an election that it has started may take
- * longer.
+ * How long to wait for a transfer, in election timeouts. The Raft node aborts a transfer after one timeout
+ * (`abortedAfter`). An election that the transfer has started may take longer (`abandonedAfter`).
  */
 const abortedAfter = 1.2;
 const abandonedAfter = 4;

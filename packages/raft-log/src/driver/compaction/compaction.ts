@@ -30,7 +30,10 @@ export class Compaction {
   readonly #context: DriverContext;
   readonly #throttle: Throttle;
   readonly #repair: (positions: readonly number[]) => Promise<void>;
-  /** Live records by file. Dead records stay dead, so an equal count means the same records. */
+  /**
+   * The last count of each file's live records. Dead records stay dead, so a file whose count is unchanged has the same
+   * live records, and their bytes need not be summed again.
+   */
   #counted = new Map<number, Counted>();
   #skippedUntilMs = new Map<number, number>();
 
@@ -73,7 +76,7 @@ export class Compaction {
     }
   }
 
-  /** The snapshot decides which records stay. The current state must agree. */
+  /** The snapshot decides which records stay. Asserts that the current state refers to none of the records that go. */
   #checkNeeded(snapshot: DurableSnapshot, ids: readonly number[]): void {
     const { storage, live } = this.#context;
     const isLiveAndDropped = (position: number): boolean => live.has(position) && !isRecordNeeded(snapshot, position);

@@ -46,7 +46,8 @@ export function planRewrite(uses: readonly RecordFileUsage[], segmentBytes: numb
   // Removing a dead file needs no rewrite.
   if (dead.length > 0) return { why: 'dead', ids: dead.map(({ id }) => id) };
   const damaged = uses.find((use) => use.damaged);
-  // Its lost records have copies in other files by now, and a damaged file is not to be trusted.
+  // A file with damage is not to be trusted, so it is replaced. By now, its damaged records have been fetched into
+  // other files.
   if (damaged !== undefined) return { why: 'damaged', ids: [damaged.id] };
   if (sumOf(uses, 'bytes') > compactionThreshold(uses, segmentBytes)) {
     const sparsest = indexOfSparsest(uses);

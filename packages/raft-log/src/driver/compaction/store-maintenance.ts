@@ -4,9 +4,9 @@ import { Compaction, isRecordNeeded } from './compaction.ts';
 import type { DurableSnapshot } from './compaction.ts';
 import { StoppedError, Throttle } from './throttle.ts';
 
-/** A new snapshot wakes compaction; without one, it retries what it skipped after this pause. */
+/** A new snapshot wakes compaction. Without a new snapshot, compaction retries the skipped files after this pause. */
 const lookAgainMs = 60_000;
-/** Until then, the CPU time of a starting node belongs to the clients that wait for it. */
+/** Compaction begins this long after the node's start, and so leaves the CPU to the clients that wait for the node. */
 const firstLookMs = 1000;
 /** Entries named in one log line; `lockstep verify` lists all. */
 const namedMax = 5;

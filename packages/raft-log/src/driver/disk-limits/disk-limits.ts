@@ -22,11 +22,14 @@ export interface DiskUsage {
   readonly totalBytes: number;
 }
 
-/** What the latest check leaves to the node, in bytes. */
+/** The disk space that the node may use, as of the latest check, in bytes. */
 interface DiskRoom {
-  /** The size of its own files at which the file system is full, or has reached the default of the hard limit. */
+  /**
+   * The size of the node's own files at which the file system is full or, if no hard limit is configured, reaches the
+   * default hard limit.
+   */
   readonly capacityBytes: number;
-  /** What may be written beyond the hard limit until the next check, and still leaves compaction its space. */
+  /** How much may be written beyond the hard limit until the next check, so that compaction still has enough space. */
   readonly spareBytes: number;
 }
 
@@ -59,7 +62,10 @@ const allocateBytesPerSecond = 64 * 1024 * 1024;
 
 /** Compaction needs this part of the reserve's size for a new file. */
 const compactionShare = 0.75;
-/** The files may exceed a configured hard limit by this factor, with records that replace others. */
+/**
+ * Beyond the hard limit, the broker still accepts some writes, such as records that replace others (`spareBytes`). With
+ * them, the files may reach this multiple of a configured hard limit.
+ */
 const excessFactor = 1.5;
 
 const none: DiskState = { pressure: 'none', reason: null };
@@ -127,7 +133,8 @@ export class DiskLimits {
         await this.#allocateReserve();
       if (this.#stopped) return;
       if (isScarce && !disk.isAllocated) {
-        // On a small disk, this can be most of its space.
+        // The log line names the free space that the reserve needs, because on a small disk this can be most of the
+        // space.
         const neededBytes = disk.reserveBytes * allocateFactor;
         this.#setState({ pressure: 'hard', reason: 'the disk is full' }, { freeBytes, neededBytes });
       } else this.#setState(this.#evaluate(totalBytes, freeBytes));

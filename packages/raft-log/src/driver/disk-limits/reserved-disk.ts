@@ -40,7 +40,10 @@ export class ReservedDisk implements Disk {
     return reserved;
   }
 
-  /** The reserve consists of zeros, as versions up to 0.4.0 wrote it. A compressing file system gives it no space. */
+  /**
+   * Whether the reserve consists of zeros, as versions up to 0.4.0 wrote it. On a compressing file system, such a file
+   * reserves no space.
+   */
   get isCompressible(): boolean {
     return this.#isCompressible;
   }

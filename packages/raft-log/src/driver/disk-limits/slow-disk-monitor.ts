@@ -13,9 +13,9 @@ const slowWritesMin = 3;
 const pauseMs = 60_000;
 
 /**
- * Measures how long a leader's own writes take to reach its disk. The other members commit entries without it, but it
- * cannot propose more than a limited amount beyond what its own disk has, and every client of the broker waits for
- * that. A hanging write counts as slow again each time it has taken another `limitMs`.
+ * Measures how long a leader's own writes take to reach its disk. The other members can commit entries without that
+ * disk. But the leader proposes only a limited amount beyond what its own disk has, so a slow disk delays every client
+ * of the broker. A hanging write counts as slow again each time it has taken another `limitMs`.
  */
 export class SlowDiskMonitor {
   readonly #limitMs: number;

@@ -33,8 +33,9 @@ export class Applier {
     this.#raft = raft;
     this.#records = {
       retain: (position) => {
-        // Records that are dead in a snapshot are dropped, so this one may be gone. The message is only built on
-        // failure, since this runs once per stored message.
+        // Only a command of the current `apply` call may be retained. An earlier one that was not retained is dead, and
+        // its record may have been dropped after a snapshot. The assertion's message is only built on failure, since
+        // this runs once per stored message.
         if (position <= context.appliedIndex) assert(false, `command ${position} was applied before, and not retained`);
         context.live.retain(position);
       },

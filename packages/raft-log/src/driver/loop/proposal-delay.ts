@@ -14,17 +14,19 @@ const batchBytes = 16 * 1024;
 const batchShare = 0.85;
 /** If commits take less time than this, a batch does not wait for more proposals: it would delay clients too much. */
 const commitMsMin = 0.5;
-/** How much one commit changes the usual values. */
+/** The weight of one commit in the running averages `#commitMs` and `#usuallyOpen`. */
 const commitShare = 1 / 16;
 
 /**
  * Delays proposals so that several share a disk write, an append message and its reply on all members (ADR 0019 and
- * 0022; bench `latency`):
+ * 0022; bench `latency`). There are two kinds of proposals:
  *
- * - Those that may wait for a given time, mainly acknowledgements, go with the next one that may not.
- * - Those that clients wait for wait until everything before them is committed and most of the proposals that clients
- *   usually have open are there, for 2 ms at most. So the proposals of a single client that waits for each commit go at
- *   once.
+ * - A proposal with `waitMs`, mainly an acknowledgement, goes with the next batch, or when that time has passed.
+ * - A proposal without `waitMs` has a client that waits for its commit. It is held until everything before it is
+ *   committed and the batch has most of the proposals that clients usually have open, but for 2 ms at most.
+ *
+ * Example: 20 clients each send a message and wait for its receipt. A batch then goes when it has about 17 proposals
+ * (`batchShare`). With a single such client, one proposal is a full batch, and goes at once.
  */
 export class ProposalDelay {
   readonly #context: DriverContext;
@@ -75,19 +77,22 @@ export class ProposalDelay {
     }
     const nowMs = context.clock.monotonicMs();
     this.#dueMs = Math.min(this.#dueMs, nowMs + delayMs);
-    // Setting a timer for each proposal costs much, so an earlier one stays. Waking up for it costs more, so it is
-    // replaced when it comes near.
+    // Setting a timer for each proposal is expensive, so a timer that fires too early is left running. A needless
+    // wake-up is more expensive still, so that timer is replaced when it is about to fire.
     const isNear = this.#timerMs < this.#dueMs && this.#timerMs - nowMs < (this.#dueMs - nowMs) / 2;
     if (this.#dueMs < this.#timerMs || isNear) this.#setTimer(nowMs);
     return first;
   }
 
-  /** Whether proposals wait, or wait for their commit. Otherwise the loop has nothing to ask or report. */
+  /**
+   * Whether proposals are held here, or have been sent and are not committed yet. Otherwise the loop can skip this
+   * class.
+   */
   get isActive(): boolean {
     return this.#sent > 0 || this.#dueMs !== Infinity;
   }
 
-  /** Updates the usual values. Called in each turn while `isActive`, and before more proposals are sent. */
+  /** Updates the running averages. Called in each turn while `isActive`, and before more proposals are sent. */
   measureCommits(): void {
     if (this.#sent === 0 || this.#raft.commitIndex < this.#raft.dueIndex) return;
     const isMore = this.#sent + this.#waiting > this.#usuallyOpen;
@@ -100,7 +105,7 @@ export class ProposalDelay {
     this.#sent = 0;
   }
 
-  /** Whether proposals of clients wait that should go now. */
+  /** Whether proposals that clients wait for are held here, and are due now. */
   get isBatchDue(): boolean {
     return this.#waiting > 0 && !this.#mustWait(0);
   }

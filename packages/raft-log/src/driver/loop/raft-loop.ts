@@ -110,7 +110,8 @@ export class RaftLoop {
     const { reads } = this.#cluster;
     this.#executeBatches();
     if (snapshots.received !== null) snapshots.discardReceived();
-    // Before any entry of the next leader is applied: the state machine must not mistake it for its own.
+    // A lost leadership is reported before any entry of the next leader is applied. Otherwise the state machine could
+    // mistake such an entry for one that it has proposed itself.
     this.#reportLeadership();
     const applies = this.#commitIndex > context.appliedIndex;
     if (applies) this.#apply();
@@ -138,7 +139,7 @@ export class RaftLoop {
     assert(storage.hasWritten(persistedIndex, raft.termAt(persistedIndex)), 'persisted entries are in the journal');
     assert(live.next(appliedIndex + 1) === null, 'the state refers only to applied entries');
     assert(snapshots.taker.durableSnapshot.index <= appliedIndex, 'a snapshot covers only applied entries');
-    // Batches wait meanwhile, so the storage has not heard of the node's changes.
+    // While a shape is being installed, no batch is executed, so the storage lags behind the Raft node.
     if (snapshots.isInstallingShape) return;
     assert(appliedIndex <= storage.lastIndex, 'an entry is given to the storage before it is applied');
     assert(storage.lastIndex <= raft.lastIndex, 'the storage holds no entry that the node has removed');
@@ -240,15 +241,16 @@ export class RaftLoop {
     context.isLeadershipReported = leading;
     if (!isFenced) this.#cluster.electionLogger.logChange(this.#leadership);
     if (before.role === 'leader' && !isSameLeadership) this.snapshots.stopLeading();
-    // A new cluster begins at level 1. With the rise before the machine's first entry, no client meets that level.
+    // A new cluster begins at feature level 1. The level rises before the state machine learns that it leads, and so
+    // before its first proposal: no client is ever served at level 1.
     if (leading && this.#cluster.membership.raiseLevel(raft.status)) this.#executeBatches();
     context.machine.leadershipChanged(this.#leadership);
   }
 
   /**
-   * Waits until the state machine has applied the log that was found at the start, as far as it is committed. A snapshot
-   * before that would soon be replaced. It would also separate the lost entries of a repaired log from later ones that
-   * refer to them.
+   * Takes a snapshot if one is due. After a start, it takes none until the state machine has applied the recovered log,
+   * as far as that log is committed. An earlier snapshot would soon be replaced. In a repaired log, it could also fall
+   * between a lost entry and the later entries that refer to the lost one.
    */
   #takeDueSnapshot(): void {
     const { appliedIndex, storage, settings } = this.#context;

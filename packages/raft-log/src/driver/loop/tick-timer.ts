@@ -8,7 +8,10 @@ import type { Clock, Timer } from '@lockstep/kernel';
 export type TickPace = 'idle' | 'following' | 'leading' | 'alert';
 
 const idleTicks = 10;
-/** A follower counts the time at each heartbeat, so its ticks only detect that heartbeats are missing. */
+/**
+ * The longest time between two ticks of a follower that hears its leader. Each heartbeat also advances the follower's
+ * time, so it needs its own ticks only to notice that heartbeats are missing.
+ */
 const followingMsMax = 400;
 
 export interface TickSettings {
@@ -46,7 +49,7 @@ export class TickTimer {
     const delayMs = this.#delays[pace];
     const nowMs = this.#clock.monotonicMs();
     if (pace === 'alert') this.#delayMs = delayMs;
-    // An election may be due soon after a longer delay.
+    // `alignedDelay` may wait longer than `delayMs`. A follower must not, because an election may be due by then.
     else if (pace === 'following') this.#delayMs = delayMs - (nowMs % delayMs);
     else this.#delayMs = alignedDelay(nowMs, delayMs);
     this.#timer = this.#clock.setTimer(this.#delayMs, this.#tick);

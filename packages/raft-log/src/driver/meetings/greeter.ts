@@ -3,7 +3,10 @@ import type { Address, NodeId, Timer } from '@lockstep/kernel';
 import type { DriverContext } from '../context.ts';
 import { parsePeerAddress } from '../membership/member-directory.ts';
 
-/** A node that has lost its disk founds a cluster unless it is greeted within `foundingWaitMs`. */
+/**
+ * How often the members that a takeover has left behind are greeted. If one of them has lost its disk, it founds a new
+ * cluster unless a greeting arrives within `foundingWaitMs` of its start.
+ */
 const leftBehindEveryMs = 400;
 const awaitedEveryMs = 2000;
 

@@ -21,7 +21,8 @@ export function judgeMeeting(own: OwnSide, meeting: Meeting): MeetingVerdict {
   const effects = meeting.type === 'inquiry' ? judgeInquiry(own, meeting.hello) : judgeHello(own, meeting);
   const refusal = findRefusal(own, meeting);
   const hasRival = effects.some((effect) => effect.type === 'noteRival' && effect.rival !== null);
-  // Without this node's proof the rival would not read its hello, and it may never dial this node. Both must raise the alarm.
+  // If two rival brokers both serve, both must raise the alarm. The rival reads this node's hello only after this
+  // node's proof, and may never dial this node itself. So this node sends the proof although it refuses the rival.
   const sendsProof = hasRival && serves(own.local) && serves(meeting.hello);
   return { refusal: refusal !== null && sendsProof ? { ...refusal, sendsProof } : refusal, effects };
 }
@@ -45,8 +46,9 @@ function isGated({ condition }: LocalIdentity): boolean {
 }
 
 /**
- * Whether this restored node will add the other one. That node is usually empty. With version 0.6 or earlier, it may
- * already have this cluster's id, which it takes from any member that accepts it.
+ * Whether this node is restored and will add the other node as a member. The other node is usually empty. If it runs
+ * version 0.6 or earlier, it may already have this cluster's id, because these versions adopt the id of any member that
+ * accepts them.
  */
 function isAwaited({ awaited, local }: OwnSide, hello: PeerHello): boolean {
   return awaited.includes(hello.node) && !areOfTwoClusters(local, hello);
@@ -73,7 +75,8 @@ function findRefusal(own: OwnSide, meeting: HelloMeeting): HelloRefusal | null {
 
 /**
  * A node that has lost its disk knows only the members in its file, or later those of an old configuration in the log.
- * They may all be down or removed. So until it has a leader, it hears the announcement of any caller that has one.
+ * They may all be down or removed. So until the node has a leader, it accepts the announcement of any caller whose
+ * cluster has a leader.
  *
  * Example: the file of d lists d and a, and a is down. The leader b calls the empty d, and announces the members a to e
  * with their addresses. They become the peers of d, and b's next heartbeat makes d a member again.
@@ -103,8 +106,10 @@ function refuseNonPeer(own: OwnSide, hello: PeerHello): HelloRefusal {
 }
 
 /**
- * The refusal says that the configuration at the end of the sender's history lacks this node. That is a removal only if
- * it is later than this node's own: a member that has been down since entry 10 also refuses a node added at entry 30.
+ * Whether a peer's refusal with the code `removed` proves that this node was removed. The refusal only says that the
+ * peer's configuration, at the end of the peer's history, lacks this node. That proves a removal only if the peer's
+ * configuration is later than this node's own. For example, a member that has been down since entry 10 also refuses a
+ * node that was added at entry 30.
  */
 function provesRemoval(own: OwnSide, { hello, history }: RefusalMeeting): boolean {
   if (!areOfOneCluster(own.local, hello)) return false;
@@ -115,8 +120,9 @@ function provesRemoval(own: OwnSide, { hello, history }: RefusalMeeting): boolea
   }
   if (own.hasCaughtUp && hasCommittedOwnConfiguration(history, own)) return true;
   if (hello.condition.role !== 'leader') return false;
-  // A leader in this node's term or a later one would have its addition. If the histories contradict each other, their
-  // terms can't be compared, and the side with the leader goes on (ADR 0025).
+  // The peer leads. If its term is this node's or a later one, its log has the entry that added this node, so a later
+  // entry must have removed this node. If the histories contradict each other, their terms can't be compared, and the
+  // side with the leader goes on (ADR 0025).
   return history.last.term >= own.term || findDivergence(own.history, history) !== null;
 }
 
@@ -134,7 +140,8 @@ function judgeHello(own: OwnSide, meeting: HelloMeeting): readonly MeetingEffect
   if (local.state !== 'founded') return [...effects, ...judgeAsEmptyNode(meeting)];
   if (isGated(local)) return effects;
   if (areOfOneCluster(local, hello)) effects.push({ type: 'beginTrial' });
-  // Only a caller is added. This node may be a rehearsal, and a node that merely answers may be waiting for the real broker.
+  // An awaited node is added only when it dials this node. This node may be a copy that was restored as a rehearsal,
+  // and an empty node that merely answers its call may be waiting for the real broker.
   if (meeting.type === 'call' && isAwaited(own, hello)) effects.push({ type: 'add', witness: hello.witness });
   return [...effects, ...judgeClusters(own, meeting)];
 }
@@ -143,11 +150,15 @@ function isReplaced({ takeover, clusterId }: LocalIdentity): boolean {
   return keptPosition(takeover, clusterId) !== null;
 }
 
-/** A leader has this node as a member, and tells it to give way. */
+/**
+ * Judges a hello with `replaces`. Its sender leads a cluster that has replaced this node's cluster, lists this node as
+ * a member, and tells it to give way: to set its data aside and join.
+ */
 function judgeOrder({ local, identity }: OwnSide, { node, replaces, clusterId }: PeerHello): readonly MeetingEffect[] {
   const { clusterId: formerClusterId, address } = replaces!;
   if (formerClusterId !== local.clusterId) return [];
-  // A member that has agreed to a takeover learns from the notice whether it can keep its data.
+  // A member that has agreed to a takeover may be able to keep its data. It waits for the takeover's notice, which
+  // decides that.
   if (identity.joins !== undefined && !isReplaced(local)) return [];
   return [{ type: 'giveWay', order: { formerClusterId, addresses: { [node]: address }, successorId: clusterId! } }];
 }
@@ -155,15 +166,17 @@ function judgeOrder({ local, identity }: OwnSide, { node, replaces, clusterId }:
 function judgeAsEmptyNode({ type, hello, isPeer }: HelloMeeting): readonly MeetingEffect[] {
   const { kind, state, clusterId, takeover, condition } = hello;
   if (state !== 'founded') return [{ type: 'releaseFounding' }];
-  // A cluster that stems from a takeover and contacts this node, which does not know it, has replaced this node's site.
+  // The other node's cluster stems from a takeover, and this is no ordinary connection between peers. So the takeover
+  // has replaced this empty node's site.
   if (takeover?.clusterId === clusterId && !(isPeer && kind === 'raft')) {
     const { leader, formers } = takeover;
     const addresses = leader === undefined ? {} : { [leader.id]: leader.address };
     return [{ type: 'awaitAddition', rejoin: { formerClusterId: formers.at(-1)!.clusterId, addresses } }];
   }
   if (kind !== 'raft' || (type === 'answer' && isPeer)) return [];
-  // Silence usually shows that the other node has stopped. But a node with a leader may merely be cut off, and a standby
-  // member is silent while it takes over.
+  // The other node has data, so this empty node must not found a cluster. That ban usually ends when the other node
+  // falls silent, because it has then stopped. But a node with a leader may merely be cut off, and a standby member is
+  // silent while it takes over, so the ban outlasts their silence.
   return [{ type: 'holdFounding', endsWithSilence: condition?.role === 'leaderless' && !condition.isStandby }];
 }
 
@@ -174,7 +187,8 @@ function judgeClusters(own: OwnSide, { type, hello }: HelloMeeting): readonly Me
   if (type === 'answer' && mustGiveWay(own, hello)) return [{ type: 'tellToGiveWay', clusterId: hello.clusterId! }];
   const rival: Rival | null =
     kept === null ? findRival(own, hello) : { by: hello.node, cause: 'removed', position: kept };
-  // A caller of another cluster may be a rehearsal with a standby member's id. It says nothing about the real member's takeover.
+  // A caller of another cluster may be a copy that was restored as a rehearsal, under the id of a standby member. Its
+  // hello does not prove that the real member has made no takeover.
   if (type === 'call' && areOfTwoClusters(own.local, hello)) return [{ type: 'noteRival', rival }];
   return [{ type: 'noteRival', rival }, { type: 'noteNoTakeover' }];
 }
@@ -184,20 +198,25 @@ function judgeTakeover(
   takeover: TakeoverNotice,
   kept: number,
 ): MeetingEffect {
-  // Entries that have arrived since the agreement may be the only copies, and `members rejoin` saves them.
+  // This node follows a takeover that it has agreed to, unless it has since received entries that the takeover lacks.
+  // It may hold their only copies, which `members rejoin` saves.
   const mayFollow = joins?.clusterId === takeover.clusterId && lastIndex <= Math.max(kept, joins.position);
   return mayFollow ? { type: 'followTakeover', takeover } : { type: 'beReplaced', takeover, position: kept };
 }
 
-/** This cluster has gone on after the takeover's position, and has removed the member that has taken over. */
+/** Whether this cluster has gone on after the takeover's position, and has removed the member that has taken over. */
 function isFromRemovedMember(own: OwnSide, { node, kind, takeover }: PeerHello, kept: number): boolean {
-  // Versions before 0.5 do not name that member in the notice. But only it sends greetings, which are not of the kind `raft`.
+  // Versions before 0.5 do not name the member that has taken over in the notice. But only that member sends greetings,
+  // and a greeting is not of the kind `raft`.
   const leader = takeover!.leader?.id ?? (kind === 'raft' ? null : node);
   if (leader === null || takeover!.formers.at(-1)!.clusterId !== own.local.clusterId) return false;
   return own.configurationIndex > kept && !own.members.includes(leader);
 }
 
-/** Whether the node is a member here, with the data of a cluster that this one has replaced. */
+/**
+ * Whether the other node is a member of this cluster, but still has the data of a cluster that this cluster has
+ * replaced.
+ */
 function mustGiveWay(own: OwnSide, hello: PeerHello): boolean {
   const { local, identity } = own;
   if (!own.members.includes(hello.node) || !areOfTwoClusters(local, hello)) return false;
@@ -227,7 +246,10 @@ function findRival(own: OwnSide, hello: PeerHello): Rival | null {
   return isRival ? { by, cause: 'founded', position: 0 } : null;
 }
 
-/** This node is restored, and the other one is at the address of a configured member. */
+/**
+ * Judges the answer to an inquiry. This node is restored, and has dialled the address of a configured member to learn
+ * whether a second broker runs there.
+ */
 function judgeInquiry({ local, formerClusters }: OwnSide, hello: PeerHello): readonly MeetingEffect[] {
   if (!areOfTwoClusters(local, hello) || isReplaced(hello)) return [];
   if (!isGated(local)) {
@@ -235,11 +257,13 @@ function judgeInquiry({ local, formerClusters }: OwnSide, hello: PeerHello): rea
     return mayServe ? [{ type: 'noteRival', rival: { by: hello.node, cause: 'founded', position: 0 } }] : [];
   }
   const restore = hello.condition?.restore;
-  // Of two waiting nodes, the lower id wins. It still waits for the other one's decision: if b has found the port of a shut
-  // a moment ago, b is about to serve.
+  // If two restored nodes both wait, the one with the lower id wins. The winner still waits for the other's decision.
+  // Example: b found no process at the address of a a moment ago. Then b is about to serve, although a has the lower
+  // id.
   if (restore === 'waiting') return [{ type: hello.node > local.node ? 'askAgain' : 'stayClosed' }];
-  // A node of the lost cluster is `open` too if that cluster stems from an earlier restore. Without a leader, it is no rival.
-  // A leaderless node of any other restored cluster is one, because it may be in an election.
+  // `open` marks a restored cluster that may serve, so this node stays closed. That holds even if the other node has no
+  // leader, because it may be in an election. The exception is a leaderless node of the lost cluster, which this node's
+  // state continues: that node is `open` only because the lost cluster stems from an earlier restore.
   const isLost = formerClusters.includes(hello.clusterId!) && !serves(hello);
   return restore === 'open' && !isLost ? [{ type: 'stayClosed' }] : [];
 }

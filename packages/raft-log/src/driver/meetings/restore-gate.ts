@@ -53,7 +53,7 @@ export class RestoreGate {
     this.#winner ??= winner;
   }
 
-  /** A node that has answered in this round has not decided yet. */
+  /** Asks for another round of inquiries, because a node of this round is silent or has not decided yet. */
   askAgain(): void {
     this.#mustAskAgain = true;
   }
@@ -77,7 +77,7 @@ export class RestoreGate {
     this.#timer = clock.setTimer(askAgainMs, () => this.start());
   }
 
-  /** The phase is on disk first, so that a node that has served never asks again. */
+  /** Lets this node serve. The phase `open` is stored first, so that a node that has served never asks again. */
   async #open(): Promise<void> {
     const context = this.#context;
     await context.storage.changeIdentity(({ closedBy: _ended, ...identity }) => ({ ...identity, restore: 'open' }));
@@ -85,7 +85,10 @@ export class RestoreGate {
     if (context.raft !== null) context.requestTurn();
   }
 
-  /** The node stays closed after a restart. If the winner did not answer then, it might merely be restarting too. */
+  /**
+   * Stores that this node is closed, so that it stays closed after a restart. Asking again would not be safe: a winner
+   * that does not answer may merely be restarting too.
+   */
   #close(closedBy: NodeId): Promise<void> {
     return this.#context.storage.changeIdentity((identity) => ({ ...identity, restore: 'closed', closedBy }));
   }

@@ -20,7 +20,7 @@ export interface OwnSide {
   readonly history: History;
   readonly lastIndex: number;
   readonly term: number;
-  /** False while it abstains: its configuration may then be older than its addition. */
+  /** False while this node abstains. Its configuration may then be older than the entry that added this node. */
   readonly hasCaughtUp: boolean;
   /** The clusters whose logs its state continues. */
   readonly formerClusters: readonly string[];

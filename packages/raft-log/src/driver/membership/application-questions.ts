@@ -19,7 +19,7 @@ export type MemberQuestions = Pick<ApplicationQuestions, 'onQuestion' | 'askLead
 
 /** A question as it is sent between members. */
 export interface ApplicationQuestion {
-  /** Released versions expect this name. */
+  /** The type's name on the wire, which released versions expect. */
   readonly type: 'own';
   readonly question: unknown;
   readonly leader: boolean;

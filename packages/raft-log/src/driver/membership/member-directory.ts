@@ -124,8 +124,8 @@ export class MemberDirectory {
   }
 
   /**
-   * Whether this node is a standby member. While it has not caught up, its own configuration may be much older than its
-   * addition, so the word of the other members counts.
+   * Whether this node is a standby member. Until the node has caught up, its own configuration may be much older than
+   * the entry that added it. The configuration that other members announce then counts too.
    */
   isStandby(hasCaughtUp: boolean): boolean {
     const own = this.#known.members.find(({ id }) => id === this.#options.node);
@@ -225,7 +225,8 @@ export class MemberDirectory {
     if (this.#configuration !== null && !membersOf(configuration).includes(this.#options.node)) return;
     if (membersOf(configuration).includes(this.#options.node))
       this.#isAnnouncedStandby = standbyOf(configuration).includes(this.#options.node);
-    // An empty node also hears clusters that it will not join.
+    // A node without a configuration also hears clusters that it will not join. Their indexes say nothing about the log
+    // that it will get, so its hints have the index 0.
     this.#addHints(configuration.addresses, this.#configuration === null ? 0 : committedIndex);
   }
 
@@ -266,8 +267,9 @@ export class MemberDirectory {
   }
 
   /**
-   * Acts on removals. A node that has not caught up does not: it passes old configurations, and a member that these
-   * remove may have been added again. The other members tell it of its own removal.
+   * Acts on the removal of members. A node that is still catching up skips this: it passes through old configurations,
+   * and a member that one of them removes may have been added again since. If such a node is removed itself, the other
+   * members tell it so.
    */
   tick(raft: RaftStatus | null): void {
     if (raft?.standing !== 'voter') return;
@@ -280,8 +282,9 @@ export class MemberDirectory {
   }
 
   /**
-   * A member that was down announces nodes that have been removed since. Their hints are dropped when this node has a later
-   * committed configuration without them. Without a leader, all hints stay: the next leader may be among them.
+   * A member that was down may announce nodes that have been removed since. This node drops the hints about such nodes
+   * when it has a later committed configuration without them. Without a leader, all hints stay: the next leader may be
+   * one of the hinted nodes.
    */
   #dropOutdatedHints({ leader, configuration, configurationCommitted }: RaftStatus): void {
     if (leader === null || !configurationCommitted) return;
@@ -406,7 +409,8 @@ export class MemberDirectory {
   #ownAddress(configuration: Configuration): string | null {
     const { node, listens } = this.#options;
     const localAddress = this.#configured.get(node);
-    // An operator can add a member to a restored node before that has logged its address.
+    // A restored node may have a second member but no logged address of its own, if an operator has added the member
+    // early.
     const overrides = membersOf(configuration).join() === node || configuration.addresses[node] === undefined;
     return listens && localAddress !== undefined && overrides ? formatAddress(localAddress) : null;
   }

@@ -151,7 +151,8 @@ export class MembershipDriver {
   }
 
   noteRefusal(by: NodeId, refusal: RemovalRefusal): void {
-    // A leader's proof stays valid when it has ceased to lead.
+    // A refusal that proves the removal is not replaced by a weaker one, which the same node sends when it no longer
+    // leads.
     if (refusal.isBelieved || !this.#refusals.has(by)) this.#refusals.set(by, refusal);
     const context = this.#context;
     if (this.removedEntries?.kind === 'missing' && context.storage.identity?.aside === undefined && !context.isStopped)

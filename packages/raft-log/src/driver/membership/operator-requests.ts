@@ -141,8 +141,8 @@ export class OperatorRequests {
    * Resolves when the change's first step is committed; see `MembershipChange` for the steps that follow automatically.
    */
   change(change: MembershipChange): Promise<MemberChangeResult> {
-    // Which nodes a member has connected to is random, so the requested member checks for obstacles, and the leader
-    // checks again.
+    // A node that can't take part may have connected to only some of the members. So both the member that gets the
+    // request and the leader check for obstacles.
     const refused = this.#refuseIfHindered(change);
     if (refused !== null) return Promise.resolve(refused);
     return this.#retryWithoutLeader(() =>

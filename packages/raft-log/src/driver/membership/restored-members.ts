@@ -42,7 +42,9 @@ export class RestoredMembers {
     });
   }
 
-  /** Stores which nodes have become members, so that this node does not add one again after an operator has removed it. */
+  /**
+   * Stores which nodes have become members, so that this node does not add a node again that an operator has removed.
+   */
   tick(isCommitted: boolean): void {
     const { storage, options, members, fail } = this.#context;
     // An offline command does not know the configured nodes.

@@ -33,7 +33,7 @@ export class ConnectionCheck {
     this.#ports = ports;
   }
 
-  /** `isUp`: this node's connection to the peer is open. `isCalled`: so is the peer's connection to this node. */
+  /** `isUp`: this node's connection to the peer is open. `isCalled`: the peer's connection to this node is open. */
   findProblem(isUp: boolean, isCalled: boolean): ConnectionProblem | null {
     if (!isUp) return this.#ofLastDial;
     return isCalled ? this.#ofLastTrial : noCall;

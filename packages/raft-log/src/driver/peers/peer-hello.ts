@@ -101,7 +101,7 @@ export interface HelloRefusal {
   readonly text: string;
   /** Only with `removed`: the sender's history (`encodeHistory`). See `removalHistoryLevel`. */
   readonly history?: readonly number[];
-  /** A dialler sends its proof before it closes the connection, so that the other side judges the meeting too. */
+  /** The dialler sends its proof although it refuses the other side, so that the other side judges the meeting too. */
   readonly sendsProof?: boolean;
 }
 
@@ -213,7 +213,7 @@ function writeHello(type: number, hello: PeerHello, version: HelloVersion): Uint
     .short(boundedText(hello.clusterId ?? ''))
     .short(boundedText(hello.incarnation))
     .short(boundedText(hello.about))
-    // Versions before 0.5 ignore this text, for which the extension has no room.
+    // The takeover's leader. It is here because the extension has no room for it. Versions before 0.5 ignore this text.
     .short(boundedText(leader === undefined || version === 1 ? '' : `${leader.id}=${leader.address}`));
   if (version === 2) writer.short(boundedText(hello.run));
   writer.raw(hello.nonce);
@@ -231,8 +231,9 @@ const phases: readonly RestorePhase[] = ['none', 'waiting', 'closed', 'open'];
 const standbyBit = 16;
 
 /**
- * A notice, and then the condition. Programs below feature level 5 ignore these bytes, those below `conditionLevel` all
- * that follow the notice, and this one all that follow the condition.
+ * The extension of a hello: a notice, and then the condition. Each program ignores the bytes that it does not know:
+ * below feature level 5 the whole extension, below `conditionLevel` everything after the notice, and this program
+ * everything after the condition.
  */
 function writeExtension(hello: PeerHello): Uint8Array {
   const notice = writeNotice(hello);

@@ -71,7 +71,9 @@ const silentMs = 3000;
 const runsMax = 8;
 /** Limit of connections whose other side is not authenticated yet. */
 const unauthenticatedMax = 1024;
-/** All versions begin this refusal so. It has no code of its own. */
+/**
+ * The start of the text with which all versions refuse a second process of a node. This refusal has no code of its own.
+ */
 const duplicateRefusal = 'another process already runs as node';
 
 type AcceptedHandshake = Extract<HandshakeResult, { type: 'accepted' }>;
@@ -84,8 +86,8 @@ interface Peer {
   /** The highest feature level that it supports; messages of higher levels are not sent to it. */
   levelMax: number;
   /**
-   * The processes that have connected as this node, newest last. One that connects again after another had replaced it
-   * was never stopped.
+   * The processes that have connected as this node, newest last. If process 1 connects again after process 2 has
+   * replaced it, process 1 was never stopped, and both run as this node.
    */
   runs: readonly string[];
   /** The older one of two processes that run as this node at the same time; null while only one is known. */
@@ -245,8 +247,9 @@ export class PeerTransport {
   }
 
   /**
-   * Reads the hello of a node that is no peer. That node learns nothing, unless the verdict has `sendsProof`, and never of
-   * a takeover: this node may be a rehearsal. `absent`: no process listens there. Never rejects.
+   * Dials a node that is no peer, and reads its hello. The other node does not read this node's hello, unless the
+   * verdict has `sendsProof`. Even then the hello reports no takeover, because this node may be a copy that was
+   * restored as a rehearsal. `absent`: no process listens there. Never rejects.
    */
   async inquire(address: Address): Promise<'answered' | 'absent' | 'silent'> {
     const local = { ...this.#options.local() };
@@ -410,7 +413,10 @@ export class PeerTransport {
     else this.#attach(peer, connection, result);
   }
 
-  /** Each connection begins with an announcement. If that makes the caller a peer, its next connection stays open. */
+  /**
+   * Reads the first message of a caller that is no peer, which is an announcement, and closes the connection. If the
+   * announcement makes the caller a peer, the caller's next connection stays open.
+   */
   #hearIntroduction(connection: Connection, { hello, take }: AcceptedHandshake): void {
     const timer = this.#options.clock.setTimer(silentMs, () => incoming.drop());
     const incoming: IncomingPeerConnection = new IncomingPeerConnection(connection, hello, this.#options, {

@@ -19,7 +19,10 @@ interface Answer {
   readonly memory: Uint8Array;
 }
 
-/** The window is large enough to keep disk and network busy, and small enough not to delay heartbeats. */
+/**
+ * The size of an answer, and the number of requests in flight. Together they are enough to keep disk and network busy,
+ * and too little to delay heartbeats.
+ */
 const answerBytes = 512 * 1024;
 const inFlightMax = 8;
 /** Positions in one request: before the size of the records is known, and at most. */
@@ -93,8 +96,8 @@ export class RecordFetcher {
   }
 
   /**
-   * Fetches the live records that this node lacks at its start. Either damage has destroyed even the list of records in
-   * a file, or they were never sent because they were about to be dead when a snapshot was transferred.
+   * Fetches the live records that this node lacks at its start. There are two causes: damage has destroyed even the
+   * list of records in a file, or a snapshot was transferred without the records that later entries release.
    */
   async recover(): Promise<void> {
     const missing = await findMissingRecords(this.#context, this.#context.live);
@@ -106,9 +109,10 @@ export class RecordFetcher {
   }
 
   /**
-   * Fetches the `missing` ones of a snapshot's `live` records, one snapshot at a time, and empties that set. Resolves
-   * when all available ones are on disk. None counts as unavailable before `leader` has said that it has no copy.
-   * Rejects when the disk is full.
+   * Fetches the records of a snapshot that this node lacks, for one snapshot at a time. `live` has all records that the
+   * snapshot refers to, and `missing` those to fetch; this call empties `missing`. Resolves when all available records
+   * are on disk. A record counts as unavailable only after `leader` has said that it has no copy. Rejects when the disk
+   * is full.
    */
   download(missing: LiveSet, live: LivePositions, leader: NodeId): Promise<DownloadResult> {
     return new Promise((resolve, reject) => {
@@ -118,7 +122,10 @@ export class RecordFetcher {
     });
   }
 
-  /** The download never resolves. Its records stay on disk, so the next one needs only the rest. */
+  /**
+   * Ends the download, whose promise never resolves. The fetched records stay on disk, so the next download needs only
+   * the rest.
+   */
   abandonDownload(): void {
     this.#download = null;
     trimLargeBuffers();
@@ -247,7 +254,8 @@ export class RecordFetcher {
     const isExhausted = reachable.every((peer) => asked.has(peer) && ageMs >= skipMs);
     this.#excludeFromDownload(request, isExhausted);
     if (request.positions.length === 0) return true;
-    // If this node's state still refers to the records at that index, the other members are asked.
+    // A member has said that the records are dead once entry `deadAtIndex` is applied, so the request waits for that
+    // entry. If this node's state still refers to the records then, the other members are asked.
     if (request.deadAtIndex > context.appliedIndex) return false;
     if (left.length === 0) {
       const reason =
@@ -267,7 +275,10 @@ export class RecordFetcher {
     return true;
   }
 
-  /** The download does without records that are dead at a later index, and those that no member can send now. */
+  /**
+   * Lets the download finish without the request's records, if a later entry releases them or no member can send them
+   * now.
+   */
   #excludeFromDownload(request: RecordRequest, isExhausted: boolean): void {
     const download = this.#download;
     const { deadAtIndex, withoutCopy } = request;

@@ -77,9 +77,9 @@ export async function findMissingRecords(context: DriverContext, live: LivePosit
 }
 
 /**
- * The members in the order in which to ask them. The leader has applied most, so it comes first, but it is spared the
- * work of a download (`downloadLeader`). Witnesses have few records, but possibly some that all others have lost.
- * Standby members come last, because they are far away.
+ * The members in the order in which to ask them. The leader has applied most, so it comes first. During a download
+ * (`downloadLeader`), it comes after the other members with a state, to spare it the work. Witnesses follow: they have
+ * few records, but possibly some that all others have lost. Standby members come last, because they are far away.
  */
 export function orderSources(
   { members, raft }: DriverContext,

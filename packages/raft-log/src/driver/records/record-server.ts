@@ -37,8 +37,8 @@ export class RecordServer {
   readonly #onMissing: (positions: readonly number[]) => void;
   readonly #throttle: Throttle;
   /**
-   * Until the entry at this index has been applied, answers are empty: a record may be missing here only because it is
-   * about to be dead.
+   * Until the entry at this index has been applied, answers are empty. This node's snapshot came without the records
+   * that entries up to this index release, and it must not report those records as lacking.
    */
   completeAt = 0;
   readonly #queues: Map<NodeId, RecordsWant[]> = new Map();

@@ -140,7 +140,10 @@ export class Repairs {
 /** Stands for the file of a record that no file holds. */
 const noFile = 'the record store';
 
-/** Also describes a record that was never sent to this node, because it was about to be dead. */
+/**
+ * The damage of a record that no file holds. Such a record may also never have been sent to this node, because a later
+ * entry releases it.
+ */
 export function missingRecord(position: number): RecordDamage {
   return { position, file: noFile, offset: 0, detail: 'no file holds the record' };
 }

@@ -28,8 +28,10 @@ const snapshotsMax = 4;
 
 /**
  * Keeps the log for followers that have just installed a snapshot and continue with the entries after it. The entries
- * must stay until the follower has reached the newest snapshot: otherwise it would need that one too, and under load
- * this would repeat forever. For a follower that cannot keep up it does repeat: the next snapshot costs it less than
+ * must stay until the follower has reached the newest snapshot. Otherwise it would need that snapshot too, and under
+ * load it would get one snapshot after another.
+ *
+ * A follower that cannot keep up is given up, and does get one snapshot after another: a snapshot costs it less than
  * the log would, and a log that is kept for it would fill the disk.
  */
 export class LogRetention {

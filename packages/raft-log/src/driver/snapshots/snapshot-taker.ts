@@ -117,7 +117,7 @@ export class SnapshotTaker {
     const { storage, log, fail } = this.#context;
     this.#isChecking = true;
     try {
-      // Without throttling: sending the snapshot has read as much.
+      // This read is not throttled, because sending the snapshot has just read the same amount.
       const damage = await storage.snapshots.check(() => Promise.resolve());
       if (damage !== null) {
         const { file, offset, detail } = damage;

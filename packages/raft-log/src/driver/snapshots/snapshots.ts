@@ -69,7 +69,8 @@ export class Snapshots {
     this.#maintenance = new StoreMaintenance(context, () => this.taker.kept, repair);
     storage.setLogRetention(() => this.#heldIndex);
     this.#maintenance.start();
-    // After a repair, the log of a single node ends with the removal of the messages that the node lacks.
+    // A single node first applies its whole log. After a repair, the last entries remove the messages whose records the
+    // node lacks, and these records must not be reported as missing.
     this.#recoveryIndex = members.peers.size === 0 ? storage.recovered.lastIndex : 0;
     this.#recoverIfDue();
   }
@@ -134,7 +135,7 @@ export class Snapshots {
     context.log.info(`installed the snapshot from node ${received.from}: the state is that of entry ${index}`);
     this.#download.concluded(received);
     this.#server.completeAt = received.completeAt;
-    // A member that was unreachable may have them.
+    // The download could not get these records. A member that was unreachable then may have them, so a repair begins.
     if (received.lacking.length > 0) void this.readPayloads(received.lacking);
   }
 
@@ -202,7 +203,8 @@ export class Snapshots {
   get #heldIndex(): number | null {
     const index = Math.min(this.#sender.heldIndex ?? Infinity, this.#retention.index ?? Infinity);
     const { pressure } = this.#context.diskLimits.state;
-    // The soft limit slows producers, who must not wait for a standby member.
+    // The soft limit slows producers. They must not wait for a standby member, so with standby members the log is given
+    // up at the soft limit already.
     const isShort = pressure === 'hard' || (pressure !== 'none' && this.#context.members.standby.length > 0);
     return index === Infinity || isShort ? null : index;
   }
@@ -222,9 +224,9 @@ export class Snapshots {
   }
 
   /**
-   * Reports the newest snapshot to the Raft node, which then forgets the entries that the previous one covers,
-   * including its last entry. This waits while a follower is receiving the previous snapshot or an older one, because
-   * it continues with the entry right after it.
+   * Reports the newest snapshot to the Raft node, which then forgets all entries that the previous snapshot covers. The
+   * report waits while a follower is receiving the previous snapshot or an older one, because that follower continues
+   * with the entry right after its snapshot.
    */
   #reportSnapshot(): void {
     const index = this.#context.storage.snapshot?.index ?? 0;

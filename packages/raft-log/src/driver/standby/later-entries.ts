@@ -1,4 +1,7 @@
-/** A witness or an incomplete standby member can't lead a takeover, but may have entries that its leader lacks. */
+/**
+ * Fetches entries for the leader of a takeover. A witness or an incomplete standby member can't lead the takeover, but
+ * may have entries that the chosen leader lacks.
+ */
 import { Buffer } from 'node:buffer';
 
 import { isCount, isText, withFields } from '@lockstep/kernel';

@@ -101,16 +101,20 @@ async function forgetCluster(disk: Disk): Promise<void> {
   await disk.syncDirectory('.');
 }
 
-/** Whether the log ends with the snapshot of this node's takeover. The node has then served no client, and can still give up. */
+/**
+ * Whether the log ends with the snapshot of this node's takeover. The node has then served no client, and can still
+ * abandon the takeover.
+ */
 function hasNeverLed({ identity, recovered }: Storage): boolean {
   if (identity?.leftBehind === undefined || identity.takeover?.clusterId !== identity.clusterId) return false;
-  // `leftBehind` may stem from an earlier takeover by this node, which has since followed that of another member.
+  // `leftBehind` may stem from an earlier takeover by this node, which has since followed the takeover of another
+  // member.
   if ((identity.takeover.leader?.id ?? identity.node) !== identity.node) return false;
   // The entry after the position is the new configuration.
   return recovered.lastIndex === identity.takeover.formers.at(-1)!.position + 1 + skippedEntries;
 }
 
-/** Asks all former members. Returns why the takeover must not take effect; null: none of them shows a reason. */
+/** Asks all former members. Returns why the takeover must not take effect; null: no answer shows a reason. */
 async function findObjection(options: ReplicatedLogOptions, storage: Storage): Promise<string | null> {
   const { clock, node } = options;
   const identity = storage.identity!;

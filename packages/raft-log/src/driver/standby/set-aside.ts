@@ -40,14 +40,14 @@ export async function finishSetAside(disk: Disk, log: Pick<Logger, 'warn'>): Pro
   if (identity === null || order === null) return null;
   const moved = names.filter((name) => nodeFiles.test(name));
   let folder = `replaced-${identity.clusterId}`;
-  // The node may have left the same cluster before.
+  // The folder may be in use, because the node may have left the same cluster before.
   const isTaken = (name: string): boolean => name === identityPath || moved.includes(name);
   while (names.includes(folder) && (await disk.list(folder)).some(isTaken)) folder += '+';
   const { isSaved, ...rejoin } = order;
   const unsaved = [...new Set([...(await findUnsaved(disk)), ...(isSaved ? [] : [folder])])];
   await writeStandbyFile(disk, 'rejoin', { ...rejoin, unsaved });
   await disk.makeDirectory(folder);
-  // A power failure must not keep the moves and forget their target.
+  // The new folder is synced first. Otherwise a power failure could keep the moves and lose the folder.
   await disk.syncDirectory('.');
   for (const some of [moved, [identityPath]]) {
     for (const name of some) await disk.rename(name, `${folder}/${name}`);

@@ -34,7 +34,7 @@ const findUnsavedMs = 5000;
  * d and e. The hello of d has the notice, so a stores it, stays closed, and passes it on to b and c (`beReplaced`).
  */
 export class SiteWatch {
-  /** Called when `status` has changed in more than a lag. */
+  /** Called when `status` has changed. A change of the lag alone does not count. */
   onChange: () => void = () => {};
   readonly #context: DriverContext;
   readonly #lag: StandbyLag;
@@ -118,8 +118,9 @@ export class SiteWatch {
   }
 
   /**
-   * Another node reports the takeover that has made its cluster. A member that was added later, or has lost its disk, lacks
-   * that notice. It stores the notice once it belongs to that cluster, and can then tell the replaced nodes too.
+   * Another node reports the takeover that has made its cluster. This node may lack that notice, because it was added
+   * later or has lost its disk. It stores the notice once it belongs to that cluster, and can then tell the replaced
+   * nodes too.
    */
   noteTakeover(takeover: TakeoverNotice): void {
     this.#heard = takeover;
@@ -182,9 +183,10 @@ export class SiteWatch {
   }
 
   /**
-   * This node has agreed to follow a takeover, but the takeover never came. It forgets the agreement when no standby member
-   * can have begun that takeover: each is connected, which shows that it is still in this cluster, or has been removed.
-   * A removed member does not count, because the cluster ignores its takeover (`isFromRemovedMember`).
+   * Forgets this node's agreement to follow a takeover that never came. That is safe when no standby member can have
+   * begun the takeover, which holds if each of them is connected or has been removed. A connected member is still in
+   * this cluster. A takeover by a removed member does not matter, because the cluster ignores it
+   * (`isFromRemovedMember`).
    */
   #dropVoidAgreement(nowMs: number): void {
     if (this.#context.storage.identity?.joins === undefined || this.isReplaced || this.#isJoining) return;
@@ -230,8 +232,9 @@ export class SiteWatch {
   }
 
   /**
-   * Ends the wait for the standby members if the leader serves. The wait then protects no client, and it would stop the
-   * broker if this node became the leader, as in a rolling restart.
+   * Ends this starting voter's wait for the standby members if the leader serves. Clients are served anyway then, so
+   * the wait protects none of them. It would only stop the broker if this node became the leader, as in a rolling
+   * restart.
    */
   async #askLeader(leader: NodeId): Promise<void> {
     if (this.#isAskingLeader) return;

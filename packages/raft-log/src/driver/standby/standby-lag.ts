@@ -127,7 +127,9 @@ export class StandbyLag {
     const { clock, options, log, appliedIndex, storage } = this.#context;
     const { lastIndex, hardState } = storage.recovered;
     const isAdmittedSinceStart = standing === 'voter' && (lastIndex === 0 || hardState.standing !== 'voter');
-    // The leader ends an abstention only when the member has caught up. That counts like a first mark, which may never come.
+    // `#firstIndex` is the entry that this member must apply to count as caught up, and usually comes with the leader's
+    // first mark. That mark may never come. But the leader ends an abstention only when the member has caught up, so
+    // the commit index at that moment serves as well.
     if (isAdmittedSinceStart) this.#firstIndex = Math.min(this.#firstIndex, commitIndex);
     this.hasCaughtUp ||= appliedIndex >= this.#firstIndex;
     const mark = this.#own.reach(Math.min(persistedIndex, commitIndex));

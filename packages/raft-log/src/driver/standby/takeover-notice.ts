@@ -21,9 +21,9 @@ export interface TakeoverNotice {
 /** The positions that a takeover leaves out: more entries than a log is expected to have lost at its end. */
 export const skippedEntries = 1_000_000_000;
 
-/** 2025-12-01. */
+/** 2025-12-01: the time from which `positionAfterLoss` counts. */
 const positionsFromMs = 1_764_547_200_000;
-/** More than a broker writes on average. */
+/** How fast `positionAfterLoss` grows with the clock: faster than a broker writes entries on average. */
 const positionsPerMs = 200;
 /** The clock reaches this position in 2048. A wrong clock must not lead to positions that leave no room for the marks above 2^48. */
 const clockPositionMax = 2 ** 47;

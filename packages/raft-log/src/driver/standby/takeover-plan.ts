@@ -19,11 +19,11 @@ export interface TakeoverPlan {
   readonly leader: NodeId;
   /** The last entry that the leader has. */
   readonly position: number;
-  /** It has everything that was committed until this time of the first site's wall clock; null: unknown. */
+  /** The leader has everything that was committed until this time of the first site's wall clock; null: unknown. */
   readonly reachedMs: number | null;
   /**
-   * The number of messages up to `position` whose records the leader has not received or has lost; null: its program
-   * does not say.
+   * The number of messages up to `position` whose records the leader has not received or has lost; null: the leader's
+   * version does not report it.
    */
   readonly lacking: number | null;
   /** The members of the site that takes over, with the leader. */
@@ -44,7 +44,9 @@ export interface StandbyReport {
   readonly site: readonly NodeId[];
   /** The members of the other site that answer it. */
   readonly answering: readonly NodeId[];
-  /** It has a state, and has had everything that was committed at some time since its disk was empty or damaged. */
+  /**
+   * The member has a state. Since its disk was last empty or damaged, it has caught up with the leader at least once.
+   */
   readonly isComplete: boolean;
   readonly isWitness: boolean;
   readonly term: number;
@@ -109,7 +111,9 @@ export function chooseLeader(
   if (stranger !== undefined) return `${stranger} is not a standby member: leave out \`--without ${stranger}\``;
   const present = without.find(hasAnswered);
   if (present !== undefined) return `node ${present} answers: leave out \`--without ${present}\`, or stop it`;
-  // A voter that was down during a planned switch has not heard of it. The latest log decides.
+  // A node that does not report itself as a standby member blocks the takeover. The exception is a former voter that
+  // was down during a planned switch, and has not heard of it: if the latest log lists it as a standby member, it is
+  // one.
   const promoted = reports.find(
     ({ id, site: own, isVoter }) => own.length === 0 && !(isVoter && byLog[0]!.site.includes(id)),
   );

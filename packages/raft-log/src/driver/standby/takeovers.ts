@@ -97,7 +97,8 @@ export class Takeovers {
     const members = reports.map(({ id }) => id).toSorted();
     const { id: leaderId, position, reachedMs } = leader;
     const kept = { leader: leaderId, position, reachedMs, members, former, ahead: [] };
-    // In a planned switch, the first site sends what is lacking.
+    // In a planned switch, the first site still runs and sends whatever the standby members lack, so no message is
+    // lost.
     if (request.planned) return this.#exchange(request, { ...kept, lacking: 0 }, reports);
     const donor = chooseDonor(leader, reports);
     const upTo = (last: number): Pick<TakeoverPlan, 'position' | 'ahead'> => ({
@@ -258,7 +259,8 @@ export class Takeovers {
     const { clusterId, followers } = order;
     const agreed = await Promise.all(followers.map((id) => this.#ask(id, { follow: clusterId, lastTerm })));
     const failed = followers.find((_, at) => agreed[at] !== true);
-    // The same takeover may have begun meanwhile, at the command of another operator.
+    // A missing agreement is no failure if this node's log has closed: another operator may have begun the same
+    // takeover meanwhile.
     if (failed !== undefined && !this.#context.isStopped)
       return refusal(`node ${failed} no longer answers, and nothing has changed: try again`);
     const outcome = this.#awaitLeader(plan, ({ storage: { identity }, raft }) =>

@@ -94,7 +94,8 @@ function decodeSlot(bytes: Buffer, offset: number): Slot | null {
     throw new CorruptionError(hardStatePath, offset, 'the checksum of the term and vote does not match');
   }
   const sequence = Number(slot.readBigUInt64LE(16));
-  // The next write would replace the wrong slot, and the start after it would find neither of the two latest.
+  // The sequence number decides which slot a write goes to. With a state in the wrong slot, the next write would
+  // replace the newest state, and the start after that would find neither of the two latest.
   if ((sequence % 2) * slotDistance !== offset) {
     throw new CorruptionError(hardStatePath, offset, 'the term and vote are in the place of another record');
   }

@@ -28,11 +28,17 @@ const blockMagic = 0x4948_534c;
 const blockVersion = 1;
 const startsOffset = 512;
 
-/** A commit is written at once, unless another one was written this recently. A killed process forgets only those. */
+/**
+ * A commit is written at once, unless the file was written within this time. A killed process forgets only the commits
+ * that were held back in this way.
+ */
 const writeEveryMs = 10;
-/** A commit after such a pause is written at once too: waking the process for it later would cost more. */
+/**
+ * A commit that comes this long after the previous commit is written at once too: waking the process for it later would
+ * cost more.
+ */
 const pauseMs = 4;
-/** A power failure forgets the commits of this time. */
+/** The file is synced at this interval. A power failure forgets the commits since the last sync. */
 const syncEveryMs = 1000;
 
 function encodeBlock(numbers: readonly number[]): Buffer {
@@ -95,7 +101,8 @@ export class HistoryFile implements History {
     this.#writtenLast = this.last;
     this.#writtenStarts = stored.starts.length === this.starts.length ? this.starts : stored.starts;
     this.#learnedInTerm = learnedInTerm;
-    // The leader of an earlier term may lack entries that were committed later, and this node would still follow it.
+    // The stored index is not used if the node learned of the commit in a later term than its hard state has. The node
+    // would then still follow a leader of an earlier term, which may rightly lack those entries.
     this.recoveredCommitIndex = learnedInTerm <= log.hardState.term && index > 0 ? Math.min(index, this.last.index) : 0;
   }
 
@@ -175,7 +182,8 @@ export class HistoryFile implements History {
     await this.#file.write([lastBlock, ...rest], 0);
     [this.#writtenLast, this.#writtenStarts] = [last, starts];
     if (fsync === 'never' || this.#isStopped) return;
-    // After a snapshot, nothing else tells where one term ended and the next began.
+    // The start of a new term is synced at once. When a snapshot has replaced the entries, only this file tells where
+    // one term ended and the next began.
     if (rest.length > 0 && starts.some(({ previousTerm }) => previousTerm > 0)) return this.#sync();
     this.#syncTimer ??= clock.setTimer(syncEveryMs, () => {
       this.#syncTimer = null;

@@ -33,10 +33,10 @@ export function writeIdentity(disk: Disk, identity: Identity): Promise<void> {
  * Returns the identity with the members of a committed configuration, or null when the identity already has them or the
  * change is not complete (joint consensus).
  *
- * The identity keeps the members so that they survive damage. A node that is the only member left must know this when
- * its snapshot, which may be the only other place that says so, becomes unreadable; a node that was joined must know
- * that there are others to ask. A node that is a witness stays one even if the configuration does not name it, because
- * it has been removed or is about to be added: its disk holds no state.
+ * The identity keeps the members so that they survive damage. The snapshot may be the only other file that lists them.
+ * If it becomes unreadable, the node must still know whether it is the only member, or has other members to ask. A node
+ * that is a witness stays one even if the configuration does not name it, because it has been removed or is about to be
+ * added: its disk holds no state.
  */
 export function identityWithMembers(identity: Identity, { index, configuration }: ConfigurationAt): Identity | null {
   const members = membersOf(configuration);

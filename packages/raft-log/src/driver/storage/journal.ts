@@ -21,7 +21,10 @@ import type { SegmentHeader } from './segment-format.ts';
 import { Segment } from './segment.ts';
 import { WriteAssembler } from './write-assembler.ts';
 
-/** For longer writes, zeros ahead cost about as much time as they save, and double the bytes that the disk takes. */
+/**
+ * Only writes up to this size get zeros written ahead of them (`#planZeros`). For longer writes, the zeros cost about
+ * as much time as they save, and double the bytes that the disk takes.
+ */
 const smallWriteBytesMax = 16 * 1024;
 /** So many small writes in a row indicate that more will follow. */
 const smallWritesMin = 16;
@@ -40,7 +43,7 @@ export class Journal {
   /** Called with the number of each new segment, before anything is written to it. */
   onNewSegment: (sequence: number) => Promise<void> = () => Promise.resolve();
   #closed = false;
-  /** The small, synced writes since the last other one, and their total length. */
+  /** The number of small, synced writes in a row so far, and their total length. */
   #smallWrites = 0;
   #smallWriteBytes = 0;
   /** The file of the active segment may contain zeros from its end up to this offset. */
@@ -97,7 +100,7 @@ export class Journal {
     try {
       await file.write([zerosAhead.subarray(0, byteCount)], end);
     } catch (error) {
-      // The records may fit all the same.
+      // There may be space for the records, although there is none for the zeros.
       if (!isOutOfSpace(error)) throw error;
     }
   }

@@ -23,8 +23,8 @@ export interface LostEnd {
 }
 
 /**
- * Whether this node's disk is in every majority. Only then were its committed entries in its journal: other members
- * apply entries before they have written them.
+ * Whether this node is the only voter, so that its disk is in every majority. Only such a node has surely written each
+ * entry that it knew to be committed. A node among several voters can apply an entry before it has written it.
  */
 export function isOnlyVoter({ node, members }: Identity, at: ConfigurationAt | null): boolean {
   if (at === null) return members.join() === node;
@@ -88,7 +88,10 @@ async function keepLog(disk: Disk, log: Logger, folder: string, segments: readon
   await disk.syncDirectory('.');
 }
 
-/** Without a copy, nothing is cut off. */
+/**
+ * Called when the damaged files could not be copied. Without a copy nothing is cut off, so the start fails with the
+ * damage.
+ */
 function refuse(error: unknown, damage: CorruptionError): never {
   throw error instanceof DiskError ? damage : error;
 }

@@ -111,7 +111,8 @@ async function recoverStorage(options: StorageOptions, found: FoundData): Promis
     // Recovery may delete the newest segment.
     if (hardState.newestSegment > 0) await hardState.writeNewestSegment(0);
   };
-  // Other members have brought this one up to date. One that became the only member never got the lost entries.
+  // A voter among several members has got the lost entries back from the others, so the copies of its damaged files can
+  // go. A node that became the only member never got those entries, and keeps the copies.
   if (hardState.state.standing === 'voter' && (identity?.members.length ?? 0) > 1) await removeDamagedCopies(disk);
   const snapshots = await SnapshotStore.open(disk, snapshot, beforeLoss);
   await disk.makeDirectory(journalDirectory);
@@ -126,14 +127,15 @@ async function recoverStorage(options: StorageOptions, found: FoundData): Promis
   }
   const records = await RecordStore.open(options);
   opened.push(records);
-  // Without syncs, a power failure explains the loss. Standby members that have the entries then stop and keep them.
+  // The only voter has lost the end of its log. With `fsync: always` that is damage. Without syncs, a power failure
+  // explains the loss, and the node goes on. Standby members that have the lost entries then stop, and keep them.
   if (lostEnd !== null && !isOnlyMember && options.fsync === 'always') await beforeLoss(lostEnd.damage);
   const beforeSkip = (damage: CorruptionError): void => {
     if (options.acceptsLostRecords !== true) reportDamage(damage, costBelowSnapshot);
   };
   const beforeReset = async (damage: CorruptionError, isTorn: boolean): Promise<void> => {
-    // `options.alone` does not count: `takeOver` also opens the data of members that were installing a
-    // snapshot.
+    // For the only member, a journal that ends before the snapshot is damage. This ignores `options.alone`, which
+    // `takeOver` also sets for a member of a cluster that crashed while it was installing a snapshot.
     if (identity !== null && isOnlyMember) throw damage;
     if (isTorn) await beforeLoss(damage);
   };
@@ -143,7 +145,8 @@ async function recoverStorage(options: StorageOptions, found: FoundData): Promis
   // The journal changes from now on.
   if (hardState.newestSegment !== sequence || hardState.journalEnd > 0) await hardState.writeNewestSegment(sequence);
   const term = journal.index.termAt(journal.index.lastIndex) ?? 0;
-  // A term is on disk before any entry of it, so the vote of this term is lost. A node that is alone needs no vote.
+  // A term is stored before any entry of that term. A hard state that is older than the log has therefore lost its last
+  // write, and perhaps a vote. That is harmless only for a node without other members.
   if (hardState.state.standing === 'voter' && hardState.state.term < term && !alone) {
     const detail = `it knows no term above ${hardState.state.term}, but the log has entries of term ${term}`;
     await beforeLoss(new CorruptionError('hard-state', 0, detail));
@@ -159,9 +162,9 @@ async function recoverStorage(options: StorageOptions, found: FoundData): Promis
 }
 
 /**
- * A node that has lost its disk passes old configurations while it catches up. If its cluster began with this node
- * alone, or was restored from it, one of them has no other member. The node is not alone then: it abstains, and the
- * other members have whatever it finds damaged or missing.
+ * A node that has lost its disk passes through old configurations while it catches up. If the cluster began with this
+ * node alone, or was restored on this node, one of those configurations has no other member. The node is not alone
+ * then: it abstains, and the other members have whatever it finds damaged or missing.
  */
 async function findOwnPlace(
   disk: Disk,

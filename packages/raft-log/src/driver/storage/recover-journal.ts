@@ -179,7 +179,8 @@ async function copyDamagedFiles(disk: Disk, log: Logger, paths: readonly string[
     const copied = await disk.list(copiesDirectory);
     for (const source of paths) {
       const name = source.slice(directoryOf(source).length + 1);
-      // Another place in it was damaged, too. The first copy has more entries.
+      // An earlier recovery has copied this file, for damage at a later offset. That copy has more entries, so it
+      // stays.
       if (copied.includes(name)) continue;
       await copyFile(disk, source, `${copiesDirectory}/${name}`);
     }

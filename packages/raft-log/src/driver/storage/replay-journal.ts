@@ -19,7 +19,7 @@ export interface LogLoss {
   readonly damage: CorruptionError;
   /** Length of the damaged segment's valid part; null when it has none. */
   readonly end: number | null;
-  /** The last segment shows what it held there before the next writes: see `isUnwritten`. */
+  /** The damage is in the last segment, and looks like a write that has not reached the file: see `isUnwritten`. */
   readonly isUnwritten: boolean;
 }
 

@@ -268,8 +268,9 @@ function lacksSectors({ offset, header, bytes }: DamagedWrite): boolean {
 }
 
 /**
- * Whether the zeros ahead of the journal's end are still in the place of this write, as in a copy that has read the file
- * in several steps. They begin where the previous write ends, whereas a disk loses whole sectors or one block.
+ * Whether the place of this write still holds the zeros that the journal writes ahead of its end. A copy of a running
+ * node's file can look like that, because it reads the file in several steps. These zeros begin right where the
+ * previous write ends, whereas a faulty disk loses whole sectors or one block.
  */
 export function isUnwritten({ offset, header, bytes }: DamagedWrite): boolean {
   const zeros = offset % sectorBytes === 0 ? blockBytes + sectorBytes : sectorBytes - (offset % sectorBytes);

@@ -341,13 +341,15 @@ export class Storage {
     this.#installing = index;
     this.#unwritten.clear();
     this.#replacements++;
-    // Both places are taken now: in the queue before later writes, and between the moves before and after this call.
+    // The installation takes its place in two orders now, before any `await`: in the writer's queue, so that later
+    // writes follow it, and among the moves of segments.
     const segmentMove = this.#segmentMoves.lock();
     const installed = this.#writer.runTask(async () => {
       await segmentMove;
       if (hardState !== null) await this.#hardState.write(hardState);
       await this.#keepRecords(kept);
-      // In a journal that ends before the snapshot, recovery takes any bytes after the last write for lost entries.
+      // Cuts off the zeros after the last write. After a crash, the journal may end before the new snapshot, and
+      // recovery would then take any bytes after the last write for lost entries.
       await this.#journal.trimAndSync();
       // Once this rename is durable the snapshot is valid: recovery voids a journal that does not match it.
       await this.snapshots.adopt(receiver.toReadySnapshot());

@@ -6,7 +6,7 @@ import type { Step, StoreBenchOptions } from './store-bench.ts';
 export const segmentBytes: number = 4096;
 export const options: StoreBenchOptions = { segmentBytes, retainBytes: segmentBytes };
 
-/** A batch of entries that keep some records and drop some of those that live. */
+/** A batch of entries, which retain some records and release some of the live ones. */
 export function batch(bench: StoreBench, random: SimRandom, dropShare: number): Step[] {
   const count = 1 + random.below(12);
   const drops = someOf(bench.live, dropShare, random);

@@ -92,7 +92,7 @@ t.test('a proposal that a client waits for is sent within 3 ms, also while leade
       if (name === null) continue;
       const { log } = cluster.member(name);
       const node = log!.raft!;
-      // Now and then a burst, after which others are expected in vain.
+      // Now and then a burst, after which the leader waits in vain for batches of that size.
       for (let left = random.chance(0.02) ? 50 : 1; left > 0; left--) {
         const canWait = random.chance(0.5);
         const index = log!.propose([new Uint8Array(100)], canWait ? 50 : 0);

@@ -118,7 +118,7 @@ async function changeMembers(fleet: Fleet): Promise<void> {
     return fleet.leaders.some(isGone);
   });
   await fleet.pass(random.below(8000));
-  // The newest member may be the only one that the stale one finds.
+  // Perhaps all members but the newest stop, so that the stale member finds only a node that it does not know.
   for (const name of random.pick([[], fleet.leaders, fleet.members.slice(0, -1)])) fleet.stop(name);
   for (const name of fleet.shuffle([stale, removed])) {
     fleet.start(name, machines);
@@ -147,7 +147,7 @@ async function restoreSome(fleet: Fleet): Promise<void> {
   if (returnsEmpty) for (const name of others) fleet.wipe(name);
   const isCut = !returnsEmpty && random.chance(0.5);
   if (isCut) fleet.isolate(restored[0]!);
-  // A former minority has no leader, and may run from the beginning.
+  // If the nodes with their old data are a minority, they can elect no leader, and so may run from the beginning.
   const hasFormerMajority = !returnsEmpty && 2 * others.length > members.length;
   for (const name of fleet.shuffle(hasFormerMajority ? restored : members)) {
     fleet.start(name);
@@ -243,7 +243,7 @@ async function foundAnew(fleet: Fleet): Promise<void> {
   const isListed = !canFoundAlone || fleet.random.chance(0.5);
   for (const name of [...empty, ...outsiders(fleet)]) fleet.wipe(name);
   await fleet.until(`${old} has no leader`, () => fleet.status(old)!.raft!.leader === null);
-  // By now, it has given up the connections to machines that have lost their power.
+  // After this time, the old member has given up its connections to the machines that have lost their power.
   await fleet.pass(5000);
   if (!isListed) fleet.members = empty;
   for (const name of empty) fleet.start(name);

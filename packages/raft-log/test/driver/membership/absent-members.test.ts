@@ -30,7 +30,7 @@ for (const afterMs of [0, 700, 2000, 4500, 8000]) {
     await remove(cluster, leader, gone!);
     await cluster.pass(afterMs);
     const returned = cluster.start(gone!);
-    // After three seconds, its alarm would ask for a majority.
+    // The member must know within three seconds. After that, it would raise the alarm that it lacks a majority.
     t.ok(await cluster.until(() => returned.log?.status.removed === true, afterMs === 0 ? 10_000 : 2500));
     await cluster.pass(10_000);
     t.equal(returned.log?.status.removed, true);

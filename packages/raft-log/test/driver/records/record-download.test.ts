@@ -143,7 +143,7 @@ t.test('a download does without a record only when the leader has said that it h
       await bench.pass(1000);
     }
     t.same(bench.result?.lacking, silent === b ? undefined : [2]);
-    // The current attempt may end first.
+    // The current attempt may end without the leader's answer, so the test allows a second one.
     for (let attempts = 0; attempts < 2; attempts++) {
       await bench.pass(8000);
       await bench.serve();
