@@ -42,7 +42,8 @@ export function usableMemory(read: ReadFile = readIfPresent): number {
     const files = controlGroupFolders(read).flatMap((folder) => [`${folder}/memory.max`, `${folder}/memory.high`]);
     return Math.min(memoryKnownToRuntime(), lowestOf(files));
   }
-  // A container sees its own group as the root, and the folders below it do not exist.
+  // A container sees its own group as the root, where the folders of `groupV1` do not exist. So all folders from the
+  // root down are read.
   const folders = foldersDownTo('/sys/fs/cgroup/memory', groupV1);
   return Math.min(totalmem(), lowestOf(folders.map((folder) => `${folder}/memory.limit_in_bytes`)));
 }

@@ -61,9 +61,10 @@ export class DataLock {
     this.#path = join(directory, LOCK_NAME);
     this.#file = file;
     this.#content = content;
-    // `#requireHeld` makes up for a renewal that fails.
+    // If a renewal fails, `#requireHeld` renews the lock before the next change to the disk.
     this.#timer = setInterval(() => void this.#renew().catch(() => {}), renewEveryMs).unref();
-    // A version up to 0.2 in another container replaces the lock without a wait. Only Linux has such containers.
+    // A process of version 0.2 or earlier in another container replaces the lock without waiting for its lease, so the
+    // file is watched. Only Linux has such containers.
     if (process.platform !== 'linux') return;
     try {
       this.#watcher = watch(this.#path, { persistent: false }, () => this.#verify(this.#renewedMs)).on(
@@ -71,7 +72,7 @@ export class DataLock {
         () => {},
       );
     } catch {
-      // The next renewal notices it too.
+      // Without a watcher, the next renewal notices a replaced lock.
     }
   }
 
@@ -89,7 +90,8 @@ export class DataLock {
       try {
         futimesSync(this.#file.fd, nowMs / 1000, nowMs / 1000);
       } catch {
-        // A network file system refuses this when the file has been replaced, which the content shows.
+        // A network file system refuses the renewal when the file has been replaced. `#verify` then finds other
+        // content.
       }
       this.#verify(nowMs);
     }
@@ -115,7 +117,7 @@ export class DataLock {
   async #renew(): Promise<void> {
     const nowMs = Date.now();
     await this.#file.utimes(nowMs / 1000, nowMs / 1000);
-    // A read by a worker thread would wake the process four times.
+    // `#verify` reads synchronously, because a read by a worker thread would wake the process four times.
     this.#verify(nowMs);
   }
 
@@ -123,7 +125,7 @@ export class DataLock {
     try {
       this.#recordRenewal(renewedMs, readFileSync(this.#path, 'utf8'));
     } catch (error) {
-      // Another user's lock has replaced this one. Other errors are no sign of a successor.
+      // EACCES means that another user's lock has replaced this one. Other errors are no sign of a successor.
       this.#recordRenewal(renewedMs, (error as NodeJS.ErrnoException).code === 'EACCES' ? '' : this.#content);
     }
   }
@@ -225,7 +227,8 @@ export async function lockDataDirectory(directory: string, onWait: OnLockWait = 
     let content: string;
     [file, content] = await write().catch(async (error: unknown) => {
       if (!isOutOfSpace(error)) throw error;
-      // The node's reserved disk space makes room.
+      // The disk is full. Freeing the node's reserved space makes room for the lock, but only if no process uses the
+      // directory.
       await requireUnlocked(directory, onWait);
       if (!(await freeDiskSpace(directory))) throw error;
       return write();

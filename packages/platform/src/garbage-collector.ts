@@ -25,7 +25,8 @@ export class GarbageCollector {
     if (cores <= 2) setFlagsFromString('--no-parallel-scavenge --no-concurrent-array-buffer-sweeping');
     // If many messages are in flight at one collection, V8 would create all later ones in the old generation.
     setFlagsFromString('--no-allocation-site-pretenuring');
-    // From 80 % of the heap on, V8 would end the process after a few collections that free little. `memorySteps` go further.
+    // From 80 % of the heap on, V8 would end the process after a few collections that free little. The node's own
+    // `memorySteps` let the heap grow beyond that.
     setFlagsFromString('--no-detect-ineffective-gcs-near-heap-limit');
   }
 
@@ -36,7 +37,10 @@ export class GarbageCollector {
     this.#percent = percent;
   }
 
-  /** V8 sizes its young generation for the machine, and reads the maximum only when the process starts. */
+  /**
+   * Stops the growth of the young generation, or allows it again. V8 sizes that generation for the machine and reads
+   * its maximum only when the process starts, so this sets the growth factor instead.
+   */
   fixYoungGeneration(isFixed: boolean): void {
     if (isFixed !== this.#isYoungFixed) setFlagsFromString(`--semi-space-growth-factor=${isFixed ? 1 : 2}`);
     this.#isYoungFixed = isFixed;
@@ -45,7 +49,8 @@ export class GarbageCollector {
   /** Frees all garbage, and blocks the thread meanwhile. */
   collect(): void {
     this.#collect();
-    // The next collection waits until the buffers are freed.
+    // V8 frees the buffers in the background. A further collection waits for that, so they are free when this method
+    // returns.
     this.#collect({ type: 'minor' });
   }
 

@@ -28,9 +28,12 @@ export interface HttpPortOptions {
 export class HttpPort {
   readonly #options: HttpPortOptions;
   readonly #server: Server;
-  /** Accept connections at the other addresses of `localhost`. */
+  /** The servers that accept connections at the other addresses of `localhost`. */
   readonly #others: SocketServer[] = [];
-  /** `closeAllConnections` of an HTTPS server knows only those that have finished their handshake. */
+  /**
+   * All open sockets. `closeAllConnections` of an HTTPS server knows only the sockets that have finished their
+   * handshake.
+   */
   readonly #sockets = new Set<Socket>();
   #application!: HttpApplication;
 
@@ -99,8 +102,8 @@ const smallBodyBytes = 64 * 1024;
 
 /**
  * Closes the connection of a request whose body has not arrived after ten seconds. For a large body that the
- * application still waits for, only silence counts. Clients without a login are refused at once, and so cannot hold a
- * connection by sending slowly.
+ * application still waits for, the ten seconds begin again whenever bytes arrive. Clients without a login are refused
+ * at once, and so cannot hold a connection by sending slowly.
  */
 function limitBodyTime(request: IncomingMessage, response: ServerResponse, clock: HttpPortOptions['clock']): void {
   const { socket, headers } = request;

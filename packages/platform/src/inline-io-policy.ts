@@ -1,17 +1,23 @@
 /** Larger writes run on a worker thread, so that the event loop can process other messages in the meantime. */
 const shortBytesMax = 16 * 1024;
-/** What a sync of so few bytes takes beyond this time is a hiccup of the disk, and uses up credit. */
+/** If a small sync takes longer than this, the excess is a hiccup of the disk, and is deducted from the credit. */
 const shortMsMax = 4;
 /** The credit that each sync without a hiccup earns. It is less than the time that a worker thread would add. */
 const earnedUs = 100;
-/** Hiccups block the event loop for this long, and one more sync, before a worker thread takes over. */
+/**
+ * The most credit. Hiccups block the event loop for this long, and one more sync, before a worker thread takes over.
+ */
 const creditUsMax = 50_000;
-/** Number of small syncs that run on a worker thread after a hint. */
+/** Number of small syncs that run on a worker thread after a call of `avoidBlocking`. */
 const hintedSyncs = 3;
 
 /**
  * Decides whether the event loop performs a write or sync itself. For a short one, handing it to a worker thread costs
  * more CPU than the work, and takes twice as long (ADR 0019).
+ *
+ * A slow disk would block the event loop, so the policy keeps a *credit* of time. Slow syncs use it up, and fast ones
+ * earn it back. While the credit is negative, all work goes to a worker thread. For example, with the full credit of 50
+ * ms, a sync of 64 ms leaves -10 ms, and 100 fast syncs make up for that.
  */
 export class InlineIoPolicy {
   #creditUs = creditUsMax;

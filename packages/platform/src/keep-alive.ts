@@ -98,7 +98,8 @@ export class KeepAlive {
     for (const [socket, watched] of this.#watched) {
       const { bytesRead, bytesWritten } = socket;
       if (bytesRead > watched.bytesRead) {
-        // This does not acknowledge what was written after the input.
+        // Input proves that the peer is alive. `acknowledgedBytes` stays, because output may have been written after
+        // the input arrived.
         watched.bytesRead = bytesRead;
         watched.silentSinceMs = null;
         responding.add(socket.remoteAddress);

@@ -65,7 +65,9 @@ export async function isRunning(pid: number, started: string): Promise<boolean> 
   return (await readStartTime(pid)) === started;
 }
 
-/** Finds the process in containers that this one can look into, as the host can. */
+/**
+ * Looks for the holder among the processes of other containers that are visible from here, as they are from the host.
+ */
 async function isRunningInContainer({ pid, started }: Holder): Promise<boolean> {
   for (const name of await readdir('/proc').catch(() => [])) {
     if (!/^\d+$/.test(name) || (await readStartTime(name)) !== started) continue;
@@ -74,7 +76,10 @@ async function isRunningInContainer({ pid, started }: Holder): Promise<boolean> 
   return false;
 }
 
-/** The only sign of life of a version up to 0.2 in a container that this one cannot look into. */
+/**
+ * Whether the journal's files grow. A holder of version 0.2 or earlier does not renew its lock, so this is its only
+ * sign of life if it runs in a container that is not visible from here.
+ */
 async function isJournalGrowing(directory: string): Promise<boolean> {
   const journal = join(directory, 'journal');
   const measure = async (): Promise<string> => {
@@ -211,8 +216,8 @@ function isSame(one: LockState | null, other: LockState): boolean {
 }
 
 /**
- * Returns the holder that `found` names, or null if it is dead or has given up the lock. May take `leaseMs`. Compares
- * no clocks of different machines for that.
+ * Returns the holder that `found` names, or null if it is dead or has given up the lock. May take `leaseMs`. The result
+ * does not depend on a comparison of the clocks of different machines.
  */
 export async function findLiveHolder(path: string, found: LockState, onWait: OnLockWait): Promise<LiveHolder | null> {
   const holder = parseHolder(found.content);

@@ -10,7 +10,7 @@ const NOT_AT_TURN_END = -1;
 /** From this delay on, a timer may be a millisecond late, which saves waking up twice for it. */
 const ROUNDED_DELAY_MS = 20;
 
-/** A reaction to it is a microtask, at a fraction of the cost of `queueMicrotask`. */
+/** `resolved.then` queues a microtask, at a fraction of the cost of `queueMicrotask`. */
 const resolved = Promise.resolve();
 
 /** Makes the error an uncaught exception, like that of any other callback. */
@@ -20,7 +20,9 @@ function rethrow(error: unknown): void {
   });
 }
 
-/** A tick that a microtask requests runs when no microtask is left. */
+/**
+ * Runs the callback when no microtask is left: Node.js runs a `process.nextTick` that a microtask requests only then.
+ */
 function afterMicrotasks(callback: () => void): void {
   void resolved.then(() => process.nextTick(callback));
 }
@@ -75,10 +77,12 @@ export class NodeClock implements Clock {
   }
 
   /**
-   * Runs the callback after the poll phase, when all readable sockets have been read. A callback that is requested at
-   * the end of a turn still runs at that end, up to a limit; otherwise a receipt would wait for the loop to poll once
-   * more (bench `latency`). It runs as a microtask, so that work started before it, such as a disk write, is already in
-   * progress. One that a promise requests then, as after a write on the event loop, runs when all promises have settled.
+   * Runs the callback after the poll phase, when all readable sockets have been read.
+   *
+   * A callback that is requested at the end of a turn still runs at that end, up to `CHAINED_STEPS_MAX` in a row.
+   * Otherwise a receipt would wait for the loop to poll once more (bench `latency`). If another turn-end callback
+   * requests it, it runs as a microtask, so that work started before it, such as a disk write, is already in progress.
+   * If a promise's handler requests it, as after a write on the event loop, it runs when no microtask is left.
    */
   atTurnEnd(callback: () => void): void {
     const step = this.#step + 1;

@@ -119,7 +119,7 @@ export class NodeDisk implements Disk {
       try {
         await rename(this.#resolve(from), this.#resolve(to));
       } catch (error) {
-        // A directory has the new name.
+        // EISDIR means that the target is a directory, so the error names the target.
         throw codeOf(error) === 'EISDIR' ? new DiskError('EISDIR', 'rename', to, error) : error;
       }
     });
@@ -180,7 +180,8 @@ class NodeFile implements DiskFile {
   readonly #path: string;
   readonly #reopen: () => Promise<FileHandle>;
   /**
-   * Writes through it are on disk when they return, so one job of a worker thread does both. Null until it is needed.
+   * A second handle of the file, whose writes are on disk when they return. One task of a worker thread then both
+   * writes and syncs. Null until it is needed.
    */
   #synced: FileHandle | null = null;
   readonly #hooks: DiskHooks;
@@ -232,7 +233,8 @@ class NodeFile implements DiskFile {
 
   async #writeSynced(chunks: readonly Uint8Array[], position: number): Promise<void> {
     const bytes = countBytes(chunks);
-    // Short work is done on the event loop, and unsynced bytes of earlier writes need a sync of their own.
+    // An ordinary write and sync, instead of a synchronous write, if the work is short enough for the event loop, or if
+    // earlier writes have left unsynced bytes, which a synchronous write would not cover.
     if (this.#writtenBytes > 0 || this.#handle.fd < 0 || this.#isInline(bytes)) {
       await this.write(chunks, position);
       await this.sync();

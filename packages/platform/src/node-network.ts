@@ -106,7 +106,10 @@ export class NodeNetwork implements Network {
     });
   }
 
-  /** Node.js binds a socket without listening only when it connects. This one connects to its own port. */
+  /**
+   * Tests whether the port can be bound, without listening on it. Node.js binds a socket that does not listen only when
+   * the socket connects, so the test socket connects to its own port.
+   */
   isFree({ host, port }: Address): Promise<boolean> {
     const localAddress = host === 'localhost' ? '127.0.0.1' : host;
     if (isIP(localAddress) === 0) return Promise.resolve(false);

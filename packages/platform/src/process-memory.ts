@@ -32,7 +32,10 @@ const residentShare = 0.85;
 const socketShare = 1 / 8;
 /** The young generation stops doubling at this share of the budget. */
 const youngShare = 1 / 16;
-/** No load allocates faster, so the distance from the first step tells when the next sample is needed. */
+/**
+ * No load allocates faster than this. So the room below the first of `memorySteps` tells how long the next sample can
+ * wait.
+ */
 const bytesPerMsMax = 4 * 1024 * 1024;
 const sampleMs = { min: 2, max: 100 } as const;
 /** Under pressure, a measurement is repeated after this many times its duration, to notice that memory is free again. */
@@ -42,7 +45,10 @@ const repeatMs = { min: 250, max: 10_000 } as const;
 const blockingHeapBytesMax = 128 * 1024 * 1024;
 /** A collection in steps that has not ended by then is started again. */
 const stepwiseMsMax = 10_000;
-/** V8 starts a collection after this part of the room below the first step, and needs the rest to finish it. */
+/**
+ * The share of the room below the first of `memorySteps` that may fill with garbage before V8 starts a collection. V8
+ * needs the rest of the room while it collects.
+ */
 const garbageShare = 0.6;
 /** A node that neither grows nor runs a turn is sampled at this interval. */
 const idleMs = 400;
@@ -105,7 +111,8 @@ export class ProcessMemory implements MemoryGauge {
     if (this.#isMeasurementDue(used, nowMs)) this.#measure(used, this.#isResidentHigh(), nowMs);
     const { collector } = this.#ports;
     collector.fixYoungGeneration(used.youngBytes >= 0.75 * youngShare * this.#budgetBytes);
-    // V8 begins to collect when the young generation would no longer fit. With less room, it would never pause.
+    // V8 begins to collect when the young generation would no longer fit into the allowed growth. So the growth is at
+    // least 1.5 times that generation, or V8 would collect without a pause.
     collector.allowGrowth(
       used.heapBytes,
       Math.max(garbageShare * this.#roomAbove(this.#collected), 1.5 * used.youngBytes),
@@ -125,7 +132,7 @@ export class ProcessMemory implements MemoryGauge {
     return memoryShareOf(used, this.#unseen, this.#limit);
   }
 
-  /** The bytes until the first step. */
+  /** The bytes that can be allocated before the first of `memorySteps` is reached. */
   #roomAbove(used: MemoryAmount): number {
     const room = (kind: keyof MemoryAmount): number => steps[0]! * this.#limit[kind] - used[kind] - this.#unseen[kind];
     return Math.min(room('heapBytes'), room('totalBytes'));
@@ -157,7 +164,8 @@ export class ProcessMemory implements MemoryGauge {
     this.#collectingSinceMs = startMs;
     collector.collectInSteps(() => {
       this.#collectingSinceMs = -Infinity;
-      // What was allocated during the steps has survived them, and must not close clients.
+      // A collection in steps does not free garbage that arose while it ran. Before such garbage can make the node
+      // close clients, a blocking collection frees it.
       if (this.#shareOf(this.#ports.sample()) >= memorySteps.closing) collector.collect();
       this.#takeReading(isResidentHigh, startMs);
     });
@@ -180,7 +188,10 @@ function sample(): MemorySample {
   return { heapBytes, totalBytes: heapBytes + getHeapStatistics().external_memory, youngBytes };
 }
 
-/** The ratio of the pages leaves out their size, which differs between machines. */
+/**
+ * The resident memory without mapped files. `statm` counts in pages, whose size differs between machines, so only the
+ * ratio of its numbers is used.
+ */
 function residentBytes(): number {
   const bytes = process.memoryUsage.rss();
   if (process.platform !== 'linux') return bytes;

@@ -38,8 +38,9 @@ export async function readTcpTable(): Promise<TcpTable | null> {
 }
 
 /**
- * The file has a line for every connection of the machine, and each read returns a few of them. No disk is involved: to
- * read here takes a tenth of the CPU time of reading in Node's thread pool. The event loop runs in between.
+ * The file has a line for every connection of the machine, and each read returns a few of them. The reads are
+ * synchronous: they involve no disk, and take a tenth of the CPU time that they would in Node's thread pool. The event
+ * loop gets a turn between slices of reads.
  */
 async function readTable(table: Map<string, UnacknowledgedData>, path: string): Promise<void> {
   const file = openSync(path, 'r');

@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 
-/** Less output ends soon enough, even on a slow line. */
+/** A smaller write is not watched, because it ends soon enough even on a slow line. */
 const LARGE_BYTES = 64 * 1024;
 const CHECK_MS = 250;
 

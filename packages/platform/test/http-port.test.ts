@@ -61,7 +61,7 @@ t.test('an HTTPS port closes although a connection has not begun its handshake',
   let accepted: Promise<unknown> = Promise.resolve();
   const port = await open({
     createServer: (listener) => {
-      // No limit ends the connection instead.
+      // The handshake's timeout is so long that only closing the port can end the connection.
       const { cert, key } = certificate;
       const server = createHttpsServer(
         { cert: Buffer.from(cert), key: Buffer.from(key), handshakeTimeout: 2 ** 30 },

@@ -25,9 +25,9 @@ export function allowedOrigins(allowed: readonly string[] | null, anonymous: boo
 }
 
 /**
- * Whether the client certificate of a handshake with these headers may log in. A browser presents its user's certificate
- * for any page, so the page must be one that could also connect without a login. Some libraries send the listener's own
- * address as their origin, and no page has that one.
+ * Whether the client certificate of a handshake with these headers may log in. A browser presents its user's
+ * certificate for any page, so the page must be one that could also connect without a login. Some libraries send the
+ * listener's own address as their origin, which is safe to trust, because the listener serves no pages.
  */
 export function trustsCertificate(
   allowed: readonly string[] | null,

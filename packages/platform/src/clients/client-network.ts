@@ -22,8 +22,8 @@ import { WebSocketHandshake } from './web-socket-handshake.ts';
 const BACKLOG = 1024;
 const SOCKET = { allowHalfOpen: true, noDelay: true } as const;
 /**
- * Handshakes of a listener that may wait for their clients while slots are short. Beyond it, the oldest is cut off,
- * because it has had the most time.
+ * While socket slots are short, at most this many handshakes of a listener may wait for their clients. Beyond this
+ * number, the oldest handshake is cut off, because it has had the most time.
  */
 const HANDSHAKES_MAX = 1024;
 /**

@@ -37,7 +37,9 @@ export class ExplainingWebSocket extends WebSocket {
   /** Called once instead of sending the Close frame, which the callee must then send. */
   onTooLong: ((unit: TooLongIn) => void) | null = null;
 
-  /** `ws` gives no reason when it refuses input, and the peer's when it answers a Close frame. */
+  /**
+   * `ws` calls this without a reason when it refuses input, and with the peer's reason when it answers a Close frame.
+   */
   override close(code?: number, reason?: string | Buffer): void {
     const { onTooLong } = this;
     this.onTooLong = null;
@@ -59,7 +61,10 @@ const GOING_AWAY = 1001;
 const TRY_AGAIN_LATER = 1013;
 /** How long a peer that is no longer read has to receive the Close frame. */
 const UNREAD_CLOSE_MS = 3000;
-/** While a message waits for the budget, the peer's heart-beats wait behind it. It counts as arriving at this interval. */
+/**
+ * While a message waits for the budget, the peer's heart-beats wait behind it. So that the peer does not seem dead, the
+ * connection reports at this interval that the message is still arriving.
+ */
 const WAITING_SIGN_MS = 50;
 
 const clock = new NodeClock();
@@ -176,7 +181,8 @@ export class WebSocketConnection implements Connection {
   }
 
   get bufferedBytes(): number {
-    // The socket's buffer also has frame headers, pings and pongs, but its writes are reported a moment later.
+    // Each count can be too low. `#unsentBytes` lacks frame headers, pings and pongs, and the socket's buffer drops a
+    // write a moment before that write is reported as sent.
     return Math.max(this.#socket.writableLength, this.#unsentBytes);
   }
 
@@ -195,7 +201,7 @@ export class WebSocketConnection implements Connection {
     if (this.#isServer) this.#writeFrame(toServerFrame(parts, bytes, this.#usesText));
     else this.#sendMasked(parts, bytes);
     const socket = this.#socket;
-    // A write that has failed also leaves the socket's buffer.
+    // An empty buffer means that the operating system has accepted the message, unless the write has failed.
     if (this.#unsentSizes.size === 0 && socket.writableLength === 0 && !socket.destroyed && socket.errored === null) {
       this.#sentBytes += bytes;
       this.#earlyCounts++;
@@ -211,7 +217,8 @@ export class WebSocketConnection implements Connection {
   #writeFrame(frame: readonly Uint8Array[]): void {
     const socket = this.#socket;
     this.#noteBacklog();
-    // The frame may wait for long, and would keep a slab alive that other connections have filled.
+    // Behind a backlog, the frame may wait for long. Its chunks are copied, because each would keep alive a whole slab
+    // of memory that it shares with other connections.
     const chunks = this.#hasBacklog ? frame.map(isolateBytes) : frame;
     if (chunks.length === 1) return void socket.write(chunks[0]!, this.#onWritten);
     socket.cork();

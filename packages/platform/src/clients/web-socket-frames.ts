@@ -11,10 +11,13 @@ const LENGTH_64 = 127;
 /** A message up to this size is copied behind its header, because a socket takes one chunk faster than several. */
 const COPIED_BYTES_MAX = 16 * 1024;
 
-/** The subscribers of a topic get the same chunk, one after the other. */
+/**
+ * The last frame that was made. It is reused, because the subscribers of a topic get the same chunk one after the
+ * other.
+ */
 let last: { readonly chunk: Uint8Array; readonly usesText: boolean; readonly frame: readonly Uint8Array[] } | null =
   null;
-/** They also share a long body, which is checked once. */
+/** Whether a chunk is valid UTF-8. The subscribers of a topic also share a long body, which is thus checked once. */
 const checkedChunks = new WeakMap<Uint8Array, boolean>();
 
 /**

@@ -6,8 +6,8 @@ import type { KeepAlive } from '../keep-alive.ts';
 /** Maximum time for the answer to a ping. */
 const PONG_MS = 4000;
 /**
- * A silent peer is pinged after one to two intervals. Both must be well below the 60 s after which nginx and cloud load
- * balancers close an idle connection.
+ * A silent peer is pinged after one to two intervals. Even two intervals must be well below the 60 s after which nginx
+ * and cloud load balancers close an idle connection.
  */
 const INTERVAL_MS_MAX = 20_000;
 
@@ -52,8 +52,8 @@ export class WebSocketPings {
 
   /**
    * Sends a ping after each interval in which either side was silent: nginx waits for bytes from the node. Closes the
-   * connection if the peer stays silent. A paused socket is not read, and a ping does not leave one that is closing
-   * or full, so their silence proves nothing.
+   * connection if the peer stays silent. The peer's silence proves nothing while the socket is paused, because it is
+   * not read then. Nor does it while the socket is closing or has unsent output, because the ping may not have left.
    */
   #check(): void {
     const { bytesRead, bytesWritten } = this.#socket;

@@ -22,7 +22,8 @@ export function fileErrorText(error: unknown, directory: string | null = null): 
     case 'EISDIR':
       return `${place} is a directory, but must be a file: move it away`;
     case 'ENOTDIR':
-      // Other errors name a path below the file.
+      // Only a `DiskError` names the offending file. An error of Node.js names a path below that file, so it gets no
+      // text.
       return error instanceof DiskError ? `${place} is a file, but must be a directory: move it away` : null;
     case 'EIO':
       return `${place} cannot be read or written: its disk reports an error; see the kernel log`;

@@ -420,7 +420,7 @@ for (const fragmentBytes of [largeSend.length, 300_000, 20_000]) {
     await once(client, 'open');
     const accepted = await made.next();
     accepted.connection.limitMessageWait!(Infinity);
-    // A client thread knows the limit when this has arrived.
+    // When the client has this message, a client thread has also received the limit.
     accepted.connection.write(Buffer.from('go'));
     await received(client);
     budget.reserve(900_000);

@@ -70,11 +70,14 @@ export interface EmbeddedBroker {
   }): Promise<{
     /** Id of the new master. */
     readonly leader: string;
-    /** The last log entry that it has. */
+    /** The last log entry that the new master has. */
     readonly position: number;
-    /** It has everything that was confirmed until this time, in milliseconds since 1970; null: unknown. */
+    /** The new master has everything that was confirmed until this time, in milliseconds since 1970; null: unknown. */
     readonly reachedMs: number | null;
-    /** The number of messages of that time that it lacks all the same; null: unknown. */
+    /**
+     * The number of messages that were confirmed until `reachedMs`, and that the new master lacks all the same; null:
+     * unknown.
+     */
     readonly lacking: number | null;
   }>;
   /**

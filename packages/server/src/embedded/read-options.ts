@@ -26,7 +26,7 @@ export function givenOptions(options: unknown): Values {
 /** Applies the defaults of embedded brokers. `temporary`: the data directory if the options name none. */
 export function withDefaults(given: Values, temporary: string | null): Values {
   const journal = given['journal'] ?? {};
-  // What a power failure destroys would be deleted anyway.
+  // A temporary data directory needs no syncs, because it is deleted anyway.
   const unsynced = temporary === null || typeof journal !== 'object' ? {} : { journal: { fsync: 'never', ...journal } };
   // The cores belong to the application, so it has to ask for threads.
   return {

@@ -27,7 +27,10 @@ export interface CertificateFile {
   readonly about: string;
   readonly path: string;
   readonly pem: Uint8Array;
-  /** Any one of them will do; otherwise all are needed. */
+  /**
+   * The file lists authorities, of which one valid certificate is enough. Otherwise it is a chain, which needs all its
+   * certificates.
+   */
   readonly areAuthorities: boolean;
   /** The private key of a certificate. */
   readonly key?: { readonly path: string; readonly pem: Uint8Array };
@@ -114,7 +117,7 @@ function startOf({ pem, areAuthorities }: CertificateFile): number {
   return areAuthorities ? Math.min(...starts) : Math.max(...starts);
 }
 
-/** When the file expires, or when the notice of that begins. */
+/** When the file expires. With `notice`: when the alarm about its expiry begins. */
 function endOf({ pem, areAuthorities }: CertificateFile, notice: Notice = noNotice): number {
   const ends = parse(pem).map(({ validFrom, validTo }) => {
     const endMs = Date.parse(validTo);

@@ -64,7 +64,7 @@ export class CertificateWatch {
       }
     }
     if (this.#timer === null) return;
-    // A reload may have come in between.
+    // If a reload has replaced the files in force during the reads, the comparison is outdated.
     if (files === this.#renewed.certificates) {
       // A chain that is still being written can look whole, so two readings must agree.
       const settled = [...changed].filter(([section, text]) => this.#changed.get(section) === text);

@@ -92,8 +92,8 @@ export function requireIntact({ files }: Pick<Certificates, 'files'>): void {
 }
 
 /**
- * Refuses files that would work less well than those in force. Nobody has asked the node to use them, so they may be
- * half of a renewal.
+ * For files that have changed without a reload. Refuses them if they would work less well than the files in force:
+ * nobody has asked the node to use them, so a renewal may have replaced only some of them so far.
  * @throws CommandError with exit code 2
  */
 export function requireUsable(
@@ -112,8 +112,8 @@ export function requireUsable(
 }
 
 /**
- * Refuses intact files with which new connections would fail, unless those in force have that fault too. Open connections
- * would hide it until a node restarts.
+ * Refuses intact files with which new connections would fail, unless the files in force have the same problem. Open
+ * connections would hide the problem until a node restarts.
  * @throws CommandError with exit code 2
  */
 export async function requireConnectable(
@@ -126,7 +126,8 @@ export async function requireConnectable(
     if (wrongUsage !== null && isNew) throw new CommandError(exitCodes.usage, wrongUsage);
   }
   const missingRoot = findMissingPeerRoot(files);
-  // An operator can reload one half of a change of authorities. That raises an alarm.
+  // During a change of authorities, an operator may reload a certificate that `cluster.tls.ca` does not trust yet, or
+  // the reverse. That is allowed, and raises an alarm.
   if (missingRoot === null && peerCertificateAlarms(files).length > 0) return;
   const objection = missingRoot ?? (await tryPeerHandshake(files));
   if (objection === null || (await tryPeerHandshake(inForce)) !== null) return;

@@ -49,7 +49,8 @@ export class ClientTransports {
     const count = countClientThreads(clientThreads, usableCores, settings.limits.processBytes);
     const common = { keepAliveMs, slots: sockets.slots, state: this.#state, clock, log };
     this.threads = count === 0 ? null : new ClientThreads({ count, canSharePorts: canSharePorts(), ...common });
-    // At low rates, plain TCP would cost more in a thread than it saves, so it moves only on request.
+    // At low rates, a thread costs more for plain TCP than it saves. So with `auto`, plain TCP stays on the main
+    // thread.
     const isMoved = ({ kind }: ListenerSettings): boolean => clientThreads !== 'auto' || kind !== 'stomp';
     this.listeners = settings.listeners.map((listener, index) => {
       const { kind, listen, advertise, anonymous } = listener;

@@ -4,7 +4,7 @@ import { createRefusalCheck, descriptorShares, openFilesWanted } from '@lockstep
 import type { AlarmCheck } from '@lockstep/node';
 import { countClientThreads, openFilesMax, SocketSlots } from '@lockstep/platform';
 
-/** For its event loop, and the files that it reads. */
+/** The file descriptors that a client thread needs for its event loop, and for the files that it reads. */
 const descriptorsPerThread = 8;
 
 const howToRaiseLimit = '`ulimit -n`, or `LimitNOFILE=` of the systemd unit';

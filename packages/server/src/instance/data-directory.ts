@@ -22,7 +22,7 @@ const USE_OTHER_DIRECTORY: Readonly<Record<SettingNames, string>> = {
   keys: 'name another directory with `data`',
 };
 const NO_ROOM = 'its disk or quota is full: free some space, or ';
-/** What the name of another directory follows. */
+/** By error code: why the directory cannot be used. `USE_OTHER_DIRECTORY` completes each text. */
 const REASONS: ReadonlyMap<string | undefined, string> = new Map([
   ['EROFS', 'its file system is read-only: mount it for writing, or '],
   ['EACCES', 'this user has no write permission: grant it, or '],

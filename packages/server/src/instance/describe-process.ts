@@ -6,7 +6,10 @@ import { readProcessUsage } from '@lockstep/platform';
 
 import { hostNameOf } from './open-admin.ts';
 
-/** Counting thousands of descriptors takes milliseconds, and every open console asks each second. */
+/**
+ * How long a result is reused. Counting thousands of descriptors takes milliseconds, and every open console asks each
+ * second.
+ */
 const keptMs = 2000;
 
 /** Returns `BrokerNodeOptions.describeProcess`. `adminPort`: the port that was bound, if any. */

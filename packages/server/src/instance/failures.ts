@@ -33,7 +33,10 @@ export function adviceFor(error: unknown, data: string): string {
   return 'restart the node; if this happens again, report it with this log';
 }
 
-/** All nodes apply the same entry, and again at each start. */
+/**
+ * The remedy for an entry that cannot be applied. A restart does not help: all nodes apply that entry, and do so again
+ * at each start.
+ */
 function adviceForFailedEntry(data: string): string {
   return (
     'this is a bug in Lockstep: report it with this log, and keep a copy of the data directory; ' +

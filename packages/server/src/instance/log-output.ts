@@ -56,8 +56,9 @@ export async function logOutput(pretty: boolean): Promise<LogOutput> {
 }
 
 /**
- * `flushSync` repeats for ever a write that fails because the reader has gone or the disk is full: the process would
- * not end. It calls `writeSync` of `node:fs`, which therefore pretends to write the rest once that has happened.
+ * When a write fails because the reader has gone or the disk is full, `flushSync` repeats it for ever, and the process
+ * would not end. `flushSync` calls `writeSync` of `node:fs`. So this function replaces `writeSync` by one that, after
+ * such a failure, pretends to write the rest.
  */
 function withoutEndlessRetries(flushSync: () => void, onProgress: () => void): void {
   const { writeSync } = fs;

@@ -216,7 +216,10 @@ export class NodeInstance {
     return { settings, node, admin };
   }
 
-  /** The stored settings go with the data, if that is to be set aside. */
+  /**
+   * First finishes a pending move of the node's data into a folder (`finishSetAside`). The stored settings move with
+   * that data, and must not be used then.
+   */
   async #readStoredSettings(): Promise<ReturnType<typeof readStoredDocument>> {
     const { data } = this.settings;
     await finishSetAside(this.#resources.lock.protect(new NodeDisk(data)), this.log);

@@ -30,7 +30,7 @@ export async function openAdmin(
   sockets: AdminSockets,
   options: AdminPortOptions,
 ): Promise<HttpPort> {
-  // A node without an admin port does without its memory.
+  // Loaded on demand, so that a node without an admin port saves the memory of this code.
   const { adminServer } = await import('@lockstep/admin/server');
   const createApplication = async (port: Server): Promise<HttpApplication> => {
     const server = adminServer({

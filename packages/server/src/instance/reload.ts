@@ -207,7 +207,10 @@ export class Reloader implements SettingsFollower {
     this.#options!.clientTransports.renewTls({ ownTls });
   }
 
-  /** A revision is committed, so the node takes as much of it as it can. */
+  /**
+   * Puts a revision of the broker's settings in force. It is committed and cannot be refused, so the node uses as much
+   * of it as it can.
+   */
   putInForce({ revision, document, author }: SettingsRevision): void {
     const options = this.#options!;
     this.#document = JSON.parse(document) as SettingsDocument;
@@ -215,7 +218,8 @@ export class Reloader implements SettingsFollower {
       this.#take(options, this.#combine(this.#local!));
     } catch (error) {
       if (!(error instanceof ConfigError)) throw error;
-      // Only a later version can have accepted it. The users of an earlier revision may have lost their rights.
+      // The revision is invalid here, so a node of a later version must have accepted it. This node falls back to its
+      // local users and not to the previous revision, whose users may have lost their rights since.
       const { users, permissions, hosts } = this.#local!.security;
       options.clientTransports.security.reload({ users, permissions, hosts, isUnusable: true });
       this.#gaps = [`revision ${revision} is not valid for this version: ${error.message}`];
@@ -277,7 +281,8 @@ export class Reloader implements SettingsFollower {
     const gaps = [...fresh.missingSecrets];
     const trust = new Map(
       fresh.links.flatMap((link) => {
-        // The other broker, or its directory, would count the placeholder as a wrong passcode.
+        // A link whose secret this node lacks stays closed. The other broker, or its directory, would count the
+        // placeholder as a wrong passcode.
         if (link.passcode === missingSecret) return [];
         try {
           return [...readLinkTrust([link])];
@@ -329,14 +334,16 @@ export class Reloader implements SettingsFollower {
 
   async #reload(options: ReloadOptions): Promise<ReloadOutcome> {
     const { settings, read, clientTransports, peers, log, auditFile } = options;
-    // Also if the configuration is invalid, because log rotation may have moved the old file.
+    // The audit file is reopened even if the configuration is invalid, because log rotation may have moved the old
+    // file.
     auditFile.reopen();
     let fresh: NodeSettings;
     try {
       const local = await read();
       const { broker, node } = settings;
       const running = withFreshCertificates(this.#listeners ?? settings.listeners, local.listeners);
-      // The node's own files come first, so that no revision of the settings can arrive between the later steps.
+      // The node's own certificates are read first. The later steps then need no `await`, so no revision of the
+      // settings can arrive between them.
       const certificates = await this.#readOwnCertificates({ ...local, broker, node, listeners: running });
       fresh = this.#combine(local);
       if (fresh.unprotected.length === 0) requireLogins(settings, fresh);
@@ -372,7 +379,8 @@ function renewListeners({ clientTransports, https }: ReloadOptions, tls: ClientT
 
 /**
  * The listeners change only at a start, but their certificates change with a reload. The file may have another order by
- * then, so a running listener takes the certificate of the entry with its kind and address. Without one, it keeps its own.
+ * then, so a running listener takes the certificate of the entry with its kind and address. If the file has no such
+ * entry, the listener keeps its certificate.
  */
 function withFreshCertificates(
   running: readonly ListenerSettings[],

@@ -4,8 +4,9 @@ import { connect, createServer } from 'node:tls';
 import type { CertificateFile } from './certificate-alarms.ts';
 
 /**
- * Connects the files of `cluster.tls` with themselves in memory, as two members would. OpenSSL has many rules for a chain,
- * and this applies them all. Resolves to its objection; null: it has none, or there are no such files.
+ * Runs a TLS handshake in memory with the files of `cluster.tls` on both sides, as two members would. OpenSSL has many
+ * rules for a chain, and a handshake applies them all. Resolves to the reason why it fails; null: it succeeds, or there
+ * are no such files.
  */
 export async function tryPeerHandshake(files: readonly CertificateFile[]): Promise<string | null> {
   const own = files.find(({ about }) => about === 'cluster.tls');

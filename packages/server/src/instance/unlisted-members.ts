@@ -4,11 +4,11 @@ import type { AlarmCondition } from '@lockstep/node';
 import type { ReplicatedLogStatus } from '@lockstep/raft-log';
 
 /**
- * An empty node whose file lists only itself founds a broker, unless a member calls it within a second. That is right for
- * a single node, but not once its broker has grown: if it lost its disk while the others are down, it would serve
+ * An empty node whose file lists only itself founds a broker, unless a member calls it within a second. That is right
+ * for a single node, but not once its broker has grown: if it lost its disk while the others are down, it would serve
  * clients without any messages. Returns the alarm about such a file.
  *
- * Standby members do not count, because a restored node would add those in its file as voters.
+ * The file need not list standby members, because a restored node would add the members in its file as voters.
  */
 export function unlistedMemberAlarms(
   { members: listed, witness }: Pick<NodeSettings['cluster'], 'members' | 'witness'>,

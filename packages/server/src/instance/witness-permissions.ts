@@ -13,7 +13,8 @@ export function followPermissions(
   current: () => RunningNode | null,
   follower: Pick<SettingsFollower, 'putInForce'>,
 ): () => Promise<boolean> {
-  // After a takeover, another revision can have the same number.
+  // A revision is identified by its number and its time, because after a takeover another revision can have the same
+  // number.
   let inForce = { revision: 0, atMs: 0 };
   return async () => {
     const node = current();

@@ -14,8 +14,9 @@ import { connectionOptions, describeFailure } from './exchange.ts';
 import type { KeepSocket } from './exchange.ts';
 
 /**
- * Returns the proxy for the URL by `https_proxy` and `no_proxy`; null: connect directly. The loopback of a proxy is
- * another one than that of this node. @throws Error if the variable is invalid
+ * Returns the proxy for the URL by `https_proxy` and `no_proxy`; null: connect directly. A loopback address is always
+ * reached directly, because the proxy would connect to its own machine.
+ * @throws Error if the variable is invalid
  */
 export function findProxy(url: URL, environment: Texts): URL | null {
   const read = (name: string): string => (environment[name] || environment[name.toUpperCase()] || '').trim();

@@ -41,7 +41,7 @@ export function loadKeys(settings: OidcSettings, network: IssuerNetwork): Promis
     if (keysFile === undefined) return new KeysFetch(settings, network, keep).run();
     const { keys, isPem } = parseKeysFile(await readFile(keysFile, 'utf8'), keysFile);
     const find = createLocalJWKSet({ keys });
-    // Any key without an id may be the one that a token names.
+    // Keys in PEM have no ids, so the token's `kid` is ignored for them: any of them may be the one that it names.
     return { find: isPem ? ({ alg }, token) => find({ alg }, token) : find, origin: keysFile };
   });
 }
@@ -82,7 +82,8 @@ class KeysFetch {
     if (proxy === null) return { ...(await connectionOptions(url, this.#settings, lookups)), agent: false };
     const tls = await tlsOptions(hostOfUrl(url), this.#settings.ca);
     const tunnel = await openTunnel(proxy, url, this.#settings, lookups, this.#keep);
-    // Node.js 24 sends no request on a TCP socket with unread bytes, and a nearby issuer may have answered the TLS hello.
+    // The tunnel is wrapped in a plain stream. Node.js 24 sends no request on a TCP socket with unread bytes, and a
+    // nearby issuer may already have answered the TLS hello.
     const socket = this.#keep(Duplex.from({ readable: tunnel, writable: tunnel }).on('error', () => {}));
     return { createConnection: () => this.#keep(connect({ ...tls, socket })), defaultPort: 443 };
   }

@@ -72,7 +72,10 @@ const accountStates: readonly (readonly [RegExp, string])[] = [
 /** OpenLDAP refuses a page size above its limit, and does not name the limit. null: without pages. */
 const pageSizes = [500, 100, 10, null];
 
-/** The private methods of ldapts that send one request. Its own search stops at an empty page, and hides the cookie. */
+/**
+ * The private methods of ldapts that send one request. The public search of ldapts stops at an empty page, and hides
+ * the cookie.
+ */
 interface RequestSender {
   _ensureConnected(): Promise<void>;
   _nextMessageId(): number;
@@ -129,7 +132,7 @@ export class LdapConnection {
   async bind(step: string, dn: string, password: string): Promise<void> {
     const policy = new PasswordPolicyControl();
     try {
-      // ldapts would take a text such as `EXTERNAL` for a SASL mechanism.
+      // The name is passed as an object, because ldapts would take a text such as `EXTERNAL` for a SASL mechanism.
       await Promise.race([this.#client.bind({ toString: () => dn } as DN, password, policy), this.#ended]);
     } catch (error) {
       if (!(error instanceof ResultCodeError)) throw error;

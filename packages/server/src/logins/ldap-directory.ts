@@ -73,7 +73,7 @@ export class LdapDirectory implements LoginService {
       const attempt: Attempt = { login, passcode, trace, awaitsGroups: false };
       try {
         const answer = await this.#atServer(server, (connection) => this.#logIn(connection, attempt));
-        // A refusal has not passed all steps, so it does not show that the server works.
+        // A refused login has not passed all steps, so only an accepted one shows that the server works.
         if ('name' in answer) this.failures.delete(server);
         return answer;
       } catch (error) {
@@ -165,7 +165,8 @@ export class LdapDirectory implements LoginService {
     pass(attempt, 'bind', this.#settings.bindDn ?? 'anonymous');
     const entry = await this.#findEntry(connection, attempt);
     if (!('refusal' in entry)) return (await this.#bindUser(connection, attempt, entry)) ?? entry;
-    // An unknown name takes the same steps, so that the time does not reveal it.
+    // An unknown name takes the same steps as a known one, so that the duration does not reveal whether the user
+    // exists.
     await this.#bindUser(connection, { ...attempt, trace: undefined }, this.#unknownUser, foldName(attempt.login));
     return entry;
   }
@@ -176,7 +177,8 @@ export class LdapDirectory implements LoginService {
     const dn = bindDn.replaceAll('{name}', () => (bindDn.includes('=') ? escapeDnValue(login) : login));
     const refusal = await this.#bindUser(connection, attempt, { dn, attributes: new Map() });
     const entry = refusal ?? (await this.#findEntry(connection, attempt));
-    // A one-time password is valid for one bind. But the name of that bind may denote another entry.
+    // A second bind is avoided, because a one-time password is valid for only one. It is needed if the first bind may
+    // have been as another entry than the one that the search has found.
     if ('refusal' in entry || (await isBoundAs(connection, dn, entry))) return entry;
     return (await this.#bindUser(connection, attempt, entry)) ?? entry;
   }
@@ -219,7 +221,7 @@ export class LdapDirectory implements LoginService {
     const { passcode, trace } = attempt;
     const claim = claimOf(account, passcode, entry);
     const wrong = `the directory does not accept it for ${entry.dn}`;
-    // A bind without a name is anonymous.
+    // An empty name is refused here, because a bind without a name is anonymous and would succeed.
     if (entry.dn === '' || (trace === undefined && this.#wrongPasswords.has(claim))) {
       return refuse(attempt, 'password', wrong);
     }
@@ -254,7 +256,9 @@ export class LdapDirectory implements LoginService {
     return { name, groups, expiresAtMs: Infinity };
   }
 
-  /** For a cause that the user cannot remove with the correct password. */
+  /**
+   * Refuses a login and logs why. For causes that need an administrator, because the correct password does not help.
+   */
   #refuseAndLog(attempt: Attempt, step: string, reason: string): LoginRefusal {
     this.#log.warn('the directory refuses a login', { login: withoutToken(attempt.login), reason });
     return refuse(attempt, step, reason);
@@ -270,10 +274,11 @@ function refuse({ trace }: Attempt, step: string, detail: string): LoginRefusal 
   return { refusal: detail };
 }
 
-/** Returns whether the server shows that the bind with `name` was one as this entry. */
+/** Returns whether the server shows that the bind with `name` has logged in as this entry. */
 async function isBoundAs(connection: LdapConnection, name: string, entry: LdapEntry): Promise<boolean> {
   if (name === entry.dn) return true;
-  // The root of Active Directory lists the SIDs of the bound account and of its groups. A group has no primary group.
+  // Active Directory lists the SIDs of the bound account and of its groups in its root entry. Only the SID of an
+  // account proves the bind, and an account differs from a group by having a primary group.
   const sid = valueOf(entry, 'primaryGroupID') === undefined ? undefined : valueOf(entry, 'objectSid');
   const root = sid === undefined ? null : await connection.read('', ['tokenGroups']).catch(ignoreResult);
   if (root?.attributes.get('tokengroups')?.some((one) => one.equals(sid!)) === true) return true;

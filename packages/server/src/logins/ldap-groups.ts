@@ -28,8 +28,9 @@ export async function findGroups(
 }
 
 /**
- * A primary group does not list its members: their entries name it. So each test for a member is widened to the primary
- * group, and the rest of the filter applies to it as to any other group.
+ * Extends a filter for groups so that it also finds the user's primary group. A primary group does not list its
+ * members: their entries name it. So each test for a member in the filter also accepts the primary group. The rest of
+ * the filter applies to that group as to any other.
  */
 async function withPrimaryGroup(connection: LdapConnection, filter: string, user: LdapEntry): Promise<string> {
   const sid = primaryGroupSid(user);

@@ -10,9 +10,12 @@ import { LdapError, results, valueOf } from './ldap-connection.ts';
 import type { LdapConnection, LdapEntry } from './ldap-connection.ts';
 
 const hourMs = 3_600_000;
-/** A directory does not count the binds of an account that it reports as locked, expired or disabled. */
+/**
+ * The pause after the directory has reported the account as locked, expired or disabled. It is short, because such
+ * binds do not count towards a lockout.
+ */
 const unusableAccountPauseMs = 60_000;
-/** Binds run side by side for this long after a successful one. */
+/** For this long after a successful bind, further binds at that server run side by side instead of one at a time. */
 const confirmedMs = 1000;
 
 /** Usual lockout policies forget a failure after 10 to 30 minutes. Some never do, so the pauses grow. */
@@ -33,7 +36,10 @@ export class ServiceAccount {
   /** When each server last accepted the passcode, unless it has refused it since. */
   readonly #acceptedAtMs = new Map<string, number>();
   readonly #locks = new Map<string, Lock>();
-  /** It spares the servers that accept the passcode, because one replica may be out of date. */
+  /**
+   * The pause after a refused bind. It does not apply to the servers that accept the passcode, because the refusing
+   * server may be a replica that is out of date.
+   */
   #pause: { readonly untilMs: number; readonly reason: string } | null = null;
   #refusals = 0;
 
@@ -50,7 +56,10 @@ export class ServiceAccount {
     if (this.#isPaused && !this.#acceptedAtMs.has(server)) throw new Error(this.#pause!.reason);
   }
 
-  /** One bind goes first, so that logins at the same time cost one failure. */
+  /**
+   * Binds as the account. Of concurrent logins, one binds first, so that a wrong passcode costs one failure at the
+   * directory and not one for each login.
+   */
   async bind(connection: LdapConnection): Promise<void> {
     const { server } = connection;
     const isConfirmed = (): boolean =>
@@ -140,7 +149,8 @@ export class WrongPasswords {
   has(claim: PasswordClaim): boolean {
     const pause = this.#pauses.get(this.#fingerprint(claim));
     if (pause === undefined || this.#clock.monotonicMs() >= pause.untilMs) return false;
-    // A change of the entry may be a new password. It ends only the first pause, because it may be the failure itself.
+    // If the user's entry has been modified, the password may have been changed and be right now, so the pause ends.
+    // That applies only to the first pause, because some servers modify the entry for each failed bind.
     return pause.refusals > 1 || claim.modified === null || claim.modified === pause.modified;
   }
 

@@ -149,7 +149,7 @@ t.test('a cancelled job does not start, however old it is, and a running one is 
   const old = await client.submit('/queue/stop', 'old', { headers: { priority: 0 } });
   const delayed = await client.submit('/queue/stop', 'delayed', { delayMs: 50, headers: { priority: 0 } });
   t.same(await Promise.all([old.cancel(), delayed.cancel(), old.cancel()]), [true, true, true]);
-  // The worker's first job is far behind these cancellations.
+  // Many records of states lie between these cancellations and the worker's first job.
   await client.sendAll('/queue/stop.job-states', Array<string>(1500).fill('[]'));
   const running = await (await open(t)).submit('/queue/stop', 'running');
   const seen: unknown[] = [];

@@ -63,7 +63,8 @@ t.test('a job that has ended keeps no successor out, although its message is lef
   for (const state of ['done', 'cancelled']) {
     const queue = `/queue/left.${state}`;
     const first = await client.submit(queue, 'first', { key: 'k' });
-    // As a worker does that has lost its connection, or a producer that may not remove the message.
+    // Records the job's end, but leaves its message in the queue. So does a worker that has lost its connection, or a
+    // producer that may not remove the message.
     await client.send(`${queue}.job-states`, [{ id: first.id, attempt: 1, state, result: 'first' }]);
     const [second, third] = await Promise.all([1, 2].map(() => client.submit(queue, 'second', { key: 'k' })));
     t.equal(third!.id, second!.id);
@@ -90,7 +91,7 @@ t.test('a delayed job is cancelled or kept without a search of the states, and l
   const queue = '/queue/reminders';
   const options = { key: 'k', delayMs: 3_600_000 };
   const { id } = await (await open(t)).submit(queue, '', options);
-  // Only a search would find this record, which no job with such a delay can have.
+  // A job with such a delay cannot be done yet. So this false record shows whether the client searches the states.
   await (await open(t)).send(`${queue}.job-states`, [{ id, attempt: 1, state: 'done' }]);
   const client = await open(t);
   t.equal((await client.submit(queue, '', options)).id, id);

@@ -4,7 +4,7 @@ import type { MessagePort } from 'node:worker_threads';
 const HEAD_BYTES = 13;
 /** A batch that reaches this size is sent at once, so that the other thread works on it while the next one is filled. */
 const BATCH_BYTES = 128 * 1024;
-/** More bytes are not copied into the batch, but have memory of their own that moves to the other thread. */
+/** Content above this size is not copied into the batch. It gets memory of its own, which moves to the other thread. */
 const INLINE_BYTES_MAX = 16 * 1024;
 
 /** Copying a batch of this size costs less than moving its memory. */
@@ -40,7 +40,10 @@ export class BatchChannel {
   #streamAt = -1;
   #attachments: unknown[] = [];
   #moved: ArrayBuffer[] = [];
-  /** By the memory that they are from. A body that goes to many connections is copied once. */
+  /**
+   * The copies that this batch has made, by the memory of their originals. A body that goes to many connections is
+   * copied once.
+   */
   readonly #copies = new Map<ArrayBufferLike, { readonly from: Uint8Array; readonly copy: Uint8Array }>();
   #isScheduled = false;
 

@@ -12,7 +12,10 @@ import { ClientThread } from './client-thread.ts';
 
 /** The shortest time between two starts of a thread, and between two attempts to open its listeners again. */
 const RESTART_MS = 1000;
-/** The threads accept clients while the main thread is busy. It takes this many of them in each turn. */
+/**
+ * The threads accept clients even while the main thread is busy. The main thread takes over this many of these clients
+ * in each turn.
+ */
 const ACCEPTS_PER_TURN = 64;
 
 export interface ClientThreadsOptions {

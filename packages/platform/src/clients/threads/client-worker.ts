@@ -18,7 +18,7 @@ import type { RelayGroup } from './socket-relay.ts';
 /** How long clients that read slowly can delay the end of the thread, and how often they are checked. */
 const STOP_MS = 200;
 const STOP_CHECK_MS = 5;
-/** Ids stay small integers of V8. */
+/** Ids wrap around at this limit, so that they stay small integers for V8. */
 const ID_LIMIT = 2 ** 30;
 
 class ClientWorker implements RelayGroup {
@@ -91,7 +91,8 @@ class ClientWorker implements RelayGroup {
     const open = (reusePort: boolean): Promise<Listener> =>
       network.listen(address, accept, new InputBudget(budget), { ip, reusePort });
     try {
-      // Otherwise a second node that is given the same port would get half of the clients instead of an error.
+      // The first thread opens the port unshared for a moment, which fails if the port is in use. Otherwise a second
+      // node that is given the same port would get half of the clients instead of an error.
       if (sharing === 'first' && address.port !== 0) void (await open(false)).close();
       const listener = await open(sharing !== 'none');
       this.#listeners.set(id, listener);

@@ -8,7 +8,10 @@ import type { ReadFile } from '../../control-group.ts';
 const CORES_MIN = 4;
 /** More threads do not help, because the main thread is then the bottleneck. */
 const AUTO_THREADS_MAX = 4;
-/** The node's gauge does not see the heap of a thread, so each needs this much of a budget. */
+/**
+ * The node's memory gauge does not see the heap of a thread, so `auto` starts at most one thread for this much of the
+ * process's memory budget.
+ */
 const BUDGET_BYTES_PER_THREAD = 512 * 1024 * 1024;
 
 /** Returns the number of threads for the value of `clientThreads`. */

@@ -141,7 +141,8 @@ export class ThreadConnection implements Connection {
   #handleClose(error: ErrorData | null): void {
     this.#closed = { error: error === null ? null : new NetworkError(error.code, error.message) };
     for (const resolve of this.#probes.splice(0)) resolve(false);
-    // A writer that waits for `drain` would never read on.
+    // After an error, `drain` never comes. An owner that waits for it before it reads on would never get the held
+    // input, nor the close event behind it, so the input is discarded.
     if (error !== null && this.#needsDrain) this.#discardInput();
     this.#deliver();
     if (!this.#hasReportedClose) this.#closeOutput();
@@ -163,7 +164,10 @@ export class ThreadConnection implements Connection {
     this.#messageWaitMs = waitMs;
   }
 
-  /** As with a socket, a write reveals a reset that waits behind unread input. */
+  /**
+   * Whether output is still accepted. If the connection was reset while reading is paused, the close event waits behind
+   * unread input. As with a socket, a write then reveals the reset: the input is discarded.
+   */
   #mayWrite(): boolean {
     if (this.#closed === null) return this.#isWritable && !this.#isOutputClosed;
     if (this.#isWritable && this.#isPaused && this.#closed.error !== null) this.#discardInput();
