@@ -1,4 +1,5 @@
-// The names in entries of the settings. They are compared with canonical names, so another spelling matches nothing.
+// The names of destinations in entries of the settings. The broker compares them with canonical names, so an entry with
+// another spelling matches nothing.
 import { DestinationPattern } from '@lockstep/core';
 import {
   allQueues,
@@ -19,7 +20,8 @@ import type { ExchangeNames } from '@lockstep/kernel';
 
 /** Returns the patterns that a frame would mean by the text. An exchange without a key stands for all its topics. */
 export function readPatterns(written: string, exchanges: ExchangeNames): readonly string[] {
-  // Neither a wildcard without a kind nor a damaged prefix is meant as the bare name of a queue.
+  // A text that begins with a wildcard, or with a damaged prefix such as `queue/`, stays as it is. A frame would read
+  // it as the bare name of a queue, which is not what the writer means.
   if (/^\s*(?:[*>#]|[^/,\s][^/,]*\/)/.test(written)) return [written];
   const reading = { exchanges, isPattern: true };
   const patterns = splitNames(written, reading).map((part) => {

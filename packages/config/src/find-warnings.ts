@@ -50,9 +50,9 @@ export function findWarnings(file: YamlFile | null, values: ConfigValues, merged
   });
   for (const key of ['permissions', 'destinations'] as const) {
     for (const { index, match, reason } of findCoveredEntries(values[key] ?? [])) {
-      // It names the administrators of the broker, whatever comes before it.
+      // The first entry for the whole broker names its administrators, so it has an effect even behind a wider entry.
       if (key === 'permissions' && index === values.permissions!.findIndex(isRuleOfBroker)) continue;
-      // `topics` counts in every entry.
+      // An entry that only sets `topics` has an effect too, because that key counts in every matching entry.
       const written = Object.keys(getIn(merged.values, [key, index]) ?? {});
       if (written.includes('topics') && written.every((one) => /^(?:host|match|topics|selector)$/.test(one))) continue;
       const path = [key, index, 'match'];
@@ -174,8 +174,9 @@ interface CoveredEntry {
 }
 
 /**
- * Finds the entries that never apply, because an earlier entry matches all of their destinations. One for all hosts is
- * also found if a host's wider entry hides it there. A host's entry with the same pattern is meant to replace it.
+ * Finds the entries that never apply, because an earlier entry matches all of their destinations. An entry for all
+ * hosts is also reported if a wider entry of one host hides it in that host. It is not reported if the host's entry has
+ * the same pattern, because that entry is meant to replace it.
  */
 export function findCoveredEntries(entries: readonly PatternEntry[]): readonly CoveredEntry[] {
   const found = forEachHost(entries, (ofHost, placeOf, host) =>
@@ -204,11 +205,11 @@ function findCoveredInHost(entries: readonly PatternEntry[]): readonly { index: 
   const globs: string[] = [];
   let hasCatchAll = false;
   for (const [index, { match: written, glob = false }] of entries.entries()) {
-    // No pattern matches it.
+    // No pattern matches a forward queue, so no earlier entry can cover it.
     if (isForwardQueue(written)) continue;
     // The narrowest pattern of whole levels that includes the glob.
     const match = glob ? written.replace(/^(\/[^/]*\/(?:[^*?]*\.)?)[^.]*[*?].*/s, '$1>') : written;
-    // The index takes the wildcards of `match` for names, so it finds more entries than those that cover it.
+    // The index treats the wildcards in `match` as ordinary levels, so it also finds entries that do not cover `match`.
     const wider = hasCatchAll
       ? '>'
       : ([...earlier.find(match)].find((one) => DestinationPattern.parse(one)?.covers(match)) ??
@@ -266,7 +267,10 @@ function explainLiteralWildcards(pattern: string, isOfPolicy: boolean): string |
   return `matches only a destination with exactly this name: * and > are wildcards only if they are a whole level, as in /queue/orders.* or /queue/orders.>${remedy}`;
 }
 
-/** Without an entry in `exchanges`, `amq.fanout` is one topic, and settings from that time name only this one. */
+/**
+ * Warns of a pattern that names only the topic `amq.fanout`, if `exchanges` lists that exchange. Without such an entry
+ * the exchange is that single topic, so settings that were written before the entry name only that topic.
+ */
 function explainFanout(pattern: string): string | null {
   if (pattern !== topicNamed('amq.fanout')) return null;
   return `matches only messages without a key, because \`exchanges\` lists amq.fanout: write ${pattern}.>`;

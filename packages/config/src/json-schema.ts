@@ -17,7 +17,8 @@ export function configJsonSchema(): Record<string, unknown> {
     override: ({ jsonSchema, path }) => {
       const [, section] = path;
       if (section !== 'users' && documentKeys.includes(String(section)) && secretKeyPattern.test(String(path.at(-1)))) {
-        // The name is replaced by its value before the schema is applied.
+        // A secret can also be `{ secret: NAME }`. The schema lacks this form, because a node replaces the name by its
+        // value before it applies the schema.
         delete jsonSchema.type;
         Object.assign(jsonSchema, { anyOf: [{ type: 'string' }, namedSecret] });
       }

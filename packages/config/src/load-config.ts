@@ -382,7 +382,10 @@ function settleSecurity(
   return { security, loginFiles };
 }
 
-/** A heap that Node.js has sized for the whole machine counts only up to the half of a budget that is set. */
+/**
+ * Derives the memory limits from the budget of the process. Node.js sizes its heap for the whole machine, so if
+ * `limits.processBytes` is set, the heap counts only up to half of that budget.
+ */
 function settleMemory(
   limits: LimitValues,
   processBytes: number,

@@ -105,7 +105,10 @@ export function checkFilters({ ldap }: LoginValues): Finding[] {
   );
 }
 
-/** A bind with the placeholder would count towards the lockout of an account that all nodes use. */
+/**
+ * Drops the placeholder of a missing secret. A bind with it would count towards the lockout of an account that all
+ * nodes use.
+ */
 function withoutMissingSecret(ldap: LdapSettings): LdapSettings {
   return ldap.passcode === missingSecret ? { ...ldap, passcode: undefined } : ldap;
 }

@@ -42,15 +42,18 @@ export function readSecretFile(path: string, source: string): Buffer {
 }
 
 /**
- * V8 reports its limit with the young generation, which holds nothing that lasts, and adds almost a tenth in Node.js 24.
- * Without options, the old generation has half of the memory, at least 256 MiB, and at most 2 or 4 GiB.
+ * Returns the limit of V8's old generation. The heap limit that V8 reports (`limitBytes`) also includes the young
+ * generation, which holds nothing that lasts, and which adds almost a tenth in Node.js 24. Without options, the old
+ * generation has half of the memory, at least 256 MiB, and at most 2 or 4 GiB.
  */
 export function oldGenerationOf(limitBytes: number, memoryBytes: number): number {
   const defaults = [Math.max(2 ** 28, memoryBytes / 2), 2 ** 31, 2 ** 32];
   return Math.min(limitBytes, ...defaults.filter((bytes) => limitBytes <= 1.1 * bytes));
 }
 
-/** Returns the memory of the machine or container, and the heap that the program itself leaves. */
+/**
+ * Returns the memory of the machine or container, and the part of the heap that is left after the program's own needs.
+ */
 export function measureMemory(memoryBytes: number = usableMemory()): {
   readonly memoryBytes: number;
   readonly heapBytes: number;
@@ -77,7 +80,8 @@ export function readStoredDocument(data: string): SettingsDocument | null {
 /** See `ConfigSources.brokerHasUsers`. */
 export function brokerHasUsers(data: string): boolean {
   const document = readStoredDocument(data);
-  // The log replaces a damaged file. The node refuses clients until then, and afterwards if there are no users.
+  // A damaged settings file counts as having users, so that the node starts and can write the file again from its log.
+  // The node refuses clients until then, and afterwards if there are no users.
   if (document === null) return existsSync(join(data, settingsFileName));
   const { users, ldap, oidc } = document;
   return (Array.isArray(users) && users.length > 0) || (ldap ?? oidc) !== undefined;

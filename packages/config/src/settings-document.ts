@@ -99,7 +99,8 @@ export function nameSecrets(values: SettingsDocument): {
 
 /**
  * Replaces each `{ secret: NAME }` by its value: from the environment, from `secrets`, or else from the link or section
- * of that name in the node's own configuration, which it has until its entries are adopted and deleted.
+ * of that name in the node's own configuration. The node's file still has such a link or section after its entries were
+ * adopted into the broker's settings, until an operator deletes them.
  */
 export function resolveSecrets(
   merged: MergedSources,

@@ -93,7 +93,10 @@ function refuseUnknownAliases(document: Document, placeOf: (offset: number) => s
   });
 }
 
-/** The parser would turn such a key into its text, and an error would show that with its secrets. */
+/**
+ * Refuses a key that is a map or a list. The parser would turn it into text, which an error would then show with any
+ * secrets in it.
+ */
 function refuseCollectionKeys(document: Document, placeOf: (offset: number) => string): void {
   visit(document, {
     Pair(_key, { key }) {

@@ -72,7 +72,10 @@ export class ClientAccess implements Access {
     return new ClientAccess(security, this.#entrance, this.user, isRepeated ? this.#nextEntry(security) : this.#entry);
   }
 
-  /** Without users, nobody has checked the client's passcode, so it may be right. */
+  /**
+   * Predicts how the client would be admitted if it logged in again under `security`. If it was admitted while there
+   * were no users, nobody has checked its passcode, which is then assumed to be right.
+   */
   #nextEntry(security: CurrentSecurity): AdmissionBasis {
     const entry = this.#entry;
     if (!security.hasUsers) return entry.by === 'default' ? entry : { by: 'default', isLocal: false };
@@ -97,7 +100,8 @@ export class ClientAccess implements Access {
   }
 
   denies(action: Action, destination: string | null, temporaryOwner?: string): Denial | null {
-    // Connections learn of the first users over several turns.
+    // The client was admitted while there were no users. Once there are users, it may do nothing more. Its connection
+    // may stay open for a few turns, because connections are checked again in steps.
     if (this.#entry.by === 'default' && !this.#security.hasUsers) return null;
     if (this.#entry.by === 'default') return { permission: action === 'write' ? 'write' : 'read', destination };
     const who = { user: this.user, groups: this.#security.groupsOf(this.user), temporaryOwner: temporaryOwner ?? null };

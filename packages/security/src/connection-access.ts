@@ -28,13 +28,16 @@ export function findHost({ hosts, virtualHosts }: HostNames, sentHost: string | 
   return hosts === null && virtualHosts.size === 0 && !isExact ? defaultHost : null;
 }
 
-/** The refusal that needs no login, because the broker has no virtual hosts whose names it could give away. */
+/**
+ * Refuses an unknown `host` before the login is checked. That is done only if the broker has no virtual hosts, because
+ * the refusal would reveal which ones exist.
+ */
 export function refuseUnknownAlias(names: HostNames, sentHost: string | null): Admission | null {
   if (names.virtualHosts.size > 0 || findHost(names, sentHost) !== null) return null;
   return refused(`this broker does not serve host ${shorten(sentHost!)}`);
 }
 
-/** The same for unknown and forbidden hosts. */
+/** Unknown and forbidden hosts get the same hint, so that it does not reveal which hosts exist. */
 const hostHint =
   "Send a virtual host of this user as `host` (`--host` in commands), or `/` for the default host. If the client sends the server's name, an administrator can run `lockstep hosts aliases add NAME`.";
 
@@ -69,7 +72,10 @@ export class ConnectionAccess extends HostAccess {
     this.#names = names;
   }
 
-  /** A client that stayed in the default host would get nothing from those that send the same `host` later. */
+  /**
+   * Also ends a connection to the default host whose `host` header has since become the name of a virtual host. Clients
+   * that send this header later enter the virtual host, and this client would get none of their messages.
+   */
   override get revoked(): string | null {
     const named = findHost(this.#names, this.greeting.sentHost) ?? defaultHost;
     const isMisplaced = this.host === defaultHost && named !== defaultHost;

@@ -56,7 +56,8 @@ export function decideHostAccess(
   if (destination === null) return hosts.administersBroker(requester) ? null : { permission: 'admin', destination };
   const host = hostOf(destination);
   const rules = hosts.rulesOf(host);
-  // Jobs are messages for any destination. An administrator of the broker can read them in a backup.
+  // A schedule can hold a message for any destination, so reading the schedules needs `read` for all queues and topics.
+  // An administrator of the broker is exempt, because a backup shows them anyway.
   if (action === 'read' && isJobQueue(destination) && !hosts.administersBroker(requester)) {
     const unread = [allQueues, allTopics].find((all) => rules?.grants(requester, 'read', all) === false);
     if (unread !== undefined) return { permission: 'read', destination: unread };
@@ -103,12 +104,18 @@ export function decideAccess(
   return denial && addUserLevel(denial, requester, rules);
 }
 
-/** A request that creates nothing ignores a missing `create`, so this must not hide another denial. */
+/**
+ * Chooses one of several denials. A missing `create` comes last: a request that creates nothing ignores that denial, so
+ * it must not hide another one.
+ */
 function gravestOf(denials: readonly (Denial | null)[]): Denial | null {
   return denials.find((one) => one !== null && one.permission !== 'create') ?? denials.find(Boolean) ?? null;
 }
 
-/** A user whose name needs escapes may have written it without them. */
+/**
+ * Adds to a denial how the user's name is spelled as a level of a destination. If that spelling has escapes, the user
+ * may have left them out.
+ */
 function addUserLevel(denial: Denial, { user }: Grantee, rules: PermissionRules): Denial {
   const userLevel = user === null ? null : levelOfUser(user);
   if (userLevel === null || userLevel === user) return denial;
@@ -205,7 +212,10 @@ class Decision {
     }
   }
 
-  /** Another client has chosen the topics of a durable subscription, so a denial names only those that the user may see. */
+  /**
+   * The destination to name in a denial. Another client has chosen the topics of a durable subscription, so a topic
+   * that the user may not see is replaced by the subscription's name.
+   */
   #toShown(destination: string): string {
     const isHidden = this.#description.kind === 'durable' && this.#findMissing('see', destination) !== null;
     return isHidden && destination !== allTopics ? this.#name : destination;
@@ -222,7 +232,8 @@ class Decision {
   /** Refuses a reader that the owner of the queue excludes, whatever the entries say. */
   #findOtherOwner(): Denial | null {
     const [{ user, temporaryOwner }, name] = [this.#who, this.#name];
-    // Clients get the broker's error that the queue is exclusive.
+    // Only a request without a client's connection, as at the admin port, is denied here. A client instead gets the
+    // broker's error that the queue is exclusive.
     if (temporaryOwner === null && this.#rules !== noRules && this.#directory.exclusiveTo(name) !== null)
       return { permission: 'read', destination: name };
     const belongsToUser = (this.#directory.ownerOf(name) ?? '') !== '' && !isSharedSubscription(name);
@@ -232,13 +243,17 @@ class Decision {
   #aboutEndOfDurable(): Denial | null {
     const [{ user }, name, directory] = [this.#who, this.#name, this.#directory];
     if (this.#isOwner || (directory.topicOf(name) === null && !directory.exists(name))) return null;
-    // The user could become its owner with a SUBSCRIBE frame.
+    // A subscription without an owner may be ended by a user who may read it, because a SUBSCRIBE frame could make that
+    // user its owner anyway.
     const hasNoOwner = endsWithConsumers(name) || (user !== null && directory.ownerOf(name) === null);
     if (hasNoOwner && this.#needs('read', this.#description.sources) === null) return null;
     return user !== null && this.about('manage') === null ? null : this.#ownedByOther();
   }
 
-  /** It belongs to its connection. Every user with write permission for some destination may send replies to it. */
+  /**
+   * A temporary destination belongs to its connection. Every user with write permission for some destination may send
+   * replies to it.
+   */
   #aboutTemporary(action: Action): Denial | null {
     const [who, destination] = [this.#who, this.#name];
     if (action === 'write' || action === 'moveTo')

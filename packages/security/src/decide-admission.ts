@@ -5,9 +5,9 @@ export interface NodeSituation {
   /** A witness does not learn the broker's settings, only whether other members have users. */
   readonly isWitness: boolean;
   /**
-   * `no-broker`: the node has not founded or joined one, so it holds nothing and can ask nobody. `caught-up`: since its
-   * start, it has applied all revisions of a master; it stays so when it loses that master. A witness only needs to
-   * have one.
+   * - `no-broker`: the node has not founded or joined a broker, so it holds nothing and can ask nobody.
+   * - `caught-up`: at some time since its start, the node has applied all of a master's revisions of the settings. It
+   *   stays `caught-up` when it loses that master. A witness only needs to have a master.
    */
   readonly contact: 'no-broker' | 'no-master' | 'catching-up' | 'caught-up';
   /** `unusable`: the latest revision is not valid at this node, which has only its local users then. */
@@ -112,7 +112,10 @@ function findLastServed(node: NodeSituation): RequestKind {
   return hasMaster ? 'status' : 'alarms';
 }
 
-/** A node that is started without users would open queues that are protected everywhere else. */
+/**
+ * Returns the refusal of a node without logins; null: it needs none. If other members have logins, this node refuses
+ * too, because it would open queues that are protected everywhere else.
+ */
 function findMissingLogins({ hasLogins, membersWithLogins }: NodeSituation, isNeeded: boolean): EntranceRefusal | null {
   if (hasLogins) return null;
   const members = membersWithLogins ?? [];

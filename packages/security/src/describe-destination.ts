@@ -16,11 +16,20 @@ import type { DestinationDirectory } from '@lockstep/node';
 export interface DestinationDescription {
   /** `internal`: the broker's own, such as the queue of scheduled messages to any destination. */
   readonly kind: 'ordinary' | 'durable' | 'temporary' | 'internal';
-  /** The destinations whose messages it holds at a client's request. A policy that fills a queue grants the messages. */
+  /**
+   * The other destinations whose messages it holds at a client's request. If a policy fills the queue instead, the
+   * source is not listed: the policy grants those messages to the queue's readers.
+   */
   readonly sources: readonly string[];
-  /** The destinations with which it is seen, managed and created: itself, or the topics whose backlog it is. */
+  /**
+   * The destinations whose permissions decide who may see, manage and create it: the destination itself, or the topics
+   * whose backlog it holds.
+   */
   readonly origins: readonly string[];
-  /** The topic of a bound queue `A::Q`, whose subscribers a message for the queue reaches. */
+  /**
+   * For a queue `A::Q` that is bound to the topic `A`: that topic. A message that is sent to the queue reaches
+   * subscribers of `A`, so it also needs the permission for `A`.
+   */
   readonly address?: string;
   /** It is `A::A`, whose messages are for the consumers of `A`. */
   readonly isAlias?: boolean;

@@ -38,7 +38,10 @@ export interface ExternalAccessParts {
   readonly checkToken: CheckToken | null;
 }
 
-/** The wall clock may be set, so a timer does not rely on it for longer. */
+/**
+ * The longest delay of the timer that checks the expiry. The expiry is a time of the wall clock, which may be set
+ * meanwhile.
+ */
 const expiryCheckMsMax = 60_000;
 const renewalRetryMs = 1000;
 
@@ -52,9 +55,12 @@ export class ExternalAccess implements Access {
   #identity: ExternalIdentity;
   /** Renewals take effect in the order of their frames. A session can outlive a refusal, and try again. */
   #lastRenewal: Promise<string | null> = Promise.resolve(null);
-  /** The latest renewal, while the issuer is down. The previous token applies until this one has been checked. */
+  /**
+   * The token of the latest renewal, if it could not be checked because the issuer is down. The previous token applies
+   * until this one has been checked.
+   */
   #uncheckedToken: string | null = null;
-  /** Why such a renewal was refused in the end. */
+  /** Why an `#uncheckedToken` was refused when it could finally be checked. */
   #lateRefusal: string | null = null;
   #onExpired: (() => void) | null = null;
   #timer: Timer | null = null;
@@ -148,7 +154,10 @@ export class ExternalAccess implements Access {
     });
   }
 
-  /** Returns the reason to refuse the token. An ERROR can end the session, so an issuer that is down is no such reason. */
+  /**
+   * Takes the result of a renewal's check, and returns the reason to refuse the token, or null. If the issuer is down
+   * (`next` is null), the token is kept for a later check and not refused, because an ERROR can end the session.
+   */
   #renew(token: string, next: ExternalIdentity | string | null): string | null {
     this.#uncheckedToken = next === null ? token : null;
     if (next === null) {

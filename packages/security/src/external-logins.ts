@@ -224,14 +224,16 @@ export class ExternalLogins {
     const answerFromCache = (): boolean => {
       const cached = this.#cache.get(fingerprint);
       if (cached !== undefined && this.#clock.monotonicMs() < cached.untilMs) decide(cached.verdict);
-      // Logins that have waited behind a failed one do not wait for the same timeouts again.
+      // No server worked for a check that ran while this login waited. The login fails at once, instead of waiting for
+      // the same timeouts again.
       else if (this.#outages !== outagesBefore) decide('unavailable');
       else return false;
       return true;
     };
     /** Resolves with whether the password is correct; with null if that is unknown, or was known before. */
     const check = async (): Promise<boolean | null> => {
-      // Clients at many addresses may have the same wrong password.
+      // Clients at many addresses may send the same name and wrong password. They share one check, so that the
+      // directory counts one failure.
       const running = this.#checks.get(fingerprint);
       if (running !== undefined && (await running.then(answerFromCache))) return null;
       const checking = this.#askDirectory(fingerprint, login, passcode);
@@ -297,7 +299,8 @@ export class ExternalLogins {
     const forgettingsBefore = this.#forgettings;
     const verdict = await this.#ask(() => this.#ldap, login, passcode);
     if (verdict === 'unavailable') this.#outages++;
-    // An answer from before the user's removal must not return to the cache.
+    // If `forgetLogins` was called during the check, an accepted login is not cached: the user may just have been
+    // removed.
     else if ('refusal' in verdict || this.#forgettings === forgettingsBefore) {
       const lastsMs = 'refusal' in verdict ? refusalCacheMs : (this.#ldap?.settings.cache ?? 0);
       forgetOldest(this.#cache);
@@ -337,7 +340,10 @@ export class ExternalLogins {
     return { outcome: 'admitted', access: this.#accessOf(kind, this.#realms[kind], identity) };
   }
 
-  /** Returns the same user under these settings, without an end. `isRepeated`: the user logs in again. */
+  /**
+   * For previews: returns the access of the same user under this object's settings, without an expiry. `isRepeated`:
+   * the user logs in again.
+   */
   adopt({ user: name, groups, source: { kind, realm } }: ExternalAccess, isRepeated: boolean): ExternalAccess {
     const current = isRepeated ? (this.#realms[kind] ?? realm) : realm;
     return this.#accessOf(kind, current, { name, groups, expiresAtMs: Infinity });

@@ -12,7 +12,10 @@ import { allows, EVERY_GROUP, PermissionRules } from './permission-rules.ts';
 import type { Grantee, PermissionRule } from './permission-rules.ts';
 import type { RestrictedSettings, SecuritySettings, UserSettings, VirtualHostSettings } from './security-settings.ts';
 
-/** True for an entry whose `admin` groups administer the whole broker, unless an earlier one does. */
+/**
+ * True for an entry with the pattern `>` for all hosts, or without `host`. The `admin` groups of the first such entry
+ * administer the whole broker.
+ */
 export function isRuleOfBroker({ host = everyHost, match }: Pick<PermissionRule, 'host' | 'match'>): boolean {
   return host === everyHost && match === '>';
 }
@@ -31,7 +34,8 @@ export class HostPermissions {
     this.virtualHosts = new Map(virtualHosts.map((host) => [host.name, host]));
     this.#rules = permissions && new ByHost(permissions, (rules) => new PermissionRules(rules));
     this.#brokerAdmins = permissions?.find(isRuleOfBroker)?.admin ?? [];
-    // `watch` for '>' applies whatever earlier entries say, so one without `host` does not hide the one for all hosts.
+    // The broker's watchers come from the first entry for the whole broker, and also from the first one that has `host:
+    // '*'`. An earlier entry for '>' without `host` does not hide that one.
     const ofBroker = permissions?.filter(isRuleOfBroker) ?? [];
     this.#brokerWatchers = [ofBroker[0], ofBroker.find(({ host }) => host === everyHost)].flatMap(
       (rule) => rule?.watch ?? [],
@@ -63,7 +67,7 @@ export class HostPermissions {
     return this.administersBroker(who) || allows(this.#brokerWatchers, who.groups);
   }
 
-  /** See `PermissionRules.isOperator`. It counts in each host that the user may use. */
+  /** Whether `PermissionRules.isOperator` holds in any host that the user may use. */
   isOperator(who: Grantee): boolean {
     const operates = (host: string): boolean => this.admits(who, host) && (this.rulesOf(host)?.isOperator(who) ?? true);
     return [defaultHost, ...this.virtualHosts.keys()].some(operates);

@@ -87,7 +87,7 @@ export class NodeSecurity implements NodeAccess {
   readonly #listeners: (() => void)[] = [];
   readonly #refusalListeners: ((refused: RefusedLogin) => void)[] = [];
   #users: ReadonlyMap<string, UserSettings> = new Map();
-  /** Those of all virtual hosts in one list, for display. */
+  /** The rules of all virtual hosts in one list, for display. */
   #rules: PermissionRules | null = null;
   #hosts = new HostPermissions({ permissions: null });
   #settings: SecuritySettings;

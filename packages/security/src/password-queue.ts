@@ -148,8 +148,8 @@ export class PasswordQueue {
   }
 
   /**
-   * Adds a login. Returns null if too many are waiting, otherwise a function that cancels it. It is checked
-   * unless the login is cancelled, or dropped because its client may be gone and others need the slot.
+   * Adds a login. Returns null if too many are waiting, otherwise a function that cancels it. The login is checked
+   * unless it is cancelled, or dropped because its client may be gone and others need the slot.
    */
   add(host: string, attempt: LoginAttempt): (() => void) | null {
     if (this.#waitingAt(host) >= this.#limits.perHost && !this.#dropLeaving(host)) return null;

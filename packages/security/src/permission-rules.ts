@@ -71,9 +71,12 @@ interface CompiledRule extends PermissionRule {
 }
 
 export const EVERY_GROUP = '*';
-/** The index remembers recent names, and a client can send very long ones. */
+/** Longer names bypass the index, which remembers recent names: a client can send very long ones. */
 const INDEXED_LENGTH_MAX = 1024;
-/** Stands for the users whose level is not in a name. No name has a control character. */
+/**
+ * A value for `{user}` that stands for all users whose level does not occur in the destination's name. It matches no
+ * real level, because no name has a control character.
+ */
 const levelOfOthers = '\0';
 
 /**
@@ -193,7 +196,10 @@ export class PermissionRules {
     );
   }
 
-  /** The rules that apply to a part of the destination for the user with that level. Empty: a part is closed to them. */
+  /**
+   * The rules that apply to some part of the destination, for the user whose `{user}` is `level`. Empty if no rule
+   * covers the whole destination, so that a part of it is closed to that user.
+   */
   #applyingTo(destination: string, level: string): readonly CompiledRule[] {
     const rules: CompiledRule[] = [];
     for (const rule of this.#candidatesFor(destination)) {
@@ -215,8 +221,12 @@ export class PermissionRules {
   }
 
   /**
-   * Returns whether an entry covers the name, and the condition holds for it and for earlier ones that apply to a part.
-   * `passesOwn`: a part with `{user}` does not count, because its messages are left out (`isHiddenTopic`).
+   * Returns whether an entry covers all of `name`, and `holds` is true for that entry and for each earlier entry that
+   * applies to a part of `name`. For example, with entries for `/topic/a.secret` and `/topic/a.>` in this order, the
+   * name `/topic/a.>` needs `holds` for both.
+   *
+   * `passesOwn`: an earlier entry with `{user}` may fail `holds`, because the subscriber does not get the messages of
+   * that entry's topics (`isHiddenTopic`).
    */
   #holdsInEntries(
     user: string | null,
@@ -230,7 +240,8 @@ export class PermissionRules {
       const pattern = patternFor(rule, user);
       if (pattern?.covers(name) === true) return holds(rule);
       if (!isWild || pattern?.overlaps(name) !== true) continue;
-      // A wildcard in the first level brings no advisories, so an entry that only closes these does not concern it.
+      // A pattern with a wildcard in its first level matches no advisory topics. So an entry that only closes advisory
+      // topics does not apply to such a pattern.
       const closesAdvisories = rule.write.length === 0 && isAdvisoryTopic(rule.match) && !matchesAdvisories(name);
       if (closesAdvisories) continue;
       if (holds(rule)) passed.push(pattern);

@@ -15,7 +15,7 @@ export type MonitorView = { readonly isWhole: boolean; readonly hosts: readonly 
 
 export interface Monitor {
   readonly route: string;
-  /** Null: it has needed no login. */
+  /** Null: the tool has needed no login. */
   readonly login: Access | null;
   /** The admin port's own decision, for any settings. */
   readonly viewUnder: (security: PortSecurity, login: Access) => MonitorView;
@@ -24,7 +24,7 @@ export interface Monitor {
 const sentHostsMax = 100;
 const loginsPerHostMax = 50;
 const monitorsMax = 200;
-/** No virtual host has a longer name, and no name of a server is longer. */
+/** The longest value of `host` that is remembered. Neither a virtual host nor a server has a longer name. */
 const lengthMax = 255;
 
 /**
@@ -32,7 +32,10 @@ const lengthMax = 255;
  * connected at that moment.
  */
 export class RecentAccess {
-  /** By the value of `host`, so that many users with one value displace no other value. */
+  /**
+   * The logins, grouped by the `host` that they have sent. Each group has its own limit, so that many users with one
+   * value do not displace the logins with other values.
+   */
   readonly #logins = new Map<string | null, Map<string, ConnectionAccess>>();
   readonly #monitors = new Map<string, Monitor>();
 

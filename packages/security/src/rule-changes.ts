@@ -22,7 +22,7 @@ export function* findWithOtherRules(queues: readonly string[], before: Rules, af
   for (const queue of queues) {
     const [host, plain] = [hostOf(queue), plainName(queue)];
     const [one, other] = [old!, fresh!].map((rules) => {
-      // An entry with `{user}` leaves the other users to the next entry.
+      // An entry with `{user}` applies to one user only, so the next matching entry counts too.
       let texts = '';
       for (const rule of rules) {
         const { pattern, text, isPerUser } = rule;

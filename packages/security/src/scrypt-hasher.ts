@@ -26,7 +26,8 @@ export class ScryptHasher implements PasswordHasher {
   readonly #key = randomBytes(32);
 
   matches(password: string, hash: PasswordHash, done: (matches: boolean) => void): void {
-    // The unused scrypt hash makes a guess as slow as for other users, and for users that do not exist.
+    // For a hash in another broker's format, a scrypt hash is computed too and discarded. A guess is then as slow as
+    // for other users, and for users that do not exist.
     const doneLater = (matches: boolean): void =>
       derive(password, { ...PASSWORD_COST, salt: hash.salt }, HASH_BYTES, () => done(matches));
     // RabbitMQ refuses an empty password, whatever the hash is.

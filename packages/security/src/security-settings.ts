@@ -82,7 +82,10 @@ export interface SecuritySettings {
   readonly needsUsers?: boolean;
   /** Whether the node cannot use the broker's settings, so that these are only its local users. */
   readonly isUnusable?: boolean;
-  /** Whether the broker's settings have users. Those of the node are then meant to be its own. */
+  /**
+   * Whether the broker's settings have users. The users in the node's file are then meant to be local, and are not
+   * compared with those of other nodes.
+   */
   readonly isReplicated?: boolean;
 }
 

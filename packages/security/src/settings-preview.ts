@@ -59,7 +59,7 @@ export class SettingsPreview implements AccessPreview {
       const reason = `it enters ${describeHost(next.access.host!)} instead of ${describeHost(now.access.host!)}`;
       return { effect: { kind: 'redirected', ...about, reason }, needsAlias: false };
     }
-    // No alias is empty.
+    // An empty `host` cannot become an alias.
     const needsAlias =
       now.access.host === defaultHost && about.sentHost !== '' && findHost(this.#next, about.sentHost) === null;
     return { effect: { kind: 'refused', ...about, reason: next.message.replace(/^CONNECT: /, '') }, needsAlias };

@@ -156,7 +156,7 @@ async function tryConfiguredUser(
   };
   if (security.user(name)?.password === null)
     return fail(`${name} has no password, and can log in with a certificate only`);
-  // At an entrance for STOMP, a witness would never answer.
+  // The test enters as a request to the admin port, because at an entrance for STOMP a witness would never answer.
   const entrance = { port: 'exposed-admin', request: 'local' } as const;
   const listener = security.forListener({ anonymous: false, listener: 'admin', entrance });
   const admission = await new Promise<Admission>((resolve) => {

@@ -66,7 +66,7 @@ const matrix: Readonly<Record<string, Row>> = {
   '/queue/secret::q': { see: ['boss', 'root'], read: boss, write: boss, manage: ['root'] },
   '/queue/secret::secret': { read: boss, write: boss, manage: ['ops', 'root'] },
   '/queue/inbox': { define: everybody, redefine: ['boss', 'root'] },
-  // It is new, but its messages are those of `/queue/inbox`, which may be in use.
+  // This queue does not exist yet, but its messages are those of `/queue/inbox`, which may be in use.
   '/queue/inbox::inbox': { write: everybody, define: ['boss', 'root'] },
   '/queue/secret::open': { read: everybody, write: everybody },
   '/topic/secret::q.>': { read: ['owner', 'boss'] },

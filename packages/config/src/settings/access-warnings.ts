@@ -35,7 +35,10 @@ function findIneffectiveRestrictions(settings: SecuritySettings): readonly strin
     });
 }
 
-/** Leaves out the groups in `except`, and the removal of the whole key, which needs `--allow-open`. */
+/**
+ * Warns of groups to which `restricted` no longer applies. It leaves out the groups in `except`, which are freed on
+ * purpose. The removal of the whole key gets no warning here, because it needs `--allow-open`.
+ */
 function findFreedGroups(before: SecuritySettings, after: SecuritySettings): readonly string[] {
   if (after.restricted === undefined) return [];
   const { except } = after.restricted;
@@ -47,7 +50,10 @@ function findFreedGroups(before: SecuritySettings, after: SecuritySettings): rea
   return freed.length === 0 ? [] : [`\`restricted\` no longer applies to ${formatSome(freed)}`];
 }
 
-/** Strangers usually have tokens, so an entry of `users` that only `*` restricts is probably a service. */
+/**
+ * Warns of entries of `users` that become restricted only because `restricted.groups` has `*`. Untrusted users usually
+ * log in with tokens, so such an entry is probably a service that should not be restricted.
+ */
 function findRestrictedServices(before: SecuritySettings, after: SecuritySettings): readonly string[] {
   const { restricted } = after;
   if (restricted === undefined) return [];
@@ -64,7 +70,10 @@ function findRestrictedServices(before: SecuritySettings, after: SecuritySetting
   ];
 }
 
-/** Any permission admits a user to the default host, and no permission limits its links there. */
+/**
+ * Warns of users whose links gain access to the default host. Any permission in that host admits a user to it, and the
+ * permissions do not limit what the user's links get there.
+ */
 function findWidenedLinks(before: SecuritySettings, after: SecuritySettings): readonly string[] {
   const old = new HostPermissions(before);
   const fresh = new HostPermissions(after);

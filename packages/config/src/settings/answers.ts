@@ -66,7 +66,7 @@ export interface SettingsEffect {
   readonly destroyed: number;
   readonly deadLettered: number;
   readonly isEstimate: boolean;
-  /** The largest ones, and the number of all. */
+  /** The largest changes of policies, and the number of all changes. */
   readonly policies: { readonly items: readonly PolicyChange[]; readonly count: number };
   readonly losses: { readonly items: readonly MessageLoss[]; readonly count: number };
   /** Example: `12 queues change, 3 connected clients lose access`. */

@@ -158,7 +158,10 @@ async function planChange(
   };
 }
 
-/** Takes `link` from the users that the change releases (`findReleasedLinkUsers`). @throws ConfigError */
+/**
+ * Removes `link` from the users that the change takes out of their last virtual host (`findReleasedLinkUsers`).
+ * @throws ConfigError
+ */
 function withoutReleasedLinks(
   local: NodeSettings,
   old: SettingsDocument,
@@ -169,7 +172,7 @@ function withoutReleasedLinks(
   let document = edited;
   if (before.virtualHosts === undefined) return { document, notes };
   for (const name of findReleasedLinkUsers(before, local.withDocument(edited).security)) {
-    // A member refuses the change for a user in its file.
+    // A user in a node's file cannot be changed here. That node refuses the change when the members check it.
     if (local.security.users.some((user) => user.name === name)) continue;
     document = editEntry(document, { section: 'users', name, action: 'change', values: { link: null } });
     notes.push(

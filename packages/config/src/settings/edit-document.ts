@@ -145,8 +145,11 @@ export function passwordOf(document: SettingsDocument, name: string): unknown {
 }
 
 /**
- * The first matching entry applies, so a new one goes before the first that covers it. One for all hosts does so in each
- * host, and stays behind a host's entries for the same or a narrower pattern, whatever the order of the hosts.
+ * Inserts a new entry where it takes effect. The first matching entry applies, so the new entry goes before the first
+ * one that covers its pattern: `/queue/a.b` goes before `/queue/a.>`.
+ *
+ * A new entry for all hosts is placed in this way within each host's entries, whatever the order of the hosts. It stays
+ * behind a host's own entries for the same or a narrower pattern.
  */
 function insertEntry(
   section: EntrySection,
@@ -164,7 +167,7 @@ function insertEntry(
     return String(glob) === 'true' ? parsePolicyPattern(match, true)?.covers(pattern) === true : hides(match, pattern);
   };
   const [before, behind]: [SettingsEntry[], SettingsEntry[]] = [[], []];
-  // The entries that apply in a host keep their order.
+  // Once an entry goes behind the new one, so do the later entries of its host, which thus keep their order.
   const passed = new Set<string>();
   for (const entry of entries) {
     const own = hostIn(entry) ?? defaultHost;
@@ -177,7 +180,10 @@ function insertEntry(
   return [...before, added, ...behind];
 }
 
-/** An entry with `{user}` hides a narrower pattern from the user whose destinations it names. */
+/**
+ * Whether an entry for `match` keeps a later entry for `pattern` from applying. An entry with `{user}` hides a narrower
+ * pattern for one user: `/queue/{user}.>` hides `/queue/ann.inbox` for ann.
+ */
 function hides(match: string, pattern: string): boolean {
   const ofAllUsers = withUserLevel(match, '*');
   return covers(match, pattern) || (covers(ofAllUsers, pattern) && !covers(pattern, ofAllUsers));

@@ -50,7 +50,7 @@ function intersect(one: FileEntries, other: FileEntries): FileEntries {
   };
 }
 
-/** The entries of the node's configuration that the broker's settings have had, up to that revision. */
+/** The entries of the node's configuration that the broker's settings also had in some revision up to `revision`. */
 interface SharedEntries extends FileEntries {
   readonly revision: number;
 }
@@ -82,7 +82,7 @@ export class FileOverrides {
     this.#ports = ports;
   }
 
-  /** Without an intact file, the history replaces it. */
+  /** Reads the noted entries. If the file is missing or damaged, they are rebuilt from the history of revisions. */
   async load(): Promise<void> {
     try {
       const stored = parseCheckedJson(await readFile(this.#ports.disk, fileName), 'shared') as SharedEntries | null;

@@ -20,7 +20,7 @@ type EffectNode = Pick<RunningNode, 'services'>;
 const listedPoliciesMax = 20;
 const listedAccessMax = 50;
 const listedFlowsMax = 20;
-/** Those come first that are few and easy to overlook. */
+/** The order in the list. Kinds that are rare and easy to overlook come first. */
 const accessOrder: readonly AccessChange['kind'][] = [
   'link',
   'monitor',
@@ -32,8 +32,8 @@ const accessOrder: readonly AccessChange['kind'][] = [
 ];
 
 /**
- * Describes what the nodes would do with the document, and which queues get other entries. `missing`: the nodes that have
- * not said it. `flows`: warnings about stored messages that get or lose receivers.
+ * Describes what the nodes would do with the document, and which queues get other entries. `missing`: the nodes that
+ * have not answered. `flows`: warnings about stored messages that get or lose receivers.
  */
 export async function findEffect(
   node: EffectNode,
@@ -88,7 +88,13 @@ export async function findEffect(
   return { effect, missing, flows: [...flows, ...stranded] };
 }
 
-/** Two routes are open only while the permissions show that they give nobody more than the entries do. */
+/**
+ * Returns warnings about messages that begin or stop to reach other consumers because the permissions change. Two flows
+ * of messages exist only while they give no user more than the permissions do:
+ *
+ * - The messages that a queue `A::Q` has from the topic `A` reach the subscribers of `Q` (`passesTopicMessages`).
+ * - The messages of a queue reach the durable subscription that has the queue's name (`mayJoin`).
+ */
 function* findChangedFlows(
   queues: readonly Pick<QueueStatus, 'name' | 'topic'>[],
   before: Compared,

@@ -6,7 +6,7 @@ import type { SettingsDocument } from '../settings-document.ts';
 export interface DocumentChange {
   readonly before: SettingsDocument;
   readonly after: SettingsDocument;
-  /** Whether only one entry changes. Removing the last one is no accident. */
+  /** Whether only one entry changes. If that removes the last entry of the settings, it is no accident. */
   readonly isSingleEntry: boolean;
   /** The nodes that are not known to have local logins. */
   readonly withoutLocalLogins: readonly string[];
@@ -20,7 +20,7 @@ export function findOpenings({ before, after, isSingleEntry, withoutLocalLogins 
     const nodes = `${withoutLocalLogins.length === 1 ? 'node' : 'nodes'} ${formatList(withoutLocalLogins.toSorted())}`;
     openings.push(`it leaves ${nodes} without users, so anybody could do everything`);
   }
-  // Permissions in the files of the nodes are no replacement, because nobody has compared them with these.
+  // Permissions in the nodes' files do not make this safe, because nobody has compared them with the removed ones.
   if (before['permissions'] !== undefined && after['permissions'] === undefined)
     openings.push("it removes all permissions, so every user may do everything, unless a node's file has some");
   if (before['restricted'] !== undefined && after['restricted'] === undefined)

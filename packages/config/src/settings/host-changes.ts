@@ -12,7 +12,10 @@ export interface HostChanges {
   readonly removedHosts: readonly string[];
 }
 
-/** How long a command waits for the removal of a host: its own, or an earlier one of the name that it adds. */
+/**
+ * How long a command waits until a host is gone: a host that the command removes (`ownRemovalMs`), or an earlier host
+ * with the name that the command adds (`earlierRemovalMs`).
+ */
 const ownRemovalMs = 20_000;
 const earlierRemovalMs = 5000;
 
@@ -50,7 +53,10 @@ export async function checkHostChanges(
   return warnings;
 }
 
-/** Call it when the revision is in force. `areRecorded`: it lists the hosts, so the master removes them. Returns warnings. */
+/**
+ * Call it when the revision is in force. `areRecorded`: the revision lists the removed hosts, so the master deletes
+ * their contents. Returns warnings.
+ */
 export async function finishRemovals(
   removals: Removals,
   hosts: readonly string[],

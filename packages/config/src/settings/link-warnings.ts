@@ -6,8 +6,9 @@ import type { NodeSettings } from '../load-config.ts';
 type Compared = Pick<NodeSettings, 'destinations' | 'links' | 'security'>;
 
 /**
- * Warns of the limits at which subscribers would miss a part of the backlog of a linked broker, unless the broker has had
- * links and these limits before. `isLinked`: other brokers have opened links to this one.
+ * Warns of the limits of policies at which subscribers would miss a part of the backlog of a linked broker. A limit
+ * gets no warning if the broker had both links and that limit before the change. `isLinked`: other brokers have opened
+ * links to this one.
  */
 export function findLinkWarnings(before: Compared, after: Compared, isLinked: boolean): readonly string[] {
   const known = isLinked || expectsLinks(before) ? describeLossyLimits(before.destinations) : [];
@@ -33,7 +34,10 @@ function describeLossyLimits(rules: readonly DestinationRule[]): readonly string
   });
 }
 
-/** Names the queues of topics that the rule is for; null: it is for none in particular. */
+/**
+ * Describes the queues that the rule is for, if they get the messages of topics; null: the rule is not for such queues
+ * in particular.
+ */
 function describeTopicQueues({ match, topics = [] }: DestinationRule): string | null {
   if (topics.length > 0) return 'a collecting queue';
   if (virtualTopicOf(match) !== null) return 'the queues of virtual topics';

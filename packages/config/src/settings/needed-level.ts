@@ -60,7 +60,8 @@ const newerValues: readonly NewerValue[] = [
 
 /** Returns a line for each value of a valid document that needs a higher feature level than the one in use. */
 export function findValuesAboveLevel(document: SettingsDocument, level: number): string[] {
-  // The node that makes a change has waited for this level, so a node that sees a lower one is only behind.
+  // The node that makes a change has waited for the level `featureLevels.settings`. A node that sees a lower level is
+  // only behind, and cannot judge the values.
   if (level < featureLevels.settings) return [];
   return newerValues
     .filter(([feature, , isUsed]) => level < featureLevels[feature] && isUsed(document))

@@ -21,7 +21,7 @@ interface Group extends Omit<PolicyChange, 'text'> {
   readonly queues: string[];
 }
 
-/** The destinations that have one entry of `destinations` before a change, and another one or other values after it. */
+/** Finds the destinations whose entry of `destinations` a change replaces by another entry, or gives other values. */
 export class PolicyChanges {
   /** Names of all queues whose policy changes. */
   readonly queues: Set<string> = new Set();

@@ -152,7 +152,7 @@ export function adviseAlarmAfter(
   const [host, match] = [hostOf(destination), plainName(destination)];
   const rule = policies.ruleOf(destination);
   const wanted = { ...(rule ?? defaultRule), alarmAfter };
-  // The command changes this entry, even if an earlier one hides it.
+  // `lockstep policies` changes the entry that names exactly this destination, even if an earlier entry hides it.
   const own = policies.rulesNaming(destination).find((one) => (one.host ?? defaultHost) === host);
   const base = (isInFile ? undefined : own) ?? defaultRule;
   const values = policyKeys

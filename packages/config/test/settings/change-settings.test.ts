@@ -5,7 +5,8 @@ import { changeSettings } from '../../src/settings/change-settings.ts';
 
 t.test('the groups of an issuer count as administrators only if they are not restricted', async (t) => {
   const local = await readConfig(`${t.testdir({ 'lockstep.yaml': 'node: a' })}/lockstep.yaml`, {}, {}, false);
-  // The member's objection ends a change that has passed the check of administrators.
+  // The member refuses each change with the text `passed`, which shows that the change has passed the check of
+  // administrators.
   const settings = {
     readForChange: async () => ({ revision: 0, document: '{}' }),
     check: async () => ({ items: [{ node: 'a', problems: ['passed'], localKeys: [] }], missing: [] }),
