@@ -209,7 +209,7 @@ export type {
   Ranges,
   ReconciliationOrder,
 } from './model/recovery.ts';
-export { openParts, toLacking } from './state/recovery/recovery-history.ts';
+export { openParts, toLacking, toUncommitted } from './state/recovery/recovery-history.ts';
 export { partEpochOf, sourcesOf } from './model/commands/sequenced.ts';
 export type {
   ComparisonAnswers,

@@ -7,7 +7,7 @@ import { DestinationNames } from './model/commands/destination-names.ts';
 import { unusedOffsetAt } from './model/commands/streams.ts';
 import type { Binding, Collector, Declaration } from './model/declarations.ts';
 import type { LiveRecords } from './model/live-records.ts';
-import type { Ancestor } from './model/recovery.ts';
+import type { Succession } from './model/recovery.ts';
 import type { SeriesId } from './links/series-id.ts';
 import type { Transfer } from './links/transfer-history.ts';
 import { hashChunks } from './snapshot/digest.ts';
@@ -96,7 +96,7 @@ export class Replica {
   }
 
   /** Notes that this state goes on as a new cluster, without the `missing` records. `live`: all records that it refers to. */
-  noteSuccession(ancestor: Ancestor, missing: readonly number[], live: Iterable<number>): void {
+  noteSuccession(ancestor: Omit<Succession, 'lacking'>, missing: readonly number[], live: Iterable<number>): void {
     noteSuccession(this.#state, ancestor, [...missing, ...this.#commands.lostEntries.positions], live);
   }
 

@@ -5,19 +5,19 @@ import type { BrokerNode } from '@lockstep/node';
 import type { SimRandom } from '@lockstep/testkit';
 
 import type { SimClient } from '../sim-client.ts';
-import { durable, numbered, sends } from '../standby/drill.ts';
-import type { Drill } from '../standby/drill.ts';
+import { durable, sends } from '../standby/drill.ts';
+import type { Drill, Frame } from '../standby/drill.ts';
 import type { TwoSites } from '../standby/two-sites.ts';
 
 /** How often a node has each message. A message is named by its queue and its body, such as `/queue/a m7`. */
 export type Contents = ReadonlyMap<string, number>;
 
-/** Its messages get no RECEIPT, so a restore may bring them or not. */
-const unconfirmedQueue = '/queue/unconfirmed';
+/** Its messages go to a master that is cut off, so only a retry gets a RECEIPT. */
+const retriedQueue = '/queue/retried';
 
-/** Returns the confirmed messages that wait in the node's applied state. */
+/** Returns the messages that wait in the node's applied state. */
 export async function contentsOf(sites: TwoSites, node: BrokerNode): Promise<Contents> {
-  const messages = [...node.broker.replica.messages()].filter(({ destination }) => destination !== unconfirmedQueue);
+  const messages = [...node.broker.replica.messages()];
   const positions = messages.map(({ position }) => position as LogPosition);
   const records = (await sites.settle('the records', node.log.readPayloads(positions)))!;
   const contents = new Map<string, number>();
@@ -29,6 +29,11 @@ export async function contentsOf(sites: TwoSites, node: BrokerNode): Promise<Con
     contents.set(name, (contents.get(name) ?? 0) + 1);
   }
   return contents;
+}
+
+/** A SEND that its producer can repeat. */
+export function identifiedSend(destination: string, body: string, headers = {}): Frame {
+  return ['SEND', { destination, 'duplicate-id': body, ...headers }, body];
 }
 
 const never = { AMQ_SCHEDULED_DELAY: '1000000000' };
@@ -52,6 +57,8 @@ export class ChainClients {
   readonly #random: SimRandom;
   /** A client with an open transaction, so that backups and takeovers fall between its SEND and its COMMIT. */
   #inTransaction: SimClient | null = null;
+  /** The bodies of the messages to `retriedQueue` that have no RECEIPT yet. */
+  readonly #unconfirmed = new Set<string>();
   #numbers = 0;
 
   constructor(drill: Drill, random: SimRandom) {
@@ -75,7 +82,9 @@ export class ChainClients {
       return sends(destination, [body], { ...headers, ...(this.#random.chance(0.3) && { 'duplicate-id': body }) });
     });
     await this.#drill.say(...frames.flat());
-    for (const message of (await contentsOf(sites, sites.master!)).keys()) this.confirmed.add(message);
+    const contents = await contentsOf(sites, sites.master!);
+    await this.#retry(contents);
+    for (const message of contents.keys()) this.confirmed.add(message);
   }
 
   /** Cuts the master off from all other members, and sends it messages that it cannot confirm. */
@@ -84,7 +93,9 @@ export class ChainClients {
     this.leave();
     const { client, say } = await this.#drill.connect(master);
     for (const { id } of sites.all) if (id !== master.id) sites.world.wires.cut(master.id, id);
-    say(sends(unconfirmedQueue, numbered('u', 1 + this.#random.below(30))));
+    const bodies = Array.from({ length: 1 + this.#random.below(30) }, () => `u${this.#numbers++}`);
+    for (const body of bodies) this.#unconfirmed.add(body);
+    say(bodies.map((body) => identifiedSend(retriedQueue, body)));
     await sites.pass(50);
     client.stop();
   }
@@ -92,6 +103,13 @@ export class ChainClients {
   leave(): void {
     this.#inTransaction?.stop();
     this.#inTransaction = null;
+  }
+
+  /** Repeats the unconfirmed SENDs that a restore has brought to the broker. It confirms them, and stores nothing new. */
+  async #retry(contents: Contents): Promise<void> {
+    const bodies = [...this.#unconfirmed].filter((body) => contents.has(`${retriedQueue} ${body}`));
+    if (bodies.length > 0) await this.#drill.say(...bodies.map((body) => identifiedSend(retriedQueue, body)));
+    for (const body of bodies) this.#unconfirmed.delete(body);
   }
 
   /** Makes a durable subscription, or visits it without consuming. */

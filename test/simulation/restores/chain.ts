@@ -2,11 +2,9 @@
  * One broker meets several disasters in a row. Each leaves sources on the operator's desk: backups, disks and files of
  * `members rejoin`. The operator restores them at any time and in any order, and every restore is checked.
  */
-import { recoverDisk } from '@lockstep/cli/offline';
 import { SimRandom } from '@lockstep/testkit';
 
 import { InvariantViolation } from '../invariants.ts';
-import { dataDirectory } from '../standby/operator.ts';
 import type { SiteNode } from '../standby/two-sites.ts';
 import { ChainClients, contentsOf } from './chain-clients.ts';
 import type { Contents } from './chain-clients.ts';
@@ -150,10 +148,7 @@ export class RestoreChain {
 
   async #restoreInPlace(survivor: SiteNode): Promise<void> {
     this.story.push(`${survivor.id} is restored in place`);
-    await this.#drill.operator.require('restore', survivor.host, ({ print }, { disk, clock, random, network }) =>
-      recoverDisk(dataDirectory, { yes: true }, { disk, clock, random, network, print, keep: async () => {} }),
-    );
-    await this.#drill.startAlone(survivor);
+    await this.#drill.restoreInPlace(survivor);
     this.#requirePresent(this.#stopped.get(survivor)!.keys(), await this.#contents());
   }
 

@@ -1,4 +1,11 @@
-import { loadRestoredState, OldLog, rejoinDisk, restoreIntoBroker, withSources } from '@lockstep/cli/offline';
+import {
+  loadRestoredState,
+  OldLog,
+  recoverDisk,
+  rejoinDisk,
+  restoreIntoBroker,
+  withSources,
+} from '@lockstep/cli/offline';
 import type { NodeId } from '@lockstep/kernel';
 
 import { Drill } from '../standby/drill.ts';
@@ -79,10 +86,18 @@ export class RestoreDrill extends Drill {
       }),
     );
     machine.host.kill(process);
-    await this.startAlone(machine);
+    await this.#startAlone(machine);
   }
 
-  async startAlone(machine: SiteNode): Promise<void> {
+  /** Makes a stopped node the only member of the broker. */
+  async restoreInPlace(machine: SiteNode): Promise<void> {
+    await this.operator.require('restore', machine.host, ({ print }, { disk, clock, random, network }) =>
+      recoverDisk(dataDirectory, { yes: true }, { disk, clock, random, network, print, keep: async () => {} }),
+    );
+    await this.#startAlone(machine);
+  }
+
+  async #startAlone(machine: SiteNode): Promise<void> {
     const { sites } = this;
     sites.active = [machine];
     sites.start(machine);

@@ -17,7 +17,9 @@ export function lacksEnd(damages: readonly AssessedDamage[]): boolean {
  * and settlements. One mark covers all later messages of its queue. So if a lost entry is not known to be a message,
  * any waiting message may have been delivered.
  */
-export function findLosses(data: OfflineData): Required<Omit<RecoveryLosses, 'broker' | 'records' | 'mayBeCopy'>> {
+export function findLosses(
+  data: OfflineData,
+): Required<Pick<RecoveryLosses, 'isEndLost' | 'messages' | 'mayHideDeliveries'>> {
   const { survey, state, damages } = data;
   const { lastIndex } = survey.log;
   const isEndLost = lacksEnd(damages) || lastIndex < (survey.snapshot?.index ?? 0);

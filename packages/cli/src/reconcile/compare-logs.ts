@@ -103,6 +103,29 @@ export function entryIdAt({ terms }: LogSummary, position: number): EntryId {
   return { position, termMin, termMax: terms.find(([, , last]) => last >= position)?.[0] ?? Infinity };
 }
 
+/** A log, as far as `isOverruled` needs it. */
+export type LogReach = Lineage & Pick<LogExtent, 'decidedTerm' | 'ends'>;
+
+/**
+ * Whether one of the `known` logs may have other entries in place of those that lead up to `end`. That is so if such a
+ * log has reached a later term of the same cluster, and none of these logs shows that it has the entry `end`.
+ *
+ * For example, the master of term 1 is cut off, and writes the entries 11 to 20. The master of term 2 writes others at
+ * these positions. Its log then covers the first master's entries, as never committed. But if the first master is
+ * restored, its entries become valid, and a producer's retry gets a receipt for them. They must not count as covered
+ * when the restored broker becomes a source itself.
+ */
+export function isOverruled(end: Ancestor, known: readonly LogReach[]): boolean {
+  const later = known.filter(({ ancestors, clusterId, decidedTerm }) =>
+    [...ancestors, { clusterId, term: decidedTerm }].some(
+      (step) => step.clusterId === end.clusterId && step.term > end.term,
+    ),
+  );
+  const hasEnd = ({ ends }: LogReach): boolean =>
+    ends.some(([term, last]) => term === end.term && last >= end.position);
+  return later.length > 0 && !later.some(hasEnd);
+}
+
 /** A log whose messages the broker has had: the broker's own log, or one that a reconciliation has compared. */
 export class KnownLog {
   readonly #shared: SharedEnd;

@@ -1,11 +1,11 @@
 import { isInRanges, openParts, partEpochOf, readMessage, toLacking, toRanges } from '@lockstep/core';
-import type { LiveMessage, LogExtent, Ranges, RemoteInterest } from '@lockstep/core';
+import type { Ancestor, LiveMessage, LogExtent, Ranges, RemoteInterest } from '@lockstep/core';
 import { isNamedTopic, isRetainedQueue, isTemporary } from '@lockstep/kernel';
 import { messageHeaders } from '@lockstep/stomp-server';
 
 import type { BrokerView } from './broker-view.ts';
-import { entryIdAt, includes, KnownLog, sharedEnd } from './compare-logs.ts';
-import type { EntryId, Lineage, SharedEnd } from './compare-logs.ts';
+import { entryIdAt, includes, isOverruled, KnownLog, sharedEnd } from './compare-logs.ts';
+import type { EntryId, Lineage, LogReach, SharedEnd } from './compare-logs.ts';
 import { lineageOfLog } from './kinship.ts';
 import { MissedRuns } from './missed-runs.ts';
 import type { OldLog } from './old-log.ts';
@@ -116,12 +116,13 @@ export class MissingMessages {
       interests = [...log.replica.state.links.interests.all()];
     });
     const ownLacking = this.#broker.basis.successions.map(({ lacking }) => lacking);
-    const own = new KnownLog(shared, null, [...ownLacking, ...open.map((parts) => toRanges(parts))]);
+    const openRanges = open.map((parts) => toRanges(parts));
+    const own = new KnownLog(shared, null, [...ownLacking, ...openRanges, ...this.#findOverruled(log, shared)]);
     const isExact = open.length > 0 || this.#recordsOpenParts(log, shared);
     const { imported, inherited } = this.#sortReconciliations(log, shared.position);
     const others = this.#known.flatMap((extent) => {
       const end = sharedEnd(extent, lineage);
-      return end === null ? [] : [new KnownLog(end, extent, [extent.lacking])];
+      return end === null ? [] : [new KnownLog(end, extent, [extent.lacking, ...this.#findOverruled(log, end)])];
     });
     const hasHad = (position: number): boolean =>
       [own, ...others].some((known) => known.has(entryIdAt(log.head, position)));
@@ -146,6 +147,23 @@ export class MissingMessages {
     if (this.#known.some((known) => includes(known, extent))) return;
     this.#known.push(extent);
     this.added.push(extent);
+  }
+
+  /**
+   * Returns the positions that a restore has made valid in the source, and that may be missing in a log which shares
+   * only the entries up to `shared` with the source.
+   */
+  #findOverruled({ replica }: OldLog, shared: SharedEnd): readonly Ranges[] {
+    return replica.state.recoveries.successions.flatMap(({ uncommitted, ...end }) =>
+      uncommitted !== undefined && shared.position <= end.position && this.#isOverruled(end) ? [uncommitted] : [],
+    );
+  }
+
+  #isOverruled(end: Ancestor): boolean {
+    const { lineage, basis } = this.#broker;
+    const ends = basis.history?.starts.map(({ previousTerm, index }) => [previousTerm, index - 1] as const) ?? [];
+    const own: LogReach = { ...lineage, decidedTerm: basis.history?.last.term ?? 0, ends };
+    return isOverruled(end, [own, ...this.#known]);
   }
 
   /**
@@ -182,6 +200,9 @@ export class MissingMessages {
 
   /** Whether the broker has compared all of this log, or has all of it at the beginning of its own log. */
   #hasTaken(log: LogExtent): boolean {
+    // An import makes uncommitted entries valid too.
+    const [lastTerm, position] = log.ends.at(-1) ?? [Infinity, 0];
+    if (this.#isOverruled({ clusterId: log.clusterId, position, term: lastTerm })) return false;
     if (this.#known.some((known) => !known.isInherited && includes(known, log))) return true;
     const { lineage, basis } = this.#broker;
     const end = sharedEnd(log, lineage);

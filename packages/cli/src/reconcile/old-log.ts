@@ -1,4 +1,4 @@
-import { inspectCommand, Replica, sourcesOf } from '@lockstep/core';
+import { inspectCommand, Replica, sourcesOf, toUncommitted } from '@lockstep/core';
 import type { LiveRecords, LogExtent, Ranges } from '@lockstep/core';
 import { isNamedTopic, retainedQueueName } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
@@ -10,6 +10,13 @@ import type { EntryId } from './compare-logs.ts';
 import type { SavedEntry, SavedLog } from './saved-log.ts';
 
 const noRecords: LiveRecords = { retain() {}, release() {} };
+
+/** The last entry that a state includes. `uncommitted`: see `toUncommitted`. */
+interface ReplayEnd {
+  readonly index: number;
+  readonly term: number;
+  readonly uncommitted: Ranges | undefined;
+}
 
 /** The log of one node, completed from the others of its cluster, and the state at its end. */
 export class OldLog {
@@ -51,10 +58,14 @@ export class OldLog {
   get reach(): Pick<LogExtent, 'decidedTerm' | 'ends'> {
     const { head } = this;
     const logs = this.#logs.map(([log]) => log);
-    const committed = Math.max(...this.#logs.map(([log, through]) => Math.min(log.committedIndex, through)));
     const isLatest = logs.every((log) => lastTermOf(log) <= lastTermOf(head));
-    const decidedTerm = isLatest && isMajority(head, logs) ? lastTermOf(head) : entryIdAt(head, committed).termMin;
-    return { decidedTerm, ends: head.terms.flatMap(([term, , last]) => (term < decidedTerm ? [] : [[term, last]])) };
+    const decidedTerm =
+      isLatest && isMajority(head, logs) ? lastTermOf(head) : entryIdAt(head, this.#committedIndex).termMin;
+    return { decidedTerm, ends: head.terms.map(([term, , last]) => [term, last]) };
+  }
+
+  get #committedIndex(): number {
+    return Math.max(...this.#logs.map(([log, through]) => Math.min(log.committedIndex, through)));
   }
 
   /** Returns null if none of the logs has the entry. */
@@ -111,13 +122,17 @@ export class OldLog {
    * For a restore into an empty node, instead of `replay`: applies the entries after the base until one is missing.
    * Returns the last applied entry.
    */
-  async replayUnbroken(records: LiveRecords): Promise<{ readonly index: number; readonly term: number }> {
+  async replayUnbroken(records: LiveRecords): Promise<ReplayEnd> {
     let [index, term] = [this.baseIndex, entryIdAt(this.#base!, this.baseIndex).termMin];
+    const committedIndex = this.#committedIndex;
+    let uncommitted: Ranges | undefined;
     for (let entry; (entry = await this.read(index + 1)) !== null; term = entry.term) {
       index++;
-      if (entry.command !== null) this.replica.apply(index as LogPosition, entry.command, records);
+      if (entry.command === null) continue;
+      if (index > committedIndex) uncommitted ??= toUncommitted(this.replica.state, index, this.head.lastIndex);
+      this.replica.apply(index as LogPosition, entry.command, records);
     }
-    return { index, term };
+    return { index, term, uncommitted };
   }
 
   /**

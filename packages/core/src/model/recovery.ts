@@ -37,9 +37,15 @@ export interface Ancestor {
 }
 
 /** The step from a former cluster to the next one: a takeover, or a restore into a stopped node. */
-interface Succession extends Ancestor {
+export interface Succession extends Ancestor {
   /** Positions up to `position` whose messages did not come along: their records were missing, or their transactions open. */
   readonly lacking: Ranges;
+  /**
+   * Positions up to `position` that came along, although they were not known to be committed: see `toUncommitted`.
+   * Another log of the former cluster may lack their messages. Left out: there are none, or a version up to 0.7.0 has
+   * noted the step.
+   */
+  readonly uncommitted?: Ranges;
 }
 
 /** The part of a lost cluster's log that a reconciliation has dealt with. */
@@ -49,7 +55,7 @@ export interface LogExtent {
   readonly ancestors: readonly Ancestor[];
   /** The log has every committed entry of the terms before this one. */
   readonly decidedTerm: number;
-  /** For `decidedTerm` and each later term, the last entry that the log has. */
+  /** For each term, the last entry that the log is known to have. Terms before `decidedTerm` can be left out. */
   readonly ends: readonly (readonly [term: number, index: number])[];
   /** Entries that were on none of the disks. */
   readonly holes: Ranges;

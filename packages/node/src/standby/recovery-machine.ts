@@ -1,5 +1,5 @@
-import { discardCommand, featureLevels, Replica, storedFormats } from '@lockstep/core';
-import type { LogLosses } from '@lockstep/core';
+import { discardCommand, featureLevels, Replica, storedFormats, toUncommitted } from '@lockstep/core';
+import type { LogLosses, Ranges } from '@lockstep/core';
 import type { Clock, LogPosition } from '@lockstep/kernel';
 import type { LivePositionSource, RecoveryMachine } from '@lockstep/raft-log';
 
@@ -12,6 +12,8 @@ export interface RecoveryLosses extends LogLosses {
   readonly broker?: string;
   /** The data may be a copy from which another recovery has continued before, with the same positions. */
   readonly mayBeCopy?: boolean;
+  /** For a snapshot that includes uncommitted entries: see `toUncommitted`. */
+  readonly uncommitted?: Ranges | undefined;
 }
 
 /** What `restore`, `recover` and `import` assume: the end of the log is lost, and the data may be a copy. */
@@ -27,17 +29,23 @@ export function createRecoveryMachine(
   replica: Replica = new Replica(),
 ): RecoveryMachine {
   let losses = known;
+  let { uncommitted } = known;
+  let extent = { committedIndex: Infinity, lastIndex: Infinity };
   replica.linkRecovery.broker = known.broker ?? '';
   return {
     formats: storedFormats,
+    noteCommitted: (committedIndex, lastIndex) => void (extent = { committedIndex, lastIndex }),
     apply: (commands, records) => {
-      for (const { position, payload } of commands) replica.apply(position, payload, records);
+      for (const { position, payload } of commands) {
+        if (position > extent.committedIndex) uncommitted ??= toUncommitted(replica.state, position, extent.lastIndex);
+        replica.apply(position, payload, records);
+      }
       return commands.length;
     },
     loseEnd: (missing, position, records, former) => {
       if (former !== null && former.level >= featureLevels.reconciliations) {
         const { clusterId, position: last, term, live } = former;
-        replica.noteSuccession({ clusterId, position: last, term }, missing, live);
+        replica.noteSuccession({ clusterId, position: last, term, ...(uncommitted && { uncommitted }) }, missing, live);
       }
       losses = { ...known, isEndLost: true, records: new Set([...known.records, ...missing]) };
       discard(replica, new Set(missing), position, records);

@@ -78,6 +78,8 @@ export interface FormerLog {
 
 /** The state machine that continues a log whose end is lost. */
 export interface RecoveryMachine extends StateMachine {
+  /** Called before the first command. The log ends at `lastIndex`, and is known to be committed up to `committedIndex`. */
+  noteCommitted(committedIndex: number, lastIndex: number): void;
   /**
    * Called after the last command, before `snapshot`. The machine gives up the `missing` records, which it refers to
    * and this node lacks. `position` is the first one that no command has. `former`: the cluster that ends, with its

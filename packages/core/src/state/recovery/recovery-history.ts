@@ -1,5 +1,5 @@
 import { toRanges } from '../../model/recovery.ts';
-import type { Ancestor, Ranges, ReconciliationOrder } from '../../model/recovery.ts';
+import type { Ranges, ReconciliationOrder, Succession } from '../../model/recovery.ts';
 import type { StoredDuplicateId } from '../messages/duplicate-ids.ts';
 import type { TransactionPart } from '../nodes/proposal-sequence-state.ts';
 import type { ReplicatedState } from '../replicated-state.ts';
@@ -25,10 +25,18 @@ export function toLacking(state: ReplicatedState, missing: readonly number[], li
   return toRanges([...openParts(state), ...missing], others());
 }
 
+/**
+ * Returns the positions whose messages depend on the entries from `first` to `last`: these entries, and the parts of the
+ * transactions that they may commit. `state` must not have applied entry `first` yet.
+ */
+export function toUncommitted(state: ReplicatedState, first: number, last: number): Ranges {
+  return [...toRanges(openParts(state)), [first, last]];
+}
+
 /** See `Replica.noteSuccession`. */
 export function noteSuccession(
   state: ReplicatedState,
-  ancestor: Ancestor,
+  ancestor: Omit<Succession, 'lacking'>,
   missing: readonly number[],
   live: Iterable<number>,
 ): void {

@@ -4,9 +4,11 @@ import { configurationOf, entryKind, withStandby } from '../../node/index.ts';
 import type { Configuration, Entry } from '../../node/index.ts';
 import { makeClusterId } from '../cluster/cluster-bootstrap.ts';
 import { loadState } from '../data-directory.ts';
+import { limitToLog } from '../history.ts';
 import { supportedLevels } from '../levels.ts';
 import { LiveSet } from '../live-set.ts';
 import type { Identity } from '../storage-types.ts';
+import { readHistory } from '../storage/history-file.ts';
 import { openStorage } from '../storage/open-storage.ts';
 import { entryPayload, makeConfigurationEntry } from '../storage/record.ts';
 import type { Storage } from '../storage/storage.ts';
@@ -82,6 +84,8 @@ export async function finishTakeover(ports: ClosedLogPorts, machine: RecoveryMac
     const { snapshotIndex, lastIndex } = storage.recovered;
     const { unfinished, leftBehind } = storage.identity!;
     if (snapshotIndex <= unfinished!.position) {
+      const committed = limitToLog(await readHistory(ports.disk), storage.recovered).last;
+      machine.noteCommitted(committed.index, unfinished!.position);
       const live = await replay(storage, machine);
       const missing = findMissing(storage, live);
       const lacking = machine.countMessages(missing);

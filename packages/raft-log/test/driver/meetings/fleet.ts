@@ -108,7 +108,12 @@ export class Fleet {
   /** Does what `lockstep restore DATA` does. Returns the new cluster id. */
   restore(name: string): Promise<string> {
     this.note(`restore ${name}`);
-    const machine = Object.assign(new TestMachine(), { loseEnd() {}, skipTo() {}, countMessages: () => 0 });
+    const machine = Object.assign(new TestMachine(), {
+      noteCommitted() {},
+      loseEnd() {},
+      skipTo() {},
+      countMessages: () => 0,
+    });
     return this.offline(name, async (ports) => {
       const former = (await readIdentity(ports.disk))!.clusterId;
       const clusterId = await takeOver({ ...ports, random: this.random }, machine);
