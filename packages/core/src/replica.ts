@@ -106,7 +106,10 @@ export class Replica {
     streams.isEndLost = streams.isEnabled;
   }
 
-  /** For a log that continues after a far position. `mayBeCopy`: the same data may have been continued before. */
+  /**
+   * After a restore or a repair, the log skips ahead and continues at `position`. `mayBeCopy`: an earlier restore may have
+   * continued the same data at the same position, so the new messages of streams need offsets that it has not used.
+   */
   skipTo(position: number, nowMs: number, mayBeCopy: boolean): void {
     const { hasOrigin, offsets } = this.#state.messages.streams;
     const hasBase = offsets.offsetOf(position) > position;

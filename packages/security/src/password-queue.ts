@@ -107,7 +107,7 @@ export interface PasswordQueueLimits {
   readonly all: number;
 }
 
-/** At about 50 ms each, these logins are checked within the time limit of CONNECT. */
+/** A check takes about 50 ms, so the logins of one address are checked within the time limit of CONNECT. */
 export const defaultPasswordQueueLimits: PasswordQueueLimits = { perHost: 200, all: 2000 };
 
 /** A waiting login with its address. */

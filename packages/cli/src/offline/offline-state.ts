@@ -261,8 +261,9 @@ class Replay {
   }
 
   /**
-   * The replay goes on after a failure, so that a thousand such messages do not take a thousand replays. A failure at
-   * another place in the code may only follow from the first one, and counts when the next replay meets it again.
+   * The replay goes on after an entry has failed, so that a thousand failing entries do not take a thousand replays. A
+   * failure at another place in the code may be a mere consequence of the first failure. It counts only if the next
+   * replay meets it again.
    */
   #noteFailure(error: ApplyError): void {
     const [first = error] = this.failures;

@@ -20,7 +20,7 @@ export type LinkCommand<M = ForwardedMessage> =
       readonly series: SeriesId;
       readonly received: number;
       readonly refused: readonly RefusedNumber[];
-      /** The receiver may have delivered later numbers and forgotten them, so the messages that return are marked. */
+      /** The receiver may have delivered numbers above `received` and forgotten them, so the messages that return are marked. */
       readonly isDoubtful?: boolean;
     }
   | { readonly type: 'reroute'; readonly series: SeriesId }

@@ -27,8 +27,8 @@ export interface MastershipStart {
  */
 export class ReplicatedState {
   /**
-   * Called when the state gets a new queue, a declaration, a shared record, its only expiring message, or duplicate ids
-   * in a second virtual host. Each may give a part of the master work. Not part of the replicated state.
+   * Called when the state gets a new queue, a declaration, a shared record, an expiring message while it had none, or
+   * duplicate ids in a second virtual host. Each may give a part of the master work. Not part of the replicated state.
    */
   onRareChange: (() => void) | null = null;
   /** See `BrokerOptions.onFirstDestroyed`. Not part of the replicated state. */
@@ -49,7 +49,7 @@ export class ReplicatedState {
     this.messages.changes.noteName(queue);
     this.onRareChange?.();
   });
-  /** The origin of the offsets marks the place in the log at which feature level 6 begins. */
+  /** The callback tells whether the log has reached feature level 6: the streams have an origin from that entry on. */
   readonly links: ReplicatedLinkState = new ReplicatedLinkState(() => this.messages.streams.hasOrigin);
   readonly proposalSequences: ProposalSequences = new ProposalSequences();
   /** All queue objects, including empty ones. */

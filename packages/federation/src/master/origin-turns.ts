@@ -109,7 +109,10 @@ export class OriginTurns {
     return overtaking;
   }
 
-  /** Whether this queue has the message too, as the oldest of its group. */
+  /**
+   * A message for several brokers waits in several forward queues, and one copy on the link can serve them all. If the
+   * message overtakes in another queue, this queue shares the copy only if the message is the oldest of its group here.
+   */
   hasAsOldest(message: WaitingForward): boolean {
     const group = this.#groupOfOrigin.get(originOf(message));
     return group !== undefined && this.#groups.length > 1 && this.#findOldest(group)?.position === message.position;

@@ -302,8 +302,8 @@ export class ImportService {
   }
 
   /**
-   * Declares the import's subscriptions early if the export's closing line arrives before the last block. The settings
-   * then change before the last block, and that change may open links.
+   * Declares the import's subscriptions early if the export's closing line arrives before the last block. With
+   * `import --settings`, the settings change before the last block, and that change may open links.
    */
   async #prepareEnd(running: RunningImport): Promise<Failure | null> {
     if (!running.reader.hasEnded) return null;

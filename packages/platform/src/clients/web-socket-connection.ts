@@ -81,7 +81,7 @@ export interface WebSocketConnectionOptions {
 /**
  * Adapts a WebSocket to the `Connection` port. Output is sent as text if it is valid UTF-8 and the peer's last message
  * was text (or it has sent none), otherwise as binary. A Close frame from the peer ends the input, and the output too:
- * browsers discard what arrives after they have sent it. `end` sends a Close frame, and input is read until the peer
+ * after its Close frame, a browser discards what arrives. `end` sends a Close frame, and input is read until the peer
  * answers it. Pings are answered by the WebSocket layer; they are not STOMP heart-beats.
  */
 export class WebSocketConnection implements Connection {

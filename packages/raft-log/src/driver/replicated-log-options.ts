@@ -252,11 +252,11 @@ export interface MemberStatus {
   /** Two processes run as this member: says which one is refused. Left out: only one is known. */
   readonly duplicate?: string;
   /** Left out: this node is connected with it in both directions, and expects a new connection to succeed. */
-  readonly connectionProblem?: ConnectionProblem;
+  readonly connectionProblem?: PeerProblem;
 }
 
 /** Why this node and another member cannot connect. That member may simply be down. */
-export interface ConnectionProblem {
+export interface PeerProblem {
   /** For operators. */
   readonly text: string;
   /** One side refuses the certificate or the secret of the other. */

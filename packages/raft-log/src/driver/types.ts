@@ -81,9 +81,11 @@ export interface RecoveryMachine extends StateMachine {
   /** Called before the first command. The log ends at `lastIndex`, and is known to be committed up to `committedIndex`. */
   noteCommitted(committedIndex: number, lastIndex: number): void;
   /**
-   * Called after the last command, before `snapshot`. The machine gives up the `missing` records, which it refers to
-   * and this node lacks. `position` is the first one that no command has. `former`: the cluster that ends, with its
-   * last entry as in `TakeoverIdentity.unfinished` and its feature level; null: an earlier version has begun the takeover.
+   * Called after the last command, before `snapshot`. The state may refer to records that this node lacks: they are in
+   * `missing`, and the machine gives them up. `position` is the first log position that no command has.
+   *
+   * `former` describes the cluster that ends: its last entry, as in `TakeoverIdentity.unfinished`, and its feature level.
+   * It is null if an earlier version of the program has begun the takeover.
    */
   loseEnd(
     missing: readonly LogPosition[],
@@ -104,8 +106,9 @@ export interface SnapshotRestore {
 }
 
 /**
- * `leading`: this member leads, has applied everything that was committed before its term, and accepts proposals. The
- * state machine will never learn the outcome of proposals from an earlier leadership that is still open by then.
+ * `leading`: this member leads, has applied everything that was committed before its term, and accepts proposals. If this
+ * member has led before, and a proposal of that time has not been applied by now, the state machine never learns its
+ * outcome.
  */
 export interface LeadershipState {
   readonly leading: boolean;

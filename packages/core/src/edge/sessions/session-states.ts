@@ -32,8 +32,10 @@ export type RefusalState = 'accepting' | 'refusalWaits' | 'refused';
  * ```
  *
  * The master refuses the messages behind a gap, but the next master does not know the gap. This node therefore reports
- * the session to each new master (`ProposalSequence`). A refusal makes no gap in an independent session, unless the rest
- * of the same request has taken effect.
+ * the session to each new master (`ProposalSequence`).
+ *
+ * In an independent session, a refusal usually makes no gap. The exception is a request with several messages, such as a
+ * COMMIT: its topic messages are published one by one afterwards, and the master can refuse one of them.
  */
 export type Continuity = 'complete' | 'gap';
 

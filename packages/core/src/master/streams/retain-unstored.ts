@@ -8,8 +8,8 @@ import { retainedBinding } from '../../model/stream-rules.ts';
 import type { MasterContext } from '../master-context.ts';
 
 /**
- * Stores a topic message that a link has brought for the subscribers alone, if the topic retains its messages. Returns
- * whether it has.
+ * A link can bring a topic message that is only for the present subscribers, and that the log does not store. If the
+ * topic retains its messages, this stores the message nevertheless. Returns true if it has stored the message.
  */
 export function retainUnstored(
   { options, streams, limits, proposer, changes, state }: MasterContext,

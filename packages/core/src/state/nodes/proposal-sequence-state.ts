@@ -95,7 +95,10 @@ export class ProposalSequences {
   }
 }
 
-/** The messages of incomplete transactions: one at a time in each proposal sequence, and one (`null`) outside of them. */
+/**
+ * The messages of incomplete transactions. Each proposal sequence has at most one such transaction at a time. One further
+ * transaction can belong to no sequence, and has the key `null`.
+ */
 export class TransactionParts {
   readonly #messages: MessageStore;
   #unsequenced: TransactionPart[] = [];

@@ -1,7 +1,7 @@
 import { NetworkError } from '@lockstep/kernel';
 import type { Address, Connection } from '@lockstep/kernel';
 
-import type { ConnectionProblem } from '../replicated-log-options.ts';
+import type { PeerProblem } from '../replicated-log-options.ts';
 import { authenticate } from './authenticate.ts';
 import { dialChannel } from './dial-channel.ts';
 import type { PeerPorts } from './handshake-run.ts';
@@ -12,8 +12,8 @@ const trialEveryMs = 15_000;
 const trialAgainMs = 2000;
 
 const endOfTrial: HelloRefusal = { code: 'not-ready', text: 'the trial is over' };
-const noAnswer: ConnectionProblem = { text: 'its address does not answer', isDistrust: false, isConnected: false };
-const noCall: ConnectionProblem = { ...noAnswer, text: 'it opens no connection to this node' };
+const noAnswer: PeerProblem = { text: 'its address does not answer', isDistrust: false, isConnected: false };
+const noCall: PeerProblem = { ...noAnswer, text: 'it opens no connection to this node' };
 
 /**
  * Finds out why this node and one peer cannot connect.
@@ -24,8 +24,8 @@ const noCall: ConnectionProblem = { ...noAnswer, text: 'it opens no connection t
  */
 export class ConnectionCheck {
   readonly #ports: PeerPorts;
-  #ofLastDial: ConnectionProblem = noAnswer;
-  #ofLastTrial: ConnectionProblem | null = null;
+  #ofLastDial: PeerProblem = noAnswer;
+  #ofLastTrial: PeerProblem | null = null;
   /** Infinite while a trial runs. */
   #untilTrialMs = trialEveryMs;
 
@@ -34,7 +34,7 @@ export class ConnectionCheck {
   }
 
   /** `isUp`: this node's connection to the peer is open. `isCalled`: the peer's connection to this node is open. */
-  findProblem(isUp: boolean, isCalled: boolean): ConnectionProblem | null {
+  findProblem(isUp: boolean, isCalled: boolean): PeerProblem | null {
     if (!isUp) return this.#ofLastDial;
     return isCalled ? this.#ofLastTrial : noCall;
   }
@@ -63,7 +63,7 @@ export class ConnectionCheck {
   }
 
   /** Ends the handshake before this node's proof, so that the peer judges no meeting. Never rejects. */
-  async #tryHandshake(address: Address): Promise<ConnectionProblem | null> {
+  async #tryHandshake(address: Address): Promise<PeerProblem | null> {
     let isAuthenticated = false;
     let isDistrust = false;
     const validate = (hello: PeerHello, { certifiedNames = [] }: Connection): HelloRefusal => {

@@ -2,7 +2,7 @@ import { formatAddress, ResumedConnection } from '@lockstep/kernel';
 import type { Address, Connection, Listener, Logger, NodeId } from '@lockstep/kernel';
 import { decodeHistory } from '../history.ts';
 import type { HelloMeeting, RefusalMeeting } from '../meetings/types.ts';
-import type { ConnectionProblem } from '../replicated-log-options.ts';
+import type { PeerProblem } from '../replicated-log-options.ts';
 import { ConnectionCheck } from './connection-check.ts';
 import { AcceptHandshake } from './handshake.ts';
 import { nonceBytes } from './peer-hello.ts';
@@ -177,7 +177,7 @@ export class PeerTransport {
   }
 
   /** Null: the node is no peer, or nothing is known to be wrong with the connections in either direction. */
-  findProblem(id: NodeId): ConnectionProblem | null {
+  findProblem(id: NodeId): PeerProblem | null {
     const peer = this.#peers.get(id);
     return peer?.check.findProblem(peer.outgoing.isUp, peer.incoming !== null) ?? null;
   }

@@ -51,7 +51,7 @@ export class HostBroker implements SessionBroker {
   };
 
   submit(request: Request): void {
-    // Plain names are canonical in the default host, and `resolveDestination` refuses all others.
+    // Plain names are canonical in the default host, and `resolveDestination` refuses names that are not plain.
     const isCanonical = this.host === defaultHost && request.type !== 'cancelDelayed';
     this.#broker.submit(isCanonical ? request : this.#translate(request));
   }

@@ -66,8 +66,8 @@ export class TransactionHandler {
   }
 
   /**
-   * Refuses a transaction with SENDs and a void ACK. The job will be delivered again, so its result would be sent
-   * twice.
+   * Refuses a transaction that has SENDs, and an ACK for a job that the broker has taken back. The job will be delivered
+   * again, so its result would be sent twice.
    *
    * The ERROR ends the connection. But a worker that waits for no receipt has already begun its next job. It would get
    * that job again, be refused again, and so on for ever. So the ERROR is kept in `owedError` until the worker holds no
