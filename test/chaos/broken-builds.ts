@@ -40,7 +40,7 @@ export const brokenBuilds: Readonly<Record<BrokenBuildName, BrokenBuild>> = {
         to: 'const isNew = true || !this',
       },
     ],
-    // Its producers lose their connections anyway.
+    // The bug needs no fault, because the producers of the workload lose their connections anyway.
     nemeses: [],
     breaks: 'doubled',
   },

@@ -1,3 +1,4 @@
+/** Plays a scenario: starts the clients, injects the faults, waits for the last messages and checks the history. */
 import { setTimeout as pause } from 'node:timers/promises';
 
 import { patience, until, WaitTimeoutError } from '../harness/index.ts';
@@ -12,9 +13,9 @@ import { Run } from './run.ts';
 import type { System } from './systems/system.ts';
 
 const watchEveryMs = 500;
-/** Missing messages are given up after so long without a delivery. Only a run that fails waits for it. */
+/** The wait for missing messages ends after this long without a delivery. Only a run that fails waits that long. */
 const givenUpMs = 60_000 * patience;
-/** A broker that does not tell whether it is empty would have delivered a duplicate within this time. */
+/** If a broker does not report whether it is empty, the clients wait this long for duplicates. */
 const duplicatesMs = 2000 * patience;
 
 /** A workload, and the faults that it meets. */
@@ -52,7 +53,7 @@ export async function conduct(
       const clients = new Clients({ history, places: system.places, dialect: system.dialect });
       await play(system, act, new Run(clients, onFault)).finally(() => clients.leave());
     }
-    // Messages that stay are reported already, and have their alarms.
+    // Messages that are left over keep their alarms raised, and are already reported as a violation.
     if (!history.events.some(({ type }) => type === 'leftOver')) await awaitEndOfAlarms(system);
   } catch (error) {
     if (!(error instanceof WaitTimeoutError)) throw error;
@@ -116,7 +117,10 @@ function hasAllMessages({ events }: History): boolean {
   return !hasPending(records) && findMissed(records).length === 0;
 }
 
-/** Records changes of the master, expired leases and the beginning of the counts. Returns a function that ends it. */
+/**
+ * Records changes of the master, expired leases and the beginning of the counts. Returns a function that ends the
+ * recording.
+ */
 function watchNodes(system: System, history: History): () => Promise<void> {
   const stopping = new AbortController();
   const { signal } = stopping;

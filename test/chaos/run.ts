@@ -32,8 +32,8 @@ export class Run {
   }
 
   /**
-   * Strikes while messages are on their way. Each producer sends `messages` more: one half before a receipt, and the other
-   * half at the moment of the fault.
+   * Injects a fault while messages are on their way. Each producer sends `messages` further messages: the first half
+   * before the fault, which waits for a receipt, and the second half at the moment of the fault.
    */
   async fault(kind: string, what: string, strike: () => Promise<unknown> | void, messages: number = 10): Promise<void> {
     const receipt = this.progress(1);

@@ -3,7 +3,7 @@ import { RawClient } from './raw-client.ts';
 export interface WorkerDelivery {
   readonly body: string;
   readonly isMarked: boolean;
-  /** By the monotonic clock of this process. */
+  /** The time of arrival, by the monotonic clock of this process. */
   readonly atMs: number;
 }
 
@@ -38,7 +38,7 @@ export class AckingWorker {
     return worker;
   }
 
-  /** Lets it acknowledge that many more messages, the oldest first. */
+  /** Lets the worker acknowledge `count` more messages, the oldest first. */
   allow(count: number): void {
     this.#allowed += count;
     const ids = this.#unacknowledged.splice(0, this.#allowed);

@@ -17,10 +17,10 @@ export interface AlarmSources {
 }
 
 export interface AlarmReport {
-  /** The line in the log; by default one with the alarm's code. */
+  /** The log line that reports the alarm. Default: a line with the alarm's code. */
   readonly raised?: RegExp;
   readonly resolved?: RegExp;
-  /** False where there is no master, which publishes the advisories. */
+  /** False if there is no master, because only a master publishes advisories. */
   readonly isAdvised?: boolean;
 }
 
@@ -61,7 +61,9 @@ export class AlarmWatch {
     await until(`the advisory that ${code} is over`, () => this.#advised(code, 'stopped'));
   }
 
-  /** Resolves when the node does not have the alarm. Only then is its next beginning advised. */
+  /**
+   * Resolves when the node does not have the alarm. An advisory reports the alarm again only after the alarm has ended.
+   */
   async absent(code: string): Promise<void> {
     await until(`the end of ${code} in the API`, async () => (await this.#listed(code)) === null);
   }

@@ -12,9 +12,9 @@ const yesterday = (): Date => new Date(Date.now() - 24 * 3_600_000);
 export class Authority {
   readonly #key: string;
   readonly cert: string;
-  /** Its next certificates have only the extended key usage `serverAuth`. */
+  /** If true, further certificates have only the extended key usage `serverAuth`. */
   certifiesOnlyServers = false;
-  /** Its next certificates have an empty subject, as cert-manager issues them. */
+  /** If true, further certificates have an empty subject, like those that cert-manager issues. */
   omitsSubjects = false;
 
   private constructor(key: string, cert: string) {
@@ -43,7 +43,10 @@ export class Authority {
     return config;
   }
 
-  /** Writes the files of a listener on loopback (also under the names `hosts`), or of a client of that name, and returns their paths. */
+  /**
+   * Writes the certificate files of a listener on loopback, which are also valid for the names in `hosts`, or those of
+   * a client with that name. Returns their paths.
+   */
   async certify(
     directory: string,
     name: string,

@@ -18,7 +18,7 @@ export interface ClientSocketOptions {
 /** Linux's view of one end of a TCP connection. */
 interface KernelSocket {
   readonly unreadBytes: number;
-  /** False if its process has closed it, or has ended. */
+  /** False if the process that owned the socket has closed it, or has ended. */
   readonly hasOwner: boolean;
 }
 
@@ -52,7 +52,7 @@ export class ClientSocket {
       this.#rest = frames.pop()!;
       for (const frame of frames) onFrame(frame.trimStart());
     });
-    // `close` follows each error.
+    // Errors can be ignored, because a `close` event follows each of them.
     for (const layer of [tcp, this.#stream]) layer.on('error', () => undefined);
     this.#stream.on('close', () => (this.#isClosed = true));
   }
@@ -74,8 +74,8 @@ export class ClientSocket {
   }
 
   /**
-   * False if the node has closed its socket. Its kernel still sends the rest, but answers any input with a reset, and
-   * discards that rest.
+   * False if the node has closed its socket. The node's kernel then still sends the buffered output. But it answers any
+   * input from the client with a reset, and discards that output.
    */
   get isHeard(): boolean {
     return findKernelSocket(this.#ports.node, this.#ports.own)?.hasOwner === true;

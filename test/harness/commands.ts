@@ -1,4 +1,7 @@
-/** Commands of `lockstep` in the test's own process, which saves the start of the program: most of a second of CPU time for each. */
+/**
+ * Runs commands of `lockstep` in the test's own process. That saves the start of the program, which takes most of a
+ * second of CPU time for each command.
+ */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { pathToFileURL } from 'node:url';
 
@@ -10,7 +13,7 @@ interface Output {
   stderr: string;
 }
 
-// The same build as that of the nodes.
+// The commands come from the same build as the nodes.
 const finder = new URL('find-program.js', pathToFileURL(program));
 const { findProgram } = (await import(finder.href)) as { findProgram: () => URL };
 const { runCommand } = (await import(new URL('main.js', findProgram()).href)) as {

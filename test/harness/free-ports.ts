@@ -4,10 +4,13 @@ import { createServer } from 'node:net';
 const firstPort = 10_000;
 const endPort = 32_000;
 
-/** The test runner gives each file its own first port, so that files that run in parallel use different ports. */
+/** The test runner gives each test file its own first port, so that files that run in parallel use different ports. */
 let next = Number(process.env['TEST_FIRST_PORT'] ?? firstPort + Math.floor(Math.random() * (endPort - firstPort)));
 
-/** The tests use `fetch` and browsers, which refuse this port (Fetch Standard, "Port blocking"). It is the only such one in the range. */
+/**
+ * `fetch` and browsers refuse this port (Fetch Standard, "Port blocking"), and the tests use both. No other port in the
+ * range is blocked.
+ */
 const blockedPort = 10_080;
 
 async function isFree(port: number): Promise<boolean> {

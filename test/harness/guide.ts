@@ -2,7 +2,10 @@ import { readFileSync } from 'node:fs';
 
 const root = new URL('../../../', import.meta.url);
 
-/** The code blocks of a page, which a test runs in order. The test checks that none is left, so that it tries every command. */
+/**
+ * The code blocks of a page of the manual, which a test runs in order. The test checks that no block is left, so it has
+ * tried every command.
+ */
 export class Guide {
   readonly #page: string;
   readonly #blocks: readonly string[];

@@ -17,7 +17,7 @@ export type LookupFaults = Readonly<Record<string, { readonly delayMs?: number; 
 
 export const imitatedDomain = '.lockstep.test';
 
-/** libuv runs so many lookups at once, and queues the others. */
+/** libuv runs this many lookups at once, and queues the others. */
 const runningMax = 2;
 const { IMITATED_LOOKUPS: faultsFile, IMITATED_ADDRESS: localAddress } = process.env;
 const waiting: (() => void)[] = [];

@@ -1,7 +1,7 @@
 import type { ProcessCluster, ProcessNode } from './process-cluster.ts';
 import { until } from './until.ts';
 
-/** Makes that node the master. */
+/** Makes `node` the master, by transfers of the mastership. */
 export async function lead(cluster: ProcessCluster, node: ProcessNode): Promise<void> {
   await until(`node ${node.id} to be the master`, async () => {
     const master = await cluster.settled();

@@ -33,14 +33,16 @@ export class LinkProxy {
 
   cut(): void {
     this.refuse();
-    // The reset of a socket that is ending fails, and the process can then never exit.
+    // Resetting a socket that is already ending fails, and the process can then never exit.
     for (const socket of this.#sockets) {
       if (socket.writable) socket.resetAndDestroy();
       else socket.destroy();
     }
   }
 
-  /** Drops all that one side sends on the present connections. `near`: the side that has connected. */
+  /**
+   * Drops all bytes that one side sends on the present connections. `near` is the side that has opened the connection.
+   */
   mute(side: 'near' | 'far'): void {
     for (const socket of this.#sockets) if (this.#sides.get(socket) === side) socket.unpipe().resume();
   }

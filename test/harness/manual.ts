@@ -11,7 +11,10 @@ export function blocksOf(page: string): readonly string[] {
   return new Guide(`docs/${page}.md`).rest;
 }
 
-/** Returns the lines of a block without comments. If some have a prompt, the others are output, and are left out. */
+/**
+ * Returns the lines of a block without comments. If some lines have a prompt, the other lines are output, and are left
+ * out.
+ */
 export function commandsIn(block: string): readonly string[] {
   const lines = block.replaceAll(/\s*\\\n\s*/g, ' ').split('\n');
   const prompted = lines.filter((line) => line.startsWith('$ ')).map((line) => line.slice(2));

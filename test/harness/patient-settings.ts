@@ -12,8 +12,8 @@ export const patientSettings: Readonly<Record<'cluster' | 'limits', Readonly<Rec
 };
 
 /**
- * Adds the long election timeout to a configuration (YAML) without one, and returns it as JSON. The end of the master's process still
- * causes an election at once, because the others notice the broken connection.
+ * Adds the long election timeout to a configuration (YAML) that sets none, and returns the configuration as JSON. The
+ * end of the master's process still causes an election at once, because the others notice the broken connection.
  */
 export function withLongElection(config: string): string {
   const given = (parse(config) ?? {}) as { readonly cluster?: object };

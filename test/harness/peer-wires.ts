@@ -1,3 +1,4 @@
+/** Proxies between the nodes of a cluster, with which tests cut or slow their connections. */
 import { connect, createServer } from 'node:net';
 import type { AddressInfo, Server, Socket } from 'node:net';
 
@@ -6,7 +7,10 @@ import { DelayLine } from './delay-line.ts';
 /** Begins every hello (`driver/peers/hello.ts` of raft-log); two bytes of its layout version follow. */
 const helloMark = Buffer.from('LKSP');
 
-/** Returns the name of the dialling node from its hello, or null until enough bytes have arrived. With TLS, its address tells it. */
+/**
+ * Returns the name of the dialling node from its hello, or null until enough bytes have arrived. With TLS, the hello is
+ * unreadable, and the source address identifies the node instead.
+ */
 function dialler(bytes: Buffer): string | null {
   const mark = bytes.indexOf(helloMark);
   if (mark < 0) return null;
@@ -97,7 +101,7 @@ class Wire {
     far.on('close', () => this.#over());
   }
 
-  /** One side has closed; the other one notices when both directions work. */
+  /** One side has closed the connection. The other side notices the end only when neither direction is cut. */
   #over(): void {
     const { from, to } = this;
     if (from === null || (!this.#ways.isCut(from, to) && !this.#ways.isCut(to, from))) this.destroy();

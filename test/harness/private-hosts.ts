@@ -1,3 +1,4 @@
+/** Imitates several Linux machines with namespaces, so that tests can follow the guides as they are written. */
 import { execFile, spawn } from 'node:child_process';
 import type { ChildProcess, ChildProcessByStdio } from 'node:child_process';
 import { once } from 'node:events';

@@ -44,17 +44,23 @@ export interface ProcessClusterOptions {
   /** The nodes' configuration file, as YAML. */
   readonly config?: string;
   /**
-   * Keeps the product's election timeout, for tests and measurements of it. Otherwise several nodes get a long one, unless `config` sets
-   * it, so that a busy machine causes no election.
+   * Keeps the product's election timeout, for tests and measurements of that timeout. Otherwise a cluster of several
+   * nodes gets a long timeout, unless `config` sets one, so that a busy machine causes no election.
    */
   readonly hasDefaultElection?: boolean;
   /** `NAME:PASSCODE` of the user as whom the harness calls the admin API. */
   readonly login?: string;
-  /** Returns further flags for each node. It is called once for each, before the first start, with the cluster's directory. */
+  /**
+   * Returns further flags for each node. It is called once for each node, before the first start, with the cluster's
+   * directory.
+   */
   readonly flagsOf?: (id: string, directory: string) => Promise<readonly string[]>;
   /** Makes each node's data directory a file system of this size. Needs `mayMount()`. */
   readonly dataBytes?: number;
-  /** Puts proxies between the nodes (`wires`), which can cut their connections. They accept connections for a dead node, too. */
+  /**
+   * Puts proxies between the nodes (`wires`), which can cut their connections. The proxies accept connections for a
+   * dead node, too.
+   */
   readonly wired?: boolean;
   /**
    * The set-up that the manual recommends: host names, TLS on all ports, users and permissions. `nodes`: only the host names and TLS between
@@ -65,12 +71,17 @@ export interface ProcessClusterOptions {
   readonly age?: Age | null | undefined;
 }
 
-/** Only turns a hang into a failure. */
+/** This limit only turns a hang into a failure. */
 const answerMsMax = 60_000;
-/** For questions that are repeated: a node may be suspended while it is being asked. */
+/**
+ * The time limit for a question that is repeated. It is short, because a node may be suspended while it is being asked.
+ */
 const attemptMs = 2000;
 
-/** Playing a past blocks this process for many seconds, and with it the proxies and clients of its other clusters. */
+/**
+ * The last past is kept for reuse, because playing one blocks this process for many seconds, and with it the proxies
+ * and clients of its other clusters.
+ */
 let lastPast: { readonly key: string; readonly past: Past } | null = null;
 
 type FourPorts = [number, number, number, number];
@@ -127,7 +138,7 @@ export class ProcessCluster {
       await cluster.master();
       for (const node of cluster.nodes) await until(`node ${node.id} to follow`, () => cluster.#hasFollowed(node));
     } catch (error) {
-      // The logs may say why.
+      // Keeps the logs, which may say why the start has failed.
       await cluster.stop(true);
       throw error;
     }
@@ -248,7 +259,7 @@ export class ProcessCluster {
     if (this.#config !== null) args.push('--config', join(this.directory, 'lockstep.yaml'));
     const launch = this.secured?.launch(node.launch, this.#wires?.addresses.get(node.id)) ?? node.launch;
     const child = spawnProgram([...args, ...node.flags, ...more], launch);
-    // Written at once, so that the file has the last lines of a process when its end is seen.
+    // The output is written synchronously, so that the file has the last lines of a process when its end is seen.
     const output = openSync(`${node.data}.log`, 'a');
     for (const stream of [child.stdout, child.stderr]) stream.on('data', (bytes: Buffer) => writeSync(output, bytes));
     child.once('exit', () => {
@@ -319,7 +330,10 @@ export class ProcessCluster {
     return (await this.ask(node, '/readyz', { waitMs: attemptMs }).catch(() => null))?.ok ?? false;
   }
 
-  /** Whether the node has ended, or is ready, or will not become so by itself, as a witness. */
+  /**
+   * Whether there is no reason to wait for the node: it has ended, or is ready, or will never become ready by itself (a
+   * witness, for example).
+   */
   async #hasFollowed(node: ProcessNode): Promise<boolean> {
     if (node.process === null) return true;
     const answer = await this.ask(node, '/readyz', { waitMs: attemptMs }).catch(() => null);
@@ -327,7 +341,7 @@ export class ProcessCluster {
     return answer !== null && !waiting.test(await answer.text().catch(() => 'starting'));
   }
 
-  /** Resolves with the master as soon as one serves clients; `except` is ignored. */
+  /** Resolves with the master as soon as one serves clients; the node `except` does not count as a master. */
   async master(except?: ProcessNode): Promise<ProcessNode> {
     return until('a master that serves clients', async () => {
       for (const node of this.nodes) {
@@ -362,13 +376,16 @@ export class ProcessCluster {
     });
   }
 
-  /** The complete lines that the node has logged so far. A line can arrive after the events that it caused: see `logged`. */
+  /**
+   * The complete lines that the node has logged so far. A line can reach the file after the test has seen the event
+   * that it reports. `logged` waits for a line.
+   */
   log({ data }: ProcessNode): string {
     const text = readFileSync(`${data}.log`, 'utf8');
     return text.slice(0, text.lastIndexOf('\n') + 1);
   }
 
-  /** Resolves with the match when the node has logged it. */
+  /** Waits until the node's log matches the pattern, and resolves with the match. */
   async logged(node: ProcessNode, pattern: RegExp): Promise<RegExpExecArray> {
     return until(`node ${node.id} to log ${pattern}`, () => pattern.exec(this.log(node)));
   }
@@ -380,7 +397,7 @@ export class ProcessCluster {
     await until(`node ${node.id} to reload`, () => this.log(node).includes('"action":"reload"', length));
   }
 
-  /** Ends all nodes and removes their data, unless `keep`. */
+  /** Ends all nodes, and removes their data unless `keep` is true. */
   async stop(keep = false): Promise<void> {
     for (const node of this.nodes) if (node.process !== null) node.process.kill('SIGCONT');
     await Promise.all(this.nodes.map(async (node) => this.kill(node)));

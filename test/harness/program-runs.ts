@@ -50,7 +50,8 @@ export function spawnProgram(
 ): ChildProcessByStdio<Writable | null, Readable, Readable> {
   const isNode = args[0] === 'start';
   const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('LOCKSTEP_')));
-  // A program trusts the certificates of its test alone. Reading those of the machine also takes a fifth of a start.
+  // The program must trust only the certificates of its test. Reading the machine's certificates would also take a
+  // fifth of the program's start.
   delete env['NODE_EXTRA_CA_CERTS'];
   const assignments = Object.entries(variables).map(([name, value]) => `${name}=${value}`);
   if (isNode) assignments.push(endsWithParent);

@@ -10,7 +10,10 @@ const connectWaitMs = 1500;
 
 const contexts = new Map<string, SecureContext>();
 
-/** A new context takes milliseconds, which clients that reconnect would take from the nodes. */
+/**
+ * Returns a cached TLS context. Creating one takes milliseconds of CPU time, which clients that reconnect would take
+ * away from the nodes.
+ */
 function contextFor(ca: string): SecureContext {
   if (!contexts.has(ca)) contexts.set(ca, createSecureContext({ ca }));
   return contexts.get(ca)!;
@@ -64,9 +67,10 @@ export class RawClient {
   }
 
   /**
-   * Sends this CONNECT frame, and resolves when CONNECTED has arrived. A node without a master refuses the connection, or waits
-   * in vain and closes it without a frame. Both tell a client to connect again. Any other end is a failure, and so is one before that wait
-   * is over. A busy machine only makes the wait longer.
+   * Sends this CONNECT frame, and resolves when CONNECTED has arrived. A node without a master either refuses the
+   * connection, or waits for a master and then closes the connection without a frame. In both cases, the client
+   * connects again. Any other end of the connection is a failure, and so is a close before `connectWaitMs` has passed.
+   * A busy machine only makes the node wait longer.
    */
   static async accepted(port: number, connectFrame: string, ca?: string): Promise<RawClient> {
     return until('a node to accept a client', async () => {
@@ -125,7 +129,7 @@ export class RawClient {
     return this.frames.filter((frame) => frame.command === command).length;
   }
 
-  /** A summary of all frames, for messages. */
+  /** A summary of all received frames, for error messages. */
   told(): string {
     return this.frames.map(({ command, headers }) => `${command} ${headers['message'] ?? ''}`).join('; ');
   }

@@ -14,12 +14,12 @@ export class ReceiptClient {
   readonly raw: RawClient;
   #requests = 0;
 
-  /** `raw` has got its answer to CONNECT. */
+  /** `raw` must have got its answer to CONNECT. */
   protected constructor(raw: RawClient) {
     this.raw = raw;
   }
 
-  /** Connects like `RawClient.accepted`. `headers`: further ones of the CONNECT. */
+  /** Connects like `RawClient.accepted`. `headers`: further headers of the CONNECT. */
   static async accepted(port: number, headers: FrameHeaders = {}): Promise<ReceiptClient> {
     const connect = frameBytes('CONNECT', { 'accept-version': '1.2', host: 'h', ...headers });
     return new ReceiptClient(await RawClient.accepted(port, connect.toString()));

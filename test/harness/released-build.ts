@@ -1,3 +1,4 @@
+/** Builds released versions from the repository's history, for tests of upgrades. */
 import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { mkdir, rename, rm } from 'node:fs/promises';
@@ -10,7 +11,7 @@ import { isShortRun } from '@lockstep/testkit';
 const run = promisify(execFile);
 const root = fileURLToPath(new URL('../../../', import.meta.url));
 
-/** The released versions: later ones open their data, and run beside them in one cluster. */
+/** The commits of the released versions. Later versions must open their data, and run beside them in one cluster. */
 export const releasedCommits = {
   '0.1.0': 'fc7aedeb1fe7ac8974b7fb91a9b8289fc9414d28',
   '0.2.0': '5d1684d3dc6edbaa5a2dfda761c9b87471da1dea',
@@ -23,12 +24,15 @@ export const releasedCommits = {
 
 export type ReleasedVersion = keyof typeof releasedCommits;
 
-/** The oldest comes first. */
+/** The oldest version comes first. */
 const releasedVersions = Object.keys(releasedCommits) as readonly ReleasedVersion[];
 export const newestRelease: ReleasedVersion = releasedVersions.at(-1)!;
-/** The releases that this run tests. Each one takes a build. */
+/** The releases that this run tests. Each of them must be built first. */
 export const testedReleases: readonly ReleasedVersion[] = isShortRun ? [newestRelease] : releasedVersions;
-/** The oldest and the newest of `testedReleases`: for slow tests, in which the versions between them behave like one of them. */
+/**
+ * The oldest and the newest of `testedReleases`: for slow tests, in which the versions between them behave like the
+ * oldest or the newest.
+ */
 export const oldestAndNewest: readonly ReleasedVersion[] = [...new Set([testedReleases[0]!, newestRelease])];
 
 /** Removes tap's settings, which are only for test processes. */

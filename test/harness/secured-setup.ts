@@ -30,7 +30,7 @@ export const access: { readonly users: readonly object[]; readonly permissions: 
   ],
 };
 
-/** One for all clusters of a process, so that linked brokers trust each other. */
+/** All clusters of a process share one authority, so that linked brokers trust each other. */
 let sharedAuthority: Promise<Authority> | null = null;
 
 interface NodePorts {
@@ -119,7 +119,7 @@ export class SecuredSetup {
     renameSync(`${file}.new`, file);
   }
 
-  /** Like `fetch`, which cannot be told an authority. */
+  /** Like `fetch`, but trusts the test's authority, for which `fetch` has no option. */
   async fetch(url: string, { body, ...options }: AdminRequest): Promise<Response> {
     return new Promise((resolve, reject) => {
       const sent = request(url, { ...options, agent: this.#agent }, (answer) => {

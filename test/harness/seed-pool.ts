@@ -1,3 +1,4 @@
+/** Runs the seeds of simulations in a pool of worker processes (`seed-worker.ts`). */
 import { fork } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
@@ -22,12 +23,15 @@ export interface SeedJob {
   readonly neighbours?: boolean;
 }
 
-/** A seed that takes this long hangs. It needs less than a hundredth of it, but a busy machine may give it little CPU time. */
+/**
+ * A seed that takes this long counts as hung. A seed needs less than a hundredth of this time, but a busy machine may
+ * give it little CPU time.
+ */
 const hungMs = 1_800_000;
 const workerFlags = [
   // Most objects live for a few events; with a large young generation hardly any is copied.
   '--max-semi-space-size=32',
-  // The test runner sets it.
+  // Passes on this flag, which the test runner sets.
   ...process.execArgv.filter((flag) => flag.startsWith('--interrupt-budget')),
   `--import=${new URL('load-mutant.js', import.meta.url).href}`,
 ];

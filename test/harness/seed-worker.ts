@@ -8,7 +8,7 @@ import type { SeedReport } from '../simulation/index.ts';
 import { reportOf, workerFailed } from './seed-pool.ts';
 import type { SeedJob } from './seed-pool.ts';
 
-/** An assertion of the product can detect a bug too. Any other error is one of the trial. */
+/** A failed assertion of the product counts as a detected bug too. Any other error is a failure of the trial itself. */
 function violationOfAssertion(error: unknown): SeedReport['violation'] {
   if (!(error instanceof AssertionError)) throw error;
   return { invariant: error.message, detail: error.stack ?? '' };

@@ -6,7 +6,7 @@ export interface StreamDelivery {
   readonly isGap: boolean;
 }
 
-/** What one reader has got over all its connections. It resumes at `next`. */
+/** What one reader has got over all its connections. The reader resumes at `next`. */
 export class ReaderHistory {
   readonly name: string;
   /** Whether the reader wants the message with that id. */
@@ -14,7 +14,10 @@ export class ReaderHistory {
   readonly deliveries: StreamDelivery[] = [];
   /** The offset in the RECEIPT of its first SUBSCRIBE; null: it has none yet. */
   start: number | null = null;
-  /** Messages that a topic of its pattern may have removed before it started. */
+  /**
+   * For a reader of a pattern: the messages that were sent before it started. Their topics may have removed them
+   * without a gap for this reader.
+   */
   earlier: ReadonlySet<string> = new Set();
 
   constructor(name: string, wants: (id: string) => boolean = () => true) {
@@ -60,7 +63,8 @@ function checkReader(
   for (const { offset, id, isGap } of deliveries) {
     if (offset <= last) errors.push(`${name} got ${id} at ${offset} after ${last}`);
     if (isGap && !mayHaveGaps) errors.push(`${name} got ${id} with gap:true, although nothing is removed`);
-    // With several topics, the gap is reported when a message is removed, which may be before the reader gets there.
+    // With several topics, the gap is reported when a message is removed, which may be before the reader reaches that
+    // message. So any earlier gap counts.
     wasTold ||= isGap;
     for (; at < wanted.length && wanted[at]![0] <= offset; at++) {
       const [skipped, skippedId] = wanted[at]!;

@@ -6,7 +6,7 @@ import type { Readable, Writable } from 'node:stream';
 import type { PrivateHosts } from './private-hosts.ts';
 import { until } from './until.ts';
 
-/** Only turns a hang into a failure. On a busy machine, a build takes minutes. */
+/** This limit only turns a hang into a failure. On a busy machine, a build takes minutes. */
 const patienceMs = 600_000;
 
 /** Keeps the prompt and the input out of the output, and records failed commands. */

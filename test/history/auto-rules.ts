@@ -1,8 +1,9 @@
 import type { Records } from './records.ts';
 
 /**
- * Confirmed messages that a consumer with `ack:auto` has lost, and must not have. After an orderly end, none may be
- * missing. A client that dies, or whose node crashes, may lose what the node's kernel had accepted by then.
+ * Finds the confirmed messages that a consumer with `ack:auto` has lost beyond the permitted loss. After an orderly end
+ * of the connection, no message may be missing. A client that dies, or whose node crashes, may lose the messages that
+ * the node's kernel had accepted by then.
  */
 export function findAutoLost({ messages, autoEnds }: Records): readonly string[] {
   return [...autoEnds.values()].flatMap(({ consumer, channel, what, bodyBytes, end, atMs }) => {

@@ -1,3 +1,4 @@
+/** The rule that the counts of each queue agree with the clients' history. */
 import type { LeaveReason } from '@lockstep/core';
 
 import type { HistoryEvent, QueueRole } from './history.ts';
@@ -5,21 +6,21 @@ import { copiesMax } from './records.ts';
 import type { Message, Records } from './records.ts';
 
 type Counted = Extract<HistoryEvent, { readonly type: 'counted' }>;
-/** The least and the most, both included. */
+/** The minimum and the maximum, both included. */
 type Range = readonly [number, number];
 type Ranges = Readonly<Partial<Record<'entered' | LeaveReason, Range>>>;
 
 /** What the clients' histories prove about one message. */
 interface Evidence {
-  /** It has entered its queue, and the counts had begun. */
+  /** The message has certainly entered its queue, and did so after the counting had begun. */
   readonly isCounted: boolean;
-  /** The most messages that its SENDs have made. */
+  /** The most copies that the SENDs of this message can have stored. */
   readonly copies: number;
-  /** ACKs that can have taken effect. */
+  /** The number of ACKs that can have taken effect. */
   readonly acks: number;
-  /** The reason for which it can leave without an ACK. */
+  /** The reason for which the message can leave its queue without an ACK. */
   readonly otherReason: 'expired' | 'autoAcknowledged' | null;
-  /** An ACK has certainly removed it. */
+  /** An ACK has certainly removed the message. */
   readonly isAcknowledged: boolean;
 }
 
@@ -38,7 +39,8 @@ function examine({ events, outcomes, autoEnds }: Records): (message: Message) =>
     const { id, channel, transaction, sentMs, confirmedMs, ttlMs, deliveries, settledBy } = message;
     const isConfirmed = transaction === undefined ? confirmedMs !== null : outcomes.get(transaction) === 'committed';
     const otherReason = ttlMs === undefined ? (autoEnds.has(channel) ? 'autoAcknowledged' : null) : 'expired';
-    // An ACK also gets a receipt if its message has just expired, or an earlier consumer's node has settled it late.
+    // The receipt of an ACK does not prove that this ACK has removed the message. The message may have expired just
+    // before, or the node of an earlier consumer may have settled it late.
     const mayHaveLeft = ttlMs !== undefined || (otherReason !== null && deliveries.some(({ isMarked }) => isMarked));
     return {
       isCounted: sentMs > sinceMs && (isConfirmed || deliveries.length > 0),
@@ -50,7 +52,10 @@ function examine({ events, outcomes, autoEnds }: Records): (message: Message) =>
   };
 }
 
-/** The counts that the clients' histories allow for a queue that holds `depth` messages. All others must be 0. */
+/**
+ * The counts that the clients' histories allow for a queue that holds `depth` messages. Counts without a range must be
+ * 0.
+ */
 function rangesOf({ passesOn }: QueueRole, messages: readonly Evidence[], depth: number): Ranges {
   const counted = messages.filter(({ isCounted }) => isCounted);
   const entered: Range = [counted.length, sum(messages.map(({ copies }) => copies))];
@@ -70,7 +75,9 @@ function rangesOf({ passesOn }: QueueRole, messages: readonly Evidence[], depth:
   };
 }
 
-/** Leaves out the reasons for which no message has left, because a node of an earlier version does not know all. */
+/**
+ * Leaves out the reasons for which no message has left, because a node of an earlier version does not know all reasons.
+ */
 function describeCounts({ depth, account }: Counted['nodes'][number]): string {
   const left = Object.fromEntries(Object.entries(account?.left ?? {}).filter(([, count]) => count !== 0));
   return JSON.stringify([depth, account && { ...account, left }]);

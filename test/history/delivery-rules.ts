@@ -1,13 +1,17 @@
+/** The rules about single messages: none is lost, invented, doubled, or delivered after its expiry. */
 import { sweepChannel } from './history.ts';
 import { copiesMax, findMissing, unmarkedMax } from './records.ts';
 import type { Records } from './records.ts';
 
-/** Confirmed, and never delivered, or only to consumers that ended without an ACK. */
+/** Finds confirmed messages that were never delivered, or only to consumers that ended without an ACK. */
 export function findLost(records: Records): readonly string[] {
   return findMissing(records).map(({ id, channel }) => `${id} of ${channel}`);
 }
 
-/** Left in the broker at the end, or delivered only when every broker had got a further consumer. */
+/**
+ * Finds messages that were left in the broker at the end, or were delivered only after every broker had got a further
+ * consumer.
+ */
 export function findStuck({ messages, events }: Records): readonly string[] {
   const swept = [...messages.values()].filter(({ deliveries }) => deliveries[0]?.channel === sweepChannel);
   return [
@@ -16,12 +20,12 @@ export function findStuck({ messages, events }: Records): readonly string[] {
   ];
 }
 
-/** Found in a dead letter queue, although no consumer has had it. */
+/** Finds messages in a dead letter queue that no consumer has had. */
 export function findDeadLetters({ messages, deadLetters }: Records): readonly string[] {
   return [...deadLetters].filter((id) => messages.get(id)?.deliveries.length === 0);
 }
 
-/** Delivered, and never sent, or sent in a transaction that was not committed. */
+/** Finds delivered messages that were never sent, or were sent in a transaction that was not committed. */
 export function findPhantoms({ messages, outcomes, unknownIds }: Records): readonly string[] {
   const aborted = [...messages.values()].filter(
     ({ transaction, deliveries }) =>
@@ -31,8 +35,9 @@ export function findPhantoms({ messages, outcomes, unknownIds }: Records): reado
 }
 
 /**
- * Settled more often than it was sent. A delivery that nobody has settled may be repeated: the broker cannot know
- * whether the consumer has processed the message. Nor can it know that of a consumer at a node whose lease expired.
+ * Finds messages that were settled more often than they were sent. A delivery that nobody has settled may be repeated,
+ * because the broker cannot know whether the consumer has processed the message. The broker cannot know this either if
+ * the consumer is at a node whose lease has expired.
  */
 export function findDoubled({ messages, stranded }: Records): readonly string[] {
   return [...messages.values()]
@@ -43,7 +48,7 @@ export function findDoubled({ messages, stranded }: Records): readonly string[] 
     );
 }
 
-/** Delivered again without `redelivered:true`. */
+/** Finds messages that were delivered again without `redelivered:true`. */
 export function findUnmarked({ messages }: Records): readonly string[] {
   return [...messages.values()]
     .map((message) => ({ message, fresh: message.deliveries.filter(({ isMarked }) => !isMarked) }))
@@ -52,8 +57,9 @@ export function findUnmarked({ messages }: Records): readonly string[] {
 }
 
 /**
- * Delivered again, although an earlier consumer has settled it or is still connected. An unmarked delivery to a consumer
- * that ends does not count: it may be the first one, which was read late from the socket of a dead node.
+ * Finds messages that were delivered again, although an earlier consumer has settled them or is still connected. An
+ * unmarked delivery to a consumer that ends does not count: it may be the message's first delivery, which the client
+ * has read late from the socket of a dead node.
  */
 export function findRepeated({ messages, stranded, ended }: Records): readonly string[] {
   const found: string[] = [];
@@ -74,7 +80,7 @@ export function findRepeated({ messages, stranded, ended }: Records): readonly s
   return found;
 }
 
-/** At more positions of the log than its SENDs can have filled. */
+/** Finds messages that are at more positions of the log than their SENDs can have filled. */
 export function findStoredTwice({ messages }: Records): readonly string[] {
   return [...messages.values()].flatMap((message) => {
     const positions = new Set(message.deliveries.flatMap(({ position }) => position ?? []));
@@ -82,12 +88,16 @@ export function findStoredTwice({ messages }: Records): readonly string[] {
   });
 }
 
-/** The broker may have received a message as late as its receipt came, and its own time may differ by so much. */
+/**
+ * The broker may have received a message just before the receipt came, and the broker's time may differ from that of
+ * the clients by this much.
+ */
 const expirySlackMs = 2000;
 
 /**
- * Delivered to a consumer that subscribed when the message had expired. The lifetime of a second copy is unknown: its
- * SEND has no receipt, and can wait in the socket of a stopped node for any time.
+ * Finds messages that were delivered to a consumer which subscribed after they had expired. Messages that may have a
+ * second copy are left out, because the lifetime of that copy is unknown: its SEND has no receipt, and can wait in the
+ * socket of a stopped node for any time.
  */
 export function findExpired({ messages, events }: Records): readonly string[] {
   const subscribed = new Map<string, number>();
@@ -102,7 +112,10 @@ export function findExpired({ messages, events }: Records): readonly string[] {
   });
 }
 
-/** ERRORs that no client provoked. A consumer at a node whose lease expired has lost its messages, so its COMMIT must fail. */
+/**
+ * Finds ERRORs that no client provoked. An exception: a consumer at a node whose lease expired has lost its messages,
+ * so its COMMIT must fail.
+ */
 export function findRefused({ events, stranded }: Records): readonly string[] {
   return events
     .filter((event) => event.type === 'refused')
@@ -110,7 +123,7 @@ export function findRefused({ events, stranded }: Records): readonly string[] {
     .map(({ consumer, reason }) => `${consumer}: ${reason}`);
 }
 
-/** Faults that prove nothing, because no message was between its SEND and its first delivery when they began. */
+/** Finds faults that prove nothing, because no message was between its SEND and its first delivery when they began. */
 export function findIdleFaults({ messages, events }: Records): readonly string[] {
   const all = [...messages.values()];
   const isBusy = (atMs: number): boolean =>

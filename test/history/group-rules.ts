@@ -8,9 +8,9 @@ interface Held {
 }
 
 /**
- * Two consumers held messages of one group at the same time. A consumer holds a message until it writes an ACK that the
- * broker confirms. What is never confirmed counts for nothing: the broker may have taken the message back, as it does
- * when a node's lease expires.
+ * Finds the times at which two consumers held messages of one group. A consumer holds a message until it writes an ACK
+ * that the broker confirms. A delivery without a confirmed ACK does not count: the broker may have taken the message
+ * back, as it does when a node's lease expires.
  */
 export function findSharedGroups({ messages, events, stranded }: Records): readonly string[] {
   const open = new Map<string, { fromMs: number; toMs: number | null }>();
@@ -33,7 +33,7 @@ export function findSharedGroups({ messages, events, stranded }: Records): reado
 
 function overlaps(held: readonly Held[]): readonly string[] {
   const found: string[] = [];
-  /** The one that is held longest, of each consumer. */
+  /** For each consumer, the latest time until which it holds one of the messages that the loop has passed. */
   const latest = new Map<string, number>();
   for (const { consumer, group, fromMs, toMs } of held.toSorted((a, b) => a.fromMs - b.fromMs)) {
     for (const [other, untilMs] of latest)

@@ -1,6 +1,10 @@
+/** The record of what clients have seen in a run, real or simulated. `verdict.ts` checks it against the rules. */
 import type { QueueCounts } from '../harness/queue-counts.ts';
 
-/** The channel of a topic's messages, of which each subscription gets a copy. Its `consumer` names the subscription. */
+/**
+ * The channel of a topic's messages, of which each subscription gets a copy. In the events of this channel, `consumer`
+ * names the subscription.
+ */
 export const topicChannel = 'topic';
 /** The channel of consumers that join at every broker after the end of a run, and take what has not arrived. */
 export const sweepChannel = 'sweep';
@@ -23,18 +27,24 @@ export type HistoryEvent = { readonly atMs: number } & (
   /** The receipt of an ACK outside a transaction. */
   | { readonly type: 'settled'; readonly id: string; readonly consumer: string }
   | { readonly type: 'committing' | 'committed' | 'aborted'; readonly transaction: string }
-  /** On `topicChannel`, it must get the messages that are sent from now on: to `destinations`, or all. */
+  /**
+   * A consumer has subscribed. On `topicChannel`, it must get all messages that are sent from now on, or with
+   * `destinations` only those that are sent to these destinations.
+   */
   | {
       readonly type: 'subscribed';
       readonly consumer: string;
       readonly channel: string;
       readonly destinations?: readonly string[];
     }
-  /** Brokers may have forgotten a subscription of a topic, until its next `subscribed`; perhaps with what waited for it. */
+  /**
+   * Brokers may have forgotten a subscription to a topic, until its next `subscribed` event. With `withMessages`, the
+   * messages that waited for the subscription may be gone too.
+   */
   | { readonly type: 'forgotten'; readonly consumer: string; readonly withMessages: boolean }
   | { readonly type: 'excused'; readonly id: string; readonly excuse: Excuse }
   | { readonly type: 'connected' | 'disconnected'; readonly consumer: string; readonly node: string }
-  /** A client has lost a connection that had to last. */
+  /** A client has lost a connection that had to stay open. */
   | { readonly type: 'cutOff'; readonly consumer: string; readonly reason: string }
   /** Messages that the broker still holds after the end of a run. */
   | { readonly type: 'leftOver'; readonly what: string }
@@ -58,12 +68,12 @@ export type HistoryEvent = { readonly atMs: number } & (
   | { readonly type: 'imbalance'; readonly line: string }
   /** An ERROR that the client did not provoke. */
   | { readonly type: 'refused'; readonly consumer: string; readonly reason: string }
-  /** A node ended by itself, or the broker as a whole did not do what it must in minutes. */
+  /** A node has ended by itself, or the broker as a whole has not done within minutes what it must do. */
   | { readonly type: 'unavailable'; readonly reason: string }
   /** `kind`: the name of its nemesis. */
   | { readonly type: 'fault'; readonly kind: string; readonly what: string; readonly sinceMs: number }
   | { readonly type: 'master'; readonly node: string | null }
-  /** The messages of the node's clients went to others. */
+  /** The node's lease has expired, so the messages that its clients held go to other consumers. */
   | { readonly type: 'leaseExpired'; readonly node: string }
 );
 
@@ -71,24 +81,25 @@ export type HistoryEvent = { readonly atMs: number } & (
 export interface QueueRole {
   readonly destination: string;
   readonly channel: string;
-  /** It belongs to the broker behind the link. */
+  /** The queue belongs to the broker behind the link. */
   readonly isBeyondLink?: boolean;
-  /** Its messages leave for this reason, and are consumed from another queue. */
+  /** The queue's messages leave it for this reason, and are consumed from another queue. */
   readonly passesOn?: 'forwarded' | 'deadLettered';
 }
 
 /** `in order`: the client has read to the end, and its node has kept running or has stopped cleanly. */
 export type AutoEnd =
   | { readonly how: 'in order' }
-  /** `acceptedBytesMax`: what the client has read, and what its socket's buffers can have held. */
+  /** `acceptedBytesMax`: the bytes that the client has read, plus those that the socket's buffers can have held. */
   | { readonly how: 'died' | 'node crashed'; readonly acceptedBytesMax: number };
 
 /**
- * What a fault or an operator may have done to one message. With each of them, it can also lose its place in the order.
- * - `overtaken`: nothing else.
+ * What a fault or an operator may have done to one message. With each excuse, the message may lose its place in the
+ * order.
+ * - `overtaken`: the message only loses its place.
  * - `returned`: it comes once more, with `redelivered:true`.
  * - `copied`: it exists once more, and nothing marks the copy.
- * - `destroyed`: it is lost with its `duplicate-id`, or it returns from the broker that has sent it.
+ * - `destroyed`: it is lost together with its `duplicate-id`, or it returns from the broker that has sent it.
  */
 export type Excuse = 'overtaken' | 'returned' | 'copied' | 'destroyed';
 
@@ -105,11 +116,11 @@ export interface MessageTraits {
   readonly ttlMs?: number;
   /** It has a `duplicate-id`, so further SENDs of it make no further message. */
   readonly isUnique?: boolean;
-  /** It may be overtaken: it becomes a dead letter, or has several ways to its consumers. */
+  /** The message may be overtaken, because it becomes a dead letter or has several paths to its consumers. */
   readonly isUnordered?: boolean;
   /** The broker does not store it. Only the open subscriptions of `topicChannel` must get it. */
   readonly isTransient?: boolean;
-  /** Nobody needs to get it, or any one of its copies. */
+  /** The message, or any of its copies, may be lost without breaking a rule. */
   readonly mayBeLost?: boolean;
 }
 
@@ -121,15 +132,20 @@ export interface SentMessage extends MessageTraits {
 export interface Delivery {
   readonly id: string;
   readonly channel: string;
-  /** The order is checked for each name. A consumer that shares its queue needs a new one for each connection. */
+  /**
+   * The consumer's name. The order of messages is checked for each name, so a consumer that shares its queue with
+   * others needs a new name for each connection.
+   */
   readonly consumer: string;
   /** It has `redelivered:true`. */
   readonly isMarked: boolean;
   /** The position of this copy in the broker's log, if its `message-id` tells it. */
   readonly position?: number;
-  /** The header `destination`, and those that the subscription covers. */
+  /** The message's header `destination`, and the destinations that the subscription covers. */
   readonly address?: { readonly destination: string; readonly wanted: readonly string[] };
-  /** The history does not show whether the consumer gives it back, so it may come again as redelivered. */
+  /**
+   * The history does not show whether the consumer returns the message, so the message may come again as redelivered.
+   */
   readonly mayReturn?: boolean;
   /** The producer's messages have several routes to this consumer. */
   readonly isUnordered?: boolean;
@@ -161,7 +177,7 @@ export class History {
     this.#now = now;
   }
 
-  /** Call it for each SEND, also for a repeated one. */
+  /** Records a SEND. Call it for a repeated SEND too. */
   sent(id: string, traits?: Partial<MessageTraits>): void {
     this.add({ type: 'sent', id, ...this.#traits, ...traits });
   }
@@ -175,7 +191,7 @@ export class History {
     this.add({ type: 'delivered', channel: this.#traits.channel, mayReturn: true, ...delivery });
   }
 
-  /** `atMs`: when another process saw it. */
+  /** `atMs`: the time of the event, if another process has seen it. Default: now. */
   add(event: WithoutTime<HistoryEvent>, atMs: number = this.#now()): void {
     this.events.push({ ...event, atMs });
     if (event.type === 'confirmed' && !this.#confirmed.has(event.id)) {
@@ -197,7 +213,7 @@ export class History {
     return this.#deliveries;
   }
 
-  /** Whether each confirmed message has been delivered at least once. It is cheap enough to wait for. */
+  /** Whether each confirmed message has been delivered at least once. This check is cheap enough for polling. */
   get isComplete(): boolean {
     return this.#awaited === 0;
   }

@@ -23,11 +23,12 @@ function findOvertaken(arrivals: readonly Arrival[]): readonly string[] {
 }
 
 /**
- * A producer's messages are in the log, or have reached a consumer, in another order than they were sent. A redelivered
- * message has lost its place. Of a message that was sent again, only the first copy in the log counts.
+ * Finds messages of a producer that are in the log, or have reached a consumer, in another order than they were sent. A
+ * redelivered message has lost its place, and is left out. Of a message that was sent again, only the first copy in the
+ * log counts.
  */
 export function findReordered({ messages, events, autoEnds }: Records): readonly string[] {
-  // Deliveries may have the same time.
+  // Deliveries may have the same time, so their order in the history decides.
   const ranks = new Map(events.map((event, i) => [event, i]));
   const inLog: Arrival[] = [];
   const atConsumers: Arrival[] = [];

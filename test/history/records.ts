@@ -1,3 +1,4 @@
+/** Groups the events of a history by message and transaction, in the form that the rules read. */
 import { deadLetterChannel, idOfCopy, topicChannel } from './history.ts';
 import type { Excuse, HistoryEvent, SentMessage } from './history.ts';
 
@@ -6,11 +7,11 @@ type Of<T extends HistoryEvent['type']> = Extract<HistoryEvent, { readonly type:
 
 /** All that happened to one message, or to the copy of a topic's message that one subscription has got. */
 export interface Message extends SentMessage {
-  /** SENDs, the first of which says what the message is. */
+  /** The number of SENDs of this message. Its traits are those of the first SEND. */
   sends: number;
-  /** Its first SEND. */
+  /** The time of its first SEND. */
   readonly sentMs: number;
-  /** Its last receipt; null: none came. */
+  /** The time of its last receipt; null: none came. */
   confirmedMs: number | null;
   readonly excuses: Excuse[];
   readonly deliveries: Of<'delivered'>[];
@@ -26,12 +27,12 @@ export interface Records {
   readonly outcomes: ReadonlyMap<string, TransactionOutcome>;
   /** Acknowledgements in transactions. */
   readonly transactionAcks: readonly Of<'acknowledged'>[];
-  /** Delivered, but never sent, or sent to another destination. */
+  /** The ids of messages that were delivered, but were never sent, or were sent to another destination. */
   readonly unknownIds: readonly string[];
   readonly stranded: ReadonlySet<string>;
   /** Consumers whose connections have ended. */
   readonly ended: ReadonlySet<string>;
-  /** Messages that were found in a dead letter queue. That is no delivery. */
+  /** Messages that were found in a dead letter queue. Finding a message there does not count as a delivery. */
   readonly deadLetters: ReadonlySet<string>;
   /** By channel. */
   readonly autoEnds: ReadonlyMap<string, Of<'autoEnded'>>;
@@ -54,8 +55,8 @@ function outcomesOf(events: readonly HistoryEvent[]): Map<string, TransactionOut
 const leaseMs = 10_000;
 
 /**
- * Consumers at a node whose lease expired. What they held went to others as redelivered, and when the node is back, the
- * broker accepts the acknowledgements of both.
+ * Returns the consumers at a node whose lease has expired. The messages that they held went to other consumers as
+ * redelivered. When the node is back, the broker accepts the acknowledgements of both the old and the new consumer.
  */
 function strandedOf(events: readonly HistoryEvent[]): ReadonlySet<string> {
   const expiries = events.filter((event): event is Of<'leaseExpired'> => event.type === 'leaseExpired');
@@ -72,7 +73,10 @@ function strandedOf(events: readonly HistoryEvent[]): ReadonlySet<string> {
   return stranded;
 }
 
-/** Lines of other processes come late, but their times are right; only SENDs must be known before the rest. */
+/**
+ * Events from other processes enter the history late, although their times are right. So this function collects all
+ * SENDs first; the order of the other events does not matter.
+ */
 function messagesOf(events: readonly HistoryEvent[]): Map<string, Message> {
   const messages = new Map<string, Message>();
   for (const event of events) {
@@ -157,30 +161,33 @@ export function recordsOf(history: readonly HistoryEvent[]): Records {
   };
 }
 
-/** Whether it, or one of its copies, may never be delivered. */
+/** Whether the message, or one of its copies, is allowed to stay undelivered. */
 export function mayBeLost(message: Message): boolean {
   return message.mayBeLost === true || message.ttlMs !== undefined || message.excuses.includes('destroyed');
 }
 
-/** The broker has promised to deliver it. `findMissed` knows what a topic owes to its subscriptions. */
+/**
+ * Whether the broker has promised to deliver the message. What a topic owes to its subscriptions is checked by
+ * `findMissed` instead.
+ */
 export function mustArrive(message: Message, outcomes: Records['outcomes']): boolean {
   if (mayBeLost(message) || message.isTransient === true || message.channel === topicChannel) return false;
   if (message.transaction === undefined) return message.confirmedMs !== null;
   return outcomes.get(message.transaction) === 'committed';
 }
 
-/** The most deliveries of it that may lack `redelivered:true`. */
+/** The most deliveries of the message that may lack `redelivered:true`. */
 export function unmarkedMax({ isUnique, sends, excuses }: Message): number {
   const stored = isUnique === true && !excuses.includes('destroyed') ? 1 : sends;
   return stored + excuses.filter((excuse) => excuse === 'copied').length;
 }
 
-/** The most messages that its SENDs can have made. */
+/** The most copies that the SENDs of the message can have stored. */
 export function copiesMax(message: Message): number {
   return unmarkedMax(message) + message.excuses.filter((one) => one === 'returned' || one === 'destroyed').length;
 }
 
-/** Whether no later message of its producer may overtake it. */
+/** Whether the message must arrive before all later messages of its producer. */
 export function keepsOrder({ isUnordered, excuses }: Message): boolean {
   return isUnordered !== true && excuses.length === 0;
 }

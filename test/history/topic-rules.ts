@@ -4,7 +4,7 @@ import type { Message, Records } from './records.ts';
 
 interface Subscription {
   readonly destinations: readonly string[] | undefined;
-  /** It is owed the messages that were sent and confirmed within one of these. */
+  /** The subscription must get the messages that were sent and confirmed within one of these periods. */
   periods: { readonly fromMs: number; toMs: number }[];
 }
 
@@ -29,8 +29,9 @@ function isOwed(message: Message, { destinations, periods }: Subscription): bool
 }
 
 /**
- * Returns whether a message had to arrive before one that the subscription has got: it is an earlier one of the same
- * producer, or a broker without links had confirmed it before the other one was sent.
+ * `got`: the messages that a subscription has received. Returns a function that tells whether a message had to arrive
+ * before one of them. That is the case if the message is an earlier one of the same producer, or if a broker without
+ * links had confirmed it before the received one was sent.
  */
 function precedingOf(got: readonly (readonly [original: Message, copy: Message])[]): (message: Message) => boolean {
   const lastSentMs = got.at(-1)?.[0].sentMs ?? 0;
@@ -50,8 +51,8 @@ function precedingOf(got: readonly (readonly [original: Message, copy: Message])
 }
 
 /**
- * Confirmed topic messages that a subscription lacks, although they were sent after it began. A subscription that has
- * ended is not owed those that may have been on their way.
+ * Finds confirmed topic messages that a subscription lacks, although they were sent after it began. A subscription that
+ * has ended need not have the messages that may still have been on their way.
  */
 export function findMissed({ messages, events, ended }: Records): readonly string[] {
   // Only copies have deliveries.

@@ -19,8 +19,8 @@ function effectsOf({ messages, transactionAcks }: Records): Map<string, Effects>
 }
 
 /**
- * Transactions of which one part took effect and another did not. A message that is settled in a transaction, with
- * what the transaction sends, must be processed by exactly one transaction that took effect.
+ * Finds transactions of which one part took effect and another did not. A message that is settled in a transaction,
+ * with what the transaction sends, must be processed by exactly one transaction that took effect.
  */
 export function findHalfTransactions(records: Records): readonly string[] {
   const { messages, outcomes } = records;

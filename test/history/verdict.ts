@@ -20,7 +20,7 @@ import { findReordered } from './order-rules.ts';
 import { findMissed } from './topic-rules.ts';
 import { findHalfTransactions } from './transaction-rules.ts';
 
-/** What the broker broke, in words. All lists are empty if it kept its promises. */
+/** The violations of each rule, in words. All lists are empty if the broker has kept its promises. */
 export interface Verdict {
   readonly lost: readonly string[];
   /** Losses of consumers with `ack:auto` beyond their bounds. */
@@ -43,7 +43,7 @@ export interface Verdict {
   readonly miscounted: readonly string[];
   /** ERRORs that no client provoked. */
   readonly refused: readonly string[];
-  /** Connections that had to last, and have ended. */
+  /** Connections that had to stay open, and have ended. */
   readonly disconnected: readonly string[];
   /** Nodes that ended by themselves, and a broker that did not come back. */
   readonly unavailable: readonly string[];

@@ -15,7 +15,7 @@ export interface AutoConsumerPlan {
   readonly channel: string;
   readonly first: number;
   readonly isWebSocket: boolean;
-  /** It stops reading after its first message. */
+  /** The consumer stops reading after its first message. */
   readonly stalls: boolean;
 }
 
@@ -29,7 +29,7 @@ export class AutoConsumer {
   #isConnected = false;
   #hasMessage = false;
   #hasReceipt = false;
-  /** Null unless it has died. */
+  /** Null unless the consumer has died. */
   #acceptedBytesAtDeath: number | null = null;
   #isOver = false;
 
@@ -76,7 +76,10 @@ export class AutoConsumer {
     await this.#closed();
   }
 
-  /** To be read some time after the end, because the end of a process is reported later than that of its sockets. */
+  /**
+   * How the connection has ended. Read it some time after the end, because the end of a process is reported later than
+   * that of its sockets.
+   */
   get end(): AutoEnd {
     if (this.#acceptedBytesAtDeath !== null) return { how: 'died', acceptedBytesMax: this.#acceptedBytesAtDeath };
     if (this.#hasReceipt || !this.#hasNodeCrashed()) return { how: 'in order' };

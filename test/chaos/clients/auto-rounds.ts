@@ -1,3 +1,4 @@
+/** Rounds in which consumers with `ack:auto` end in different ways, to check which messages they lose. */
 import { setTimeout as pause } from 'node:timers/promises';
 
 import { until } from '../../harness/index.ts';
@@ -12,13 +13,13 @@ import { Producer } from './producer.ts';
 /** Queues whose names begin like this hold one message, and further SENDs wait. */
 export const fullQueuePrefix = '/queue/chaos-full.';
 
-/** The messages that are sent while a consumer ends, and again after its end. */
+/** The number of messages that are sent while a consumer ends, and again after its end. */
 const burst = 8;
 
 /** What a consumer can do after its first message. */
 interface Round {
   readonly consumer: AutoConsumer;
-  /** Waits for a random time between the two. */
+  /** Waits for a random time between `fromMs` and `toMs`. */
   readonly wait: (fromMs: number, toMs: number) => Promise<void>;
   /** Starts a burst of messages to the consumer's queue. */
   readonly send: () => void;
@@ -95,11 +96,11 @@ type EndingName = keyof typeof endings;
 /** A series of rounds, one at a time. */
 interface Lane {
   readonly name: string;
-  /** They take turns. */
+  /** The lane plays these kinds of rounds in turn. */
   readonly rounds: readonly { readonly ending: EndingName; readonly isWebSocket: boolean }[];
   /** The messages that wait for the consumer. */
   readonly backlog: number;
-  /** The messages that are sent after its first one has arrived, and reach its socket a few at a time. */
+  /** The messages that are sent after the consumer has got its first message. They reach its socket a few at a time. */
   readonly following: number;
   readonly bodyBytes: number;
   /** The rest after a round, in multiples of the workload's pace. */
@@ -116,7 +117,7 @@ function roundsOf(isWebSocket: boolean, stallingOnly: boolean): Lane['rounds'] {
 const lanes: readonly Lane[] = [
   { name: 'stream', rounds: roundsOf(false, false), backlog: 20, following: 0, bodyBytes: 100, restPaces: 0 },
   { name: 'web', rounds: roundsOf(true, false), backlog: 20, following: 0, bodyBytes: 100, restPaces: 0 },
-  // Twice as much as a socket's buffers hold, so that the node itself keeps a part.
+  // The backlog is twice as much as a socket's buffers hold, so that the node itself keeps a part of it.
   {
     name: 'large',
     rounds: [...roundsOf(false, true), ...roundsOf(true, true)],
@@ -133,7 +134,10 @@ export interface AutoRoundsOptions {
   /** The time between two messages of the workload's producers. */
   readonly paceMs: number;
   readonly random: SimRandom;
-  /** Must consume what is left in this queue, with acknowledgements. */
+  /**
+   * Is called with the queue of a consumer that has ended. It must consume the remaining messages, with
+   * acknowledgements.
+   */
   readonly collect: (source: Source) => void;
 }
 

@@ -14,7 +14,7 @@ interface Client {
   readonly isReady?: boolean;
   /** Everything that it has sent has its receipt. */
   readonly isDone?: boolean;
-  /** Sends nothing new, but for `more` messages if it can. */
+  /** Ends the client's sending. A client that can do so first sends `more` further messages. */
   stop?(more: number): void;
   leave(): void;
 }
@@ -32,7 +32,7 @@ export class Clients {
     this.context = context;
   }
 
-  /** The context of a client that knows one node. `stays`: its connection must last. */
+  /** Returns the context of a client that knows only one node. `stays`: the client's connection must stay open. */
   at(place: Place, stays: boolean = false): ClientContext {
     return { ...this.context, places: [place], stays };
   }
@@ -58,7 +58,10 @@ export class Clients {
     return consumer;
   }
 
-  /** Names a queue that must be empty at the end, and whose counts are checked. `consume` does it for its own. */
+  /**
+   * Names a queue that must be empty at the end, and whose counts are checked. `consume` calls this method for the
+   * queue that it consumes.
+   */
   expect(role: QueueRole): void {
     this.#queues.set(`${role.isBeyondLink === true ? 'far' : 'near'} ${role.destination}`, role);
   }
@@ -73,7 +76,10 @@ export class Clients {
     await until('the clients to be ready', () => this.#all.every(({ isReady }) => isReady !== false));
   }
 
-  /** Publishes at each place until all these subscribers have heard from it, because their demand takes time to spread. */
+  /**
+   * Publishes at each place until all these subscribers have got a message from that place, because their demand takes
+   * time to spread.
+   */
   async probe(destination: string, subscribers: readonly Consumer[]): Promise<void> {
     await Promise.all(
       this.context.places.map(async (place) => {
@@ -104,7 +110,7 @@ export class Clients {
     for (const producer of this.#producers) producer.send(more);
   }
 
-  /** No producer sends anything new, but for `more` messages each. Consumers keep no messages. */
+  /** Each producer sends `more` further messages, and then nothing new. Consumers stop holding messages. */
   stop(more: number = 0): void {
     for (const client of this.#all) client.stop?.(more);
     for (const consumer of this.#consumers) consumer.consumeQuickly();

@@ -7,7 +7,10 @@ import type { Dialect, Place } from '../systems/system.ts';
 const againMs = 50;
 /** While all nodes are down, clients try less often, so that the starting nodes get the cores. */
 const againMsMax = 800;
-/** A node that is stopped, or cut off, still has its connections: a client leaves it when nothing came for so long. */
+/**
+ * A node that is suspended or cut off keeps its connections open. A client therefore leaves its node when nothing has
+ * come for this long.
+ */
 const silenceMs = 8000 * patience;
 const heartBeatMs = 1000;
 
@@ -16,7 +19,7 @@ export interface ClientContext {
   readonly history: History;
   readonly places: readonly Place[];
   readonly dialect: Dialect;
-  /** The client's node keeps running, so its connection must last. */
+  /** The client's node keeps running, so the client's connection must stay open. */
   readonly stays?: boolean;
 }
 
@@ -30,22 +33,22 @@ export function marksOf({ headers }: RawFrame, { has }: Dialect): { isMarked: bo
 /** What a client does with each of its connections. */
 export interface Script {
   readonly headers?: string;
-  /** The client stays at a node that is silent. So does a client that knows no other node. */
+  /** The client stays at its node even if the node is silent. A client that knows no other node always does so. */
   readonly isPatient?: boolean;
-  /** The connection is there. `consumer` names it. */
+  /** Called when a connection has been established. `consumer` is the connection's name in the history. */
   readonly begin: (consumer: string) => void;
   readonly hear: (frame: RawFrame, consumer: string) => void;
   readonly end?: (consumer: string) => void;
 }
 
-/** Connects to one node after the other, for as long as it is wanted. */
+/** A client's connection. Whenever it ends, the client connects to the next node, until `quit` or `leave` is called. */
 export class Connection {
   readonly #context: ClientContext;
   readonly #name: string;
   readonly #script: Script;
   /** Null until CONNECTED has come. */
   #client: RawClient | null = null;
-  /** Also before that. */
+  /** The same connection as `#client`, but also set before CONNECTED has come. */
   #socket: RawClient | null = null;
   #next: number;
   #count = 0;

@@ -6,7 +6,7 @@ import type { ClientContext } from './connection.ts';
 import { idOf, probePrefix } from './message-body.ts';
 
 const prefetchMax = 50;
-/** One that holds messages acknowledges the oldest so often. */
+/** A consumer that holds messages acknowledges the oldest one at this interval. */
 const holdMs = 200;
 
 export interface Source {
@@ -25,9 +25,12 @@ export interface ConsumerPlan extends Source {
   /** The interval between reconnects. */
   readonly renewMs?: number;
   readonly selector?: string;
-  /** Default: `client-individual`. With `auto`, its connection must last. */
+  /** Default: `client-individual`. With `auto`, the consumer's connection must stay open. */
   readonly ack?: 'client-individual' | 'client' | 'auto';
-  /** It acknowledges only when it holds more messages than this, so that every fault meets some. */
+  /**
+   * The consumer acknowledges only when it holds more messages than this, so that every fault meets unacknowledged
+   * messages.
+   */
   readonly keeps?: number;
   /** It is one of a producer's `subscribers`. */
   readonly getsCopies?: boolean;

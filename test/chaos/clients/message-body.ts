@@ -1,4 +1,4 @@
-/** A body that begins with the message's id and is at least so long. */
+/** Returns a body that begins with the message's id, and is at least `bytes` long. */
 export function bodyOf(id: string, bytes: number): string {
   return id.length >= bytes ? id : `${id}\n`.padEnd(bytes, '.');
 }

@@ -4,7 +4,7 @@ import { Connection } from './connection.ts';
 import type { ClientContext } from './connection.ts';
 import { bodyOf, idOf } from './message-body.ts';
 
-/** SENDs without their receipts. */
+/** The most SENDs that may wait for their receipts. */
 const windowMax = 20;
 
 export interface ProducerPlan {
@@ -12,7 +12,7 @@ export interface ProducerPlan {
   readonly destination: string;
   readonly channel: string;
   readonly first: number;
-  /** The time between two messages; 0: it sends only when `send` or `stop` asks for more. */
+  /** The time between two messages. 0: the producer sends only when `send` or `stop` asks for more. */
   readonly paceMs: number;
   readonly groups?: number;
   readonly ttlMs?: number;
@@ -24,7 +24,7 @@ export interface ProducerPlan {
   readonly unorderedFor?: readonly string[];
   /** A temporary queue. A message counts as delivered when its reply arrives there. */
   readonly replyTo?: string;
-  /** It loses its connection so often, right after a SEND. */
+  /** The interval at which the producer drops its connection, right after a SEND. */
   readonly renewMs?: number;
   /** It sends with `persistent:false`, or to a topic without durable subscribers. */
   readonly isTransient?: boolean;
@@ -36,7 +36,7 @@ export interface ProducerPlan {
   readonly headers?: string;
 }
 
-/** Sends numbered messages, and sends again in order what has no receipt when it has lost its connection. */
+/** Sends numbered messages. After a lost connection, it sends the messages without a receipt again, in order. */
 export class Producer {
   readonly #context: ClientContext;
   readonly #plan: ProducerPlan;
@@ -88,7 +88,7 @@ export class Producer {
     for (let i = 0; i < more; i++) this.#sendNext();
   }
 
-  /** Without repetitions. */
+  /** The number of messages so far, without repetitions. */
   get sentMessages(): number {
     return this.#next;
   }
@@ -114,7 +114,7 @@ export class Producer {
     this.#send(this.#next++);
   }
 
-  /** Without a connection it is sent when there is one. */
+  /** Without a connection, the message is sent after the next connect. */
   #send(number: number): void {
     if (!this.#connection.isConnected) return;
     const {

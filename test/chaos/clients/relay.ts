@@ -6,14 +6,17 @@ export interface RelayPlan {
   readonly name: string;
   readonly first: number;
   readonly from: string;
-  /** Each message that comes makes one for each of these channels. */
+  /** For each message that the relay receives, it sends one message to each of these channels. */
   readonly to: readonly { readonly destination: string; readonly channel: string }[];
 }
 
-/** Every so many transactions one is aborted first. */
+/** One in this many transactions is aborted first, and then repeated. */
 const abortEvery = 7;
 
-/** Processes messages in transactions: an ACK of what came, and a SEND to each destination. */
+/**
+ * Processes messages in transactions. Each transaction has the ACK of a received message, and a SEND to each
+ * destination.
+ */
 export class Relay {
   readonly #context: ClientContext;
   readonly #plan: RelayPlan;

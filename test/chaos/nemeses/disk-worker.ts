@@ -29,7 +29,10 @@ function note(entry: ReplacedBytes | { readonly synced: string; readonly through
   writeSync(log, `${JSON.stringify(entry)}\n`);
 }
 
-/** To be called before anything in the file changes from `position` on. Returns the number of the write. */
+/**
+ * Saves the bytes that a write replaces. Call it before anything in the file changes from `position` on. Returns the
+ * number of the write.
+ */
 function keep(fd: number, position: number, length: number): number {
   const { file, size } = fileOf(fd);
   const old = Buffer.alloc(Math.max(0, Math.min(length, size - position)));
@@ -73,7 +76,7 @@ fs.fdatasyncSync = (fd) => {
   fdatasyncSync(fd);
   synced(fileOf(fd).file, through);
 };
-/** Files that were opened for synchronous writes: what is written by them needs no sync. */
+/** Files that were opened for synchronous writes. Writes through these handles need no sync. */
 const synchronous = new WeakSet<FileHandle>();
 const { open } = fs.promises;
 fs.promises.open = async (path, flags, mode) => {

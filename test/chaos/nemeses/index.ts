@@ -6,7 +6,7 @@ import type { Nemesis } from './nemesis.ts';
 import { networkNemeses } from './network-nemeses.ts';
 import { processNemeses } from './process-nemeses.ts';
 
-/** All that Lockstep is put through. Other brokers get `processNemeses` alone. */
+/** All faults for Lockstep. Other brokers get only `processNemeses`. */
 export const nemeses: Readonly<Record<string, Nemesis<LockstepSystem>>> = {
   ...processNemeses,
   ...networkNemeses,

@@ -19,7 +19,7 @@ export interface FaultPlan<S extends System> {
   readonly seconds: number | null;
   readonly random: SimRandom;
   readonly nemeses: Readonly<Record<string, Nemesis<S>>>;
-  /** A kind that comes before the random ones. */
+  /** A kind of fault that occurs before the random ones. */
   readonly first?: string | undefined;
 }
 
@@ -36,7 +36,7 @@ export async function injectFaults<S extends System>(system: S, plan: FaultPlan<
   const endMs = monotonicMs() + (seconds ?? 0) * 1000;
   for (let turn = 0; seconds === null ? unused.size > 0 : monotonicMs() < endMs; turn++) {
     await (seconds === null ? run.progress(receiptsBetween) : pause(500 + random.below(2500)));
-    // A node may end some time after its fault. The next one would then leave no majority.
+    // A node may end some time after its fault. If it stayed down, the next fault would leave no majority.
     await reviveEnded(system, run);
     const kinds = turn === 0 && first !== undefined ? [first] : draw(random.chance(0.5));
     run.clients.send(1);

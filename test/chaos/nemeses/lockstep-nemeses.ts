@@ -17,7 +17,7 @@ async function pickProcess(arena: Arena<LockstepSystem>): Promise<ProcessNode> {
   return arena.system.cluster.nodes.find((node) => node.id === id)!;
 }
 
-/** Sets a limit of the node's process, for as long as `during` takes or the process lives. */
+/** Sets a resource limit of the node's process, until `during` has finished or the process has ended. */
 async function limited(node: ProcessNode, flag: string, limit: number, during: () => Promise<void>): Promise<void> {
   const child = node.process!;
   const pid = ['--pid', String(child.pid)];
@@ -39,7 +39,7 @@ async function ask(
   return (await cluster.ask(node, `/api/v1/${path}`, request).catch(() => null))?.ok ?? false;
 }
 
-/** Null: no master has confirmed the answer. */
+/** Whether `id` is a member, according to `node`. Null: no master has confirmed the answer. */
 async function isMember(cluster: ProcessCluster, node: ProcessNode, id: string): Promise<boolean | null> {
   const answer = await cluster
     .ask(node, '/api/v1/members')
@@ -60,12 +60,12 @@ async function changeMembers(cluster: ProcessCluster, id: string, peerPort: numb
   });
 }
 
-/** Returns whether the master has accepted it. */
+/** Asks for a transfer of the mastership. Returns whether the master has accepted the request. */
 export async function transferMastership(cluster: ProcessCluster): Promise<boolean> {
   return ask(cluster, await cluster.master(), 'POST', 'transfer');
 }
 
-/** What a node's `CHAOS_DISK` is. */
+/** Returns the directory that the node's variable `CHAOS_DISK` names. */
 const diskDirectoryOf = ({ launch }: ProcessNode): string => launch.variables!['CHAOS_DISK']!;
 
 /** `ms`: how much longer each sync takes from now on. */
@@ -75,7 +75,7 @@ function slowDisk(node: ProcessNode, ms: number): void {
   else rmSync(file, { force: true });
 }
 
-/** What can happen to Lockstep alone, since others are told of it in another way. */
+/** The faults that only Lockstep gets, because other brokers would need other means to inject them. */
 export const lockstepNemeses: Readonly<Record<string, Nemesis<LockstepSystem>>> = {
   power: async ({ system, random }) => {
     const { nodes } = system.cluster;
@@ -99,7 +99,8 @@ export const lockstepNemeses: Readonly<Record<string, Nemesis<LockstepSystem>>> 
     const { cluster } = arena.system;
     const node = await pickProcess(arena);
     const { build, ...today } = node.launch;
-    // There is a way back only while another node holds the feature level down.
+    // The node can return to the released version only while another node still runs that version, and so keeps the
+    // feature level low.
     const released = cluster.nodes.find((other) => other !== node && other.launch.build !== undefined)?.launch.build;
     const goesBack = build === undefined && released !== undefined && arena.random.chance(0.3);
     await cluster.kill(node, 'SIGTERM');
@@ -129,7 +130,8 @@ export const lockstepNemeses: Readonly<Record<string, Nemesis<LockstepSystem>>> 
     const isStarting = (await cluster.status(node, 2000)) === null;
     if (node.process === null) cluster.revive(node);
     await limited(node, 'nofile', files, async () => pauseBetween(arena.random, 1000, 4000));
-    // A node divides its descriptors once, so only another start ends this fault.
+    // A node divides its file descriptors among their uses once, at its start. If it has started with the low limit,
+    // only another start ends the fault.
     if (isStarting) await cluster.kill(node, 'SIGTERM');
     if (node.process === null) cluster.revive(node);
     return `${node.id} had ${files} file descriptors`;
@@ -163,7 +165,8 @@ export const lockstepNemeses: Readonly<Record<string, Nemesis<LockstepSystem>>> 
     const fails = random.chance(0.5);
     const delayMs = fails && random.chance(0.5) ? 0 : 1200 + random.below(9000);
     cluster.secured!.setLookups({ [host]: { delayMs, fails } });
-    // Only new connections need lookups: the others have the node's last address, and the node has none of theirs.
+    // Only new connections need lookups, so one node restarts. The other nodes remember its last address, but the
+    // restarted node knows none of theirs.
     const node = await pickProcess(arena);
     await cluster.kill(node);
     await pauseBetween(random, 500, 3000);

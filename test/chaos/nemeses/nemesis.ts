@@ -12,12 +12,12 @@ export interface Arena<S extends System = System> {
 /** One kind of fault: strikes and heals, and resolves with a description when it is over. */
 export type Nemesis<S extends System = System> = (arena: Arena<S>) => Promise<string>;
 
-/** Between the two, by chance. */
+/** Waits for a random time between `fromMs` and `toMs`. */
 export async function pauseBetween(random: SimRandom, fromMs: number, toMs: number): Promise<void> {
   await pause(fromMs + random.below(toMs - fromMs));
 }
 
-/** The master half of the time, since its faults are the hard ones. */
+/** Selects the master half of the time, because faults of the master are the hardest for a broker. */
 export async function pickNode({ system, random }: Arena): Promise<SystemNode> {
   const wantsMaster = random.chance(0.5);
   const any = random.pick(system.nodes);

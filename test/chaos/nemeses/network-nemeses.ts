@@ -10,7 +10,7 @@ const shapes: readonly Shape[] = ['whole', 'unheard', 'deaf', 'bridge', 'flappin
 async function partition({ system, random }: Arena<LockstepSystem>, victim: string, shape: Shape): Promise<void> {
   const wires = system.cluster.wires!;
   const others = system.nodes.map(({ id }) => id).filter((id) => id !== victim);
-  // With a bridge one other node still reaches both sides.
+  // In the shape `bridge`, one other node still reaches both sides.
   const severed = shape === 'bridge' ? others.slice(1) : others;
   const cut = (): void => {
     for (const other of severed) {
@@ -56,7 +56,7 @@ export const networkNemeses: Readonly<Record<string, Nemesis<LockstepSystem>>> =
       cluster.wires!.cut(id, victim.id);
     }
     await cluster.master(victim);
-    // Longer than a lease, after which the successor dispatches what the old master's clients had.
+    // Longer than a lease. After the lease, the new master dispatches the messages that the old master's clients held.
     await pauseBetween(random, 11_000, 16_000);
     cluster.wires!.healAll();
     return `isolation of the master ${victim.id}`;

@@ -16,7 +16,7 @@ export interface ReplacedBytes {
   /** Inode and time of birth. */
   readonly file: string;
   readonly position: number;
-  /** Of the file before the write. */
+  /** The size of the file before the write. */
   readonly size: number;
   readonly bytes: string;
 }

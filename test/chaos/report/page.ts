@@ -5,7 +5,7 @@ import type { RunSummary } from './summary.ts';
 const width = 1000;
 const colours = ['#3b6fb6', '#c06c2b', '#4c9a57', '#8a5bb0', '#b04a63'];
 
-/** Names, messages and ERRORs come from brokers and their users. */
+/** Names, messages and ERRORs come from brokers and their users, and may contain markup. */
 export function escapeHtml(text: string): string {
   return text.replace(/[&<>"']/g, (character) => `&#${character.codePointAt(0)};`);
 }

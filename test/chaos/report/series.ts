@@ -8,7 +8,7 @@ export interface Second {
   readonly worstMs: number | null;
 }
 
-/** What happened from one moment to another; milliseconds from the beginning of the run. */
+/** An event with a beginning and an end, in milliseconds from the beginning of the run. */
 export interface Span {
   readonly fromMs: number;
   readonly toMs: number;

@@ -14,9 +14,9 @@ export interface RunSummary {
   readonly counts: Counts;
   /** How often each nemesis struck. */
   readonly faults: Counts;
-  /** By rule. */
+  /** The number of violations, by rule. */
   readonly broken: Counts;
-  /** Some of what the broker broke, by rule. */
+  /** Some of the violations, by rule. */
   readonly examples: Readonly<Record<string, readonly string[]>>;
   readonly timeline: Timeline;
 }

@@ -162,7 +162,7 @@ export const trials: readonly Trial[] = [movingConsumer, ringTopic, killedBroker
 export function tallyOf({ history, verdict }: RunResult): Tally {
   const confirmed = history.events.flatMap((event) => (event.type === 'confirmed' ? [event.id] : []));
   return {
-    // The copies for subscribers are one message.
+    // The history has a copy of a topic message for each subscriber. These copies count as one message.
     sent: new Set(confirmed.map((id) => id.slice(id.indexOf('/') + 1))).size,
     lost: verdict.lost!.length,
     doubled: verdict.repeated!.length,

@@ -12,13 +12,16 @@ import type { Place } from '../systems/system.ts';
 export const topologies = ['chain', 'star', 'ring', 'mesh', 'rings'] as const;
 export type Topology = (typeof topologies)[number];
 
-/** The links of the brokers `a`, `b` and so on: for each, the earlier brokers to which it opens a link. */
+/**
+ * The links of the brokers `a`, `b` and so on. For each broker, the letters of the earlier brokers to which it opens a
+ * link.
+ */
 const links: Readonly<Record<Topology, readonly string[]>> = {
   chain: ['', 'a', 'b', 'a', 'd'],
   star: ['', 'a', 'a', 'a', 'a', 'a', 'a', 'a'],
   ring: ['', 'a', 'b', 'c', 'ad'],
   mesh: ['', 'a', 'ab', 'abc', 'abcd'],
-  // They share `a`.
+  // Two rings that share the broker `a`.
   rings: ['', 'a', 'ab', 'a', 'ad'],
 };
 
@@ -30,7 +33,7 @@ const requests = { destination: '/queue/requests', channel: 'replies' };
 
 export interface NetworkOptions {
   readonly topology: Topology;
-  /** About so many messages go to a queue, and as many to a topic. */
+  /** About this many messages go to a queue, and as many to a topic. */
   readonly messages: number;
   readonly kills: number;
   readonly cuts: number;
@@ -78,7 +81,7 @@ async function addClients(clients: Clients, { topology, moves }: NetworkOptions)
   clients.produce({ name: 'requester', ...asking }, steady.at(-1));
 }
 
-/** Each fault comes with `share` messages of each producer. */
+/** The faults of a network. At each fault, every producer sends `share` messages. */
 class NetworkFaults {
   readonly #system: NetworkSystem;
   readonly #run: Run;

@@ -18,7 +18,10 @@ import type { Place } from '../systems/system.ts';
 export const disruptions = ['kill', 'stop', 'partition', 'rolling', 'transfer'] as const;
 export type Disruption = (typeof disruptions)[number];
 
-/** Of the master or a slave: in both directions, or only from it (unheard) or to it (deaf). */
+/**
+ * Partitions that cut off the master or a slave: in both directions (alone), only for its output (unheard), or only for
+ * its input (deaf).
+ */
 const partitions = ['master alone', 'slave alone', 'master unheard', 'master deaf', 'slave unheard', 'slave deaf'];
 /** The receipts for each producer that prove normal operation. */
 const enough = 5;
@@ -29,15 +32,18 @@ export interface SurvivingOptions {
   /** Libraries of other languages, each with a further producer and consumer at each node. */
   readonly programs?: readonly ProgramName[];
   /**
-   * A wait before each SIGKILL, for measurements. The others dial a node that has just started with growing delays, and
-   * would notice its end late.
+   * A wait before each SIGKILL, for measurements. The other nodes dial a node that has just started with growing
+   * delays, so without the wait they would notice its end late.
    */
   readonly restMs?: number;
   /** Gets the longest time between two receipts of a producer at an undisturbed node. */
   readonly onPause?: (what: string, pauseMs: number) => void;
 }
 
-/** No lease excuses a second delivery to clients that stay connected. */
+/**
+ * Returns a system that reports no expired leases, so that no lease excuses a second delivery to clients that stay
+ * connected.
+ */
 export function survivingSystem(cluster: ProcessCluster): LockstepSystem {
   return { ...clusterSystem(cluster), expiredLeases: () => [] };
 }
@@ -80,7 +86,7 @@ class SurvivingClients {
     }
   }
 
-  /** Resolves when the producers have receipts again. `except`: a node whose clients need not. */
+  /** Resolves when the producers have receipts again. `except`: a node whose producers need no receipts. */
   async progress(run: Run, except?: ProcessNode): Promise<void> {
     await run.progress(enough, this.#producersBeside(except));
   }
@@ -118,7 +124,7 @@ function longestPauseMs({ events }: History, from: number, producers: readonly s
 interface Round {
   readonly kind: Disruption;
   readonly what: string;
-  /** Its clients get no receipts until `heal`. */
+  /** The node whose clients get no receipts until `heal`. */
   readonly victim?: ProcessNode;
   /** Gives the nodes their roles. */
   readonly prepare?: () => Promise<void>;
@@ -214,8 +220,8 @@ function roundOf(cluster: ProcessCluster, kind: Exclude<Disruption, 'rolling'>, 
 }
 
 /**
- * Clients that stay at their nodes through these numbers of rounds. All nodes have clients during partitions and
- * transfers. Only silent faults need the default election timeout, and no lease ends.
+ * A scenario in which clients stay at their nodes through the given number of rounds of each disruption. All nodes have
+ * clients during partitions and transfers. Only silent faults need the default election timeout, and no lease ends.
  */
 export function survivingClients(
   rounds: Readonly<Partial<Record<Disruption, number>>>,

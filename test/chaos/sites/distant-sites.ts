@@ -24,7 +24,7 @@ export interface DistantNode {
   readonly id: string;
   readonly site: 1 | 2;
   readonly data: string;
-  /** Its ports are this one and the next two. */
+  /** The node uses this port and the next two. */
   readonly port: number;
   process: ChildProcess | null;
 }

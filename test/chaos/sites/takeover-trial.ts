@@ -146,8 +146,9 @@ class TakeoverTrial {
   }
 
   /**
-   * No file may have a message that the takeover has promised to keep, so all of those must be delivered. The file of
-   * the longest log must have all others.
+   * Starts the lost site again, and checks the files that `members rejoin` exports from its nodes. No file may have a
+   * message that the takeover has promised to keep, so the new site must deliver all promised messages. The file from
+   * the longest log must have all other messages.
    */
   async #returnSite(lost: readonly DistantNode[], { position, reachedMs }: TakeoverPlan, round: number): Promise<void> {
     const sites = this.#sites;

@@ -8,7 +8,7 @@ import { freePorts } from '../../harness/index.ts';
 import { activeMqDialect, exemptRules, NodeProcesses, untold } from './peers.ts';
 import type { System } from './system.ts';
 
-/** The links of three brokers: for each, the earlier ones to which it connects. */
+/** The links of three brokers. For each broker, the earlier brokers to which it connects. */
 export const shapes: Readonly<Record<'chain' | 'ring', readonly (readonly number[])[]>> = {
   chain: [[], [0], [1]],
   ring: [[], [0], [0, 1]],

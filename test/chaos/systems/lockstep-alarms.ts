@@ -7,8 +7,8 @@ interface Alarm {
 }
 
 /**
- * These alarms report a past event: for ten minutes, or until the next start. `event-loop` lasts a minute, and other work
- * on the machine renews it.
+ * These alarms report a past event, and outlast their causes: by ten minutes, or until the next start. `event-loop`
+ * lasts a minute, and other work on the machine renews it.
  */
 const reports = new Set(['dead-letters', 'clock-jump', 'entries-lost', 'event-loop']);
 

@@ -25,7 +25,9 @@ const settings = {
   ],
 };
 
-/** Whether the node has only the messages of the run's streams, and the `survivors` with which it has begun. */
+/**
+ * Whether the node is empty, apart from the messages of the run's streams and the `survivors` with which it has begun.
+ */
 async function hasNone(cluster: ProcessCluster, node: ProcessNode, survivors: number): Promise<boolean> {
   return cluster.ask(node, '/metrics', { waitMs: 5000 }).then(
     async (answer) => {

@@ -3,7 +3,7 @@ import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 /** Enough for the reason why a process ended, with a stack trace. */
 const tailBytes = 8192;
 
-/** What masters log, of this version and of 0.1.0. */
+/** The log lines by which masters report an expired lease, in this version and in 0.1.0. */
 const leaseExpiry = /the lease of node (\w+) has expired|node (\w+) holds no messages for its clients any more/g;
 
 /** Returns the nodes whose clients no longer hold messages, according to these lines of a log. */
@@ -28,7 +28,7 @@ export class NodeLog {
     return lines;
   }
 
-  /** Its end. */
+  /** Returns the end of the file. */
   tail(): string {
     return this.#from((size) => Math.max(0, size - tailBytes));
   }

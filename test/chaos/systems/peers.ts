@@ -11,7 +11,7 @@ import { freePorts, until } from '../../harness/index.ts';
 import { NodeLog } from './node-log.ts';
 import type { Dialect, System, SystemNode } from './system.ts';
 
-/** What these brokers do not have, or do not tell. */
+/** The parts of a `System` that these other brokers do not have, or do not report. */
 export const untold: Pick<System, 'linked' | 'leftovers' | 'alarms' | 'counts' | 'master' | 'expiredLeases'> = {
   linked: null,
   leftovers: null,
@@ -93,7 +93,7 @@ const rabbitMqDialect: Dialect = {
   isExpectedError: () => true,
 };
 
-/** For a node to start, on a machine that has other work to do. */
+/** The time that a node may take to start, on a machine that has other work to do. */
 const startMs = 600_000;
 
 /** Three nodes with quorum queues, the only ones whose receipts are worth as much as Lockstep's. */
@@ -101,7 +101,7 @@ export async function startRabbitMq(): Promise<System> {
   const directory = await mkdtemp(join(tmpdir(), 'chaos-rabbitmq-'));
   const [mapper = 0, ...ports] = await freePorts(7);
   const names = [0, 1, 2].map((i) => `chaos${i}-${mapper}@localhost`);
-  // The first one would wait for others that it knows.
+  // The first node is told only of itself, because it would wait for the other nodes that it knows.
   const settingsOf = (nodeName: string): string =>
     [names[0]!, nodeName]
       .map((node, i) => `cluster_formation.classic_config.nodes.${i + 1} = ${node}\n`)
@@ -126,7 +126,7 @@ export async function startRabbitMq(): Promise<System> {
     if (!keep) await rm(directory, { recursive: true, force: true });
   };
   try {
-    // The first one founds the cluster, and makes the secret that they share.
+    // The first node founds the cluster, and creates the secret that the nodes share.
     await running.start(0);
     await settled();
     await Promise.all([1, 2].map(async (i) => running.start(i)));
@@ -141,8 +141,8 @@ export async function startRabbitMq(): Promise<System> {
     dialect: rabbitMqDialect,
     settled,
     // The receipt of an ACK says that the broker has read it. A fault can still bring the message back, marked as
-    // redelivered: https://www.rabbitmq.com/docs/3.13/semantics#tx
-    // It has no atomic transactions and no message groups.
+    // redelivered: https://www.rabbitmq.com/docs/3.13/semantics#tx RabbitMQ has no atomic transactions and no message
+    // groups.
     exemptRules: new Set([
       ...exemptRules,
       'missed',
@@ -165,7 +165,7 @@ export const activeMqDialect: Dialect = {
   isExpectedError: () => true,
 };
 
-/** Two brokers with one store: the one that has its lock serves. */
+/** Starts two brokers that share one store. The broker that holds the store's lock serves. */
 export async function startActiveMq(): Promise<System> {
   const directory = await mkdtemp(join(tmpdir(), 'chaos-activemq-'));
   const store = join(directory, 'store');

@@ -13,23 +13,24 @@ export interface Place {
 
 /** What differs between brokers in the frames of clients. Headers end with a line end each. */
 export interface Dialect {
-  /** Of CONNECT. */
+  /** The header lines of CONNECT. */
   readonly connect: string;
   /** The authority that clients trust, as PEM and as a file. Absent: they use no TLS. */
   readonly tls?: { readonly ca: string; readonly caFile: string };
-  /** Of SEND and SUBSCRIBE: what makes a queue as safe as the broker can. */
+  /** The header lines of SEND and SUBSCRIBE that make a queue as safe as the broker allows. */
   readonly queue: string;
-  /** Of SUBSCRIBE. */
+  /** Returns the header lines of SUBSCRIBE that set the prefetch window. */
   readonly prefetch: (count: number) => string;
   /** Features that the broker has, so that its clients use them. */
   readonly has: ReadonlySet<Feature>;
-  /** An ERROR that tells clients to connect again, and is no fault. */
+  /** Whether an ERROR only tells the client to connect again, and so breaks no rule. */
   readonly isExpectedError: (message: string) => boolean;
 }
 
 /**
- * `transactions`: they are atomic, whatever fails. `topics`: plain subscribers miss nothing, or get an ERROR. `auto`:
- * its places have what consumers with `ack:auto` need. `positions`: a `message-id` is a position in one log.
+ * `transactions`: transactions are atomic, whatever fails. `topics`: plain subscribers miss nothing, or get an ERROR.
+ * `auto`: each `Place` has the fields that consumers with `ack:auto` need. `positions`: a `message-id` is a position in
+ * one log.
  */
 export type Feature =
   | 'duplicate-id'
@@ -43,14 +44,14 @@ export type Feature =
   | 'streams'
   | 'positions';
 
-/** A process that can be struck. */
+/** The process of a node, as faults see it. */
 export interface SystemNode {
   readonly id: string;
   readonly isUp: () => boolean;
   /** Resolves when the process is gone. */
   readonly kill: (signal: 'SIGKILL' | 'SIGTERM') => Promise<void>;
   readonly start: () => Promise<void>;
-  /** It must be up. */
+  /** The process must be running. */
   readonly signal: (signal: 'SIGSTOP' | 'SIGCONT') => void;
   /** The end of its log. */
   readonly lastWords: () => string;
@@ -67,29 +68,35 @@ export interface Counts {
 /** A broker of several nodes or a network of brokers, whatever its make. */
 export interface System {
   readonly places: readonly Place[];
-  /** Behind a link, if there is one: what is sent here is consumed there. */
+  /** The nodes of a linked broker, which consumes what is sent to this one. Null: there is no link. */
   readonly linked: readonly Place[] | null;
   readonly dialect: Dialect;
   /** Rules that are not checked, since the broker does not promise to keep them or lacks the feature. */
   readonly exemptRules: ReadonlySet<keyof Verdict>;
   readonly nodes: readonly SystemNode[];
-  /** Null: none, or unknown. */
+  /** Resolves with the master's id. Null: there is no master, or it is unknown. */
   readonly master: () => Promise<string | null>;
   /**
-   * Nodes that were away for so long that the messages of their clients went to others, since the last call. The clients
-   * may have stayed connected to them.
+   * Returns the nodes whose leases have expired since the last call, so that the messages of their clients went to
+   * other consumers. The clients may have stayed connected to these nodes.
    */
   readonly expiredLeases: () => readonly string[];
   /** Resolves when all nodes are up and serve. */
   readonly settled: () => Promise<void>;
-  /** Describes the messages that it still holds, at least those of these destinations. Null: it does not tell. */
+  /**
+   * Describes the messages that the system still holds, at least those of these destinations. Null: the system does not
+   * report them.
+   */
   readonly leftovers: ((destinations: readonly string[]) => Promise<readonly string[]>) | null;
-  /** Describes its alarms that must end with their causes. Empty if it does not tell. */
+  /** Describes the present alarms, of those that must end with their causes. Empty if the system reports no alarms. */
   readonly alarms: () => Promise<readonly string[]>;
-  /** Null: it has none. */
+  /** Null: the system keeps no counts. */
   readonly counts: Counts | null;
-  /** Logs and data of its brokers. The first one gets the history of a run that fails. */
+  /**
+   * The directories with the logs and data of its brokers. The history of a failed run is written to the first
+   * directory.
+   */
   readonly directories: readonly string[];
-  /** Removes its data, unless `keep`. */
+  /** Stops the system, and removes its data unless `keep` is true. */
   readonly stop: (keep: boolean) => Promise<void>;
 }

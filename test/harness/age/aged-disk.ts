@@ -12,11 +12,11 @@ export interface AgedMember {
   readonly clock: Clock;
   readonly broker: string;
   readonly node: NodeId;
-  /** All members with their addresses. They all vote. */
+  /** All members with their addresses. All of them vote. */
   readonly addresses: Readonly<Record<string, string>>;
 }
 
-/** Fills an empty disk, real or simulated, as if its member had lived through that past and had then compacted its log. */
+/** Fills an empty disk, real or simulated, as if its member had lived through `past` and had then compacted its log. */
 export async function writePast(past: Past, { disk, clock, broker, node, addresses }: AgedMember): Promise<void> {
   const { index, term, chunks, records } = past;
   const members = Object.keys(addresses) as NodeId[];

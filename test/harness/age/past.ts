@@ -1,3 +1,4 @@
+/** Creates the state of a broker that has run for a long time, so that tests can begin with an old broker. */
 import {
   Broker,
   defaultBrokerOptions,
@@ -11,14 +12,14 @@ import { encodeText, wholeHostName } from '@lockstep/kernel';
 import type { LogPosition, SessionId } from '@lockstep/kernel';
 import type { SavedRecord } from '@lockstep/raft-log/offline';
 
-/** What has happened to a broker before a test begins. */
+/** How much has happened to a broker before a test begins. */
 export interface Age {
   readonly ms: number;
-  /** The messages that are still there. The kinds of `survivorQueues` take turns. */
+  /** The number of messages that still wait in queues. They are spread in turn over the queues of `survivorQueues`. */
   readonly survivors: number;
-  /** The positions that have passed between two of them. */
+  /** The number of log positions between one survivor and the next. */
   readonly distance: number;
-  /** Each has taken three terms, and has come with two revisions of the settings. */
+  /** The number of restarts. Each restart has taken three terms, and has added two revisions of the settings. */
   readonly restarts: number;
   /** The number of links, of virtual hosts and of members that were added and removed. */
   readonly removals: number;
@@ -32,7 +33,7 @@ export const yearOld: Age = { ms: yearMs, survivors: 30_000, distance: 300_000, 
 /** `TEST_OLD_BROKER=1` lets a test or a measurement begin with a broker that is a year old. */
 export const defaultAge: Age | null = process.env['TEST_OLD_BROKER'] === '1' ? yearOld : null;
 
-/** A new broker with the same messages, side by side. */
+/** Returns the age of a new broker that has as many survivors, without log positions between them. */
 export function asNew({ survivors }: Age): Age {
   return { ms: 60_000, survivors, distance: 0, restarts: 0, removals: 0 };
 }
@@ -51,7 +52,7 @@ export interface Past {
   readonly index: number;
   readonly term: number;
   readonly chunks: readonly Uint8Array[];
-  /** In ascending order. */
+  /** The live records, in ascending order of position. */
   readonly records: readonly SavedRecord[];
 }
 
@@ -80,7 +81,7 @@ export function playPast(name: string, age: Age, nowMs: number): Past {
   return broker.end();
 }
 
-/** A member, a virtual host and a link, which leave only their traces. */
+/** Adds a member, a virtual host and a link, and removes them again. Only their traces stay in the state. */
 function addAndRemove(broker: PastBroker, name: string, number: number): void {
   const member = `former-${number}`;
   broker.restart(member);
@@ -105,7 +106,9 @@ function addAndRemove(broker: PastBroker, name: string, number: number): void {
   broker.append(linkCommand({ type: 'endReceived', series: received }));
 }
 
-/** Returns a function for each kind of survivor, which makes one with that body. */
+/**
+ * Returns a function for each kind of survivor. The function creates one such message, with the body that it is given.
+ */
 function prepareSurvivors(broker: PastBroker, nowMs: number): readonly ((body: string) => void)[] {
   const { stream, delayed, forgotten } = survivorQueues;
   const consumer = { type: 'subscribe', prefetchMessages: 1, prefetchBytes: 1 << 20, attributes: null } as const;
@@ -154,7 +157,7 @@ class PastBroker {
     return this.#broker.master!;
   }
 
-  /** Other messages have come and gone. */
+  /** Advances the log's position and the time, as if other messages had come and gone. */
   skip(positions: number, ms: number): void {
     this.#index += positions;
     this.#nowMs += ms;
@@ -180,7 +183,7 @@ class PastBroker {
     this.settle();
   }
 
-  /** The document stays empty, so the file of each node applies. */
+  /** Adds a revision of the settings. Its document is empty, so each node's configuration file still applies. */
   revise(changes: string, removedHosts: readonly string[] = []): void {
     const revision = (this.#broker.replica.settings.at(-1)?.revision ?? 0) + 1;
     const added = { revision, atMs: this.#nowMs, author: 'operator', changes, document: '{}' };
@@ -195,7 +198,7 @@ class PastBroker {
     return position;
   }
 
-  /** @throws Error if the broker refuses it */
+  /** Makes a request, and returns its effects. @throws Error if the broker refuses the request */
   request(request: UnsentRequest): readonly BrokerEffect[] {
     const effects: BrokerEffect[] = [];
     this.#broker.edge.handle({ ...request, session, token: ++this.#token } as Request, effects);
@@ -205,7 +208,7 @@ class PastBroker {
     return effects;
   }
 
-  /** The client gets the messages among these effects. Returns their tags. */
+  /** Delivers the messages among these effects to the client. Returns their tags. */
   receive(effects: readonly BrokerEffect[]): readonly number[] {
     return effects
       .filter((effect) => effect.type === 'deliverStored')
@@ -221,7 +224,7 @@ class PastBroker {
   end(): Past {
     this.#broker.edge.handle({ type: 'endSession', session, how: 'clean' }, []);
     this.settle();
-    // The real node of that name need not exist.
+    // Ends the lease of this imitated node, because the cluster of the test may have no node of that name.
     this.master.handleNodeDetached(this.#node);
     this.#broker.edge.detach([]);
     this.master.expireLease(this.#node, true);
