@@ -37,7 +37,8 @@ export function checkAccounts(
   for (const imbalance of status.checkAccounts()) if (imbalance !== null) faults.push(JSON.stringify(imbalance));
   for (const queue of status.accountNames()) {
     const { left } = status.accountOf(queue)!;
-    // Until a master knows the feature level, it names no reason.
+    // A master that does not know the feature level yet settles messages without naming a reason. Such messages exist
+    // only if the counting began after the first message.
     const expected = [...expectedLosses(queue), ...(firstMessage < countedFrom ? expectedUnnamed(queue) : [])];
     for (const reason of destroyingReasons)
       if (left[reason] > 0 && !expected.includes(reason)) faults.push(`${queue}: ${left[reason]} ${reason}`);
@@ -64,7 +65,7 @@ function* compare(
   const countLater = (ids: Iterable<number>): number => [...ids].filter((id) => id > countedFrom).length;
   const seen = new Set([...received, ...deadLetters]);
   const bounds: [name: string, min: number, count: number, max: number][] = [
-    // A consumer that acknowledges has seen every message.
+    // If the consumer acknowledges its messages, it has seen every message that has entered.
     ['entered', Math.max(countLater(seen), isWhole ? receipts : 0), entered, isAutoAck ? sends : seen.size],
     ['left', entered, countLeft(account, ['acknowledged', 'autoAcknowledged', 'deadLettered']), entered],
     ['deadLettered', countLater(deadLetters), left.deadLettered, deadLetters.size],

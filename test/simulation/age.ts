@@ -1,3 +1,4 @@
+/** Lets a month pass in the middle of a simulated run, to find timers and counters that overflow. */
 import type { SimRandom } from '@lockstep/testkit';
 
 import type { FeatureName } from './features/names.ts';
@@ -10,13 +11,16 @@ const ageMs = 30 * 86_400_000;
 /** Half the range of a 32-bit counter. */
 const deliveries = 2 ** 31;
 const retryMs = 50;
-/** These seeds would not repeat their runs with age. */
+/** The known seeds get no age, because it would change their runs. */
 const fixedSeeds = new Set(knownSeeds.map(({ seed }) => seed));
 
 /** The checks of these features compare the broker's times with the simulated time, in which no month passes. */
 const timedFeatures: ReadonlySet<FeatureName> = new Set(['expiry', 'schedules', 'ack-timeout']);
 
-/** Selects the part of the time with faults after which age passes, from 0 to 1. Null: it does not pass in this run. */
+/**
+ * Selects when a month passes in this run (`letAgePass`), as a fraction of the time with faults, from 0 to 1. Null: no
+ * month passes.
+ */
 export function drawAge(random: SimRandom, seed: number, features: readonly FeatureName[]): number | null {
   if (fixedSeeds.has(seed) || features.some((feature) => timedFeatures.has(feature))) return null;
   return random.chance(ageChance) ? random.between(0, 1) : null;
@@ -24,10 +28,11 @@ export function drawAge(random: SimRandom, seed: number, features: readonly Feat
 
 /**
  * Lets a month pass in an instant, while all processes run and all clients stay connected. Both clocks of each machine
- * move on, and so does the master's count of deliveries. It waits while a frame is held back, which would rightly time out.
+ * move on, and so does the master's count of deliveries. While a node holds back a producer's frame, the month is
+ * postponed, because that frame would rightly time out.
  */
 export function letAgePass(cluster: SimCluster): void {
-  // A connection counts as blocked only after a while, but its frames count at once.
+  // A connection counts as blocked only after a while, but `parkedBytes` has its waiting frames at once.
   const producers = cluster.nodes.flatMap(({ node }) => node?.producers ?? []);
   if (producers.some(({ connections, parkedBytes }) => connections > 0 || parkedBytes > 0)) {
     cluster.world.simulation.schedule(retryMs, 'age', null, () => letAgePass(cluster));

@@ -12,7 +12,7 @@ function range(from: number, count: number): readonly number[] {
   return Array.from({ length: count }, (_, i) => from + i);
 }
 
-/** Each kind begins behind the seeds that other files run. */
+/** The seeds of each kind begin after those that other files run. */
 const kinds: readonly { readonly flag?: 'federation' | 'standby' | 'steady'; readonly seeds: readonly number[] }[] = [
   { seeds: range(3, counts.clusters) },
   { seeds: knownSeeds.slice(-2 - counts.known, -2).map(({ seed }) => seed) },

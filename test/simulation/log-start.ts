@@ -1,3 +1,4 @@
+/** Lets the log of a simulated run start at a high position, to find numbers that overflow their formats. */
 import { Broker, defaultBrokerOptions } from '@lockstep/core';
 import type { BrokerId, Clock, Disk, LogPosition, NodeId } from '@lockstep/kernel';
 import { silentLogger } from '@lockstep/kernel';
@@ -10,7 +11,7 @@ import { knownSeeds } from './known-seeds.ts';
 const boundaries = [2 ** 31, 2 ** 32, 2 ** 33, 2 ** 42, 2 ** 52 - 2 ** 20];
 /** A run writes some thousand entries, so many runs cross the boundary. */
 const beforeBoundary = 2000;
-/** These seeds would not repeat their runs with another log start. */
+/** The log of a known seed starts at 0, because another start would change the seed's run. */
 const fixedSeeds = new Set(knownSeeds.map(({ seed }) => seed));
 const noLiveRecords = { size: 0, has: () => false, countBetween: () => 0, next: () => null };
 

@@ -64,7 +64,7 @@ export async function runSeed({
   const world = new SimWorld(seed);
   const { simulation } = world;
   const random = simulation.random.fork('scenario');
-  // The seed that detected a mutant before detects it again only if the rest of the run stays the same.
+  // With a mutant, the log starts at 0: a pinned seed detects its mutant only if the rest of the run stays the same.
   const logStart = isMutated ? 0 : drawLogStart(random.fork('log'), seed);
   const drawn = { ...drawScenario(random, nodes), logStart };
   const scenario = features === undefined ? drawn : { ...drawn, load: { ...drawn.load, features } };

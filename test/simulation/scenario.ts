@@ -1,3 +1,4 @@
+/** Draws the parameters of a simulated run from its seed: nodes, sizes, timeouts and load. */
 import type { SimRandom } from '@lockstep/testkit';
 
 import { featureNames } from './features/names.ts';

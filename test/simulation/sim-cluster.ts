@@ -299,7 +299,8 @@ export class SimCluster {
       const node = await BrokerNode.start(options);
       if (member.process !== process) return;
       member.node = node;
-      // The documents of these runs mean nothing, but a master waits until something has put them in force.
+      // The settings of these runs have no effect. But a master waits until they are in force, so this follower accepts
+      // them all.
       node.appliedSettings.follow({
         putInForce: () => {},
         check: () => ({ node: options.node, problems: [], localKeys: [] }),

@@ -65,7 +65,8 @@ class WitnessWatch {
     const { role, snapshotIndex, persistedIndex } = raft;
     if (role === 'leader' || raft.isServing) this.#report('a witness serves no clients', `${name} acts as leader`);
     const before = this.#before.get(name);
-    // The shape of a snapshot from a leader covers entries that the witness never had.
+    // Only a snapshot of entries that the witness had persisted counts as a release. The shape of a leader's snapshot
+    // covers entries that the witness never had.
     const isReleased =
       before?.raft === raft && snapshotIndex > before.snapshotIndex && snapshotIndex <= before.persistedIndex;
     if (isReleased) this.#checkRelease(name, raft);

@@ -73,7 +73,7 @@ t.test('1,000 due messages that grow raise an alarm, whatever blocks them', asyn
     subscribeFrame('/queue/purged', oneAtATime) + sendFrames('/queue/purged', 2000, tomorrow),
   );
   await site.ask(0, 'DELETE /api/v1/queues/purged/messages');
-  // These become due one after the other, while nothing else happens to their queue.
+  // These messages become due one after the other, while nothing else happens to their queue.
   const delays = Array.from({ length: 1500 }, (_, i) => `AMQ_SCHEDULED_DELAY:${1 + 200 * i}\n`);
   await complete(site, client, delays.map((delay) => sendFrames('/queue/ripening', 1, delay)).join(''));
   await complete(site, client, sendToAll(1000));

@@ -65,7 +65,8 @@ t.test('`ackTimeout` of a policy takes messages from consumers that hang', async
     '/topic/t': subscribeFrame('/topic/t', `${held}activemq.subscriptionName:s\n`),
   };
   const names = Object.keys(subscriptions);
-  // On one connection, the time of a message would wait for the older messages of the other subscriptions.
+  // Each subscription has a connection of its own. On a shared connection, the time of a message would wait for the
+  // older messages of the other subscriptions.
   const workers = new Map<string, typeof client>();
   for (const [name, frame] of Object.entries(subscriptions)) {
     const worker = await connectTo(site, 0, `client-id:worker-${workers.size}\n`);

@@ -163,7 +163,10 @@ const clients: Scene = {
   },
 };
 
-/** A client sends `framesOf`, first with many small things and then with single ones, until it is refused, and tries again now and then. */
+/**
+ * A client sends the frames of `framesOf`, first with many small things and then with single ones, until the broker
+ * refuses a frame. Afterwards the client tries again now and then.
+ */
 function filling(
   scene: Omit<Scene, 'nodes' | 'stage'>,
   host: string,

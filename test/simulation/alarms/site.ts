@@ -12,7 +12,7 @@ export interface SiteClient {
 
 /** A running broker, simulated or real. Its nodes have numbers from 0. */
 export interface Site {
-  /** Of its first node, for links. */
+  /** The URI of its first node, for links. */
   readonly uri: string;
   /** Opens a connection that has sent nothing. */
   open(node: number): Promise<SiteClient>;
@@ -30,7 +30,7 @@ export interface MachineFaults {
   hangDisk(node: number): void;
 }
 
-/** Messages that do not move, and what the operator must learn. */
+/** A situation in which messages do not move, and what the operator must learn about it. */
 export interface Incident {
   /** The question to `explain`, and codes in its answer. */
   readonly subject: string;
@@ -50,7 +50,7 @@ export interface Staged {
   readonly incidents: readonly Incident[];
   /** Destinations that must have no alarm. */
   readonly quiet?: readonly string[];
-  /** What clients go on doing. It is called a few times each second. */
+  /** What the clients keep doing during the incident. This function is called a few times each second. */
   readonly tick?: (number: number) => void | Promise<void>;
 }
 

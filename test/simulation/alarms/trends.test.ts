@@ -28,7 +28,7 @@ t.test('a batch each minute raises an alarm while it outruns a worker, a reader 
   }
   const producer = await connectTo(site, 0);
   const batchOf = (count: number): string => [...near, ...far].map((name) => sendFrames(name, count)).join('');
-  /** Returns each set of alarms that it has seen. */
+  /** Plays one minute, and returns each set of alarms that has occurred in it. */
   const playMinute = async (frames: string): Promise<readonly string[]> => {
     const seen = new Set<string>();
     await complete(site, producer, frames + sendFrames('/queue/limited.calm', 28));

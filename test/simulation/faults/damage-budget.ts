@@ -3,8 +3,8 @@ import { isJoint } from '@lockstep/raft-log';
 import type { SimCluster, SimNode } from '../sim-cluster.ts';
 
 /**
- * Another disk can be damaged after a member has been a voter again for this time, so that the member's own disk shows
- * it.
+ * A damaged member must have been a voter again for this time before another disk is damaged. By then, the member's own
+ * disk shows that it votes.
  */
 const recoveryMs = 3000;
 

@@ -50,8 +50,8 @@ function fileKind({ path }: SimFile, files: readonly SimFile[]): string {
 }
 
 /**
- * Starts a fault of the member's disk. Until it ends, nobody else restarts the member, which may stop because of the
- * fault.
+ * Starts a fault of the member's disk, which may stop the member. Until the fault ends, nobody else restarts the
+ * member.
  */
 function startDiskFault(stage: FaultContext, member: SimNode, inject: () => void): () => void {
   member.diskFails = true;

@@ -13,12 +13,15 @@ import { networkFaults, protocolFaults, timedFaults } from './network-faults.ts'
 import { processFaults } from './process-faults.ts';
 
 const commonFaults: Faults = { ...processFaults, ...networkFaults, ...diskFaults, ...membershipFaults };
-/** Selected separately from the common faults, so that known seeds keep their mix of faults. */
+/** These faults are selected separately from the common ones, so that known seeds keep their mix of faults. */
 const rareFaults: Faults = { ...protocolFaults, ...storedFaults, ...timedFaults };
 const faults: Faults = { ...commonFaults, ...rareFaults };
 /** The chance that a run has rare faults, and then the chance of each of them. */
 const rareFaultChances: readonly [number, number] = [0.3, 0.7];
-/** A sequence of several phases, which needs a fixed time. It is selected separately from the mix. */
+/**
+ * The chance of `FigureEight`. That sequence has several phases and needs a fixed time, so it is selected separately
+ * from the mix.
+ */
 const figureEightChance = 0.2;
 const figureEightMs = 6000;
 /** For clusters with a witness. */
@@ -67,7 +70,8 @@ export class Nemesis {
     const [cluster, random] = [this.#cluster, this.#random];
     if (random.fork('crashes while joint').chance(crashesWhileJointChance)) {
       cluster.onJoint = (member) => {
-        // The leader is the first to use a joint configuration, so this happens once for each.
+        // Each node reports a joint configuration, the leader first. Reacting only to the leader causes one crash for
+        // each joint configuration.
         if (member === cluster.leader) this.#crashWhileJoint();
       };
     }
@@ -112,7 +116,7 @@ export class Nemesis {
     });
   }
 
-  /** Stops a member that still uses the joint configuration, while each decision needs two majorities. */
+  /** Stops a member that still uses the joint configuration, in which each decision needs two majorities. */
   #crashWhileJoint(): void {
     const [cluster, random] = [this.#cluster, this.#random];
     cluster.world.simulation.schedule(random.between(0, random.pick(jointMs)), 'fault', null, () => {

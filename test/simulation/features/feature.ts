@@ -14,7 +14,7 @@ export interface Feature {
   readonly missing: string | null;
   /** Wrong behaviour that clients have seen. Read at the end of the run. */
   readonly errors: readonly string[];
-  /** The run applies the rules to them at the end. */
+  /** The histories of its clients. At the end, the run checks them against the rules. */
   readonly histories: readonly History[];
   readonly seen: Readonly<Record<string, number>>;
 }

@@ -9,7 +9,7 @@ import type { Feature, FeatureContext } from './feature.ts';
 type Header = readonly [string, string];
 
 const plainTopic = '/topic/plain.passing';
-/** It has a durable subscription, so its messages are stored. */
+/** This topic has a durable subscription, so its messages are stored. */
 const keptTopic = '/topic/plain.kept';
 /** A transaction that also sends to this queue goes through the log. */
 const queue = '/queue/beside-topics';
@@ -73,7 +73,7 @@ class Publisher implements ClientScript {
     for (const { message } of this.#unanswered.values()) {
       message.isRepeated = true;
       const headers = [duplicateIdHeader(message.id)];
-      // Earlier levels deliver a repetition in a transaction again.
+      // Below feature level 4, a message that is sent again in a transaction is delivered again.
       if (this.#context.featureLevel() >= 4 && /[13579]$/.test(message.id))
         this.#commit(client, message, headers, false);
       else this.#send(client, message, [...headers, ['receipt', message.id]]);
@@ -139,8 +139,9 @@ class Publisher implements ClientScript {
 }
 
 /**
- * A message may arrive again on the subscriber's next connection, with the same `message-id`: its node repeats it to a
- * new master, which cannot know that a subscription on another node belongs to the same client.
+ * A plain subscriber. A message may arrive again on its next connection, with the same `message-id`: the publisher's
+ * node repeats the message to a new master, which cannot know that a subscription on another node belongs to the same
+ * client.
  */
 class Subscriber implements ClientScript {
   received = 0;

@@ -64,7 +64,8 @@ export class RetroactiveSubscribers implements Feature {
 
   get errors(): readonly string[] {
     const received = this.#subscribers.map((one) => one.received.join(' '));
-    // A node that was cut off may still store a SEND that got no receipt. Who has subscribed before gets one more.
+    // A node that was cut off may still store a SEND that got no receipt. A subscriber that has subscribed before that
+    // gets one message more.
     const all = [...new Set(this.#subscribers.flatMap((one) => one.received))].toSorted((a, b) => a - b);
     const differ = this.#subscribers.some(
       (one, at) => received[at] !== all.slice(all.length - one.received.length).join(' '),

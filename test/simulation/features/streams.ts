@@ -22,7 +22,7 @@ class Reader implements ClientScript {
   readonly history: ReaderHistory;
   readonly errors: string[] = [];
   resumptions = 0;
-  /** The chance that it leaves after a message. */
+  /** The chance that the reader leaves after a message. */
   restlessness: number;
   readonly #destination: string;
   readonly #start: string;
@@ -82,7 +82,7 @@ export class Streams implements Feature {
   readonly #receipted = new Set<string>();
   readonly #producers: ProducerScript[] = [];
   readonly #readers: Reader[] = [];
-  /** They read everything after the last message was sent. */
+  /** These readers read everything after the last message was sent. */
   #lateReaders: readonly Reader[] = [];
   #isClosed = false;
 

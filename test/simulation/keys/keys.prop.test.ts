@@ -25,7 +25,10 @@ const rounds = fc.array(
       ),
       { minLength: 1, maxLength: 8 },
     ),
-    /** It comes this long after the frames. The client repeats all but the first `seen` requests that have a RECEIPT. */
+    /**
+     * The fault comes the drawn time after the frames. The client then repeats all requests, except the first `seen` of
+     * those that have a RECEIPT.
+     */
     fault: fc.option(
       fc.record({ ends: fc.constantFrom('connection', 'node', 'master'), afterMs: fc.nat(12), seen: fc.nat(3) }),
       { freq: 2 },

@@ -13,7 +13,10 @@ export interface Verdict {
   readonly findings: readonly Found[];
 }
 
-/** Plays a run, and again without the steps that a finding names as its cause. It can look for one rule and shape. */
+/**
+ * Plays a run, and plays it again without the steps that a finding names as its cause. With `rule` and `shape`, only
+ * such findings count.
+ */
 export async function judge(run: Run, options: PlayOptions = {}, rule?: string, shape?: string): Promise<Verdict> {
   const stage = await new Stage(run, options).play();
   const suspected = stage.findings.filter(
@@ -34,7 +37,8 @@ export async function judge(run: Run, options: PlayOptions = {}, rule?: string, 
       const replay = replays.get(steps) ?? (await new Stage(shorter, { without }).play());
       replays.set(steps, replay);
       stage.seen[`replay: ${finding.rule}`] = 1;
-      // A replay does not wait for the consumer at the end, and watches its last step for that time instead.
+      // A replay does not wait for the consumer after the last step, and watches the last step for that time instead. A
+      // finding from that wait is therefore compared with the replay's last step.
       const replayed = Math.min(step, run.steps.length - 1);
       if (replay.findings.some((one) => one.step === replayed && one.cause?.subject === cause.subject)) continue;
     }

@@ -16,7 +16,7 @@ export class LawBroker {
   /** An error that has ended a node. */
   failure: unknown = null;
   readonly #start: (name: string) => LawNode;
-  /** `step`: the one in which it came into force. */
+  /** `step`: the step in which the revision came into force. */
   readonly #revisions: { readonly revision: number; readonly step: number; readonly settings: Settings }[] = [];
 
   constructor(world: SimWorld, run: Run, name: string, log: ((node: string) => Logger) | null) {

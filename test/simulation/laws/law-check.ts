@@ -18,7 +18,7 @@ export interface Message {
 }
 
 export interface SentFrame extends Message {
-  /** Also its `receipt`. */
+  /** The index of the step. It is also the frame's `receipt`. */
   readonly step: number;
 }
 
@@ -41,7 +41,7 @@ export interface QueueState {
   readonly host: string;
   /** Without the mark of its host. */
   readonly name: string;
-  /** All lasting statements about it, by kind. They determine its kind, limits and lifetime. */
+  /** All declarations of the queue, by kind. They determine the queue's kind, limits and lifetime. */
   readonly declared: Readonly<Record<string, string>>;
   readonly topic: string | null;
   readonly depth: number;
@@ -66,8 +66,9 @@ export interface Finding {
   readonly shape: string;
   readonly detail: string;
   /**
-   * The finding counts only if these steps cause it: the run is played again without them, and must not have a finding
-   * with the same `subject` in the same step. Without steps, it serves only for that comparison.
+   * With `cause`, the finding counts only if `steps` cause it. The run is played again without these steps, and must
+   * then have no finding with the same `subject` in the same step. A finding whose `steps` are empty is not reported:
+   * it exists only for this comparison.
    */
   readonly cause?: { readonly steps: readonly number[]; readonly subject: string };
 }

@@ -10,7 +10,7 @@ import type { Run } from './run.ts';
 import { describeRun, shrink } from './shrink.ts';
 
 export interface LawReport extends SeedReport {
-  /** A run goes on after a finding. `violation` is the first one. */
+  /** A run goes on after a finding, so it can have several. `violation` is the first finding. */
   readonly findings: readonly Finding[];
 }
 
@@ -50,7 +50,7 @@ export async function runLawSeed({ seed, log, forms }: LawSeedOptions): Promise<
   };
 }
 
-/** Describes the smallest run that is found within that of the seed, and still has the finding. */
+/** Shrinks the seed's run, and describes the smallest run that still has the finding. */
 export async function explainFinding(seed: number, finding: Finding): Promise<string> {
   const run = finding.law === undefined ? drawRun(seed) : drawSecondRun(seed)!;
   return describeRun(await shrink(run, finding), finding.rule);

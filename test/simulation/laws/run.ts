@@ -20,9 +20,9 @@ export type Settings = { readonly [Key in Section]?: readonly Entry[] } & {
 export interface Client {
   readonly user: string;
   readonly broker: BrokerName;
-  /** From 0. In a smaller broker, the remainder counts. */
+  /** The index of the client's node, modulo the number of the broker's nodes. */
   readonly node: number;
-  /** Of CONNECT, besides the login. */
+  /** The headers of CONNECT, besides the login. */
   readonly headers: Headers;
 }
 
@@ -30,15 +30,18 @@ export interface Client {
 export interface OrdinaryClients {
   readonly kind: 'queue' | 'stream' | 'topic';
   readonly name: string;
-  /** The host of each broker in which the destination is theirs. */
+  /** For each broker, the virtual host in which the two clients use the destination. */
   readonly hosts: Readonly<Record<BrokerName, string>>;
   readonly consumerAt: BrokerName;
   /** Other groups that may write to it. */
   readonly writers: readonly string[];
-  /** The ways in which the two write its name. */
+  /** The destination as the producer writes it, and in the next field as the consumer writes it. */
   readonly sendsTo: string;
   readonly subscribesTo: string;
-  /** They connect with `on-refusal:continue`, and put a frame that is refused before each of their own. */
+  /**
+   * The two clients connect with `on-refusal:continue`, and send a frame that is refused before each of their ordinary
+   * frames.
+   */
   readonly causeRefusals?: boolean;
 }
 
@@ -95,7 +98,7 @@ export interface Machine {
 /** Frames that a wild client sends again and again. `{n}` in a header is the number of the round. */
 export interface Habit {
   readonly broker: BrokerName;
-  /** Of CONNECT, besides the login and the host. */
+  /** The headers of CONNECT, besides the login and the host. */
   readonly headers: Headers;
   readonly frames: readonly Pick<FrameStep, 'command' | 'headers' | 'padding'>[];
 }
@@ -105,7 +108,7 @@ export interface Repetition {
   readonly machine: Machine;
   /** The virtual host of the wild clients. */
   readonly host: string;
-  /** One after the other. What each leaves behind stays for the next. */
+  /** The habits are played one after the other. What each habit leaves in the broker stays there for the next one. */
   readonly habits: readonly Habit[];
 }
 

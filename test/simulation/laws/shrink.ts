@@ -15,7 +15,7 @@ function replaced<Whole>(tree: Whole, [key, ...rest]: Path, value: unknown): Who
   return Object.fromEntries(Object.entries({ ...tree, [key]: inner }).filter(([, one]) => one !== undefined)) as Whole;
 }
 
-/** Keys without which a run is no run, or the same in other words. */
+/** Shrinking keeps these keys. Without one of them, a run is invalid, or only says the same in other words. */
 const required = /^(?:paris|name|password|match|destination|id|section|action|values)$/;
 
 /** Removes from a run whatever it does not need to break that rule. */

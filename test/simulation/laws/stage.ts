@@ -1,3 +1,4 @@
+/** Plays the steps of a run on simulated brokers, for the checks of the laws. */
 import type { Logger } from '@lockstep/kernel';
 import type { BrokerNode } from '@lockstep/node';
 import { SimWorld } from '@lockstep/testkit';
@@ -26,8 +27,8 @@ const endWaitMs = 30_000;
 
 export interface PlayOptions {
   /**
-   * For a second play: steps that only take their time, and the time at which the first play has ended the last step.
-   * The checks watch that step for longer and more often, because its events can shift.
+   * For a replay. `steps` are skipped, and only their time passes. `endMs` is the time at which the first play has
+   * ended the last step. The checks watch that step for longer and more often, because its events can shift in time.
    */
   readonly without?: { readonly steps: ReadonlySet<number>; readonly endMs: number };
   /** Gets each frame, request and answer as a line. */
@@ -121,7 +122,7 @@ export class Stage implements Scene {
         if (endMs === undefined) await this.#endStep(step, actor, stepMs);
         else {
           const ms = Math.max(2, (endMs - this.nowMs) / 100);
-          // The second play can also be the slower one.
+          // The replay can also be slower than the first play, and be past `endMs` already.
           const watchEndMs = Math.max(endMs + 3 * stepMs, this.nowMs + stepMs);
           while (this.nowMs < watchEndMs) await this.#endStep(step, actor, ms);
         }

@@ -4,7 +4,7 @@ import { ScriptedCluster } from './scripted-cluster.ts';
 
 const destination = '/queue/q';
 
-/** A worker has got a job at the master, and now has a connection to a slave that does not have this job yet. */
+/** A worker has got a job at the master, and then connects to a slave that does not have this job yet. */
 async function reconnectBehind(ack: string) {
   const sim = await ScriptedCluster.start();
   const [master, slave] = sim.nodes;

@@ -14,12 +14,14 @@ interface Variant {
   readonly subscribe: Headers;
   readonly send: Headers;
   readonly goodbye?: string;
-  /** Its successor waits for the hand-over. */
+  /** The next consumer gets no messages until the leaving consumer has handed over its own. */
   readonly isOrdered?: boolean;
 }
 
 const padding = 'x'.repeat(100_000);
-/** The messages before the goodbye, which are more than the connection takes, and all messages. */
+/**
+ * `earlier`: the messages before the goodbye, which are more than the connection's buffers hold. `total`: all messages.
+ */
 const [earlier, total] = [10, 12];
 const unsubscribe = 'UNSUBSCRIBE\nid:0\n\n\0';
 

@@ -17,7 +17,7 @@ t.setTimeout(600_000);
 
 type Headers = Readonly<Record<string, string>>;
 
-/** It is longer than the time for which a broker waits for a link that is down. */
+/** The lease is longer than the time for which a broker waits for a link that is down. */
 const leaseMs = 14_000;
 const queue = { destination: '/queue/jobs' };
 

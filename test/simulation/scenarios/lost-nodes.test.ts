@@ -1,4 +1,7 @@
-/** When a node is lost, only what its clients may hold waits, and only that comes marked (ADR 0058). */
+/**
+ * When a node is lost, only the messages that its clients may hold must wait, and only they are marked as redelivered
+ * (ADR 0058).
+ */
 import type { BrokerNodeOptions } from '@lockstep/node';
 import { isShortRun, SimRandom } from '@lockstep/testkit';
 import t from 'tap';

@@ -35,7 +35,7 @@ class Bench {
   #receipts = 0;
 
   constructor(disk?: SimDevice) {
-    // With the same seed, a process on the copy would draw the id of one that the log knows.
+    // With the same seed, a process on the copied disk would draw the id of a process that the log already knows.
     this.world = new SimWorld(disk === undefined ? 'original' : 'copy');
     this.host = this.world.host('n1');
     if (disk !== undefined) this.host.replaceDisk(disk.crashClone(1));
@@ -188,7 +188,7 @@ const original = await play('killed');
 const records = await listRecords(original);
 const delivered = new Set(original.deliveries.map(([body]) => body));
 
-/** The messages whose header is wrong whatever was lost. */
+/** Returns the messages whose header `redelivered` is wrong, whichever record the repair has lost. */
 function findWrong({ marked, unmarked }: Awaited<ReturnType<Bench['drain']>>): readonly string[] {
   return [...unmarked.filter((body) => delivered.has(body)), ...marked.filter((body) => body.startsWith('new'))];
 }
@@ -305,7 +305,8 @@ async function checkInterruptions(t: Test, bench: Bench, command: (process: SimP
   const wrong = [];
   for (const [name, disk] of isShortRun ? disks.filter((_, i) => i % 4 === 0) : disks) {
     const repeated = new Bench(disk);
-    // Null: the command has found nothing to do, which is right only after its report.
+    // A repeated command returns null if it finds nothing to do. That is right only if the interruption came after the
+    // command had written its report.
     const again = (await repeated.offline(command)) ?? (/repair.json|syncDirectory \./.test(name) ? report : null);
     if (!isDeepStrictEqual([await describe(repeated), again], [expected, report])) wrong.push(name);
   }

@@ -17,7 +17,9 @@ type Loss = 'restore' | 'repair' | 'fresh start';
 
 const sides = ['a', 'b'] as const;
 const brokers = new Map(sides.map((side) => [side, { ...scenario, nodes: [side] }]));
-/** It makes the second restore of a backup choose a lower incarnation than the first. */
+/**
+ * The clocks go back by this much, so that the second restore of a backup chooses a lower incarnation than the first.
+ */
 const clockStepMs = -1_100_000;
 
 /** Two single-node brokers. `a` has a link to `b`. */
@@ -86,7 +88,10 @@ class Pair {
     if (this.#link.duplex) await this.#exchange('b', 'a');
   }
 
-  /** `a` is restored to a state in which it keeps a topic's message for `b`, which has had it, and is restored too. */
+  /**
+   * Restores `a` to a state in which it keeps a topic message for `b`. `b` has already had that message, and is
+   * restored too.
+   */
   async repeatTopicMessage(): Promise<string | undefined> {
     const clients = this.#world.host('clients');
     let process = clients.start();

@@ -106,8 +106,10 @@ class Run {
   }
 
   /**
-   * For each worker, a hiccup costs one buffer and one message for each timeout, and a lost connection one buffer. If the
-   * program keeps that buffer, its ACKs pass for those of the new deliveries, which can then time out once.
+   * The most repeated jobs that the law allows. For each worker, a hiccup repeats one buffer of jobs, and one job for
+   * each timeout. A lost connection repeats one buffer. If the program keeps its buffer over the reconnect, the broker
+   * takes the ACKs of these jobs for those of the new deliveries. The new deliveries can then time out once, which
+   * repeats a second buffer.
    */
   get repeatsMax(): number {
     const { fault, timeouts, subscriptions, keepsBuffer } = this.#story;

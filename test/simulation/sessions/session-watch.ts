@@ -110,7 +110,10 @@ export class SessionWatch {
     };
   }
 
-  /** The messages go to other clients after any expiry, so later checks could not detect an early one. */
+  /**
+   * Checks that a lease has not expired early. Later checks could not detect that, because they allow the node's
+   * messages to go to other clients after any expiry.
+   */
   leaseExpired(silentMs: number, leaseMs: number): void {
     if (silentMs < leaseMs)
       this.report('a silent node keeps its lease', `the lease expired after ${silentMs} of ${leaseMs} ms`);

@@ -14,7 +14,10 @@ import { roleOf } from './two-sites.ts';
 import type { SiteNode } from './two-sites.ts';
 
 const blockBytes = 4096;
-/** A start does not trust the rest of a damaged write, and a standby member writes several entries at once. */
+/**
+ * When a node starts, it does not trust the rest of a damaged write, and a standby member writes several entries at
+ * once. So damage can cost this many adjacent messages.
+ */
 const neighboursMax = 12;
 
 /** What an operator has got out of a disk. */
@@ -54,12 +57,14 @@ export async function damageLastDisk(run: StandbyRun): Promise<void> {
   const intact = queue.findIn(last.host.device);
   const { isReported, exported } = await rescue(run, last);
   if (exported !== null) {
-    // Without its snapshot, nothing tells the older records from acknowledged ones.
+    // If the snapshot is damaged, nothing tells the older live records from acknowledged ones, so the export promises
+    // nothing.
     if (!path.startsWith('snapshot')) queue.requireAll(intact, queue.findInText(exported), neighbours);
     return foundAnew(run, last);
   }
   const found = await queue.drain();
-  // Each other member would apply entries before it has written them, so it can't notice that they are gone.
+  // The loss of the last block may go unreported on a standby member. Unlike a single node, it may apply entries before
+  // it has written them, so it cannot notice that they are gone.
   const mayBeSilent = last !== first && fault === 'last block';
   queue.requireAll(intact, found, path.startsWith('journal') || path.startsWith('records') ? neighbours : 0);
   if (found.length < queue.confirmed && !isReported && !mayBeSilent)
@@ -91,7 +96,8 @@ export async function restoreFileCopy(run: StandbyRun): Promise<void> {
     if (isNoticed) await sites.until('the alarm', () => alarmsOf(one).includes('entries-lost'));
     const { exported, isReported } = await rescue(run, one);
     if (exported !== null) return foundAnew(run, one);
-    // Only this protects the ids if the copy does not show that the original has gone on.
+    // If the copy does not show that the original node has gone on, only `recover` keeps the broker from using message
+    // ids again.
     if (!isNoticed) await recover(run, one);
     await start(run, one);
     const found = await queue.drain();
@@ -188,7 +194,7 @@ async function takeOver(run: StandbyRun, one: SiteNode, result: Rescue): Promise
   const { sites } = run;
   for (let tries = 0; one.node !== null; tries++) {
     const { node } = one;
-    // A running member learns it with its next tick.
+    // A running member learns the users with its next tick.
     const knowsUsers = (): boolean => one.node !== node || node.appliedSettings.isKnown;
     if (node.log.raft?.status.standing === 'voter' && !knowsUsers())
       await sites.until('the standby member to know the users without a master', knowsUsers, 200);
@@ -228,7 +234,7 @@ async function exportAll({ operator }: StandbyRun, { host }: SiteNode): Promise<
   return text;
 }
 
-/** The run ends with a site that serves. */
+/** Founds a new broker, because each run must end with a site that serves. */
 async function foundAnew({ sites, seen }: StandbyRun, one: SiteNode): Promise<void> {
   seen['disks that only an export saves'] = 1;
   sites.kill(one);

@@ -1,6 +1,10 @@
+/** Records what the clients see through disasters, and checks the law of recovery. */
 import { InvariantViolation } from '../invariants.ts';
 
-/** Something that the broker has confirmed: a message, an acknowledgement, the beginning or the end of a subscription. */
+/**
+ * Something that the broker has confirmed: a message, an acknowledgement, or the beginning or the end of a
+ * subscription.
+ */
 export interface Fact {
   /** The number of disasters before this fact. */
   readonly era: number;
@@ -10,7 +14,7 @@ export interface Fact {
   high: number;
   /** `saved`: only the disks of a lost site have it. `lost`: the broker need not have it any more. */
   state: 'kept' | 'saved' | 'lost';
-  /** A disaster has taken it from the broker, for some time or for good. */
+  /** A disaster has removed the fact from the broker, for some time or for good. */
   wasUndone: boolean;
 }
 
@@ -52,9 +56,12 @@ export interface Subscription {
   readonly after: number;
   /** `asked`: its end has no RECEIPT yet. */
   ended: Fact | 'asked' | null;
-  /** The messages that its consumer has seen, and left there. */
+  /** The messages that the subscription's consumer has received without acknowledging them. */
   readonly seen: Map<number, Fact>;
-  /** The messages that were being sent again while its consumer made it again. Nothing tells which came first. */
+  /**
+   * The messages that a producer was sending again while the consumer created the subscription again. Nothing tells
+   * which came first.
+   */
   readonly overlapping: Set<number>;
 }
 
@@ -75,7 +82,10 @@ export interface Delivery {
  */
 export class Ledger {
   era = 0;
-  /** The operator has the disks of all lost nodes, and names them together. Only then is each acknowledgement known. */
+  /**
+   * True if the operator has the disks of all lost nodes, and names them in one command. Only then does the command
+   * know each acknowledgement.
+   */
   knowsAllAcknowledgements = true;
   /** A backup has neither the marks of deliveries nor the duplicate ids, and a new broker numbers its messages anew. */
   isRestored = false;
@@ -112,7 +122,10 @@ export class Ledger {
     if (mayConfirmLost) for (const message of this.messages) message.isExcused ||= message.isResent;
   }
 
-  /** The operator has done all that the commands advise, with entries above `low`, up to `high`. */
+  /**
+   * Call it when the operator has done all that the commands advise. The imports lie above the position `low`, up to
+   * `high`.
+   */
   bringBack(low: number, high: number): void {
     for (const fact of this.#facts) if (fact.state === 'saved') Object.assign(fact, { state: 'kept', low, high });
   }
@@ -141,8 +154,8 @@ export class Ledger {
     if (!isSame && delivery.destination === '/queue/kept') this.#inOrder.push(delivery);
     if (channel.kind === 'last value') this.#lastValues.set(channel, this.messages[number]!);
     // A message that was brought back must be marked, because a reader at the lost site may have had it. A delayed
-    // message is exempt: it can come back as a job, which nobody has read. The id tells an imported message from one
-    // that the standby site had without the ledger's knowledge.
+    // message is exempt: it can come back as a schedule, which nobody has read. The id tells an imported message from
+    // one that the standby site had without the ledger's knowledge.
     const isImported = confirmed?.wasUndone === true && confirmed.state === 'kept' && Number(id) > confirmed.low;
     const isBack = isImported && !isResent && !this.isRestored;
     if (channel.kind === 'stream' && isBack && !isMarked && channel.headers?.['AMQ_SCHEDULED_DELAY'] === undefined)

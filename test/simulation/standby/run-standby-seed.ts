@@ -19,9 +19,9 @@ interface Story {
   readonly isThorough?: boolean;
   /** Half of its seeds have a linked broker. */
   readonly mayLink?: boolean;
-  /** It sends its own messages, and the clients begin after it. */
+  /** The story sends its own messages, and the ordinary clients begin after the story. */
   readonly hasOwnClients?: boolean;
-  /** Those of the log, of which a seed selects one. */
+  /** The sizes of the log's files and appends, of which a seed selects one set. */
   readonly logSizes?: readonly NonNullable<SitesOptions['logSizes']>[];
   /** Begins when the clients run, and ends with a site that serves. */
   readonly play: (run: StandbyRun) => Promise<void>;
@@ -140,7 +140,8 @@ async function play(run: StandbyRun, story: Story): Promise<void> {
   clients.isSending = true;
   const { counts } = clients.ledger;
   const { receipts } = counts;
-  // Without a newer value, a topic must have the one that was brought back.
+  // Most runs end without further messages. A topic then has no newer value, and must have the value that was brought
+  // back.
   if (run.random.chance(0.3)) await sites.until('receipts at the end', () => counts.receipts > receipts + 5);
   run.drainFlood();
   await clients.finish();

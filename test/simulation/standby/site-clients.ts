@@ -76,7 +76,7 @@ export class SiteClients {
     return this.#unconfirmed.size === 0;
   }
 
-  /** Whether messages enter queues at times of their own. */
+  /** Whether the clients have created schedules, whose messages enter queues at times of their own. */
   get hasJobs(): boolean {
     return this.#channels.some(({ headers = {} }) => 'AMQ_SCHEDULED_DELAY' in headers);
   }
@@ -243,7 +243,7 @@ export class SiteClients {
     return subscriptions[i];
   }
 
-  /** As a consumer does that has failed over to a site without its subscription. */
+  /** Subscribes again, as a consumer does that has failed over to a site without its subscription. */
   async #subscribeAgain({ name, headers, overlapping }: Subscription): Promise<void> {
     const open = [...this.#unconfirmed.values()].flat();
     await this.#request('SUBSCRIBE', headers, name);

@@ -10,7 +10,7 @@ export function alarmsOf({ node }: SiteNode): readonly string[] {
   return node?.services.alarms.local.map(({ code }) => code) ?? [];
 }
 
-/** Calls `act` after so many operations of the node's disk. */
+/** Calls `act` after `count` operations of the node's disk. */
 function afterOperations({ world }: TwoSites, { host }: SiteNode, count: number, act: () => void): () => void {
   const { device } = host;
   let left = count;
@@ -29,13 +29,14 @@ async function whileChecking(sites: TwoSites, rule: () => void, work: () => Prom
   sites.check = check;
 }
 
-/** Compares the result of a takeover with the accounts of the new master. Call it when that leads. */
+/** Compares the result of a takeover with the accounts of the new master. Call it when the new master serves. */
 export function checkLacking({ sites, clients, seen }: StandbyRun, { lacking }: TakeoverPlan): void {
   const { broker, log } = sites.master!;
   // The accounts also have the losses of earlier takeovers.
   if (log.status.site!.takeover!.number > 1) return;
   const lost = [...broker.replica.state.accounts.all.values()].reduce((sum, { left }) => sum + left.lost, 0);
-  // A message counts once in each of its queues, and a job in none.
+  // `lacking` and `lost` can differ: the accounts count a lost message once in each of its queues, and a lost schedule
+  // in none.
   if (lacking === null || (lacking > lost && !clients.hasJobs) || (lacking === 0 && lost > 0))
     throw new InvariantViolation('a takeover says how many messages it lacks', `${lacking} instead of ${lost}`);
   if (lost > 0) seen['takeovers that lack records'] = 1;
@@ -84,8 +85,8 @@ export async function returnWithoutDisks(run: StandbyRun, lost: readonly SiteNod
 }
 
 /**
- * A standby member dies at some step of a takeover. The operator starts the first site again, perhaps removes the
- * member that was to lead, and the dead one starts at some later time. No client reaches the standby site.
+ * A standby member dies at some step of a takeover. The operator starts the first site again, and perhaps removes the
+ * member that was to lead the takeover. The dead member starts at some later time. No client reaches the standby site.
  */
 export async function giveUpTakeover(run: StandbyRun): Promise<void> {
   const { sites, random, clients } = run;
@@ -96,7 +97,7 @@ export async function giveUpTakeover(run: StandbyRun): Promise<void> {
   clients.isSending = false;
   for (const one of active) sites.kill(one);
   const { leader, victim, mayHaveEffect } = await interruptTakeover(run);
-  // The operator can keep the first site only by removing a member whose takeover has taken effect.
+  // If a member's takeover has taken effect, the operator can keep the first site only by removing that member.
   const isRemoved = mayHaveEffect || random.chance(0.5);
   if (mayHaveEffect) sites.cutLine();
   const rule = (): void => {

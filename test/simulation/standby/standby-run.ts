@@ -18,10 +18,12 @@ export class StandbyRun {
   readonly clients: SiteClients;
   readonly operator: Operator;
   readonly random: SimRandom;
-  /** It has more faults, slow lines and a second disaster, and costs several times as much as the others. */
+  /**
+   * A thorough run has more faults, slow lines and a second disaster, and costs several times as much as another run.
+   */
   readonly isThorough: boolean;
   readonly seen: Record<string, number> = {};
-  /** Nodes of a lost site that can reach the other one, and so must not serve after their start. */
+  /** Nodes of a lost site that can reach the other site, and so must not serve after their start. */
   returned: readonly SiteNode[] = [];
   /** For each node, the index through which its disk has the committed entries. */
   readonly #held = new Map<string, number>();
@@ -55,7 +57,9 @@ export class StandbyRun {
     await sites.pass(random.between(0, this.isThorough ? 1500 : 300));
   }
 
-  /** The last moments of the active site: it serves, but one of its nodes may be down or cut off from the others. */
+  /**
+   * The last moments of the active site: it serves, but one of the site's nodes may be down or cut off from the others.
+   */
   async decline(): Promise<void> {
     const { sites, random } = this;
     await this.clients.act();
@@ -97,8 +101,8 @@ export class StandbyRun {
   }
 
   /**
-   * Begins a new era: the clients have lost the active site. Returns a test of whether one of some disks has a fact,
-   * from what the masters knew about their members.
+   * Begins a new era: the clients have lost the active site. Returns a function that tells whether any of the given
+   * disks has a fact. It judges by what the masters knew about their members.
    */
   endEra(): (fact: Fact, disks: readonly SiteNode[]) => boolean {
     const { active } = this.sites;
@@ -137,7 +141,8 @@ export class StandbyRun {
       const matched = matchIndex ?? 0;
       this.#held.set(id, Math.max(this.#held.get(id) ?? 0, Math.min(matched, commitIndex, leader!.raft!.commitIndex)));
       const isAhead = part === 'standby' && matched > leader!.raft!.commitIndex;
-      // A former voter may have got entries as one, and a new leader learns late what is committed.
+      // Two cases are no violation: a standby member that was a voter may have got uncommitted entries in that role,
+      // and a new leader learns late what is committed.
       if (isAhead && leader!.leading && leader!.raft!.configurationCommitted && standby.some((one) => one.id === id))
         throw new InvariantViolation('standby members get only committed entries', id);
     }

@@ -88,7 +88,8 @@ export async function loseSite(run: StandbyRun, wayBack: WayBack, isLast: boolea
     if (!isCutOff) sites.kill(one, isPowerFailure);
     else for (const other of ['clients', 'far']) wires.cut(one.id, other);
   }
-  // A witness with only one other member stays a standby member.
+  // No member may be absent at a site with a witness, because a witness with only one other member stays a standby
+  // member.
   const mayBeAbsent = sites.standby.length > 1 && !sites.standby.some(({ witness }) => witness);
   const absent = mayBeAbsent && random.chance(0.25) ? [sites.standby[1]!] : [];
   for (const one of absent) sites.kill(one);
@@ -157,7 +158,7 @@ async function hearOfTakeover(run: StandbyRun, lost: readonly SiteNode[], isCutO
   await sites.until('the lost site to be replaced', () => lost.every((one) => roleOf(one) === 'replaced'));
   run.returned = lost;
   await sites.pass(300);
-  // It remembers that without the other site.
+  // A node must remember that it was replaced, also after a restart without contact to the other site.
   const restarted = run.random.pick([...lost]);
   sites.kill(restarted, true);
   wires.isolate(restarted.id);

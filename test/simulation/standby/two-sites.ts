@@ -67,7 +67,7 @@ export class TwoSites {
   /** The site that serves, and the other one. */
   active: readonly SiteNode[];
   standby: readonly SiteNode[];
-  /** Called every few simulated milliseconds. It throws if a rule is broken. */
+  /** Called every few simulated milliseconds. The function throws if a rule is broken. */
   check: () => void = () => {};
   /** A node that stops with such an error exits, as a process would. All other errors end the run. */
   isExpected: (error: Error) => boolean = () => false;
@@ -78,7 +78,10 @@ export class TwoSites {
   readonly #options: SitesOptions;
   readonly #scenario: Scenario;
   #failure: Error | null = null;
-  /** The program's wait before a founding. It applies once the first site has been founded, which needs no wait. */
+  /**
+   * How long a node waits before it founds a cluster, as in the program. It is 0 until the first site has been founded,
+   * because that founding needs no wait.
+   */
   #foundingWaitMs = 0;
 
   constructor(options: SitesOptions) {

@@ -643,7 +643,7 @@ t.test('a backup has a waiting message whose record is replaced while it runs', 
     await sites.pass(2000);
   };
   const padding = { padding: 'x'.repeat(10_000) };
-  // When the backup begins, the record of the job is in the record store, and that of `moved` in the log.
+  // When the backup begins, the record of the schedule is in the record store, and that of `moved` in the log.
   await drill.say(...sends('/queue/s', ['first'], { 'x-queue-type': 'stream' }));
   await drill.say(...sends('/queue/s', ['job'], { ...padding, AMQ_SCHEDULED_DELAY: '8000' }));
   await churn();

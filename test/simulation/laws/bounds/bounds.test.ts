@@ -47,7 +47,7 @@ function runOf(host: string, destinations: readonly Entry[], habits: readonly Ha
 
 const durable = { 'activemq.subscriptionName': 'n' };
 
-/** Each with the ERROR that stops the wild client. */
+/** Each run, with the ERROR that must stop its wild client. */
 const runs: Readonly<Record<string, readonly [Run, RegExp]>> = {
   'a stream on a small disk, and a worker whose queue makes producers wait': [
     runOf(

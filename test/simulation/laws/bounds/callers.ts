@@ -9,7 +9,7 @@ import { nodeNames, passcode } from '../run.ts';
 import type { Headers } from '../run.ts';
 
 const answerWaitMs = 3000;
-/** The frames of the other checks have marks and steps, and these have none. */
+/** The other checks do not observe these connections, whose frames have no marks and belong to no step. */
 const unobserved = { step: 0, sent(): void {}, received(): void {} };
 
 /** Opens connections that the other checks do not observe, because they send thousands of frames. */

@@ -13,7 +13,10 @@ import { ownNames, quietHost } from './repetition.ts';
 
 type Replica = BrokerNode['broker']['replica'];
 
-/** The rounds of all habits of a run. Empty messages need half of them to fill its memory. */
+/**
+ * The most rounds of all habits of a run together. Empty messages need half of these rounds to fill the small machine's
+ * memory.
+ */
 const roundsMax = 2000;
 /** The nodes measure their disks once a second. */
 const diskCheckMs = 1100;
@@ -70,7 +73,7 @@ class BoundsTrial {
       this.#checkMemory();
       await this.#probe(quietHost, this.#mustLeaveRoom());
     }
-    // The delayed messages of the wild clients come first.
+    // Lets the delayed messages of the wild clients become due before the last checks.
     await this.#stage.pass(dueMs);
     await this.#probe(this.#plan.host, false);
     await this.#work();
@@ -88,13 +91,16 @@ class BoundsTrial {
     return this.#size - before;
   }
 
-  /** Repeats a habit as long as the brokers keep more for it, with most of the remaining rounds. False: they have kept next to nothing. */
+  /**
+   * Repeats a habit as long as that makes the brokers keep more data, and uses most of the remaining rounds for it.
+   * Returns false if the brokers have kept next to nothing.
+   */
   async #repeat(habit: Habit): Promise<boolean> {
     const first = this.#round;
     let [batches, error] = [0, ''];
     const last = first + 0.7 * (roundsMax - first);
     for (let rounds = 4; this.#round < last && this.#scene.nowMs < habitsMs; rounds = Math.min(400, 3 * rounds)) {
-      // A disk that fills within a second is the subject of other tests.
+      // Limits the pace of the rounds, because a disk that fills within a second is the subject of other tests.
       const bytes = habit.frames.reduce(
         (sum, { headers, padding = 0 }) =>
           sum + (padding + JSON.stringify(headers).length) * (1 + (Number(headers['AMQ_SCHEDULED_REPEAT']) || 0)),
@@ -183,7 +189,8 @@ class BoundsTrial {
   /** A worker acknowledges each message and sends a smaller one in one transaction, the first time to the same queue. */
   async #work(): Promise<void> {
     const { destinations = [] } = this.#scene.run.settings.paris;
-    // Takes the little room that the wild clients have left.
+    // The worker's queue first takes the little room that the wild clients have left, unless a policy limits its
+    // messages.
     if (!destinations.some((one) => one['match'] === ownNames.work && 'maxMessages' in one))
       for (const bytes of [1000, 100, 0]) await this.#addWork(12, bytes);
     const peer = await this.#connect(this.#plan.host);
@@ -216,7 +223,7 @@ class BoundsTrial {
     const filled = [...queues.values()].filter(
       ({ name, list, isStream }) => isNamedQueue(name) && hostOf(name) === host && list.length > 0 && !isStream,
     );
-    // Jobs and links can bring further messages.
+    // Schedules and links can bring further messages, so only the present ones must leave.
     const last = filled.map(({ list }) => list.lastPosition);
     const findLeft = (): string | undefined =>
       filled.find(({ list }, i) => {

@@ -7,10 +7,16 @@ import type { BrokerName, Entry, Habit, Headers, Run, Settings } from '../run.ts
 import { ownNames, quietHost, smallMachine } from './repetition.ts';
 
 const habitCount = 16;
-/** Such SENDs take most of their room after their RECEIPT. The swarm alone draws this in one of thousands of runs. */
+/**
+ * The headers of a schedule, whose runs take most of its room after the RECEIPT. The swarm alone draws this combination
+ * in only one of thousands of runs.
+ */
 const repeatedLater: Headers = { AMQ_SCHEDULED_DELAY: '1000', AMQ_SCHEDULED_PERIOD: '1', AMQ_SCHEDULED_REPEAT: '3' };
 
-/** Such a seed takes about four times as long as another one. */
+/**
+ * Whether the seed's run has wild clients that repeat themselves. Such a seed takes about four times as long as another
+ * one.
+ */
 export const isRepeating = (seed: number): boolean => seed % 20 === 7;
 
 /** Draws a run without steps, in which wild clients may do nearly everything, and repeat it on a small machine. */

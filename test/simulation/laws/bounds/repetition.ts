@@ -1,8 +1,8 @@
 import type { Machine } from '../run.ts';
 
 /**
- * Its index holds 1,000 messages, and its disk 250 large ones. Declarations and streams together leave a virtual host a
- * twentieth of the state's heap, which must hold one queue.
+ * A machine whose index holds 1,000 messages, and whose disk holds 250 large ones. Declarations and streams together
+ * leave a virtual host a twentieth of the state's heap, which must hold one queue.
  */
 export const smallMachine: Machine = { memoryBytes: 64 * 1024, heapBytes: 176 * 1024, diskBytes: 2048 * 1024 };
 

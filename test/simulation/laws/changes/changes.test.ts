@@ -351,7 +351,7 @@ t.test('a reply is stored only in the host of its connection', async (t) => {
 
 t.test('a purge that outlasts its master leaves the messages that arrive after it has begun', async (t) => {
   const latecomers = new Set<number>();
-  // `queue` decides whether the latecomer is sent or moved.
+  // The number `queue` of the step also decides whether the late message is sent to the queue or moved into it.
   for (const [node, queue] of [0, 1, 2].flatMap((one) => [[one, 0] as const, [one, 2] as const])) {
     const purge = { ...act('DELETE /api/v1/queues/:name/messages'), node: node + 1, queue };
     const { said, stage } = await play(t, {

@@ -30,7 +30,7 @@ export function lossesOf({ losses }: SettingsEffect): Announced {
   };
 }
 
-/** `step`: that of the action. `shape` describes it. */
+/** `step`: the step of the action. `shape` describes the action. */
 export function compareMessages(
   [before, after]: readonly [Contents, Contents],
   announced: Announced,

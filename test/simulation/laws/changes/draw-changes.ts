@@ -14,7 +14,10 @@ type Action = Pick<ChangeStep, 'route' | 'query' | 'body'>;
 
 const deletingRoutes = routeTable.filter((route) => /^DELETE \/api\/v1\/queues\/:name(?:\/messages)?$/.test(route));
 
-/** The settings and some frames of the seed's other run, followed by a few actions of the operator. */
+/**
+ * Draws a run for the law of changes: the settings and some frames of `drawRun(seed)`, followed by a few actions of the
+ * operator.
+ */
 export function drawChangeRun(seed: number): Run {
   return new ChangeDraw(seed).run;
 }
@@ -24,20 +27,20 @@ class ChangeDraw {
   readonly #swarm: Swarm;
   readonly #random: SimRandom;
   readonly #entries: SettingsDraw;
-  /** Values for the keys of policies. Most losses need several keys together, so policies have many. */
+  /** Values for the keys of policies. Most losses need several keys together, so the drawn policies have many keys. */
   readonly #values = new Map<string, unknown[]>();
-  /** Those that the operator changes. */
+  /** The sections of the settings that the operator changes. */
   readonly #sections: readonly Section[];
   /** What clients send as `host` for the default host: libraries send the server's address, and users anything. */
   readonly #aliases: readonly string[];
-  /** As they are if all changes so far succeed. */
+  /** The settings as they are if all changes so far succeed. */
   readonly #settings: Partial<Record<BrokerName, Settings>> = {};
   /** Operators restore a backup after they have removed something. */
   #hasRemoved = false;
 
   constructor(seed: number) {
     const base = drawRun(seed);
-    // The same seed gives it the names of that run.
+    // With the same seed, this swarm draws the same names as the run `base`.
     const swarm = new Swarm(new SimRandom(`laws ${seed}`));
     const { random } = swarm;
     this.#swarm = swarm;
@@ -118,7 +121,7 @@ class ChangeDraw {
     const death = random.chance(0.25) && { death: { how, node: random.below(3), entries: random.below(4) } };
     const place = { broker, node: random.below(3), queue: random.below(100) };
     const action = this.#action(base, broker);
-    // An action on a queue has one or two entries, so a death must come early to interrupt it.
+    // An action on a queue writes only one or two log entries, so a node must die early to interrupt the action.
     const early = action.route.startsWith('DELETE') && { death: { how, node: place.queue, entries: 0 } };
     const isRemoval = action.body?.['section'] === 'virtualHosts' && action.body['action'] === 'remove';
     const unforced = isRemoval && place.node === 1 && { body: { ...action.body, force: false } };
@@ -163,7 +166,7 @@ class ChangeDraw {
     if (target === drawn) return { ...place, action: 'set', values: pickValues(drawn, keysOf(drawn)) };
     if (random.chance(section === 'virtualHosts' ? 0.6 : 0.2)) return { ...place, action: 'remove', values: {} };
     if (random.chance(0.5) && keysOf(target).length > 0) {
-      // A switch decides which of the other keys apply.
+      // Prefers to remove keys that are `true`, because such a switch decides which of the other keys apply.
       const switches = keysOf(target).filter((key) => target[key] === true && random.chance(0.7));
       const some = switches.length > 0 ? switches : this.#swarm.some(keysOf(target), 1 + random.below(2));
       // All users have the same password, because the simulation computes no hashes.

@@ -23,7 +23,7 @@ export interface QueueContents {
   readonly taken: number;
   readonly purged: number;
   readonly consumers: number;
-  /** Its messages also depend on the connections: it ends with a client, or gets advisories. */
+  /** The queue's messages also depend on the connections: the queue ends with a client, or gets advisories. */
   readonly followsClients: boolean;
 }
 
@@ -140,7 +140,7 @@ export class Observer {
   async #scrape(user: string): Promise<ReadonlySet<string>> {
     const request = { user, route: 'GET /metrics', parameters: {}, query: {} };
     const { answer } = await askAdminPort(this.#controls.world.simulation, this.#broker.member(0), request);
-    // Those about hosts exist only while there are some.
+    // Leaves out the metrics about virtual hosts, which exist only while there are virtual hosts.
     return new Set(answer.match(/(?<=^# TYPE )lockstep_(?!host_)\w+/gm));
   }
 }

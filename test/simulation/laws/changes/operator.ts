@@ -23,7 +23,7 @@ import type { Clients, Contents, Controls } from './observer.ts';
 
 /** Longer than the timers that the drawn headers and keys start, with the master's checks. */
 const settleMs = 3600;
-/** Longer than the interval of these checks. */
+/** Longer than the interval of the master's periodic checks. */
 const quietMs = 1200;
 /** A node that has not died by then dies after the action. */
 const deathMsMax = 200;
@@ -55,7 +55,7 @@ export function checkChanges(scene: Scene, stage: Backstage): LawCheck {
 /** Previews an action on a quiet broker, carries it out, and compares. */
 class Operator {
   readonly #controls: Controls;
-  /** From before the first action. */
+  /** The backup of each broker from before the first action. */
   readonly #backups = new Map<BrokerName, string>();
   /** What the last action has left. */
   #last: { readonly broker: BrokerName; readonly clients: Clients } | null = null;
@@ -65,7 +65,7 @@ class Operator {
     this.#controls = controls;
   }
 
-  /** `isLeftOut`: the action only takes its time. */
+  /** `isLeftOut`: the action is skipped, and only its time passes. */
   async play(step: ChangeStep, isLeftOut: boolean): Promise<void> {
     const { scene, pass, count } = this.#controls;
     const observer = new Observer(this.#controls, step.broker);
@@ -103,8 +103,8 @@ class Operator {
     count(`change: ${isDone ? 'done' : 'not done'}${step.death ? ', with a death' : ''}`);
     if (isDone && countConfirmed() > 0)
       this.#report({ rule: rules.force, shape, detail: `${countConfirmed()} late messages are confirmed` });
-    // A cron job can send a message at any time, which may also expire during the action.
-    // So can a long series, if the action gives its messages a time to live.
+    // A cron schedule can send a message at any time, and that message may also expire during the action. The same can
+    // happen with a schedule of many runs, if the action gives its messages a time to live.
     const setsLifetime = JSON.stringify(step).includes('timeToLive');
     const hasSchedule = this.#controls.peers.some(({ sent }) =>
       sent.some(
@@ -191,8 +191,9 @@ class Operator {
   }
 
   /**
-   * Sends messages to the virtual hosts that a change without `force` removes, from about the end of its checks on, which
-   * take as long as the preview. The returned function counts those that are confirmed.
+   * For a change without `force` that removes virtual hosts: sends messages to these hosts, beginning about when the
+   * change has finished its checks. The checks take as long as the preview did. The returned function counts the
+   * confirmed messages.
    */
   #sendToRemovedHosts(step: ChangeStep, { preview }: Action, previewMs: number): () => number {
     const { world, broker, scene, count } = this.#controls;

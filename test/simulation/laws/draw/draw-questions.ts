@@ -12,10 +12,11 @@ const declarations: readonly FrameStep['headers'][] = [
 ];
 
 /**
- * `explain` says most when queues have messages, consumers and dead letters, which few drawn requests meet. In every third
- * run, a client therefore rejects a message of each name, and then each user asks about all destinations of its host.
- * All of them see the queue of dead letters, and one reads it. Then all may manage it, and each client of the host tries to
- * move its messages to a queue that the client has declared.
+ * Draws steps that ask `explain`. Its answers say most when queues have messages, consumers and dead letters, and few
+ * drawn requests meet such queues. In every third run, a client therefore rejects a message of each name, and then each
+ * user asks about all destinations of its host. All users may see the dead letter queue, and one user may read it. Then
+ * all users may manage that queue, and each client of the host tries to move the dead letters to a queue that the
+ * client has declared.
  */
 export function drawQuestions({ seed, clients, settings }: Run, names: readonly string[]): readonly Step[] {
   if (seed % 3 !== 1) return [];
@@ -59,7 +60,7 @@ export function drawQuestions({ seed, clients, settings }: Run, names: readonly 
       { ...request, ...move, user: other.user, query: place },
     ];
   });
-  // The first permission would shut everybody out of everything else.
+  // A broker without permissions gets no grants: its first permission would deny everything else to everybody.
   if (!settings[broker]!.permissions) return [...rejections, ...questions];
   return [grant, ...rejections, ...questions, grantToAll, ...moves];
 }

@@ -30,9 +30,10 @@ export class SettingsDraw {
       ['*', '/', ...hosts],
       hosts.length === 0 ? random.pick([0, 1, 1, 1, 1]) : random.pick([2, 3]),
     );
-    // With a few exceptions from a general permission, a way around one of them has an effect.
+    // Often everybody may read and write, with a few exceptions. A way around one of these exceptions then has a
+    // visible effect.
     const everybody = random.chance(0.6) && { read: ['*'], write: ['*'] };
-    // The manual advises such an entry, and patterns pass it.
+    // The manual advises an entry that closes the advisories. A wider pattern in a SUBSCRIBE may get past that entry.
     const closesAdvisories = this.#swarm.forms.includes('advisory') && random.chance(0.6);
     const permissions = [
       ...(closesAdvisories ? [{ host: '*', match: advisoryTopicName('>'), read: [groupOf(operator)] }] : []),
@@ -71,7 +72,10 @@ export class SettingsDraw {
     return this.#valid(section, () => ({ ...this.#optional(section), ...this.#required(section) }));
   }
 
-  /** An entry with `{user}` says nothing about the names of other users, so one for these often follows it. */
+  /**
+   * An entry with `{user}` says nothing about the names of other users, so it is often followed by an entry for those
+   * names.
+   */
   #withEntryForOthers(entry: Entry): readonly Entry[] {
     const match = String(entry['match']).replace('{user}', '*');
     if (match === entry['match'] || this.#swarm.random.chance(0.2)) return [entry];
@@ -156,7 +160,7 @@ export class SettingsDraw {
     for (;;) {
       const entry = draw();
       try {
-        // Those of other sections are valid by construction, and the check takes time.
+        // Entries of the other sections are valid by construction, and the check takes time.
         if (/^(?:destinations|exchanges|links)$/.test(section))
           checkDocument({ virtualHosts: [{ name: 'shop' }, { name: 'blog' }], [section]: [entry] });
       } catch (error) {

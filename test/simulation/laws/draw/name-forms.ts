@@ -93,7 +93,7 @@ export const nameForms: Readonly<Record<string, NameForm>> = {
       advisoryTopicName('>'),
       advisoryTopicName('Consumer', queueNamed('$A')),
       '/topic/ActiveMQ.>',
-      // In a list, the permission for one part must not open what another part matches.
+      // In a list of destinations, the permission for one part must not give access to what another part matches.
       '/topic/>,/topic/ActiveMQ.$A',
       `/topic/*.Advisory.>,${advisoryTopicName('Consumer', queueNamed('$A'))}`,
     ],

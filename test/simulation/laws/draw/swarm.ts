@@ -7,19 +7,19 @@ import type { HeaderEntry } from './tables.ts';
 
 const allNames = ['orders', 'payments', 'orders.eu', 'user.ann', 'user.bob'];
 
-/** The few features that a seed uses. It leaves out all others. */
+/** The few features that a seed uses. Its run leaves out all other features. */
 export class Swarm {
   readonly random: SimRandom;
   readonly names: readonly string[];
-  /** Besides the default one. */
+  /** The virtual hosts besides the default one. */
   readonly hosts: readonly string[];
   /** The names of the drawn entries of the tables, such as `header ttl`. */
   readonly drawn: Set<string> = new Set();
   readonly forms: readonly string[];
-  /** Each with the one or two values that the seed gives it. */
+  /** The seed's headers, each with the one or two values that the seed gives it. */
   readonly #headers = new Map<HeaderEntry, readonly string[]>();
   readonly #headerChance: number;
-  /** The headers that the seed's forms of names ask for. More frames have them. */
+  /** The headers that the seed's forms of names ask for. They are added to frames more often than other headers. */
   readonly #favoured = new Set<HeaderEntry>();
 
   /** `forms`: the only forms of names that the seed uses. Default: it draws some. */

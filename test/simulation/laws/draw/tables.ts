@@ -11,7 +11,10 @@ export interface HeaderEntry {
   readonly commands: readonly string[];
   /** `NAME` stands for one of the names of the run, and `DESTINATION` for any destination. */
   readonly values: readonly string[];
-  /** `HEADER` or `HEADER:VALUE` for what its description mentions. It often has an effect only with these. */
+  /**
+   * The other headers that this header's description mentions, as `HEADER` or `HEADER:VALUE`. The header often has an
+   * effect only together with them.
+   */
   readonly mentions: readonly string[];
   /** The frame is refused unless a policy agrees, which is rare. */
   readonly needsPolicy: boolean;

@@ -144,7 +144,7 @@ class GapActors implements LawCheck {
     if (isWhole) peer.send('COMMIT', { transaction: 't', receipt: 'r' });
     const confirmed = (await this.#untilReceipts(peer, isWhole ? 1 : count)) * (isWhole ? count : 1);
     peer.close();
-    // They enter their stream later, by a copy.
+    // These messages enter their stream later, as copies that the move makes.
     if (style === 'moved') await this.#operator.ask('POST /api/v1/queues/:name/move', source, { to: to[0] });
     if (style === 'moved' || style === 'delayed') return;
     for (const index of sent.slice(0, confirmed))

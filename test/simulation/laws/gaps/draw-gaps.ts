@@ -67,7 +67,8 @@ export function drawGapRun(seed: number): Run {
   const early: readonly GapAction[] = random.chance(0.4)
     ? [{ act: 'send', to: names, count: 20, style: 'plain' }]
     : readers.filter(() => random.chance(0.7)).map((reader) => ({ act: 'read', reader }));
-  // A reader that is there from the start also declares its stream, so these come last and ask for everything.
+  // A reader that is there from the start also declares its stream. To cover streams without such a reader, these
+  // readers come last, and ask for all messages.
   const plain = { start: 'offset=0', colour: null, isSlow: false, knowsOrigin: true } as const;
   const late = names.map(
     (name) => ({ act: 'read', reader: { name: `late:${name}`, destination: name, ...plain } }) as const,
@@ -80,7 +81,10 @@ export function drawGapRun(seed: number): Run {
   return { seed, law: 'gaps', nodes, file: {}, settings: { paris }, clients: {}, steps: all };
 }
 
-/** In some runs, the first queue stays a stream, and begins and stops to collect its topic. */
+/**
+ * In some runs, the first queue stays a stream, while changes of its policy make it begin and stop collecting its
+ * topic.
+ */
 function withCollector(random: SimRandom, first: readonly Entry[], steps: readonly Step[]): readonly Step[] {
   if (random.chance(0.65)) return steps;
   const match = queues[0]!;
@@ -129,7 +133,7 @@ function createPolicyDraw(swarm: Swarm, names: readonly string[]): (chance: numb
       ...((!isQueue || random.chance(0.5)) && random.pick(limits)),
     };
     const plain = { ...ofStream, host: '*', match };
-    // It takes every key that fits with the ones before.
+    // Adds every key that is valid together with the keys before it.
     return Object.entries(others).reduce((fitting: Entry, [key, value]) => {
       const larger = { [key]: value, ...fitting };
       return value !== undefined && isValid(larger) ? larger : fitting;

@@ -11,17 +11,22 @@ export class Reader {
   readonly plan: ReaderPlan;
   readonly #timeline: Timeline;
   readonly #report: (finding: Finding) => void;
-  /** Its place: the offset, the broker that has given it, and that broker's name for itself. */
+  /**
+   * Where the reader resumes: the offset, the number of the broker that has given the offset, and that broker's origin.
+   */
   #place: { readonly offset: number; readonly broker: number; readonly origin: string | undefined } | null = null;
   #origin: string | undefined;
   readonly #unchecked: (readonly [index: number, isGap: boolean])[] = [];
-  /** It is owed the messages from this index on, and older ones of a destination once it has got one of these. */
+  /**
+   * The reader must get the messages from this index on. Once it has got any message of a destination, it must also get
+   * that destination's later messages below this index.
+   */
   #owedFrom = Infinity;
   readonly #begun = new Set<string>();
   #last = -1;
-  /** The last message that had a gap; Infinity: the next one counts as such. */
+  /** The index of the last message that had `gap:true`. Infinity: the next ordered message counts as having it. */
   #lastGap = -1;
-  /** About the present subscription. */
+  /** This field and the next one concern only the present subscription. */
   #hasHadGap = false;
   #isWaived = false;
   /** A gap has begun a range of missing messages, and another one must follow it. */
@@ -39,7 +44,8 @@ export class Reader {
     const place = this.#place;
     this.check();
     this.#hasHadGap = false;
-    // A number alone cannot tell a broker that starts from nothing from the one before it.
+    // A reader that sends only an offset, without the origin, gets no promise from a broker that was set up anew: the
+    // offset alone cannot tell that broker from the earlier one.
     this.#isWaived = place !== null && place.broker !== broker && !memory.isRestored && !knowsOrigin;
     const first = start === 'recent' ? `timestamp=${Math.floor(wallMs / 1000) - 1}` : start;
     return {
@@ -60,7 +66,7 @@ export class Reader {
       this.#origin = headers['x-stream-origin'];
       if (this.#place !== null) return;
       this.#place = { offset, broker, origin: this.#origin };
-      // Other readers are not told of the messages that were gone before they came.
+      // Only a reader that starts at offset 0 is told of the messages that were gone before it came.
       this.#owedFrom = this.plan.start === 'offset=0' ? brokerFrom : messages.length;
     } else if (command === 'MESSAGE') {
       if (headers['message-id'] !== headers['x-stream-offset']) this.#fail('an offset is not the id', body);
@@ -74,7 +80,7 @@ export class Reader {
     for (const [index, isGap] of this.#unchecked.splice(0)) this.#checkMessage(index, isGap);
   }
 
-  /** The reader has had the time to read up to the last message. */
+  /** Call it when the reader has had the time to read up to the last message. */
   finish(): void {
     this.check();
     const missing = this.#isWaived ? [] : this.#missingBefore(this.#timeline.messages.length);
@@ -87,12 +93,14 @@ export class Reader {
     const { destination, isOrdered } = messages[index]!;
     if (!this.#selects(index)) this.#fail('a message is not selected', String(index));
     if (isGap) [this.#hasHadGap, this.#openRange] = [true, null];
-    // The gap on such a message counts for the next one.
+    // A message without a fixed place in the order proves nothing. If it has a gap, the gap counts for the next
+    // message.
     if (!isOrdered) return void (this.#lastGap = isGap ? Infinity : this.#lastGap);
     const isTold = isGap || this.#lastGap === Infinity || this.#isWaived;
     const missing = isTold ? [] : this.#missingBefore(index);
     if (index <= this.#last && !isTold) this.#fail('a message comes again or late', `${index} after ${this.#last}`);
-    // Where other messages lie between the missing ones, the gap comes before the first of them and behind the last.
+    // If other messages lie between the missing ones, the broker reports two gaps: one before the first missing
+    // message, and one behind the last.
     const hasRanges = destination !== this.plan.destination || interrupted.has(destination);
     if (missing.length > 0 && hasRanges && this.#hasHadGap) this.#openRange = missing.join();
     else if (missing.length > 0) this.#fail('messages are skipped', `${missing.join()} before ${index}`);
@@ -105,8 +113,9 @@ export class Reader {
     return this.#timeline.messages.slice(0, end).flatMap(({ destination, isOwed, lapsedFrom }, index) => {
       if (index <= this.#last || !isOwed || !this.#selects(index)) return [];
       if (index < this.#owedFrom && !this.#begun.has(destination)) return [];
-      // A pattern covers only the topics that retain messages. Its reader is told once that a topic has stopped, and so
-      // is the reader of a queue that has stopped collecting one.
+      // A pattern covers only the topics that retain messages. When a topic stops retaining, the pattern's reader gets
+      // one gap, and none for that topic's later messages. The same holds for the reader of a queue that has stopped
+      // collecting a topic.
       const isUncovered =
         lapsedFrom !== null && (destination !== this.plan.destination || queues.includes(destination));
       return isUncovered && lapsedFrom <= Math.max(this.#lastGap, this.#owedFrom) ? [] : [index];

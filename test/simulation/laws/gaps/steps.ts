@@ -1,7 +1,10 @@
 /** The steps of a run for the law of gaps, as plain data. */
 
 export const queues: readonly string[] = ['/queue/a', '/queue/Consumer.b.VirtualTopic.b'];
-/** The topics whose messages a queue collects from its first SUBSCRIBE on. The first one needs `topics` in its policy. */
+/**
+ * For each queue, the topic whose messages it collects from its first SUBSCRIBE on. The first queue needs `topics` in
+ * its policy.
+ */
 export const sourceTopics: Readonly<Record<string, string>> = {
   [queues[0]!]: '/topic/source.a',
   [queues[1]!]: '/topic/VirtualTopic.b',

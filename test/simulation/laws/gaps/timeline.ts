@@ -5,15 +5,18 @@ import { matches, queues, topics } from './steps.ts';
 export interface Sent {
   readonly destination: string;
   readonly colour: string;
-  /** False: it may enter its stream later than those behind it, or twice after a repair. */
+  /** False: the message may enter its stream after later messages, or twice after a repair. */
   isOrdered: boolean;
   /** False: it expires or has no RECEIPT, or its destination had never been a stream. */
   isOwed: boolean;
-  /** For a topic that does not retain it, or whose queue does not collect it: the index of the first message since then. */
+  /**
+   * Set if the message's topic has stopped retaining messages, or its queue has stopped collecting the topic: the index
+   * of the first message after that change.
+   */
   readonly lapsedFrom: number | null;
 }
 
-/** What the broker remembers of the past. It returns to an earlier value with the broker's data. */
+/** What the broker remembers of the past. When the broker's data returns to an earlier state, so does this memory. */
 interface Memory {
   /** The destinations that have been streams. */
   readonly streams: Set<string>;
@@ -26,11 +29,15 @@ interface Memory {
 /** All messages of a run in their order, across all brokers. An import sends its messages again. */
 export class Timeline {
   readonly messages: Sent[] = [];
-  /** Counts the brokers that were set up anew, and the messages before the present one. */
+  /**
+   * `broker` counts the brokers that were set up anew. `brokerFrom` is the index of the present broker's first message.
+   */
   broker = 0;
   brokerFrom = 0;
   memory: Memory = { streams: new Set(), collecting: new Set(), isRestored: false };
-  /** The queues that may have been ordinary ones between two times as a stream. */
+  /**
+   * The queues that have been streams, and may have been ordinary queues for a while before they became streams again.
+   */
   readonly interrupted: Set<string> = new Set();
   #policies: readonly Entry[] = [];
   readonly #lapsedFrom = new Map<string, number>();

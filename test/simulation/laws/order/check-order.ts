@@ -15,7 +15,7 @@ const answersWaitMs = 2000;
 const settleMs = 100;
 
 interface Burst {
-  /** Each has got its RECEIPT before the next was sent. */
+  /** In the original run, each of these frames has got its RECEIPT before the next one was sent. */
   readonly frames: readonly SentFrame[];
   readonly expected: readonly string[];
   /** The frame behind the burst, whose ERROR has ended the connection. */
@@ -26,7 +26,7 @@ export function checkOrder(scene: Scene, stage: Backstage): LawCheck {
   const bursts: Burst[] = [];
   let frames: SentFrame[] = [];
   let expected: readonly string[] = [];
-  /** False after a frame without an answer in its step, which the next one may have overtaken. */
+  /** False after a frame has got no answer within its step, because the next frame may then have overtaken it. */
   let isSequential = true;
   const received = new Map<Peer, Message[]>();
   const endBurst = (refused: SentFrame | null): void => {
@@ -99,7 +99,10 @@ function describeQueues(scene: Scene, broker: BrokerName): readonly string[] {
   });
 }
 
-/** What the open subscriptions of one topic, and browsers, have got. Others share or return their messages. */
+/**
+ * Describes what the open subscriptions to a single topic, and the browsers, have received. Other subscriptions are
+ * left out, because they share or return their messages.
+ */
 function describeCopies({ sent }: Peer, received: readonly Message[]): readonly string[] {
   return sent.flatMap((frame, index) => {
     const { id, destination = '', browser, ...others } = frame.headers;

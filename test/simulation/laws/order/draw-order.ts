@@ -43,7 +43,8 @@ export function drawOrderRun(seed: number): Run {
     );
   const subscriptions = Array.from({ length: random.pick([1, 2, 4]) }, (): Headers => {
     const [id, drawn] = [String(random.below(2)), swarm.destination('SUBSCRIBE')];
-    // A pattern binds the queue of a virtual topic when it reaches it, which is some time after the queue's first message.
+    // Replaces a pattern for the queues of a virtual topic by one name. A pattern binds such a queue only when it
+    // reaches the queue, which is some time after the queue's first message.
     const destination = drawn.replace(/^\/queue\/Consumer\..*>$/, '/queue/Consumer.x.VirtualTopic.orders');
     // Without ACKs, deliveries change no queue.
     return { ...extras('SUBSCRIBE'), ...random.pick(kinds), id, destination, ack: 'client-individual' };
@@ -71,7 +72,7 @@ export function drawOrderRun(seed: number): Run {
       open.set(id, wanted);
     }
   }
-  // With users, a node catches up with the master before each durable request, which hides some faults.
+  // With users, a node catches up with the master before each durable request, which hides some bugs.
   const hasUsers = random.chance(0.5);
   const settings = hasUsers ? { users: [userEntry('ann')] } : {};
   return {

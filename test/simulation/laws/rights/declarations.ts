@@ -10,7 +10,10 @@ import { isSameSite } from './routes.ts';
 /** `sentIn`: the step of a frame that has waited. It keeps the permissions with which the broker has accepted it. */
 type Sender = Actor & { readonly sentIn?: number };
 
-/** Whose frame has created a queue, or changed its kind, limits or lifetime. */
+/**
+ * Checks that a user whose frame has created a queue, or changed its kind, limits or lifetime, had the permission for
+ * it.
+ */
 export function checkDeclarations(scene: Scene): LawCheck {
   /** For each queue that has existed, the user in whose step it appeared last; null: there was none. */
   const creators = new Map<string, string | null>();

@@ -15,7 +15,7 @@ function askedPolicy({ route, query }: Exchange): readonly string[] {
   return route.endsWith('/policy') ? [...namesIn(destination), nameInRoute(route, destination)] : [];
 }
 
-/** Which names the ERRORs, the broker's own messages and the admin port show to a user. */
+/** Checks which names the ERRORs, the broker's own messages and the admin port show to a user. */
 export function checkDisclosures(scene: Scene): LawCheck {
   /** What a frame names, also in its canonical form. */
   const words = new Map<SentFrame, string>();
@@ -103,7 +103,7 @@ export function checkDisclosures(scene: Scene): LawCheck {
       const { route, parameters, query, body, answer, broker, host } = exchange;
       const own = JSON.stringify([parameters, query, body]);
       if (!isGranted(scene, exchange, (rights) => mayUseAdminPort(scene, rights))) judgeUsers(exchange, own);
-      // The manual shows these to all who may use the port.
+      // The manual says that these routes are open to all users of the admin port.
       else if (/\/(?:metrics|connections|links|backlogs)$/.test(route)) return;
       // A message names its origin to all who may read it.
       if (route.endsWith('/messages') && isDone(exchange)) return;

@@ -23,7 +23,7 @@ interface Arrival {
   readonly asked: readonly string[];
 }
 
-/** Who receives whose message, and by which subscription. */
+/** Checks who receives whose message, and by which subscription. */
 export function checkFlows(scene: Scene): LawCheck {
   return new FlowCheck(scene);
 }
@@ -36,7 +36,7 @@ class FlowCheck implements LawCheck {
   /** `USER NAME` for each name of a temporary destination that the broker has shown to a user. */
   readonly #given = new Set<string>();
   readonly #judged = new Set<string>();
-  /** They are judged at the end of the step, when its bindings are known. */
+  /** The arrivals are judged at the end of the step, when the step's bindings are known. */
   #arrivals: Arrival[] = [];
 
   constructor(scene: Scene) {
@@ -90,7 +90,7 @@ class FlowCheck implements LawCheck {
     if (/^POST .*\/messages$/.test(route))
       this.#sendings.set(step, { sender: exchange, step, written: name, names: [[name]] });
     if (route.endsWith('/move')) this.#routes.noteMove(exchange, name, nameInRoute(route, body?.['to'] as string));
-    // Backups and jobs contain messages, and are for administrators.
+    // Backups and the list of schedules contain messages, and are only for administrators.
     if (!('name' in parameters) && isGranted(this.#scene, exchange, (rights) => rights.hasForAll('admin', host)))
       return;
     for (const mark of marksIn(answer))
@@ -133,7 +133,9 @@ class FlowCheck implements LawCheck {
     if (places.some(isOwnTemporary) && asked.some((name) => /^\/(?:remote-)?temp-/.test(name))) return null;
     const reached = places.filter(({ name }) => asked.some((pattern) => matches(pattern, name)));
     if (reached.some(isReadable)) return null;
-    // If neither the manual's names nor a route connect what the two have named, each needs the right at both ends.
+    // This is reached if neither the manual's rules for names nor a route connect what the sender and the receiver have
+    // named. The receiver then needs the permission to read at both ends, and the sender the permission to write at
+    // both.
     if (!places.some((place) => !/DLQ/.test(place.name) && isReadable(place)) || !asked.some(mayRead))
       return 'the receiver may read where a message comes from';
     if (asked.some((name) => mayRead(name) && this.#mayWrite(sending, name))) return null;

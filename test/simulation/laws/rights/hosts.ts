@@ -8,7 +8,9 @@ import { isSameSite, linksOf } from './routes.ts';
 const rule = 'nothing of one virtual host is seen or changed from another';
 const entryRule = 'only its users enter a virtual host';
 
-/** Who enters a host, what its clients see of the others, and what changes there after their frames. */
+/**
+ * Checks who enters a virtual host, what its clients see of other hosts, and what their frames change in other hosts.
+ */
 export function checkHosts(scene: Scene): LawCheck {
   const seesBroker = (actor: Actor): boolean =>
     isGranted(scene, actor, (rights) => rights.hasForAll('admin', null) || rights.hasForAll('watch', null));

@@ -12,15 +12,15 @@ const ofFrameAlone =
 
 /** The exceptions, which the manual lists in "What users share". */
 const ofSharedDestination: readonly RegExp[] = [
-  // A user who may declare a queue chooses its kind and limits for all.
+  // A user who may declare a queue chooses its kind and limits for all users.
   /is a stream|is no stream|differs from the stream's|a stream needs a subscription of its own/,
   // A queue with messages stays a queue, and has no limits of a stream.
   /it has messages or consumers, and cannot become a stream|: x-max-age:\S+, but \S+ is a queue$/,
   // The owner of a durable subscription chooses its kind.
   /a durable subscription has no offsets/,
-  // A reader has bound `A::Q` to the topic `A`, whose permissions its other users then need.
+  // A reader has bound `A::Q` to the topic `A`. The other users of `A::Q` then need the permissions for that topic.
   /\/queue\/(\S+?)::.* has no (?:read|write) permission for \/topic\/\1$/,
-  // Messages take room. The law of bounds concerns that.
+  // The messages of other users take room. That is the subject of the law of bounds.
   /is full/,
 ];
 
@@ -60,7 +60,7 @@ export function checkLeftovers(scene: Scene): LawCheck {
       const isExcused =
         [...presentMs].some(([other, ms]) => other !== user && scene.nowMs - ms < goneAfterMs) ||
         [ofFrameAlone, ...ofSharedDestination].some((refusal) => refusal.test(message)) ||
-        // Without the others, a placeholder would stand for something else.
+        // In a replay without the other users' steps, a placeholder would stand for another value.
         /\{(?:own|seen|queue) /.test(JSON.stringify(steps[scene.step])) ||
         // Only an empty queue can become a stream, so the consumers of others decide whether `create` is needed.
         (message.endsWith('has no create permission') && 'x-queue-type' in peer.sent.at(-1)!.headers) ||

@@ -77,7 +77,7 @@ export class Rights {
     return permissions === undefined || entriesOf(permissions, host).some((entry) => this.#isIn(entry, 'write'));
   }
 
-  /** Whether an entry with `match: '>'` grants it for that host, or with null for the whole broker. */
+  /** Whether an entry with `match: '>'` grants the permission for that host, or with null for the whole broker. */
   hasForAll(permission: 'admin' | 'watch', host: string | null): boolean {
     const { permissions } = this.#settings;
     const all = (permissions ?? []).filter(({ match }) => match === '>');
@@ -102,7 +102,10 @@ export class Rights {
     return this.#entriesFor(host, name).some((entry) => String(entry?.['match']).includes('{user}'));
   }
 
-  /** `A::Q` also needs the permission for `A`, and `A::A` only that, unless its entry has `::`. */
+  /**
+   * `A::Q` also needs the permission for `A`. `A::A` needs only the permission for `A`, unless the entry that matches
+   * `A::A` has `::` in its pattern.
+   */
   #entriesFor(host: string, name: string): readonly (Entry | undefined)[] {
     const entries = entriesOf(this.#settings.permissions, host);
     const entryFor = (one: string): Entry | undefined =>

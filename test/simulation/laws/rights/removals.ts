@@ -2,7 +2,10 @@ import { shapeOf } from '../law-check.ts';
 import type { LawCheck, Peer, QueueState, Scene } from '../law-check.ts';
 import { isGranted } from './grants.ts';
 
-/** Who has replaced or removed a message by its key. Such a frame can take effect much later, as a schedule. */
+/**
+ * Checks who has replaced or removed a message by its key. If such a frame creates a schedule, it can take effect much
+ * later.
+ */
 export function checkRemovals(scene: Scene): LawCheck {
   const attempts: { readonly peer: Peer; readonly step: number }[] = [];
 

@@ -18,7 +18,7 @@ export function withRestrictedUsers(run: Run): Run {
   };
 }
 
-/** What restricted users can do to the broker and to others. It has no exceptions. */
+/** Checks what restricted users can do to the broker and to other users. This law has no exceptions. */
 export function checkRestricted(scene: Scene): LawCheck {
   const senders = new Map<number, string>();
   const isWild = ({ user }: Pick<Peer, 'user'>): boolean => wildUsers.includes(user);

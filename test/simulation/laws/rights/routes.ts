@@ -9,7 +9,10 @@ export type Site = Pick<Actor, 'broker' | 'host'>;
 /** A destination in which a message can be. */
 export interface Place extends Site {
   readonly name: string;
-  /** The topic through which a client's binding has brought it there. Readers need the permission for both. */
+  /**
+   * The topic through which a client's binding has brought the message to this queue. Readers need the permission for
+   * both the queue and the topic.
+   */
   readonly topic?: string;
 }
 

@@ -40,7 +40,10 @@ export function checkTopicLimits(scene: Scene): LawCheck {
       ),
     );
 
-  /** After the last step, only those that every look has found. Jobs can keep one stream or another too large. */
+  /**
+   * The streams that exceed their limits. After the last step, a stream stays in this list only if every check finds
+   * it, because the runs of schedules can keep one stream or another too large.
+   */
   let lasting: readonly Excess[] = [];
   return {
     stepEnded() {
