@@ -221,7 +221,7 @@ t.test('handles and the schedule outlive kill -9 of a worker and of the master',
   const [frontUrl, backUrl] = [await front.url(), await back.url()];
   const ask = async (url: string, method: string, body?: unknown): Promise<JobStatus & { id: string }> =>
     (await fetch(url, { method, body: JSON.stringify(body) ?? null })).json() as never;
-  /** One instance of the API adds the job, and the other one follows it. */
+  /** One instance of the API adds the job, and the other instance follows the job's progress. */
   const add = async (...numbers: number[]): Promise<string> =>
     `${backUrl}/statements/${(await ask(`${frontUrl}/statements`, 'POST', numbers)).id}`;
   const reach = (url: string, pattern: RegExp): Promise<unknown> =>
@@ -246,7 +246,8 @@ t.test('handles and the schedule outlive kill -9 of a worker and of the master',
   const { adminPort } = await cluster.master(victim);
   const admin = async (path: string): Promise<unknown> =>
     (await fetch(`http://127.0.0.1:${adminPort}/api/v1/${path}`)).json();
-  // Its handler never ends by itself, and the last statement stays.
+  // The handler of the endless statement (9002) never ends by itself, so only the abort removes its job. The job of the
+  // last statement (9003) stays in the queue.
   await until('the abort', async () => {
     const left = JSON.stringify(await admin('queues/statements/messages'));
     return left.includes('[9003]') && !left.includes('[9002]');

@@ -276,7 +276,8 @@ t.test('a page gets many replies at once, and one of the largest size, also if t
   })`);
   t.same(seen, sizes);
 
-  // Loopback takes the replies at once. An unacknowledged one keeps the others in the queue, as a slow network does.
+  // On loopback, the replies would leave their queue at once. Here one unacknowledged reply keeps the others in the
+  // queue, as a slow network does.
   await using slow = await connect(cluster.uriOf(slave), { passcode: await tokenOf('slow') });
   const replies = await slow.subscribe('/temp-queue/r', { prefetch: 1 });
   const headers = { 'reply-to': '/temp-queue/r' };

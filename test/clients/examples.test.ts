@@ -97,7 +97,10 @@ class LocalCluster {
     });
   }
 
-  /** Kills node a. The key kills the master, which may have changed or stepped down on a busy machine. */
+  /**
+   * Kills node a. The local cluster's key for that kills the master, which may have changed or stepped down on a busy
+   * machine.
+   */
   async kill(): Promise<void> {
     for (;;) {
       await this.lead();

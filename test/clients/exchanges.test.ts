@@ -43,7 +43,7 @@ async function callServer(config: string): Promise<string> {
   const args = ['rpc', 'rpcutil', 'ping', '--limit-nodes', '1', '--json', '--config', config];
   return until('an answer of the MCollective server', async () => {
     const running = promisify(execFile)('mco', args);
-    // It would read the names of servers there.
+    // `mco` would read the names of servers from its standard input.
     running.child.stdin?.end();
     const { stdout } = await running.catch(() => ({ stdout: '' }));
     return stdout.includes('pong') ? stdout : null;

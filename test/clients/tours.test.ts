@@ -120,7 +120,7 @@ t.test('each client library passes all protocol steps, and reconnects after SIGK
   await sendWakeMessages((await cluster.master(master)).stompPort, tours);
   for (const tour of tours) {
     const code = await tour.ended;
-    // In the name, because excerpts of the output keep little else.
+    // The last lines go into the name of the assertion, because excerpts of the test output keep little else.
     const lastWords = code === 0 ? '' : `: ${tour.lines.slice(-3).join(' | ')}`;
     t.equal(code, 0, `${tour.library.name} exits with code 0${lastWords}`);
     t.same(tour.steps, [...steps, 'reconnect'], `${tour.library.name} continues at another node`);

@@ -70,7 +70,7 @@ async function callAdminApi(method: string, path: string): Promise<void> {
 }
 
 t.test('an alarm reports that the process was blocked', async (t) => {
-  // On a busy machine, the start can raise it before the advisories have a subscriber.
+  // On a busy machine, the node's start can raise this alarm before the advisories have a subscriber.
   await alarms.absent('event-loop');
   node.child.kill('SIGSTOP');
   // oxlint-disable-next-line no-restricted-properties -- the alarm is about this time
@@ -142,7 +142,7 @@ t.test('alarms report growing queues without consumers, and dead letters', async
 });
 
 t.test('each alarm is logged once when it begins and once when it ends', async (t) => {
-  // A busy machine may have raised it again.
+  // A busy machine may have raised this alarm again.
   await alarms.resolved('event-loop');
   for (const code of ['index-full', 'no-consumer', 'dead-letters', 'link-down', 'certificate-ends']) {
     const told = node.lines.filter((line) => line.includes(`"alarm":"${code}"`));

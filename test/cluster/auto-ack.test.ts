@@ -48,7 +48,7 @@ for (const node of [cluster.nodes[0]!, threadedSlave]) {
     const queue = `/queue/q${++queues}`;
     const consumer = await NumberedClient.open(cluster, node, 'web-socket');
     await consumer.ask(`SUBSCRIBE\nid:0\ndestination:${queue}`);
-    // It does not read the answer to its Close frame, so its socket stays open.
+    // The client does not read the answer to its Close frame, so its socket stays open.
     consumer.pause();
     consumer.webSocket!.close(1000);
     await producer.produce(queue, COUNT, 10);

@@ -13,7 +13,7 @@ import { until } from '../harness/until.ts';
 
 const messages = 3000;
 
-// For the first test, and for the last one, which uses another queue.
+// The first test and the last one share this cluster. They use different queues.
 const cluster = await ProcessCluster.start();
 t.teardown(() => cluster.stop(!t.passing()));
 
@@ -102,7 +102,7 @@ t.test('a backup can be restored into a broker with three nodes', async (t) => {
     },
   });
   t.teardown(() => restored.stop(!t.passing()));
-  // The others follow only when they are added.
+  // Only the first node serves at once. The other nodes follow it when they have been added.
   for (const node of restored.nodes) restored.revive(node);
   await restored.master();
   const [a, ...others] = restored.nodes as [ProcessNode, ...ProcessNode[]];
@@ -169,7 +169,7 @@ t.test('a running broker imports an export through any node, completely or not a
     // On a busy machine the master may change, and the import has to start again.
     const name = `by the test, ${++tries}`;
     for (const [number, text] of ['', half, half].entries()) {
-      // The last one is sent again, as after an answer that was lost.
+      // The last part is sent again, as it would be after a lost answer.
       if ((await send(first, name, Math.min(number, 1), text)) !== 200) return null;
     }
     return name;

@@ -239,7 +239,10 @@ async function sendRandomBytes(t: Test, cluster: ProcessCluster): Promise<void> 
 interface Input {
   readonly name: string;
   readonly send: (t: Test, port: number, controlClients: ControlClients) => Promise<void>;
-  /** The only node that gets it in a short run: the master for floods of connections, a slave for what it passes on. Default: both. */
+  /**
+   * The only node that gets this input in a short run: the master for floods of connections, and a slave for input that
+   * it passes on to the master. Default: both.
+   */
   readonly shortRunAt?: 'master' | 'slave';
 }
 

@@ -28,8 +28,8 @@ async function connectTo(node: ProcessNode, onDisconnected: () => void = () => {
 }
 
 /**
- * Yields 1 to `count`, and kills the node in between. Another node's answer sets the moment: in step with the sends, the node would
- * never die between storing a message and confirming it.
+ * Yields 1 to `count`, and kills the node in between. The moment of the kill depends on an answer of another node. If
+ * it were in step with the sends, the node would never die between storing a message and confirming it.
  */
 async function* countWhileKilling(node: ProcessNode): AsyncGenerator<string> {
   const other = cluster.nodes.find((one) => one !== node)!;

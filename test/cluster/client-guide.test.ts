@@ -35,7 +35,7 @@ async function readPrograms(): Promise<string[]> {
   return blocks.map((program) =>
     program
       .replaceAll("'lockstep/client'", "'@lockstep/client'")
-      // The jobs of the first program that fail must not come back during the test.
+      // The failing jobs of the first program must not come back during the test.
       .replace('attempts: 5, onError', 'attempts: 1, onError')
       .replace(/:616([123])3\b/g, (_, digit: string) => `:${ports[Number(digit) - 1]}`),
   );

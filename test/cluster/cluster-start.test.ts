@@ -15,7 +15,7 @@ import type { ProcessNode } from '../harness/process-cluster.ts';
 import { RawClient } from '../harness/raw-client.ts';
 import { until } from '../harness/until.ts';
 
-// The first four tests share it, and each but the last leaves all its nodes running.
+// The first four tests share this cluster. The first three must leave all its nodes running.
 const cluster = await ProcessCluster.start();
 t.teardown(async () => cluster.stop(!t.passing()));
 t.comment(`logs in ${cluster.directory} if this fails`);

@@ -51,7 +51,7 @@ t.test('a queue collects topics and an unused one expires, at a slave and throug
   t.match(await message('before'), { destination: '/queue/audit', 'original-destination': '/topic/orders.eu' });
   t.match(await message('after'), { destination: '/queue/audit' });
   t.match(await message('unread'), { 'dead-letter-reason': 'expired' });
-  // A later entry of the log deletes it.
+  // The queue is deleted by a later entry of the log.
   await until('the end of the queue', async () => !(await run('queues')).includes('/queue/tab'));
   client.drop();
 });

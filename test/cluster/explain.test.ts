@@ -67,7 +67,8 @@ t.test('every node explains why messages are stuck, also without a majority', as
     (await reasonCodes(master, 'orders')).join() === 'windows-full' ? true : null,
   );
 
-  // In the other order, the two slaves could elect the last node in between.
+  // The other slave dies first. If the master died first, the two slaves could elect the last node before the second
+  // kill.
   await cluster.kill(other);
   await cluster.kill(master);
   const { alone } = await until('the last node to have no master', async () => {

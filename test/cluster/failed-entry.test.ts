@@ -11,7 +11,7 @@ import { ReceiptClient } from '../harness/receipt-client.ts';
 import { nodeOptionsFor } from '../harness/source-edits.ts';
 import { until } from '../harness/until.ts';
 
-// It throws when the state is half changed: the queue's account has the message, and the queue has not.
+// The bug throws when the state is half changed: the queue's account has the message, and the queue does not.
 const bug = {
   file: 'state/queues/queue-accounts.js',
   from: 'account.entered += messages;',

@@ -13,10 +13,13 @@ import { until } from '../harness/until.ts';
 import { underModestLoad } from './modest-load.ts';
 
 const mebibyte = 1024 * 1024;
-/** The line about a full disk has the first part of this one, too. */
+/** The pattern needs its second part, because the log line about a full disk also contains the first part. */
 const recovered = /disk space is available again: SENDs are accepted/;
 
-/** Fills the node's file system. The node is suspended meanwhile, or this could also take the reserve that it releases. */
+/**
+ * Fills the node's file system. The node is suspended meanwhile: a running node would release its reserve, and this
+ * function would fill that space too.
+ */
 function fill(node: ProcessNode): void {
   node.process?.kill('SIGSTOP');
   const file = openSync(join(node.data, 'somebody-elses'), 'a');
@@ -185,10 +188,10 @@ if (mayMount()) {
       for (let i = 0; i < 500; i++)
         producer.say(`SEND\ndestination:/queue/kept\nreceipt:${i}\n\n${String(i).padEnd(1000, '.')}\0`);
       t.ok(await producer.receipt('499'));
-      // Failed starts of the released version on a full disk leave such files.
+      // Failed starts of the released version on a full disk leave such empty lock files.
       for (const id of ['2f1c0c5e-0000-4000-8000-000000000001', '2f1c0c5e-0000-4000-8000-000000000002'])
         writeFileSync(join(node.data, `lock.${id}`), '');
-      // In this order, because a running node may release its reserve.
+      // The node is killed before the disk is filled, because a running node may release its reserve.
       await cluster.kill(node);
       fill(node);
       producer.drop();

@@ -48,7 +48,8 @@ t.test('a local cluster survives the loss of its master, and stops cleanly', asy
   // On a busy machine, the master may have changed since.
   const first = run.lines.findLast((line) => line.includes('is the master'))!.split(/ +/)[1]!;
   const pids = ids.filter((id) => id !== first).map(pid);
-  // Otherwise a successor can report before the program has seen the end from which it measures.
+  // The slaves are suspended meanwhile. Otherwise a new master could report before the command has seen the old
+  // master's end, from which it measures the fail-over.
   for (const other of pids) process.kill(other, 'SIGSTOP');
   try {
     process.kill(pid(first), 'SIGKILL');

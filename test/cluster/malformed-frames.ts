@@ -39,7 +39,7 @@ export const faults: readonly {
     name: 'a TLS handshake',
     bytes: Buffer.from([0x16, 3, 1, 2, 0, 1, 0, 1, 0xfc, 3, 3]),
     error: /a TLS handshake/,
-    // It has no end, so the headers of a frame behind it would be its own.
+    // This input has no end of a frame, so the headers of a following frame would be parsed as part of it.
     halfClose: true,
   },
   { name: 'an HTTP request', bytes: 'GET / HTTP/1.1\r\nhost: x\r\n\r\n', error: /unknown command/ },

@@ -35,7 +35,8 @@ t.test('nodes use renewed certificates on all ports without a signal, and keep t
   await cluster.logged(master, /all members support feature level/);
   const { directory, nodes, secured } = cluster;
   const linesOf = (node: ProcessNode): readonly string[] => cluster.log(node).split('\n').slice(0, -1);
-  // A log is in order, so the lines about the start come before those of this reload, which changes nothing.
+  // This reload changes nothing. It only makes sure that the lines about the start are in the log, because they precede
+  // the lines of the reload.
   for (const node of nodes) await cluster.reload(node);
   const before = nodes.map((node) => linesOf(node).length);
 

@@ -77,7 +77,7 @@ async function leave(client: RawClient): Promise<void> {
   await ask(client, 'DISCONNECT', {});
 }
 
-/** The bodies that the client has got, once it has this one. */
+/** Waits for the message with the body `last`, and returns all bodies that the client has got. */
 async function receivedUpTo(client: RawClient, last: string): Promise<readonly string[]> {
   await client.frameWhere(last, ({ body }) => body.toString() === last);
   return client.frames.filter(({ command }) => command === 'MESSAGE').map(({ body }) => body.toString());

@@ -20,7 +20,10 @@ t.teardown(() => cluster.stop(!t.passing()));
 const first = [...cluster.nodes];
 const [a, b, c] = first as [ProcessNode, ProcessNode, ProcessNode];
 
-/** Types the manual's command that begins so, for that node, and returns its output. `at`: the node that it asks. */
+/**
+ * Runs the manual's command that begins with these words, for that node, and returns its output. `at`: the node that
+ * the command asks.
+ */
 async function type(
   beginning: string,
   node: ProcessNode,

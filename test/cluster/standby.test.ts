@@ -49,7 +49,7 @@ t.test('the recovered copy of a standby member leaves the first site serving', a
   cpSync(b.data, original, { recursive: true, filter: (path) => !statSync(path).isSocket() });
   const stdout = /warning: this is a standby member.* the first site \(a\) is not told.* `lockstep takeover`/;
   t.match(await lockstep('recover', b.data, '--sole-member', '--yes'), { code: 0, stdout });
-  // At the member's address, so that the two meet.
+  // The recovered node starts at the standby member's address, so that it meets the first site's node.
   start(b);
   await send(b, 'rehearsal');
   const [met] = await cluster.logged(a, /a is not a member of the cluster|belongs to the cluster|has taken over/);

@@ -43,7 +43,7 @@ t.test('the client resumes through a fail-over, and a backup restores the stream
   const page = await fetch(`http://${admin}/api/v1/queues/log/messages?since=4000000000`);
   t.match(await page.json(), { messages: { length: 0 } });
 
-  // Messages and jobs for temporary destinations are left out.
+  // A backup leaves out the messages and schedules for temporary destinations.
   await producer.send('/temp-queue/replies', 'unread');
   await producer.send('/temp-topic/events', 'later', { headers: { AMQ_SCHEDULED_DELAY: '3600000' } });
   const file = join(cluster.directory, 'backup.jsonl');

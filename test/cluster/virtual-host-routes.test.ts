@@ -18,7 +18,7 @@ async function fill(node: ProcessNode, user: string, host: string, word: string)
   await client.ask('NACK', { id: dying.headers['ack']!, requeue: 'false' });
   const [job] = await get<{ id: string }[]>(node, user, `/api/v1/jobs?host=${host}`);
   await until('the alarm for dead letters', async () => {
-    // It needs a queue that has grown since the check before.
+    // The alarm needs a dead letter queue that has grown since the previous check.
     await client.send('/queue/ActiveMQ.DLQ', word);
     return (await ask(node, user, 'GET', `/api/v1/alarms?host=${host}`)).text.includes('DLQ');
   });

@@ -35,7 +35,7 @@ export interface Answer {
   readonly text: string;
 }
 
-/** Of a stream of events, it reads until the figures and the alarms have come. */
+/** From a stream of events, this function reads until the figures and the alarms have come. */
 export async function ask(
   node: ProcessNode,
   user: string,

@@ -256,7 +256,8 @@ t.test('links join one host at each end, also through a slave and after a change
   await labHere.send('/queue/r', 'before');
   await waiting.message('before');
   await passer.ask('UNSUBSCRIBE', { id: '/queue/r' });
-  // The link keeps the order of its messages, so later demand shows that the end of the other has been handled.
+  // The link keeps the order of its messages. So a message for this later subscription shows that the other broker has
+  // handled the UNSUBSCRIBE.
   await waiting.subscribe('/queue/later');
   await labHere.send('/queue/later', 'later');
   await waiting.message('later');
@@ -277,7 +278,8 @@ t.test('links join one host at each end, also through a slave and after a change
   ]);
   t.same(await depths(node, 'shop'), { '/queue/q': 1 });
 
-  // A link of a later host would send the topic messages that wait for the other broker, or are bound to the link.
+  // Leaves topic messages that wait for the other broker, or are bound to the link. If they outlasted their host, the
+  // link of a later host would send them.
   const owner = await HostClient.open(slave, 'ann', 'shop', { 'client-id': 'c' });
   await owner.subscribe('/topic/kept', { 'activemq.subscriptionName': 'n' });
   await waiting.subscribe('/queue/last');

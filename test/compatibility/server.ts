@@ -9,8 +9,9 @@ export interface Server {
   /** The time after which a missing answer counts as "nothing". */
   readonly patienceMs: number;
   /**
-   * For a server that does everything in one order: sends a message on a connection of its own, and resolves when it has arrived. The
-   * effects of earlier frames come before it, so "nothing" needs no waiting time, and `patienceMs` only guards against hanging.
+   * Only for a server that does everything in one order. Sends a marker message on a connection of its own, and
+   * resolves when the marker has arrived. The effects of earlier frames come before the marker, so "nothing" needs no
+   * waiting time, and `patienceMs` only guards against hanging.
    */
   readonly passMarker?: () => Promise<void>;
 }

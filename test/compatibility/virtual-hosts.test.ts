@@ -33,7 +33,7 @@ t.test('virtual hosts', async (t) => {
       (await seen()).some((one) => one.includes('Advisory.Consumer')),
       'the spies get the advisories of their own hosts',
     );
-    // These leave the host by their CONNECT.
+    // Leaves out the behaviours whose CONNECT names another host.
     const inside = behaviours.filter(({ id }) => !id.includes('host'));
     const outcomes = await observeAll(inside, server, written, () => undefined);
     for (const { id } of inside) t.equal(outcomes.get(id), written.get(id), id);

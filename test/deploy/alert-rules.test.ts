@@ -43,7 +43,10 @@ const servers = await Promise.all(
   }),
 );
 
-/** A busy machine can raise those that end in `Slow` or `Busy`, and `event-loop`. */
+/**
+ * Ignores the alerts whose names end in `Slow` or `Busy`, and the alarm `event-loop`, because a busy machine can raise
+ * them.
+ */
 async function haveAlerts(expected: readonly string[], state?: string): Promise<boolean> {
   for (const { prometheus, always } of servers) {
     const alerts = (await prometheus.alerts())

@@ -28,8 +28,8 @@ async function startHolder(command: readonly string[], prepare = ''): Promise<Ch
 }
 
 /**
- * The root file system of a container: this machine's own one takes the place of the base image, and an overlay takes all writes.
- * It exists only in a mount namespace, which needs root.
+ * The root file system of a container: the machine's own root takes the place of the base image, and an overlay takes
+ * all writes. It exists only in a mount namespace, which needs root.
  */
 export class ImageRoot {
   readonly #directory: string;

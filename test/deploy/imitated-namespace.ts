@@ -82,7 +82,7 @@ export class ImitatedNamespace {
     for (const ordinal of [0, 1, 2]) this.#start(ordinal);
   }
 
-  /** Only the secrets stay. */
+  /** Stops all pods, and deletes their volumes. Only the secrets stay. */
   async loseNodes(): Promise<void> {
     const pods = [...this.#pods.values()];
     await this.#stopAll();

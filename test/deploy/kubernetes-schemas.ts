@@ -35,7 +35,10 @@ export function validate(manifest: Manifest): void {
   new models[manifest.kind as keyof typeof models].Model(manifest as never).validate();
 }
 
-/** The schemas allow unknown fields, which Kubernetes refuses. The compiler finds them. */
+/**
+ * The schemas allow unknown fields, which Kubernetes refuses. Compiling the objects against their TypeScript types
+ * finds such fields.
+ */
 export function compileAsTypes(objects: readonly Manifest[]): string {
   const folder = mkdtempSync(join(root, 'test/build/manifests-'));
   const lines = objects.map((object, i) => {

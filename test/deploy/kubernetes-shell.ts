@@ -11,7 +11,7 @@ import { renderInstallation } from './helm.ts';
 import type { ImitatedNamespace } from './imitated-namespace.ts';
 import { parseManifests, root } from './manifests.ts';
 
-/** The two programs pass their directory, arguments and input to the test. */
+/** Shell functions for `kubectl` and `helm`, which pass their directory, arguments and input to the test. */
 const functions = `
 call() {
   curl -sS --fail-with-body --noproxy '*' --header "words: $(printf '%s\\n' "$PWD" "$@" | base64 -w0)" --data-binary @- $url

@@ -16,7 +16,7 @@ import { makePrivateHost } from './private-host.ts';
 t.setTimeout(0);
 
 const settings = { destinations: [{ match: '/queue/orders', maxMessages: 1000 }] };
-/** Kubernetes cannot change it after the installation. */
+/** Kubernetes cannot change the storage after the installation. */
 const storage = { size: '50Gi', className: 'fast' };
 /** Each of these changes an object of a release that has the default values. */
 const switches = {

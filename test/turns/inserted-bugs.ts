@@ -10,7 +10,7 @@ const edge = 'core/build/src/edge';
 const dispatch = 'core/build/src/master/dispatch';
 const connection = 'stomp-server/build/src/connection';
 
-/** Each of these is shown by events of its own, so they share a run. */
+/** Each of these bugs shows in events of its own, so they can share a run. */
 export const faults: readonly Fault[] = [
   {
     name: 'all consumers of a pattern are added and ended in one turn',
@@ -75,7 +75,10 @@ export const faults: readonly Fault[] = [
   },
 ];
 
-/** The queue of the test is too short for the other bugs to show without the first. */
+/**
+ * The queue of the test is too short for the later bugs of this list to show without the first one, so they run
+ * together.
+ */
 export const delayFaults: readonly Fault[] = [
   {
     name: 'every delayed message has an entry',

@@ -64,7 +64,8 @@ const orders = [
 
 for (const [i, version] of testedReleases.entries()) {
   const build = await buildReleased(version);
-  // The releases take turns with the orders. In a full run, the newest has both.
+  // Each release is tested with one order of upgrades, and the orders alternate. In a full run, the newest release is
+  // tested with both.
   for (const order of version === newestRelease && !isShortRun ? orders : [orders[i % orders.length]!])
     t.test(
       `linked brokers of ${version} deliver each message once while ${order.join(', then ')} are upgraded`,

@@ -100,7 +100,7 @@ export class RollbackData {
     for (const kind of ['book', 'record']) await client.put('/topic/sales.eu', kind, { kind });
     await client.put('/topic/VirtualTopic.news', 'news');
 
-    // Duplicate ids in a second virtual host make the master watch for outdated ones.
+    // Duplicate ids in a second virtual host make the master watch for outdated ids.
     await (await this.#open({ host: 'team' })).put('/queue/plain', 'of the team', { 'duplicate-id': 'team' });
     for (const transaction of ['done', 'open']) {
       await client.confirm('BEGIN', { transaction });
@@ -118,7 +118,7 @@ export class RollbackData {
     });
     for (const price of ['1', '2']) await client.put('/queue/keyed', price, withKey('apples', 'replace'));
     await client.put('/queue/keyed', 'gone', withKey('pears', 'keep'));
-    // The second one finds no message, and leaves only its duplicate id.
+    // The second removal finds no message, and leaves only its duplicate id.
     for (const id of ['first', 'second'])
       await client.put('/queue/keyed', '', { ...withKey('pears', 'remove'), 'duplicate-id': id });
     await client.put('/queue/poison', 'poison', withKey('poison', 'keep'));

@@ -63,7 +63,7 @@ async function refuseDowngrade(t: Test, cluster: ProcessCluster, node: ProcessNo
 
 async function upgradeFrom(t: Test, version: ReleasedVersion): Promise<void> {
   const released = { build: await buildReleased(version) };
-  // The newest release runs in the secured set-up, the other in the plain one.
+  // The newest release runs in the secured set-up, and older releases in the plain one.
   const secured = version === newestRelease;
   const cluster = await ProcessCluster.start({ launch: released, secured, config: JSON.stringify(patientSettings) });
   t.teardown(async () => cluster.stop(!t.passing()));

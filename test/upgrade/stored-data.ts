@@ -125,7 +125,8 @@ export async function check(t: Test, node: ProcessNode): Promise<void> {
   for (const { name, depth, account } of queues.filter(
     (queue) => queue.depth > 0 && queue.name !== '/queue/expiring',
   )) {
-    // A torn write can bring back the last messages of `churn`, whose others a version with counts has counted.
+    // A torn write can bring back the last messages of `churn`. A version with counts has then already counted the
+    // earlier messages of that queue as consumed.
     const consumed = name === '/queue/churn' ? (account?.left.autoAcknowledged ?? 0) : 0;
     const { left, ...rest } = accountOf(depth + consumed, 0);
     const counts = { ...rest, left: { ...left, autoAcknowledged: consumed } };

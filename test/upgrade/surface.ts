@@ -95,7 +95,8 @@ async function addAdminPort(lines: Set<string>, build: string): Promise<void> {
   const cluster = await ProcessCluster.start({ nodes: 1, launch: { build }, config: '{}' });
   try {
     const [node] = cluster.nodes;
-    // The metric of alarms has labels only during one, and a released version raises one on a busy machine.
+    // The metric of alarms has labels only while there is an alarm. A released version may have an alarm on a busy
+    // machine, so today's version must have one too.
     if (build === program) await raiseAlarm(cluster);
     const client = await RawClient.connected(node!.stompPort);
     client.say('SUBSCRIBE\nid:1\ndestination:/queue/a\nack:client\n\n\0SEND\ndestination:/queue/a\n\na\0');

@@ -8,7 +8,7 @@ import { until } from '../../harness/until.ts';
 import { chromiumProgram } from '../chromium.ts';
 
 const triesMax = 5;
-/** Only turns a hang into a failure. On a busy machine, elections take long. */
+/** This limit only turns a hang into a failure. On a busy machine, elections take long. */
 const hungMs = 120_000;
 
 export const looks = {

@@ -40,7 +40,7 @@ const pages: Readonly<Record<string, string>> = {
   nowhere: 'There is no such page',
 };
 
-// Other files check single pages in the wide, light look.
+// A short run leaves out the wide, light look, in which other files check single pages.
 for (const [look, options] of Object.entries(looks).slice(isShortRun ? -1 : 0)) {
   t.test(`every page shows its data, is accessible and fits the window: ${look}`, async (t) => {
     const opened = await OpenConsole.at(browser, cluster.nodes[1]!, options);

@@ -35,7 +35,10 @@ export interface Library {
   readonly connect: (ports: readonly number[], heartBeats: HeartBeats) => Promise<Session>;
 }
 
-/** Longer than a busy machine keeps a process waiting. The programs in ../programs have the same. */
+/**
+ * The heart-beat interval. It is longer than a busy machine keeps a process waiting. The programs in ../programs use
+ * the same interval.
+ */
 const beatMs = 3000;
 const none: HeartBeats = [0, 0];
 /** The header has no backslash, because stompjs would turn an escaped backslash before a `c` into a colon. */

@@ -5,7 +5,7 @@ import type { AddressInfo, Socket } from 'node:net';
 
 import t from 'tap';
 
-/** A program that keeps a connection open until it ends. */
+/** A program that keeps a connection open until the program ends. */
 const connect = (port: number): string =>
   `require('node:net').connect(${port}, '127.0.0.1').on('close', () => process.exit())`;
 

@@ -32,8 +32,8 @@ export function installDebian(name: string, file: string): void {
 }
 
 /**
- * The shell becomes the server. A second process kills the server's process group once descriptor 3 is closed, which
- * the kernel does when the process that started the server ends, however that happens.
+ * The shell becomes the server. A second process kills the server's process group once descriptor 3 is closed. The
+ * kernel closes it when the process that started the server ends, for whatever reason.
  */
 const guardedCommand = '{ read -r _ <&3; kill -s KILL -- "-$$"; } & exec "$@" 3<&-';
 

@@ -57,7 +57,7 @@ export class BrokerBench {
     this.#apply();
   }
 
-  /** Advances the clock by a day: jobs run, and messages expire. */
+  /** Advances the clock by a day: schedules run, and messages expire. */
   runForADay(): void {
     for (let step = 0; step < 6; step++) {
       this.#nowMs += step === 0 ? 1 : dayMs / 5;

@@ -94,7 +94,8 @@ export class FuzzBroker implements BrokerPort {
       for (const { volatileId, position, headerBlock } of held.values()) {
         const replyTo = REPLY_LINE.exec(Buffer.from(headerBlock).toString())?.[1] ?? null;
         const id = volatileId ?? String(position);
-        // This is only usually right, because it depends on which delivery was the first.
+        // This guess of the ACK's id is not always right, because the real id depends on which delivery of the message
+        // came first.
         const ackId = ids.has(id) ? `${id}.${subscription}` : id;
         ids.add(id);
         list.push({ subscription, id, ackId, replyTo });

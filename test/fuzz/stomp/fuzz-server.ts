@@ -13,7 +13,7 @@ import type { FuzzCase } from '../fuzz-target.ts';
 import type { Delivered } from './grammar.ts';
 import type { Output } from './output.ts';
 
-/** Small, so that inputs exceed each of them. */
+/** The limits are small, so that inputs exceed each of them. */
 const limits: StompLimits = {
   ...defaultStompLimits,
   headerBytes: 1000,

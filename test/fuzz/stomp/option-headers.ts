@@ -78,7 +78,7 @@ const SUBSCRIBE_OPTIONS: readonly Headers[] = [
   [['x-queue-type', 'quorum']],
 ];
 
-/** For queues. Those for topics follow. */
+/** Options for queues. */
 const QUEUE_OPTIONS: readonly Headers[] = [[['browser', 'true']], [['exclusive', 'true']], [['auto-delete', 'true']]];
 const TOPIC_OPTIONS: readonly Headers[] = [[['no-local', 'true']], [['activemq.noLocal', 'true']]];
 /** For topics that store messages. `DURABLE_OPTIONS` need a client-id in CONNECT. */

@@ -50,7 +50,7 @@ async function checkDirectory(directory: DataDirectory, instructions: readonly s
     requireRemedy(error);
     if (damages === 0)
       throw new Error('"lockstep verify" finds nothing, but the node does not start', { cause: error });
-    // The other members have everything that is damaged here, as long as the node knows that there are any.
+    // A node can repair any damage from the other members, as long as it still knows that there are other members.
     const isRepairable = !directory.isAlone && !instructions.some((text) => text.includes(' identity.json'));
     if (isRepairable && error instanceof CorruptionError) throw new Error('a member does not start', { cause: error });
     return { refused: 1 };

@@ -52,8 +52,8 @@ export class Load {
   }
 
   /**
-   * Call it before a broker serves that lacks the latest entries. A message that was consumed before its receipt came is sent again,
-   * and that broker does not know its duplicate id.
+   * Call it before a broker that lacks the latest entries begins to serve. A message that was consumed before its
+   * receipt came is sent again, and that broker does not know the message's duplicate id.
    */
   excuseMessageInFlight(): void {
     const sent = this.#history.events.filter((event) => event.type === 'sent');

@@ -64,7 +64,7 @@ export const certificates: Chapter = async (t, team) => {
   const renewed = await team.run('openssl x509 -noout -serial -in certs/a/node.crt');
   t.not(renewed, before);
   await team.watch(served, new RegExp(renewed));
-  // The members check it only for a new connection.
+  // The members check a certificate only for a new connection, so one node restarts.
   await team.service('stop', ['a']);
   await team.service('start', ['a']);
 };
