@@ -141,7 +141,8 @@ function randomJob<S extends System>(
 
 function lockstepJob(seed: number): Job {
   const secured = options.setup === undefined ? needsNames || seed % 2 === 1 : options.setup === 'secured';
-  // A broker that has used the current feature level can't run the released version, so these runs begin with that.
+  // Runs with upgrades begin with a released version, because a broker that has used the current feature level cannot
+  // go back to one.
   const upgrades = releases.length > 0 && (options.nemesis !== undefined || (!secured && seed % 4 === 0));
   const released = releases[Math.floor(seed / 4) % releases.length]!;
   const setup = { hasFakeClocks: names.includes('clock'), edits: broken?.edits ?? [], secured, isOld: options.old };
@@ -179,7 +180,7 @@ for (const signal of ['SIGINT', 'SIGTERM'] as const)
     print(`interrupted: the report has only the runs that were complete (${results.runs.length})`);
     const stopped = Promise.allSettled([writeReport(), ...systems.map(async (system) => system.stop(true))]);
     void stopped.then(() => {
-      // Nothing runs between the two, so no client or watcher misses its files.
+      // Removes the files and exits in one turn, so that no client or watcher can notice that its files are gone.
       for (const path of systems.flatMap(({ directories }) => directories))
         rmSync(path, { recursive: true, force: true });
       process.exit(130);

@@ -45,10 +45,10 @@ async function runPiece(runner: ProcessRunner, piece: Piece): Promise<PieceOutco
   return { ...report.counts(), cpuSeconds, output: printed.join('\n') };
 }
 
-// The tests inherit it.
+// The tests inherit this variable.
 process.env['SHORT_RUN'] = '0';
 cleanStale(root);
-// Behind the seeds of the gate, and the known ones.
+// The first seed lies above the seeds of the gate, and above the known seeds.
 const record = new NightlyRecord(root, randomInt(1000, 1_000_000) * 1000, restart);
 const pieces = planPieces({
   root,

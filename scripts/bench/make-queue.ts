@@ -4,8 +4,9 @@ import type { Measured } from './processes.ts';
 import type { Dialect } from './scenario.ts';
 
 /**
- * RabbitMQ answers some with an ERROR where several clients name a new quorum queue at the same time, so one client makes it first. Does nothing for brokers
- * that need no such thing. `headers`: those of a SUBSCRIBE.
+ * Creates the queue with a single client. If several clients name a new quorum queue at the same time, RabbitMQ answers
+ * some of them with an ERROR. Does nothing for brokers that do not need this. `headers`: the header lines of a
+ * SUBSCRIBE.
  */
 export async function makeQueue({ nodes }: Measured, dialect: Dialect, headers: string): Promise<void> {
   if (dialect.makesQueuesFirst !== true) return;

@@ -110,7 +110,10 @@ function plansOf(
   ];
 }
 
-/** Two processes of each kind if there are enough connections. The second one continues the first one's round of the nodes. */
+/**
+ * Divides the connections between two processes, if there are at least two. The connections go to the nodes in turn,
+ * and the second process continues with the node at which the first one stopped.
+ */
 function split(connections: number, at: readonly MeasuredNode[]): Pick<WorkerPlan, 'connections' | 'ports'>[] {
   const ports = at.map(({ stompPort }) => stompPort);
   if (connections < 2) return [{ connections, ports }];

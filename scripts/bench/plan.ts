@@ -25,7 +25,7 @@ export interface WorkerPlan {
   readonly batch: number;
   /** Producers: messages a second over all connections of this process; 0: as fast as the window allows. */
   readonly rate: number;
-  /** Producers: messages of this process that consumers may not have received yet; 0: no limit. */
+  /** Producers: the most messages of this process that may be on their way to the consumers; 0: no limit. */
   readonly backlogMax: number;
   /** Ends after this many receipts, or messages; 0: at the end of the span. */
   readonly messages: number;

@@ -4,7 +4,10 @@ import { hasFixedRate } from './scenarios.ts';
 
 type Compared = FlowResult | BacklogResult | IdleResult;
 
-/** Lockstep beside each peer or earlier revision of as many nodes, in the same run: a table for people, or nothing where there was no peer. */
+/**
+ * Returns a table that compares Lockstep with each peer or earlier revision that has as many nodes, within one run. The
+ * result is empty if the run had none.
+ */
 export function ratios({ results }: Report): readonly string[] {
   const compared = results.filter(
     (result) => result.kind === 'flow' || result.kind === 'backlog' || result.kind === 'idle',

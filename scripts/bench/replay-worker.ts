@@ -6,7 +6,9 @@ import type { Address } from './frame-counter.ts';
 /** A reader in a thread of its own, so that its work does not delay the receipts that are timed. */
 export interface ReplayPlan extends Address {
   readonly destination: string;
-  /** It stops after that many messages or seconds, and posts its rate. Its first post says that it has begun. */
+  /**
+   * The reader stops after that many messages or seconds, and posts its rate. Its first post says that it has begun.
+   */
   readonly messages: number;
   readonly seconds: number;
 }

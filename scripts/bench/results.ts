@@ -60,7 +60,7 @@ export interface StreamResult {
   readonly readPerSecond: number;
   /** Growth of a node's memory for each kept message. */
   readonly bytesEach: number;
-  /** Of another queue, before and during the replay. */
+  /** The 99th percentile of the receipts of another queue, before and during the replay. */
   readonly receiptP99Ms: readonly [quiet: number, replay: number];
   /** The rate of the replay beside that queue. */
   readonly besidePerSecond: number;
@@ -68,7 +68,10 @@ export interface StreamResult {
   readonly masterWork: readonly [alone: MasterWork, followed: MasterWork] | null;
 }
 
-/** For each message. Busy cores make the same work take longer, so only the counts tell whether there is more of it. */
+/**
+ * The master's work for each message. Busy cores make the same work take longer, so only the counts tell whether the
+ * work has grown.
+ */
 export interface MasterWork {
   readonly micros: number;
   /** Calls of `read` and `write` and their variants, and the bytes that they have moved. */

@@ -16,14 +16,14 @@ import type { System, SystemPlan } from './systems/system.ts';
 import { inPhase } from './trace/start-trace.ts';
 import { measureBacklog, measureIdle } from './waiting.ts';
 
-/** So long the points of curves last at most, of which there are many. */
+/** A point of a curve is measured for at most this long, because there are many points. */
 const shortSeconds = 2;
 /** The first run of a scenario also warms up the compiler. */
 const firstWarmUpSeconds = 3;
 /** Systems that use less than `cores` count as idle. */
 const calm = { cores: 0.25, checkMs: 200, waitMsMax: 30_000 };
 const relayed = 'one-to-one-volatile';
-/** Bodies from this size on are written beside the disk by itself. */
+/** For bodies from this size on, the speed of the disk alone is measured too, for comparison. */
 const largeBytes = 65_536;
 
 export interface RunOptions {
@@ -40,7 +40,10 @@ export interface RunOptions {
   readonly onResult: (result: Result) => void;
 }
 
-/** One that fails or takes too long is told of, and costs the others nothing. The exit code will be 1. */
+/**
+ * Runs one start or measurement. If it fails or takes too long, the failure is printed, and the other measurements go
+ * on. The exit code is then 1.
+ */
 export async function attempt<T>(
   what: string,
   { limitSeconds }: RunOptions,
@@ -62,7 +65,7 @@ export async function attempt<T>(
   }
 }
 
-/** Starts the systems at the same time, and stops them after the work. One that does not start is left out. */
+/** Starts the systems at the same time, and stops them after the work. A system that does not start is left out. */
 async function withSystems(
   plans: readonly SystemPlan[],
   options: RunOptions,
@@ -77,7 +80,7 @@ async function withSystems(
   }
 }
 
-/** All that is wanted, except browsers, on systems that run at the same time and take turns. */
+/** Runs all wanted scenarios, except those of browsers, on systems that run at the same time and take turns. */
 export async function runOn(plans: readonly SystemPlan[], options: RunOptions): Promise<void> {
   await withSystems(plans, options, async (systems) => {
     await waitingOn(systems, options);
@@ -87,7 +90,10 @@ export async function runOn(plans: readonly SystemPlan[], options: RunOptions): 
   });
 }
 
-/** Each scenario has one run, as long as the runs of another together, because its clients take long to connect. */
+/**
+ * Runs the scenarios of browsers. Their clients take long to connect, so each has only one run, which lasts as long as
+ * all runs of another scenario together.
+ */
 export async function runBrowsersOn(plans: readonly SystemPlan[], options: RunOptions): Promise<void> {
   await withSystems(plans, options, async (systems) => {
     for (const scenario of browsers.filter(({ name }) => options.wants(name))) {
@@ -121,7 +127,10 @@ function report(system: System, { name, bodyBytes }: Scenario, runs: readonly Fi
   options.onResult({ kind: 'flow', system: system.name, nodes: system.nodes.length, scenario: name, bodyBytes, runs });
 }
 
-/** Before anything else: what memory tells is true of processes that have done nothing yet. */
+/**
+ * Measures idle connections and backlogs. Call it first: the figures for memory are valid only for processes that have
+ * done nothing yet.
+ */
 async function waitingOn(systems: readonly System[], options: RunOptions): Promise<void> {
   const { wants, onResult, connections, messages, seconds } = options;
   for (const system of wants('idle') ? systems : []) {
@@ -156,7 +165,10 @@ async function flowsOn(systems: readonly System[], options: RunOptions): Promise
   }
 }
 
-/** Every run goes through all of them, so that what else the machine does hits them alike. A failed one leaves the round. */
+/**
+ * The systems take turns in every run, so that other work on the machine affects them alike. A system that fails gets
+ * no further turns.
+ */
 async function inTurns(systems: readonly System[], scenario: Scenario, options: RunOptions): Promise<void> {
   const figures = new Map(systems.map((system) => [system, [] as Figures[]]));
   const disk: number[] = [];
@@ -180,7 +192,10 @@ async function inTurns(systems: readonly System[], scenario: Scenario, options: 
   if (disk.length > 0) options.onResult({ kind: 'disk', scenario: scenario.name, megabytesPerSecond: disk });
 }
 
-/** One run of each point, after one that warms up: neighbours tell whether it was the machine. */
+/**
+ * Measures each point of the curves once, after a warm-up. The neighbouring points show whether the machine has caused
+ * an outlier.
+ */
 async function curvesOn(system: System, options: RunOptions): Promise<void> {
   const { wants, seconds, onResult } = options;
   for (const { axis, points } of curves.filter((curve) => wants(curve.name))) {

@@ -9,7 +9,10 @@ export interface Scenario {
   /** Messages a second in all; 0: as fast as the windows allow. */
   readonly rate: number;
   readonly bodyBytes: number;
-  /** A topic, and its subscribers acknowledge nothing; left out: a queue, `client-individual`. */
+  /**
+   * True: the destination is a topic, whose subscribers acknowledge nothing. Default: a queue with
+   * `ack:client-individual`.
+   */
   readonly topic?: boolean;
   /** The queue's consumers acknowledge nothing. */
   readonly auto?: boolean;
@@ -37,11 +40,11 @@ export interface Dialect {
   readonly ca?: string | undefined;
   /** Clients use WebSocket. */
   readonly isWebSocket?: boolean;
-  /** Of SEND and SUBSCRIBE, for queues. */
+  /** The header lines of SEND and SUBSCRIBE for queues. */
   readonly queue: string;
-  /** Of a SEND that is not persistent. Absent: `persistent:false`. */
+  /** The header lines of a SEND that is not persistent. Default: `persistent:false`. */
   readonly volatile?: string;
-  /** Of SUBSCRIBE where messages are acknowledged: at most 100 at a time. */
+  /** The header lines of a SUBSCRIBE with acknowledgements. They limit the unacknowledged messages to 100. */
   readonly prefetch: string;
   /** A queue must exist before several clients use it. */
   readonly makesQueuesFirst?: boolean;

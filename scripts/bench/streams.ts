@@ -18,12 +18,12 @@ const body = 'x'.repeat(256);
 const followers = 100;
 /** The messages a second while readers follow, and of the queue beside a replay. */
 const steadyRate = 500;
-/** Times without and with a replay take turns, so that what else the machine does hits them alike. */
+/** Times without and with a replay take turns, so that other work on the machine affects them alike. */
 const roundsMin = 3;
 
 interface Length {
   readonly seconds: number;
-  /** The receipts of the other queue that are timed at least, without a replay and beside one. */
+  /** The minimum number of timed receipts of the other queue, both without a replay and beside one. */
   readonly samples: number;
 }
 

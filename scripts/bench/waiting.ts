@@ -1,3 +1,4 @@
+/** Measures what waits in a broker: a backlog of messages, and idle connections. */
 import { setTimeout as pause } from 'node:timers/promises';
 
 import { makeQueue } from './make-queue.ts';

@@ -1,3 +1,4 @@
+/** The brokers of the endurance run, with small files and caches so that their limits are reached soon. */
 import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -13,20 +14,23 @@ import type { Metrics } from './metrics.ts';
 import type { MemoryInUse } from './memory-worker.ts';
 
 const mebibyte = 1024 * 1024;
-/** Each node must manage with this. */
+/** The most memory that each node may use. */
 export const memoryBytesMax: number = 512 * mebibyte;
-/** A sixty-fourth of the default, so that snapshots and compaction are as much more frequent. */
+/** A sixty-fourth of the default, so that snapshots and compaction are 64 times as frequent. */
 const segmentBytes = mebibyte;
 /** With `isSmall`. */
 export const smallSegmentBytes: number = mebibyte / 4;
 
-/** What Node and Lockstep derive from the memory of a machine or container of this size. */
+/** The heap that Node.js and Lockstep derive from a machine or container with `memoryBytesMax`. */
 const heapMegabytes = 256;
 const limits = { ...patientSettings.limits, indexBytes: memoryBytesMax / 2, halfSentBytes: memoryBytesMax / 8 };
 // A node that gets no CPU time for a while is not replaced, and its clients keep their messages.
 const cluster = { ...patientSettings.cluster, electionMs: '10s', lease: '10m' };
 
-/** What a node remembers of its newest log entries and commands has limits without settings. */
+/**
+ * These edits lower the limits of what a node keeps of its newest log entries and commands. No setting controls these
+ * limits.
+ */
 const smallMemory: readonly SourceEdit[] = [
   {
     file: 'driver/replicated-log-options.js',
@@ -36,7 +40,10 @@ const smallMemory: readonly SourceEdit[] = [
   { file: 'driver/replication-times.js', from: 'marksMax = 1024', to: 'marksMax = 16' },
 ];
 
-/** Caches that a churn of names would take days to fill, or that empty themselves when they are full. `fillingChurn` fills them. */
+/**
+ * These edits shrink the caches that a churn of names would take days to fill, or that empty themselves when they are
+ * full. `fillingChurn` fills the smaller caches.
+ */
 const smallCaches: readonly SourceEdit[] = [
   { file: 'limits/node-limits.js', from: 'programCacheBytes = 12 * mebibyte', to: 'programCacheBytes = 65536' },
   { file: 'limits/node-limits.js', from: 'caches: 0.01', to: 'caches: 0.0001' },
@@ -141,7 +148,7 @@ export class Brokers {
     await this.#network.linked('near');
   }
 
-  /** Resolves when no node has messages but in that queue. */
+  /** Resolves when the nodes have no messages outside the queue `except`. */
   async drained(except: string): Promise<void> {
     await until('the brokers to be empty', async () => {
       for (const { node } of this.nodes) {

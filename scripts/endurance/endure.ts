@@ -53,7 +53,8 @@ export interface EndurancePlan {
  */
 export async function endure(brokers: Brokers, plan: EndurancePlan): Promise<readonly string[]> {
   const churn = new NameChurn(brokers);
-  // It adds the first user, which closes the connections that the broker has accepted without users.
+  // The first churn comes before the permanent clients connect. It adds the first user, and the broker then closes the
+  // connections that it has accepted without users.
   await churn.play(plan.firstChurn);
   const context = { places: brokers.places('near'), dialect: lockstepDialect };
   const permanentClients = new PermanentClients(context, plan.permanentMessages);

@@ -9,10 +9,10 @@ const mebibyte = 1024 * 1024;
 interface Quantity {
   readonly name: string;
   readonly of: (sample: NodeSample, round: Round) => number;
-  /** By how much it may grow in an hour: the larger of a fixed amount and a share of the median. */
+  /** By how much the quantity may grow in an hour: the larger of a fixed amount and a share of the median. */
   readonly tolerance: number;
   readonly toleratedShare?: number;
-  /** It depends on what else the machine does, and on changes of the master. */
+  /** The quantity is a latency, which depends on other work on the machine and on changes of the master. */
   readonly isLatency?: boolean;
 }
 

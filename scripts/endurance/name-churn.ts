@@ -110,7 +110,7 @@ async function leave(client: RawClient): Promise<void> {
   client.drop();
 }
 
-/** In RabbitMQ's format, which takes no time to check. */
+/** Returns a password hash in RabbitMQ's format, which takes next to no time to check. */
 function cheapHashOf(password: string): string {
   const salt = Buffer.from('salt');
   const digest = createHash('sha256').update(salt).update(password).digest();

@@ -47,7 +47,7 @@ export class NodeProbe {
     const pid = node.process!.pid!;
     this.#metrics = await readMetrics(node);
     [this.#cpuSeconds, this.#waitedSeconds] = await Promise.all([cpuSecondsOf(pid), waitedSecondsOf(pid)]);
-    // From here on the kernel keeps the peak anew.
+    // Resets the kernel's record of the peak memory.
     await writeFile(`/proc/${pid}/clear_refs`, '5');
   }
 
@@ -80,7 +80,7 @@ async function peakOf(pid: number): Promise<number> {
   return Number(/VmHWM:\s+(\d+)/.exec(status)![1]) * 1024;
 }
 
-/** Of the main thread, which runs the event loop. */
+/** Returns how long the main thread, which runs the event loop, has waited for a core. */
 async function waitedSecondsOf(pid: number): Promise<number> {
   const [, waitedNs] = (await readFile(`/proc/${pid}/schedstat`, 'latin1')).split(' ');
   return Number(waitedNs) / 1e9;

@@ -6,7 +6,10 @@ type ProducerOptions = Omit<ProducerPlan, 'first' | 'name' | 'paceMs'> & { reado
 /** Messages of a producer come in bursts, which cost less CPU time than as many single ones. */
 const burst = 20;
 
-/** Clients for every feature, which connect for one round. Their queues keep their names, but for one. */
+/**
+ * Clients for every feature, which connect for one round. One of their queues has a new name in each round, and the
+ * others keep their names.
+ */
 export class RoundClients {
   readonly #near: ClientContext;
   readonly #producers: Producer[] = [];
@@ -50,7 +53,10 @@ export class RoundClients {
     return this.#consumers.every((consumer) => consumer.isReady);
   }
 
-  /** To be called when it is ready, since a topic's messages are for those that have subscribed before. */
+  /**
+   * Starts the publishers. Call it when `isReady` is true, because a topic's messages reach only those who have
+   * subscribed before.
+   */
   publish(far: ClientContext): void {
     this.#produce({ ...this.#plain, bodyBytes: 200 });
     this.#produce({ ...this.#plain, bodyBytes: 2000 });
@@ -63,7 +69,7 @@ export class RoundClients {
     this.#produce({ destination: '/topic/endurance.prices', channel: 'prices', isTransient: true });
     this.#produce({ destination: '/topic/endurance-news', channel: 'durable' });
     this.#produce({ ...queue('in'), channel: 'relay', isUnique: true, burst: 10 });
-    // Nobody consumes them.
+    // Nobody consumes these messages, so they expire.
     this.#produce({ ...queue('expiring'), ttlMs: 1500 });
     this.#produce({ ...queue('there'), isUnique: true });
     this.#produce({ ...queue('back'), isUnique: true }, far);
@@ -91,7 +97,7 @@ export class RoundClients {
     this.#consumers.push(new Consumer(context, { ...plan, first: this.#clients++ }));
   }
 
-  /** Its name is new in each round, since `duplicate-id` derives from it. */
+  /** A producer's name is new in each round, because its duplicate ids derive from the name. */
   #produce(options: ProducerOptions, context: ClientContext = this.#near): void {
     const number = this.#producers.length;
     const name = `${options.channel}.${number}.${this.#round}`;

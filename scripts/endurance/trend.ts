@@ -3,7 +3,7 @@ import { median } from '../shared/statistics.ts';
 export interface Point {
   readonly hours: number;
   readonly value: number;
-  /** What else the value depends on: only points with about the same one are compared. */
+  /** Another quantity on which the value depends. Only points with about the same load are compared. */
   readonly load?: number;
 }
 
@@ -39,7 +39,8 @@ export function trendOf(points: readonly Point[]): Trend {
   const n = points.length;
   const pairs = (n * (n - 1)) / 2;
   const share = slopes.length / pairs;
-  // S of a random part of the pairs: the variance of all, and that of the choice.
+  // Only a random share of all pairs has a slope. The variance of S therefore has two terms: the scaled variance for
+  // all pairs, and the variance from the random choice of pairs.
   const variance = (share ** 2 * n * (n - 1) * (2 * n + 5)) / 18 + share * (1 - share) * pairs;
   const rank = (slopes.length - z * Math.sqrt(variance)) / 2;
   return {

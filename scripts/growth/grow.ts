@@ -11,7 +11,7 @@ import type { Thing } from './things.ts';
 /** What a node costs with some number of a thing. Times are CPU times. */
 export interface Costs {
   readonly count: number;
-  /** After a restart for stored things, which leaves out the newest entries of the journal. */
+  /** For stored things, the memory is measured after a restart, which leaves out the newest entries of the journal. */
   readonly memoryBytes: number;
   /** The memory according to the node's own account. */
   readonly accountBytes: number;
@@ -53,7 +53,8 @@ class GrowingNode {
     await cluster.configure(configOf(this.#thing, count));
     const oneMoreMs = await this.#growTo(count);
     const reloadMs = await this.#timed(() => cluster.reload(node));
-    // The lowest counts, because the first intervals have the work that the new things have left.
+    // Only the lowest of three measurements counts, because the first intervals include work that is left from creating
+    // the things.
     const idle: number[] = [];
     for (let i = 0; i < 3; i++) idle.push(...(await measureIdle([node], idleSeconds)));
     const restartMs = this.#thing.lasts === 'stored' ? await this.#restart() : 0;
@@ -71,7 +72,10 @@ class GrowingNode {
     return cpuMsOf(this.#node, 'main');
   }
 
-  /** Returns the cost of one more: the lowest of three batches, since a collection or a snapshot may fall into one. */
+  /**
+   * Creates things until there are `count`. Returns the cost of one more thing: the lowest of three batches, because a
+   * collection or a snapshot may fall into a batch.
+   */
   async #growTo(count: number): Promise<number> {
     const { usual, frames, beside, permanent } = this.#thing;
     if (frames === undefined) return 0;

@@ -2,7 +2,7 @@ import type { Growth } from './grow.ts';
 import type { Thing } from './things.ts';
 
 const mebibyte = 1024 * 1024;
-/** Compiled code, and the tables of maps, which double. */
+/** The noise in the measured memory: compiled code, and the tables of maps, which grow by doubling. */
 const memoryNoiseBytes = 2 * mebibyte;
 /** The cache of names, and the newest entries of the journal. */
 const cachesBytes = 12 * mebibyte;
@@ -18,7 +18,7 @@ export function bytesForOne([, usual, tenfold]: Growth): { readonly memory: numb
   };
 }
 
-/** Returns a sentence for each cost that grows faster than the job. */
+/** Returns a sentence for each cost that grows faster with the number of things than it may. */
 export function judgeGrowth(thing: Thing, growth: Growth): readonly string[] {
   const [empty, usual, tenfold] = growth;
   const findings: string[] = [];
@@ -28,7 +28,7 @@ export function judgeGrowth(thing: Thing, growth: Growth): readonly string[] {
   const [few, many] = [usual.memoryBytes - empty.memoryBytes, tenfold.memoryBytes - empty.memoryBytes];
   const bytesMax = thing.lasts === 'gone' ? few + cachesBytes : 15 * Math.max(0, few) + memoryNoiseBytes;
   limit('the memory', 'MiB', few / mebibyte, many / mebibyte, bytesMax / mebibyte);
-  // What merely exists has no work to do.
+  // A thing that merely exists must cause no work.
   limit('the idle CPU time', '%', usual.idlePercent, tenfold.idlePercent, 1.25 * usual.idlePercent + idleNoisePercent);
   limit('a restart', 'ms', usual.restartMs, tenfold.restartMs, 10 * usual.restartMs);
   limit('a reload', 'ms', usual.reloadMs, tenfold.reloadMs, 15 * usual.reloadMs + timeNoiseMs);

@@ -3,13 +3,18 @@ import { password } from '../turns/stage.ts';
 import { frame, range } from './load-client.ts';
 
 export interface Thing {
-  /** The check makes this many, and then ten times as many. */
+  /** The check creates this many things, and then ten times as many. */
   readonly usual: number;
-  /** The configuration for that number. Without `frames`, it creates the things. */
+  /**
+   * Returns the configuration for that number of things. Without `frames`, the configuration itself creates the things.
+   */
   readonly settings?: (count: number) => object;
   /** The frames that create the thing with that number. */
   readonly frames?: (i: number) => string;
-  /** The frames for other things that grow with it, and whose cost is not that of one more. */
+  /**
+   * The frames for other things that grow together with this one. Their cost does not count towards the cost of one
+   * more thing.
+   */
   readonly beside?: (i: number) => string;
   /** The frames of a client with a client-id that is connected all the time. */
   readonly permanent?: string;
@@ -21,7 +26,7 @@ export interface Thing {
   readonly lasts: 'stored' | 'connected' | 'gone';
   /** The limit that bounds its memory, if the node's account leaves it out. */
   readonly limitedBy?: string;
-  /** Why one more is more work when there are more. */
+  /** The reason why one more thing costs more work when there are more of them. */
   readonly fansOut?: string;
 }
 
@@ -40,7 +45,7 @@ const reader = ['x-stream-offset:first', 'ack:client', 'prefetch-count:1'];
 const ofConnection = { lasts: 'connected', limitedBy: 'limits.subscriptions' } as const;
 const ofOperator = { lasts: 'stored', limitedBy: 'the operator' } as const;
 const longName = 'n'.repeat(220);
-/** Another half of 40 selectors for each number. */
+/** Returns headers that match half of 40 selectors. The number `i` decides which half. */
 const someHalf = (i: number): readonly string[] =>
   range(0, 20, (pair) => `h${pair * 2 + ((i >> (pair % 13)) & 1)}:yes`);
 

@@ -1,6 +1,6 @@
 /**
- * Loads in which the clients act only when the node has answered everything. The node therefore gets the same bytes in the
- * same portions in each run, whatever its speed.
+ * Loads in which the clients act only when the node has answered everything. The node therefore gets the same bytes in
+ * the same portions in each run, however fast it is.
  */
 import { once } from 'node:events';
 import { connect } from 'node:net';
@@ -32,7 +32,7 @@ export const loads: readonly Load[] = [
 ];
 
 const limits = { headerBytesMax: 65_536, headersMax: 100, bodyBytesMax: 1024 * 1024 };
-/** Only turns a hang into a failure. */
+/** This limit only turns a hang into a failure. */
 const silenceMsMax = 300_000;
 
 class Client {

@@ -143,7 +143,7 @@ const shippedEntries = [
   'stomp-server/codec',
 ].map((entry) => `@lockstep/${entry}`);
 
-/** The same, for tests and scripts alone. */
+/** Further entry points, which only tests and scripts may import. */
 const testEntries = [
   'admin/testing',
   'cli/offline',

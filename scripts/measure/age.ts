@@ -82,7 +82,8 @@ async function compact(cluster: ProcessCluster, master: ProcessNode): Promise<vo
     const response = await cluster.ask(master, path, { method: 'DELETE' });
     if (!response.ok) throw new Error(`${queue} was not purged: ${await response.text()}`);
   }
-  // A node takes the snapshot that frees them when its log has grown by the size of the last one.
+  // The purged records are freed by the next snapshot. A node takes it when its log has grown by the size of the last
+  // snapshot.
   await send(master, 500 + survivors / 100);
   await until('all nodes to compact', () =>
     cluster.nodes.every((node) => storedBytesOf(node) < compactedShare * bytes),

@@ -29,7 +29,7 @@ async function joined(cluster: ProcessCluster, node: ProcessNode, master: Proces
   for (;;) {
     const [nodeStatus, asSeen] = await Promise.all([cluster.status(node), cluster.status(master)]);
     const member = asSeen?.members.find(({ id }) => id === node.id);
-    // Under load it is always a little behind.
+    // Under load, the node is always a little behind.
     if (
       nodeStatus?.role === 'slave' &&
       member !== undefined &&

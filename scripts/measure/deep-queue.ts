@@ -12,7 +12,7 @@ import { withCluster } from '../shared/clusters.ts';
 import { print, wholeNumber } from '../shared/command-line.ts';
 import { median } from '../shared/statistics.ts';
 
-/** So few that all of them are in memory, whatever else the nodes hold. */
+/** So few messages that all of them are in memory, whatever else the nodes hold. */
 const shallowMessages = 100_000;
 /** More than enough time to consume them. */
 const shallowSeconds = 4;

@@ -18,7 +18,7 @@ const { minutes, messages, rounds, read } = measurement('endurance')
   .parse()
   .opts();
 const file = resolve(rounds);
-/** Broken promises of a round that are printed. The file has all. */
+/** The most violations of a round that are printed. The file has all of them. */
 const shownMax = 10;
 
 async function run(): Promise<void> {

@@ -68,7 +68,7 @@ async function measurePair(scenario: Scenario, system: System): Promise<Pair> {
   return { near, far };
 }
 
-/** Compares within each pair, since other work on the machine hits both alike. */
+/** Compares the two figures of each pair, because other work on the machine affects both alike. */
 function printLoad(scenario: Scenario, system: string, all: readonly Pair[]): void {
   const rate = (of: (pair: Pair) => Figures): string =>
     median(all.map((pair) => of(pair).messagesPerSecond)).toLocaleString('en');

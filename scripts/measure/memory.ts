@@ -79,7 +79,7 @@ function shuffle<T extends string>(items: readonly T[], by: number): T[] {
 }
 
 print(`Node.js ${process.versions.node}\n\n${table.head()}`);
-// Things of the settings do nothing while the others run.
+// Things that only the settings create are left out of the mixes, because they do nothing while the other loads run.
 const mixable = Object.keys(loads).filter((name) => name in situations || things[name]!.frames !== undefined);
 const over = chosen as readonly Transport[];
 for (const mebibytes of budgets) {

@@ -179,7 +179,8 @@ export const situations: Readonly<Record<string, Load>> = {
           });
         };
         worker.socket.say(subscribe('/queue/slow', 'ack:client-individual', 'prefetch-count:4'));
-        // It begins busy. The buffer of a socket that has been read grows, and could take all its messages.
+        // The worker begins busy, and reads nothing. Once a socket has been read, its buffer grows, and could hold all
+        // the worker's messages.
         worker.socket.pause();
         await pause(15_000);
         worker.socket.resume();
@@ -213,9 +214,9 @@ export const situations: Readonly<Record<string, Load>> = {
   },
 };
 
-/** A thing whose memory levels off is never refused, and ends at this multiple of its usual number. */
+/** A thing whose memory levels off is never refused. Its load ends at this multiple of the thing's usual number. */
 const timesUsualMax = 1000;
-/** So does one that the node makes slowly, after this time. */
+/** The load of a thing that the node creates slowly ends after this time. */
 const growingMsMax = 240_000;
 
 /** Each of these leaves a message that a worker can take. */

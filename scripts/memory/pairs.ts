@@ -34,7 +34,8 @@ async function startSlowWorkers(stage: Stage, count: number): Promise<readonly S
     };
     worker.onMessage = (ack) => work(() => socket.say(frame('ACK', `id:${ack}`)));
     socket.say(subscribe('/queue/slow', 'ack:client-individual', 'prefetch-count:4'));
-    // It begins busy. The buffer of a socket that has been read grows, and could take all its messages.
+    // The worker begins busy, and reads nothing. Once a socket has been read, its buffer grows, and could hold all the
+    // worker's messages.
     work(() => {});
   }
   return workers;
@@ -46,7 +47,8 @@ const quickWorker: Pair = async (stage, isTroubled, mebibytes) => {
   const producer = await stage.connect();
   if (quick === undefined || producer === null) return { pace: 0, note: 'refused', isFault: true };
   acknowledgeAll(quick);
-  // With 512 MiB, 40 of them empty the node's pool, but only if the kernel takes little of their output.
+  // With a budget of 512 MiB, 40 slow workers empty the node's output pool, but only if the kernel takes little of
+  // their output.
   const slowCount = isTroubled ? Math.ceil(mebibytes / 8) : 0;
   await stage.produce(5 * slowCount, 4, () => send('/queue/slow', 2_000_000));
   const slow = await startSlowWorkers(stage, slowCount);

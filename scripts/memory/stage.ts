@@ -34,7 +34,10 @@ export class StageClient {
     this.#onAnswer();
   }
 
-  /** Sends the frames, and resolves when the last one has its receipt. False: the node has refused or closed the client. */
+  /**
+   * Sends the frames, and resolves when the last one has its receipt. Resolves with false if the node has refused or
+   * closed the client.
+   */
   async request(frames: string): Promise<boolean> {
     const start = frames.lastIndexOf('\0', frames.length - 2) + 1;
     const end = frames.indexOf('\n', start);
@@ -132,7 +135,10 @@ export class PeakMeter {
     clearInterval(this.#timer);
   }
 
-  /** The kernel's own peak has what falls between two samples, but includes the mapped files. */
+  /**
+   * The kernel's own peak also covers the time between two samples. It includes the mapped files, so these are
+   * subtracted.
+   */
   #sample(): void {
     for (const node of this.#nodes) {
       const status = readStatus(node);

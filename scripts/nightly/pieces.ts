@@ -74,7 +74,8 @@ function testPiece(group: Group, variables: Suite['env'] = {}): Unassigned {
   const details = Object.entries(variables).map(([name, value]) => `${name}=${value}`);
   if (suite.node !== undefined) details.push(`Node.js ${suite.node}`);
   const name = [nameOf(group), ...details].join(', ');
-  // The limit of a suite's processes counts the groups with the same object.
+  // `jobsMax` counts the groups that share one `Suite` object, so the suite is copied only if the piece needs its own
+  // variables.
   if (Object.keys(variables).length === 0) return { name, group };
   return { name, group: { suite: { ...suite, env: { ...suite.env, ...variables } }, files } };
 }

@@ -51,7 +51,7 @@ export class NightlyRecord {
   readonly #file: string;
   readonly #results: PieceResult[];
 
-  /** A new record gets `newSeed`. With `restarts`, it replaces the one of the commit. */
+  /** A new record gets `newSeed`. With `restarts`, the new record replaces the commit's existing record. */
   constructor(root: string, newSeed: number, restarts = false) {
     this.#root = root;
     this.commit = cleanCommitOf(root);
@@ -74,7 +74,7 @@ export class NightlyRecord {
 
   /**
    * Records a result, and keeps the output of a failure. Returns false and records nothing if the working tree is no
-   * longer the record's commit, because the result may be one of other code.
+   * longer the record's commit, because the result may come from other code.
    */
   add(result: Omit<PieceResult, 'log'>, output: string): boolean {
     if (this.commit !== null && cleanCommitOf(this.#root) !== this.commit) return false;

@@ -14,14 +14,16 @@ const root = fileURLToPath(new URL('../../', import.meta.url));
 if (!isBundleCurrent()) {
   const startTime = new Date();
   const target = fileURLToPath(bundleFolder);
-  // Built elsewhere, so that no process loads an incomplete bundle. (`mkdtemp` would hide it from other users.)
+  // The bundle is built in another folder and then renamed, so that no process loads an incomplete bundle. (`mkdtemp`
+  // would hide the folder from other users.)
   const folder = join(root, `build/program-${process.pid}`);
   mkdirSync(folder, { recursive: true });
   const rolldown = join(root, 'node_modules/rolldown/bin/cli.mjs');
   const args = [rolldown, '--config', 'scripts/package/program.config.ts', '--dir', folder];
   try {
     execFileSync(process.execPath, args, { cwd: root, stdio: ['ignore', 'ignore', 'inherit'] });
-    // A source file that has changed since makes it outdated.
+    // The bundle gets the time at which the build began, so that a source file that has changed during the build makes
+    // it outdated.
     utimesSync(join(folder, 'main.js'), startTime, startTime);
     rmSync(target, { recursive: true, force: true });
     renameSync(folder, target);

@@ -32,7 +32,7 @@ function update({ name, result, sources, tool, args }) {
   if (existsSync(join(root, result)) && Math.max(...inputs.map(changedMs)) < changedMs(stamp)) return;
   const startTime = new Date();
   try {
-    // Standard output belongs to the command, which may write a file to it.
+    // The tool writes to standard error, because standard output belongs to the command, which may write a file there.
     execFileSync(process.execPath, [join(root, 'node_modules', tool), ...args], { cwd: root, stdio: ['ignore', 2, 2] });
   } catch {
     console.error(`lockstep: the ${name} could not be built`);

@@ -8,7 +8,7 @@ import { existsSync } from 'node:fs';
 import { env } from 'node:process';
 
 const isPnpm = env['npm_config_user_agent']?.startsWith('pnpm/') === true;
-// npm runs it twice.
+// npm runs `prepare` twice, and one build is enough.
 const isBuilt = existsSync(new URL('../../build/lib/index.d.ts', import.meta.url));
 
 if (!isPnpm && !isBuilt) execSync('npm run prepack', { stdio: 'inherit' });

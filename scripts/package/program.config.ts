@@ -23,14 +23,17 @@ export const unusedModules: ReadonlySet<string> = new Set([
 /** Native modules that `ws` tries, and does without. */
 export const optionalModules: readonly string[] = ['bufferutil', 'utf-8-validate'];
 
-/** The program of a client thread, as a string literal. It has only what the thread uses, because each one loads it. */
+/**
+ * The program of a client thread, as a string literal. It has only the code that the thread uses, because each thread
+ * loads it.
+ */
 export const clientWorkerLiteral: string = await build({
   platform: 'node',
   input: './packages/platform/src/clients/threads/client-worker.ts',
   resolve: { alias: packageSources(process.cwd()) },
   external: [...optionalModules],
   treeshake: { moduleSideEffects: false },
-  // A thread would look for them from the working directory.
+  // A thread would look for the native modules of `ws` from the working directory.
   transform: { define: { 'process.env.WS_NO_BUFFER_UTIL': 'true', 'process.env.WS_NO_UTF_8_VALIDATE': 'true' } },
   write: false,
   output: { format: 'cjs', strict: true, comments: false },
@@ -59,7 +62,8 @@ const config: RolldownOptions = defineConfig({
   output: {
     dir: 'build/program',
     cleanDir: true,
-    // A running command still finds the modules that it loads later when the program has been bundled again.
+    // File names have no hash, so that a running command still finds the modules that it loads later, even if the
+    // program has been bundled again meanwhile.
     chunkFileNames: '[name].js',
     comments: { legal: true, annotation: false, jsdoc: false },
     sourcemap: true,

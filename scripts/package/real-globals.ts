@@ -11,7 +11,10 @@ export { Buffer } from 'node:buffer';
 export { performance } from 'node:perf_hooks';
 export { TextDecoder, TextEncoder } from 'node:util';
 
-/** Jest runs each test file in a realm of its own, with copies of some globals. This is the realm of Node.js. */
+/**
+ * Jest runs each test file in a realm of its own, with copies of some globals. `main` is the global object of the realm
+ * of Node.js itself.
+ */
 const main = runInThisContext('globalThis') as typeof globalThis;
 
 /** The fake timers of Vitest and Sinon may be installed already. Their clock keeps the originals. */

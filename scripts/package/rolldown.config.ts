@@ -25,8 +25,9 @@ const { version } = JSON.parse(readFileSync('package.json', 'utf8')) as { readon
 const shared = { platform: 'node', resolve: { alias: packageSources(process.cwd()) } } as const;
 
 /**
- * In Node.js, `lockstep/client/jobs` is `lockstep/client`. A bundler with conditions of its own lacks `module`, and arrives
- * at these files too. For their imports, it obeys the field `browser`, which test runners with the condition `browser` ignore.
+ * The files for `lockstep/client/jobs`, which in Node.js is the same as `lockstep/client`. A bundler with conditions of
+ * its own lacks the condition `module`, and arrives at these files too. The field `browser` then redirects their
+ * imports: such a bundler obeys that field, whereas test runners with the condition `browser` ignore it.
  */
 const clientFiles = {
   'client-jobs-bundle.cjs': "'use strict';\nmodule.exports = require('./client-bundle.cjs');\n",
@@ -43,8 +44,9 @@ const clientFiles = {
 };
 
 /**
- * Both forms of an entry only export what its bundle has, so a program that loads both has one copy of each class. The
- * ES module imports the short CommonJS file, because Node.js would search the whole bundle for the names.
+ * The ES module and the CommonJS file of an entry only re-export one bundle, so a program that loads both has one copy
+ * of each class. The ES module imports the short CommonJS file, because Node.js would otherwise search the whole bundle
+ * for the exported names.
  */
 const entryFiles: Plugin = {
   name: 'entry-files',

@@ -42,7 +42,7 @@ export function wholeNumber(text: string): number {
   return value;
 }
 
-/** The value of an option for something of which there must be one. */
+/** The value of an option that is a whole number of at least 1. */
 export function positiveNumber(text: string): number {
   const value = wholeNumber(text);
   if (value === 0) throw new InvalidArgumentError('It must be at least 1.');

@@ -25,7 +25,10 @@ async function fetchNode(root: string, major: string): Promise<string> {
   return outputOf(root, 'npx', '--yes', `node@${major}`, '-p', 'process.execPath');
 }
 
-/** Builds and fetches what the files need, each thing once. No file may do so, because it would replace what others are using. */
+/**
+ * Builds and fetches what the test files need, each thing once. A test file must not do that itself, because it would
+ * replace what other files are using.
+ */
 export async function prepare(root: string, choices: readonly Choice[]): Promise<RunOptions> {
   const needs = new Set(choices.flatMap(({ suite }) => suite.needs ?? []));
   const tarball = join(root, 'build/tested.tgz');

@@ -48,7 +48,7 @@ const togetherProgram = 'scripts/build/testing/together.js';
 /** tap ends a file at its time-out; a process whose event loop is blocked is killed this much later. */
 const graceSeconds = 15;
 
-/** The ports that a group may use on loopback (see test/harness/free-ports.ts): more than any file needs. */
+/** The ports that a group may use on loopback (see test/harness/free-ports.ts). No test file needs that many. */
 const portsOfGroup = 200;
 const firstPort = 10_000;
 const portCount = 22_000;
@@ -145,7 +145,7 @@ export class ProcessRunner {
     const [code, signal] = (await once(child, 'close')) as [number | null, NodeJS.Signals | null];
     this.#children.delete(child);
     const failure = code === 0 ? null : signal === null ? `exit code ${code}` : `ended by ${signal}`;
-    // The system adds the time of a process to this sum when the process ends.
+    // The system adds the CPU time of a child process to this sum when the child ends.
     const cpu = (await cpuSecondsOfChildren()) ?? 0;
     const cpuSeconds = cpu - this.#cpuCounted;
     this.#cpuCounted = cpu;
@@ -154,8 +154,8 @@ export class ProcessRunner {
 }
 
 /**
- * Removes the folders that these tests have made with `t.testdir`. tap would do so before the teardown has ended the programs that write there,
- * and would skip the teardown if that failed.
+ * Removes the folders that these tests have made with `t.testdir`. tap would do so before the teardown has ended the
+ * programs that write there, and would skip the teardown if the removal failed.
  */
 async function removeFixtures(root: string, tests: readonly string[]): Promise<void> {
   const folder = join(root, '.tap/fixtures');

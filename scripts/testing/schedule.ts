@@ -3,7 +3,10 @@ import { cpus } from 'node:os';
 
 import type { Group } from './test-files.ts';
 
-/** Processes that run at the same time on busy cores, and while cores are idle because the tests wait. */
+/**
+ * The number of processes that run at the same time on busy cores, and the larger number that may run while cores are
+ * idle because the tests wait.
+ */
 const jobs = 2;
 const jobsMax = 6;
 /** Another group starts if the cores were idle for this share of the time since the previous check. */
@@ -15,7 +18,7 @@ const idleCheckMs = 2000;
 export function mayStart({ suite, files }: Group, running: readonly Group[]): boolean {
   return (
     running.filter((other) => other.suite === suite).length < (suite.jobsMax ?? jobsMax) &&
-    // A file that belongs to two suites has one folder for its fixtures.
+    // A file that belongs to two suites must not run twice at once, because it has only one folder for its fixtures.
     !running.some((other) => other.files.some((file) => files.includes(file)))
   );
 }

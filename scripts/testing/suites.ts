@@ -5,15 +5,15 @@ export interface Suite {
   readonly folders: readonly string[];
   /** Single files besides them. */
   readonly files?: readonly string[];
-  /** Further folders, of which only those files belong to the suite that search less in a short run. */
+  /** Further folders. Of their files, the suite has only those that search less in a short run. */
   readonly searchesIn?: readonly string[];
-  /** If present, only the files whose paths begin so. */
+  /** If present, the suite has only the files whose paths begin with one of these texts. */
   readonly only?: readonly string[];
   /** Exceptions: beginnings and ends of paths. */
   readonly without?: readonly string[];
   /** Files that a short run (`SHORT_RUN=1`) leaves to the nightly run, unless they are named; beginnings of paths. */
   readonly nightly?: readonly string[];
-  /** Folders whose files share processes, a few in each; the others have one each. */
+  /** Folders whose files share processes, a few files in each. Any other file has a process of its own. */
   readonly together?: readonly string[];
   /** Exceptions from `together`: files that start programs, or watch their own process. */
   readonly alone?: readonly string[];
@@ -61,7 +61,7 @@ const longPrograms = [
 /** One seed of each kind of simulation. */
 const firstSeeds = 'test/build/simulation/first-seeds.test.js';
 
-/** It has the gate's numbers of seeds. */
+/** This file sets how many seeds of each kind the gate runs. */
 const furtherSeeds = 'test/build/simulation/further-seeds.test.js';
 
 /** Most files take less time than a process needs to load tap and the packages. */
@@ -83,7 +83,10 @@ const inProcess = {
   env: { SHORT_RUN: '1' },
 };
 
-/** Tests that start brokers and clients as processes. They often wait for elections and alarms; then further files run. */
+/**
+ * A suite of tests that start brokers and clients as processes. These tests often wait for elections and alarms, and
+ * further files run meanwhile.
+ */
 function processSuite(name: string, folders: readonly string[], more: Partial<Suite> = {}): Suite {
   return { name, folders, startsProgram: ['test/build'], fileSecondsMax: 900, node: recommendedNode, env: {}, ...more };
 }
@@ -95,7 +98,7 @@ function named(folder: string, ...names: readonly string[]): readonly string[] {
 
 const slowClients = named('clients', 'examples', 'staying', 'tours', 'vanished-clients');
 
-/** The first one is what `pnpm test` runs. */
+/** All suites. `pnpm test` runs the first one. */
 export const suites: readonly [Suite, ...Suite[]] = [
   {
     name: 'unit',
@@ -134,7 +137,8 @@ export const suites: readonly [Suite, ...Suite[]] = [
   },
   // Nightly, for other versions of Node.js.
   { name: 'versions', ...inProcess, ...sharing },
-  // The same in the opposite order: a file that needs what another one left behind fails in one of the two.
+  // The files of `versions` in the opposite order. A file that needs what another file has left behind fails in one of
+  // the two suites.
   { name: 'reversed', ...inProcess, ...sharing, isReversed: true },
   {
     name: 'simulation',
@@ -145,7 +149,7 @@ export const suites: readonly [Suite, ...Suite[]] = [
     env: { SHORT_RUN: '0' },
   },
   { name: 'turns', folders: ['test/build/turns'], fileSecondsMax: 3600, env: {} },
-  // Nightly, like the next one.
+  // This suite and the next one run nightly.
   {
     name: 'searches',
     folders: [],
@@ -197,7 +201,7 @@ export const suites: readonly [Suite, ...Suite[]] = [
       'settings',
       'surviving-clients',
     ),
-    // Full loads, and files that start many clusters for what the simulation also tries.
+    // The full loads, and the files that start many clusters for cases that the simulation also covers.
     nightly: [
       ...named('cluster', 'bench', 'bursts', 'cluster-start', 'member-alarms', 'members', 'name-lookups'),
       ...named('cluster', 'standby-drill'),

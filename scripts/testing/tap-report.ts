@@ -102,7 +102,7 @@ function countAssertions(block: readonly string[]): Counts {
     if (result === null || text.endsWith('{')) continue;
     const good = result[1] === 'ok' && !/^(SKIP|TODO)/i.test(result[3] ?? '');
     const closed = open.at(-1)?.indent === indent ? open.pop() : undefined;
-    // A subtest may fail though nothing in it did: a plan not met, a time-out, a skip, an exception.
+    // A subtest may fail although none of its assertions did: by an unmet plan, a time-out, a skip or an exception.
     if (good && (closed === undefined || passed === closed.passedBefore)) passed += 1;
     else if (!good && (closed === undefined || failed === closed.failedBefore)) failed += 1;
   }

@@ -17,7 +17,7 @@ export interface TurnScenario {
   readonly config?: object;
   /** `name:passcode` for the admin API, if it requires one. */
   readonly login?: string;
-  /** Prepares the cluster, and returns the part that is measured. That may return further figures. */
+  /** Prepares the cluster, and returns the part that is measured. That part may return further figures. */
   readonly prepare: (stage: Stage) => Promise<() => Promise<string | void>>;
 }
 

@@ -1,6 +1,7 @@
 /**
- * Loaded into a broker's process by `--import`: appends each long turn of its event loop to `<data directory>.turns`, as a line with the CPU time that the
- * main thread spent in it, milliseconds. CPU time, since what else the machine does counts for nothing in it. Linux.
+ * Loaded into a broker's process by `--import`: appends each long turn of its event loop to `<data directory>.turns`,
+ * as a line with the CPU time that the main thread spent in it, milliseconds. CPU time does not depend on other work on
+ * the machine. Linux.
  */
 import { appendFileSync, openSync, readSync } from 'node:fs';
 

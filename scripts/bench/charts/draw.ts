@@ -11,7 +11,9 @@ import { lineChart } from './lines.ts';
 const messagesPerSecond = (run: Figures): number => run.messagesPerSecond;
 const cpuMicros = (run: Figures): number => run.cpuMicrosPerMessage;
 
-/** Writes what the reports have figures for, as SVG files into that directory. Returns their names. */
+/**
+ * Draws the charts for which the reports have figures, as SVG files in the directory. Returns the names of the files.
+ */
 export function drawCharts(directory: string, reports: readonly Report[]): readonly string[] {
   const results = reports.flatMap((report) => report.results);
   const charts = new Map([...bars(results), ...lines(results)]);

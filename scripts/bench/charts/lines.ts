@@ -10,7 +10,10 @@ const panelWidth = 350;
 const plotHeight = 150;
 const [left, top, gap] = [56, 62, 20];
 
-/** Panels beside each other, each from 0 up, over the same positions, which stand at equal distances. */
+/**
+ * Draws panels beside each other. Each vertical axis begins at 0. All panels have the same positions, at equal
+ * distances.
+ */
 export function lineChart(title: string, axis: string, positions: readonly number[], lines: readonly Line[]): string {
   const parts = [text(0, 16, title, 'class="title"')];
   for (const [i, line] of lines.entries()) parts.push(...panel(line, i, axis, positions));

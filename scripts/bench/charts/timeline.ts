@@ -14,7 +14,7 @@ const plotHeight = 140;
 const panelHeight = plotHeight + 60;
 const legendWidth = 330;
 
-/** Panels below each other, each from 0 up, over the same seconds. */
+/** Draws panels below each other, over the same seconds. Each vertical axis begins at 0. */
 export function timelineChart(title: string, panels: readonly TimelinePanel[]): string {
   const parts = [text(0, 16, title, 'class="title"')];
   for (const [i, { name }] of panels[0]!.lines.entries()) {

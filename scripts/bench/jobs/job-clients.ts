@@ -19,7 +19,7 @@ export type JobClient =
 
 export interface JobQueue {
   readonly client: JobClient;
-  /** The producer is at the first, and the worker at the last. */
+  /** The producer connects to the first port, and the worker to the last. */
   readonly ports: readonly number[];
   readonly name: string;
 }

@@ -2,7 +2,10 @@ import { median } from '../../shared/statistics.ts';
 import { Table } from '../../shared/table.ts';
 import type { JobFigures, JobsResult, Result } from '../results.ts';
 
-/** A figure of Lockstep with `duplicate-id`, divided by that of a peer, or (null) by its own without. */
+/**
+ * Each row is a figure of Lockstep with `duplicate-id`, divided by the same figure of `peer`. If `peer` is null, the
+ * divisor is the figure of Lockstep without `duplicate-id`.
+ */
 const rows: readonly (readonly [text: string, figure: keyof JobFigures, nodes: number, peer: string | null])[] = [
   ['jobs a second against BullMQ', 'jobsPerSecond', 1, 'BullMQ'],
   ['jobs a second against NATS, one node', 'jobsPerSecond', 1, 'NATS'],

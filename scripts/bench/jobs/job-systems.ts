@@ -35,7 +35,10 @@ export interface JobSystem {
   readonly start: () => Promise<JobServer>;
 }
 
-/** With and without `duplicate-id`. Each has its own nodes, because remembered ids also cost time in snapshots. */
+/**
+ * Returns Lockstep with and without `duplicate-id`. Each variant has its own nodes, because remembered ids also cost
+ * time in snapshots.
+ */
 export function lockstepForJobs(build: LockstepBuild, nodes: number): readonly JobSystem[] {
   const { product, program } = build;
   const library = new URL('../../client/build/src/index.js', pathToFileURL(program)).href;
@@ -82,7 +85,7 @@ export function peersForJobs(nodes: number, folder: string): readonly JobSystem[
   ];
 }
 
-/** It syncs before it confirms. */
+/** Starts a Redis that syncs each write before it confirms it. */
 async function startRedis(): Promise<JobServer> {
   const settings = ['--bind', '127.0.0.1', '--appendonly', 'yes', '--appendfsync', 'always', '--save', ''];
   return startServers('redis-server', await freePorts(1), /Ready to accept connections/, (port, directory) => [

@@ -10,7 +10,10 @@ import type { JobRun } from './jobs-worker.ts';
 /** Each run has a new client, whose code must be compiled. The first one also warms up the server. */
 const warmUpSeconds = { first: 4, later: 2 };
 
-/** Runs the scenario `jobs` on systems that run at the same time and take turns. A failed one leaves the round. */
+/**
+ * Runs the scenario `jobs` on systems that run at the same time and take turns. A system that fails gets no further
+ * turns.
+ */
 export async function runJobsOn(systems: readonly JobSystem[], options: RunOptions): Promise<void> {
   const started = new Map<JobSystem, JobServer>();
   try {

@@ -41,7 +41,7 @@ export function open(port: number, plan: Pick<WorkerPlan, 'connect' | 'ca' | 'is
     socket.on(event, () => fail(`the broker at port ${port} closed the connection`));
 }
 
-/** One for all connections, since reading the authority takes longer than a handshake. */
+/** All connections share one TLS context, because reading the authority's certificate takes longer than a handshake. */
 let trust: SecureContext | undefined;
 
 function openSocket(port: number, ca: string | undefined): Socket {

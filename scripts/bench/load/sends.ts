@@ -4,8 +4,9 @@ import type { WorkerPlan } from '../plan.ts';
 const sharedFromBytes = 16_384;
 
 /**
- * The bytes of SENDs. A body begins with the time it was sent, or due, in microseconds; a receipt's id is the same. What is sent at one time differs in nothing
- * else, so that making it costs the load next to nothing.
+ * Encodes SENDs. A body begins with the time at which the message was sent, or was due, in microseconds. The id of its
+ * receipt is the same time. Messages that are sent at the same time are otherwise identical, so encoding them costs the
+ * load process next to nothing.
  */
 export class Sends {
   readonly #plan: WorkerPlan;

@@ -5,7 +5,10 @@ import { lockstepDialect } from '../scenario.ts';
 import { traceOptions } from '../trace/start-trace.ts';
 import type { SystemPlan } from './system.ts';
 
-/** Defaults, except limits that some scenarios exceed on one connection, and the election timeout, which a busy machine must not reach. */
+/**
+ * The default configuration, with two exceptions: higher limits, because some scenarios exceed the defaults on one
+ * connection, and a longer election timeout, which a busy machine must not reach.
+ */
 const config = `limits: { subscriptions: 100000, connections: 20000 }
 journal: { hardLimitBytes: 64GiB }
 cluster: { electionMs: 10s }

@@ -145,7 +145,7 @@ async function untilListens(port: number): Promise<void> {
   await until('Web STOMP', async () => tryPort().catch(() => false));
 }
 
-/** With its default store, which syncs before it confirms, and its default heap. */
+/** ActiveMQ with its default heap, and with its default store, which syncs before it confirms. */
 export const activeMq: SystemPlan = { name: 'ActiveMQ', nodes: 1, start: startActiveMq };
 
 /** The place of a broker in a network: its port for OpenWire, and that of the broker to which it connects. */

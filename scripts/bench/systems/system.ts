@@ -14,7 +14,7 @@ export interface System extends Measured {
   readonly dialect: Dialect;
   /** Finds a node that is not the master, if the broker has one and tells it. */
   readonly slave?: () => Promise<MeasuredNode | undefined>;
-  /** Finds the master, likewise. */
+  /** Finds the master, if the broker has one and reports it. */
   readonly master?: () => Promise<MeasuredNode>;
   /** The listeners for browsers at its first node, if it has any. */
   readonly webSockets?: WebSockets | undefined;

@@ -29,7 +29,7 @@ export function readTrace(folder: string): readonly TracedProcess[] {
 /** Returns a table for each phase that has samples. */
 export function explainSlowSamples(processes: readonly TracedProcess[]): readonly string[] {
   const all = processes.flatMap(({ events }) => events);
-  // A phase is noted at its end, so inner ones come first.
+  // A phase is recorded at its end, so a nested phase comes before the phase around it.
   const phases = all.filter(([kind]) => kind === 'phase');
   const byPhase = new Map<string, TraceEvent[]>();
   for (const sample of all) {

@@ -7,7 +7,7 @@ const recorder = new URL('recorder.js', import.meta.url).href;
 
 /** Traces this process, and the nodes and loads that it starts from now on. Returns the folder of the files. */
 export async function startTrace(): Promise<string> {
-  // On the disk of the journals, the files would wait for their syncs and delay them.
+  // The files are in memory. On the disk of the journals, they would wait for the journals' syncs, and delay these.
   const folder = mkdtempSync('/dev/shm/bench-trace-');
   process.env[traceVariable] = folder;
   await import(recorder);

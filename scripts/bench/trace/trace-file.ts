@@ -15,14 +15,14 @@ export type TraceKind =
   | 'minor collection'
   | 'major collection'
   | 'timer'
-  /** `detail` is the number of milliseconds that these have taken within the span. */
+  /** For this kind and the next two, `detail` is the number of milliseconds that they have taken within the span. */
   | 'main thread'
   | 'other threads'
   | 'wait for a core';
 
 export type TraceEvent = readonly [kind: TraceKind, fromMs: number, toMs: number, detail?: number | string];
 
-/** Loads at full speed would fill the memory. */
+/** The most samples in a trace. Without a limit, loads at full speed would fill the memory. */
 const samplesMax = 500_000;
 
 const events: TraceEvent[] = [];
