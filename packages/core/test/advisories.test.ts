@@ -64,7 +64,7 @@ t.test('long destinations displace the older ones of their connection sooner', a
   const bench = new Bench({ checksInvariants: false });
   bench.do(subscribe('m', 1, `${prefix}Producer.Queue.q`));
   bench.do(send('p', '/queue/q', '1'));
-  // The broker refuses these names, which costs less time.
+  // The broker refuses these long names, which takes less time than delivering the messages.
   const lists = Array.from({ length: 140 }, (_, i) => send('p', `/topic/${i}`.padEnd(60_000, 'x'), ''));
   t.same(advisories(bench.do(...lists)), ['Producer.Queue.q: stopped p 0 local']);
   bench.do(end('p', 'clean'));

@@ -14,7 +14,7 @@ const step: fc.Arbitrary<Step> = fc.oneof(
     arbitrary: fc.record({
       type: fc.constant('send' as const),
       session,
-      // Few messages go to the dead letter queue.
+      // Few messages go directly to the dead letter queue.
       queue: fc.constantFrom(0, 0, 0, 1, 1, 2),
       size: fc.nat({ max: 30 }),
       duplicate: fc.constantFrom(0, 0, 0, 0, 1, 2, 3, 4, 5),

@@ -199,7 +199,7 @@ t.test('a master steps down without a reply when it applies the start of another
   other.master!.handleNodeMessage('other', { type: 'open', run: 'x' });
   bench.ask(send('p', '/queue/q', 'ours'));
   const effects: BrokerEffect[] = [];
-  // They are at the positions that this master expects for its own commands.
+  // The other master's commands are at the positions that this master expects for its own commands.
   for (const { position, bytes } of log.commands)
     bench.broker.apply(position as LogPosition, bytes, noRecords, effects);
   t.equal(bench.broker.replica.applied, log.next - 1);

@@ -13,7 +13,7 @@ function durable(name: string): UnsentRequest {
   return withOptions(subscribe(name, 1, '/topic/t'), { durableName: name });
 }
 
-/** Three durable subscriptions reject one message. The log has applied only their settlement. */
+/** Three durable subscriptions reject one message. The broker has applied only the command with their settlements. */
 function rejected(options: Partial<BrokerOptions> = {}): Bench {
   const bench = new Bench(options);
   bench.do(...names.map(durable));

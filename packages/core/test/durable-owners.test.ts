@@ -8,7 +8,7 @@ import type { UnsentRequest } from './support/test-bench.ts';
 const options: SubscriptionOptions = { browser: false, noLocal: false, retroactive: false, durableName: 'n' };
 const queue = '/dsub/n';
 
-/** Without `owner`, the request is that of an earlier version. */
+/** Without `owner`, the request has the form of an earlier version. */
 function durable(of: string, owner?: string, topic = '/topic/t'): UnsentRequest {
   return {
     ...(subscribe(of, 1, topic) as Extract<UnsentRequest, { type: 'subscribe' }>),

@@ -43,7 +43,7 @@ function commit(of: string, ...sends: [destination: string, body: string][]): Un
   return { type: 'commit', session: session(of), sends: messages, settlements: [] };
 }
 
-/** A selector selects the messages whose bodies hold it. */
+/** A selector selects the messages whose bodies contain the selector's text. */
 const filterOf = (selector: string) => ({ matches: (message: Message) => bodyOf(message).includes(selector) });
 
 function depths(bench: Bench): string[] {

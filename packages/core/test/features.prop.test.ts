@@ -12,7 +12,9 @@ const base = { by: 0, selector: '', prefetch: 1, rank: 0, isExclusive: false, ac
 const plain = { kind: 'x', priority: 4, group: '', closes: false, ttlMs: 0, delayMs: 0, persistence: 'yes' } as const;
 const send = { do: 'send', by: 0, to: '/queue/short', ...plain, disturbed: null } as const;
 const ack = { do: 'settle', by: 0, which: 0, first: 0, count: 1, outcome: 'ack' } as const;
-/** Random steps seldom get there. */
+/**
+ * A transaction that sends to a full queue and acknowledges one of its messages. Random steps seldom reach this case.
+ */
 const exchangeInFullQueue: Step[] = [
   { do: 'subscribe', to: '/queue/short', ...base, disturbed: null },
   send,

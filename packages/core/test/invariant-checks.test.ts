@@ -6,9 +6,12 @@ import { Bench, send, subscribe } from './support/test-bench.ts';
 
 interface Parts {
   readonly state: ReplicatedState;
-  /** Its list has found its only message, which shares its record with another queue. */
+  /**
+   * The last search in this queue's list has found the queue's only message, which shares its record with another
+   * queue.
+   */
   readonly queue: Queue;
-  /** Holds that message. */
+  /** The consumer that holds the queue's message. */
   readonly consumer: DispatchConsumer;
 }
 

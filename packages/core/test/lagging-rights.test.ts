@@ -7,7 +7,7 @@ import { Cluster } from './support/topic-cluster.ts';
 const queue = '/queue/inbox';
 const window = { prefetchMessages: 10, prefetchBytes: 1e6, attributes: null, options: null };
 
-/** Node b makes the request while it does not know that the queue has a consumer at node c, or has had one. */
+/** Node b makes the request while it does not know that the queue has, or has had, a consumer at node c. */
 function askAtLaggingNode(request: Record<string, unknown>, history: 'new' | 'consumed' | 'left'): [Cluster, number] {
   const cluster = new Cluster();
   if (history !== 'new') cluster.ask('c', 'bob', { type: 'subscribe', subscription: 1, destination: queue, ...window });

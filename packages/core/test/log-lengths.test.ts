@@ -15,7 +15,7 @@ function depth(bench: Bench): number {
 }
 
 for (const exponent of [31, 32, 33, 42, 52]) {
-  // Below the power of two, with room for the entries of the tests.
+  // The log starts just below the power of two, with room for the entries of the tests.
   const first = 2 ** exponent - 10_000;
 
   t.test(`after 2^${exponent} − 10,000 entries, messages keep their order`, async (t) => {

@@ -32,7 +32,7 @@ t.test('a reader with room for a part of its topics gets every message once and 
     return effects;
   };
   settleDown(...numbers(rooms).map(say));
-  // These leave each reader room for 128 topics.
+  // These 256 readers leave each reader room for 128 topics.
   settleDown(...numbers(256).map(() => read('/topic/room.*', 'first', 1)));
   let readers = 0;
   const batches = fc.array(fc.array(fc.nat(rooms + 50), { maxLength: 12 }), { maxLength: 6 });

@@ -135,7 +135,8 @@ t.test('large messages of A::A are read a few at a time for the consumer of a de
 const alias = '/queue/s::s';
 
 t.test('a message of A::A reaches the new stream A without a pause, also under another master', async (t) => {
-  // The master changes after each number of commands, and last when all are applied.
+  // In each round, the master changes after one more applied command. The last round applies all commands without a
+  // change.
   for (let [count, isLast] = [1, false]; !isLast; count++) {
     const bench = new Bench();
     bench.do(send('p', alias, '1'));

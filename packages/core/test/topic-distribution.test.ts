@@ -335,7 +335,10 @@ t.test('below feature level 3, messages are neither confirmed nor relayed throug
   for (const name of names) t.equal(cluster.received(name), '1 2 3');
 });
 
-/** The master refuses a message of node b, which hears nothing, and then has room for that of another session. */
+/**
+ * The master refuses a message of node b, which hears nothing from the master. Then the master has room for a message
+ * of another session at node b.
+ */
 function refuseUnheard(later: Partial<MessageAttributes> | null): { cluster: Cluster; tokens: number[] } {
   let reason: string | null = 'the disk is full';
   const cluster = new Cluster({ sendsRefused: () => reason });
@@ -411,7 +414,7 @@ const storedOrder = ({ log }: Cluster): readonly string[] => [
   ...new Set(log.commands.flatMap(({ bytes }) => /first|second/.exec(Buffer.from(bytes).toString()) ?? [])),
 ];
 
-/** After the SEND to a queue, the second topic message goes through the node's stream. */
+/** After the SEND to a queue, the second topic message goes through the node's proposal sequence. */
 const sendMixed = (cluster: Cluster): readonly number[] => [
   sendLater(cluster, topic, 'first'),
   sendLater(cluster, '/queue/q', 'x'),
@@ -433,7 +436,7 @@ t.test('no message of a session enters the log after its refused topic message',
 t.test('no message of a session overtakes its topic message that waits at the master', async (t) => {
   const { cluster, disk } = withFullDisk();
   disk.refusals = 1;
-  // The master decides nothing more of node b until the node has confirmed this refusal.
+  // The master decides on no further message of node b until the node has confirmed this refusal.
   sendLater(cluster, topic, 'refused', 'other');
   const tokens = sendMixed(cluster);
   cluster.run();
@@ -492,7 +495,8 @@ for (const command of ['SEND', 'COMMIT']) {
     sendLater(cluster, topic, 'first');
     const token = command === 'SEND' ? sendLater(cluster, '/queue/q', 'second') : cluster.commit('b', 'second');
     cluster.run();
-    // Its `expedite` waits behind the command, so the master asks at its usual interval, long before the log takes over.
+    // The node's `expedite` waits behind the command. So the master asks for confirmations at its usual interval, long
+    // before it would distribute the message through the log.
     cluster.pass(confirmIntervalMs);
     t.equal(cluster.answerTo(token), 'RECEIPT');
     t.same(storedOrder(cluster), ['first', 'second']);

@@ -126,7 +126,7 @@ t.test('a topic message counts once, with a place for each of its subscribers', 
   const [bench] = start();
   bench.do(...times(10, (i) => subscribe(`s${i}`, 1, '/topic/t', 1)), send('p', '/topic/t', 'x'.repeat(50_000)));
   const bytes = [...bench.broker.edge.topicBytesBySession().values()].reduce((sum, one) => sum + one, 0);
-  // The bench repeats the body in a header.
+  // The bench repeats the body in a header, so the message has twice the size of its body.
   t.ok(bytes > 100_000 && bytes < 101_000, `${bytes}`);
 });
 

@@ -319,7 +319,8 @@ t.test('a host that gets only some numbers of an origin recognises the copies of
   t.equal(countNew('direct', 1, 30_000), 30_000);
   t.equal(countNew('direct', 26_001, 4000), 0, 'after a release');
 
-  // The link breaks with 4,000 copies, of which 100 have arrived. Later messages take the detour before them.
+  // The link breaks while 4,000 copies are on their way, of which 100 have arrived. Later messages take the detour
+  // before the missing copies do.
   t.equal(countNew('detour', 33_901, 5000), 5000);
   t.equal(countNew('stranger', 30_001, 3900, '/topic@blog/t'), 3900);
   t.equal(countNew('detour', 29_901, 4000), 3900, 'after a detour');

@@ -48,7 +48,7 @@ t.test('beyond 16 routes, every replica forgets the same one, whatever the order
   const names = Array.from({ length: 16 }, (_, i) => `route-${String(i).padStart(2, '0')}`);
   for (const order of [names, names.toReversed()]) {
     const received = new ReceivedNumbers();
-    // Two routes share the lowest number.
+    // The routes `route-03` and `route-09` share the lowest number.
     for (const name of order) received.noteRoute(name, name === 'route-03' || name === 'route-09' ? 1 : 5);
     received.noteRoute('new', 6);
     t.same(

@@ -3,7 +3,7 @@ import t from 'tap';
 
 import { Fifo } from '../../src/model/fifo.ts';
 
-/** The counts lead to both sides of the border of a block. */
+/** The counts fall on both sides of the border between two blocks. */
 const step = fc.tuple(fc.constantFrom('push', 'shift', 'pop'), fc.constantFrom(1, 2, 100, 255, 256, 257, 600));
 
 t.test('a queue behaves like an array', async (t) => {

@@ -1,7 +1,7 @@
 import t from 'tap';
 import { refusalCodeOf, refusalNumbers, storeFull, tooLarge } from '../../src/model/refusals.ts';
 
-/** In the order of their numbers, which are in logs and in the messages of older nodes. */
+/** The codes in the order of their numbers, which are stored in logs and appear in the messages of older nodes. */
 const codes = [
   'store-full',
   'overloaded',

@@ -3,7 +3,7 @@ import type { Broker, BrokerEffect, Request } from '../../src/index.ts';
 import { require } from './guarantee-checker.ts';
 import type { GuaranteeChecker, ClientSubscription } from './guarantee-checker.ts';
 
-/** Stands for records that are not read, since only deliveries to browsers depend on them. */
+/** A placeholder for records that are not read, because only deliveries to browsers depend on their records. */
 const noRecord = new Uint8Array();
 
 type Pending =
@@ -127,7 +127,10 @@ export class Client {
     this.#broker.edge.handle({ type: 'endSession', session: this.id as SessionId, how }, this.#effects);
   }
 
-  /** The connection is closed. `wholly`: its node has crashed or has abandoned the session, so ACKs may be lost as well. */
+  /**
+   * The connection is closed. `wholly`: the client's node has crashed or has abandoned the session, so ACKs may be lost
+   * as well.
+   */
   disconnected(wholly: boolean): void {
     this.over = true;
     this.waiting.length = 0;

@@ -35,7 +35,7 @@ interface Holder {
   readonly subscription: ClientSubscription;
   /** The lease of its node has expired, before or after the delivery. */
   leaseExpired: boolean;
-  /** A master has, or may have, dispatched the message again since this client got it. */
+  /** A master has, or may have, dispatched the message again since this client got the message. */
   dispatched: boolean;
 }
 
@@ -45,7 +45,10 @@ export function bodyAt(bytes: Uint8Array): string {
   return decodeText(message.body).split(' ')[0]!;
 }
 
-/** Checks the guarantees of each reply and delivery by the log and the clients alone, without the brokers’ internal state. */
+/**
+ * Checks each reply and delivery against the guarantees. It uses only the log and the clients, and not the brokers’
+ * internal state.
+ */
 export class GuaranteeChecker implements LiveRecords {
   readonly #log: readonly Uint8Array[];
   /** A replica without clients, which has applied all committed entries. */
@@ -123,7 +126,7 @@ export class GuaranteeChecker implements LiveRecords {
     this.#void.add(body);
   }
 
-  /** A transaction with these bodies is in flight, or (`open` false) has its reply. */
+  /** A transaction with these bodies is in flight. If `open` is false, it has got its reply. */
   transaction(bodies: readonly string[], open: boolean): void {
     for (const body of bodies) {
       if (open) this.#open.add(body);
@@ -158,7 +161,10 @@ export class GuaranteeChecker implements LiveRecords {
     this.#inherited = inherited;
   }
 
-  /** A master dispatches the message. `again`: it has done so before. Only a message that a client may have had is marked as redelivered. */
+  /**
+   * A master dispatches the message. `again`: this master has dispatched it before. Only a message that a client may
+   * have had is marked as redelivered.
+   */
   dispatched(node: string, position: number, redelivered: boolean, again: boolean): void {
     this.#highestOf.set(node, Math.max(this.#highestOf.get(node) ?? 0, position));
     const holder = this.#holders.get(position);

@@ -18,7 +18,7 @@ import { RecordSet, TestLog } from './test-bench.ts';
 
 type Outcome = SettlementGroup['outcome'];
 
-/** For a dispatcher without a mastership: it awaits no node, and keeps to no bound. */
+/** Options for a dispatcher without a mastership: it waits for no node, and has no delivery bounds. */
 export const withoutNodes: Pick<DispatcherOptions, 'awaited' | 'bounds'> = {
   awaited: { hasMark: () => false, allowsEarlyDeliveries: () => false, heldBelow: () => 0 },
   bounds: { movingDistance: Infinity, admits: () => true },

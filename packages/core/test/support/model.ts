@@ -15,9 +15,9 @@ export interface ModelMessage {
   count: number;
   /** A consumer has returned it. */
   returned: boolean;
-  /** It was rejected and stays. This model has no time, so it may be due or not. */
+  /** The message was rejected and stays in its queue. This model has no time, so the message may be due or not. */
   isDelayed?: boolean;
-  /** `reason origin`. */
+  /** For a dead letter: its reason and its original queue, separated by a space. */
   dead: string | null;
 }
 
@@ -123,8 +123,8 @@ export class Model {
   }
 
   /**
-   * Checks and records a delivery. Returns an error, or null. `logRefuses`: settlements don't reach the master, so that it takes a consumer that has
-   * room again for a full one.
+   * Checks and records a delivery. Returns an error, or null. `logRefuses`: settlements do not reach the master, so the
+   * master may consider a consumer full although the consumer has room again.
    */
   deliver(effect: Extract<Effect, { type: 'deliver' }>, logRefuses: boolean): string | null {
     const { session, subscription, tag, message, redelivered, deliveryCount } = effect;

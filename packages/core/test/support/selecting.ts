@@ -2,7 +2,10 @@ import type { FilterKey, MessageFilter } from '../../src/index.ts';
 import { bodyOf, subscribe } from './test-bench.ts';
 import type { UnsentRequest } from './test-bench.ts';
 
-/** For `BrokerOptions.filterOf`. The selector is a regular expression, which is compared with the body, `!` if redelivered, and `#` with the delivery count. */
+/**
+ * For `BrokerOptions.filterOf`. The selector is a regular expression. It is matched against a text made of the body, a
+ * `!` if the message is redelivered, and a `#` followed by the delivery count.
+ */
 export function filterOf(selector: string): MessageFilter {
   const pattern = new RegExp(selector);
   const key = declarationKey(selector);

@@ -93,7 +93,7 @@ export function readStoredDeliveries(
     if (effect.type === 'abandonSession') throw new Error(`${effect.session} was abandoned`);
     if (effect.type === 'slowSubscriber') return [];
     if (effect.type !== 'deliverStored') return [effect];
-    // Only deliveries of browsers depend on their records. Those of void deliveries may be deleted already.
+    // Only deliveries to browsers depend on their records. The records of void deliveries may be deleted already.
     const record = effect.attachment === 0 ? recordAt(effect.position) : noRecord;
     return broker.edge.confirmDelivery(effect, record) ? [toDelivery(effect, recordAt(effect.position))] : [];
   });

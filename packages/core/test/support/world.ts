@@ -57,7 +57,7 @@ const outcomes = ['ack', 'requeue', 'dead-letter', 'discard'] as const;
 const maxDeliveries = 2;
 /** The wall clock of all nodes. It advances each time that it is read. */
 let now = 1;
-/** Their monotonic clock, which advances only at the end. */
+/** The monotonic clock of all nodes, which advances only at the end. */
 let waitedMs = 0;
 const nodes = ['n0', 'n1', 'n2'];
 
@@ -93,7 +93,7 @@ export class World {
   readonly #log: TestLog;
   readonly #brokers = nodes.map(newBroker);
   #watcher = newBroker('watcher');
-  /** The records that each replica refers to. The watcher's are the last. */
+  /** The records that each replica refers to. Those of the replica without sessions (`watcher`) come last. */
   readonly #records = [...nodes, 'watcher'].map(() => new RecordSet());
   readonly #effects: BrokerEffect[][] = nodes.map(() => []);
   #master = 0;
@@ -142,7 +142,7 @@ export class World {
       case 'flush':
         return this.#turn(step.dispatch);
       case 'refuse':
-        // Messages from before are handled first.
+        // Handles the earlier messages before the log begins or stops refusing.
         this.#turn(true);
         this.#log.refusing = step.refusing;
         return;
@@ -296,7 +296,8 @@ export class World {
   #end({ session, lost }: Extract<Step, { type: 'end' }>): void {
     if (this.#log.refusing) return;
     const name = this.#session(session);
-    // The consumers exist until the transaction is decided, and the master may still deliver messages to them.
+    // If the session has a COMMIT in flight, the COMMIT is completed first. Otherwise the session's consumers would
+    // exist until the transaction is decided, and the master could still deliver messages to them.
     const inDoubt = [...(this.#asked.get(name)?.keys() ?? [])].some((token) => this.#commits.has(token));
     if (inDoubt) this.#settleDown();
     // These effects are from before the end of the session.

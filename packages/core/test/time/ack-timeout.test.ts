@@ -307,7 +307,7 @@ t.test('a stalled consumer loses its groups, also those without open messages', 
   const bench = new Bench();
   const inGroup = (group: string): UnsentRequest => send('p', q, group, { group });
   const [g] = tags(bench.do(subscribeWithTimeout('slow'), inGroup('g'), inGroup('h')));
-  // Its lower priority gives it no share of the groups.
+  // The new consumer has a lower priority, so it gets no share of the groups.
   bench.do(settle('slow', 1, 'ack', [g!]), subscribe('other', 1, q, 10, 1e6, { priority: -1 }));
   t.same(deliveries([...bench.pass(1000), ...bench.do(inGroup('g'))]), ['other/1 h again #2', 'other/1 g']);
 });
@@ -317,7 +317,7 @@ t.test('a late ACK restarts the time of the messages that wait behind it', async
   const [a, b] = tags(bench.do(subscribeWithTimeout('slow'), ...sends('a', 'b')));
   bench.do(subscribe('other', 1, q, 2));
   t.same(deliveries([...bench.pass(1000), ...bench.do(...sends('c'))]).at(-1), 'slow/1 c');
-  // Without tags, it is the ACK of a second copy.
+  // The ACK without tags stands for the ACK of a second copy of a message.
   for (const late of [[a!], [b!], []])
     t.same(deliveries([...bench.pass(999), ...bench.do(settle('slow', 1, 'ack', late))]), []);
   bench.do(subscribe('idle', 1, q));

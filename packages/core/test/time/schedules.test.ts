@@ -22,7 +22,9 @@ function benchOf(options: Partial<BrokerOptions> = {}): Bench {
   return bench;
 }
 
-/** The deliveries of the next `ms` milliseconds, each after its time by the bench's clock, which starts at 1,000. */
+/**
+ * The deliveries of the next `ms` milliseconds. Each begins with its time by the bench's clock, which starts at 1,000.
+ */
 function timedDeliveries(bench: Bench, ms: number): string[] {
   const delivered: string[] = [];
   for (const until = bench.now + ms; bench.now < until;) {
@@ -75,7 +77,7 @@ t.test('a job neither repeats nor omits a message over a change of master', asyn
   const bench = benchOf();
   bench.do(subscribe('c', 1, q), send('p', q, 'm', schedule({ delayMs: 100, periodMs: 100, repeat: 5 })));
   const delivered = timedDeliveries(bench, 250);
-  // The master proposes the next message, but is replaced before it is applied.
+  // The master proposes the next run, but is replaced before the command is applied.
   bench.now = 1300;
   bench.ask();
   const next = deliveries([...bench.changeMaster(), ...bench.rest()]);

@@ -86,7 +86,7 @@ t.test('only messages with the old time are corrected, also if they arrive after
   const { bench } = clocks;
   const held = tags(bench.do(subscribe('c', 1, q), send('p', q, 'returned')));
   bench.do(send('p', q, 'job', schedule({ delayMs: 2 * hour, periodMs: day, repeat: 1 })));
-  // Its node has dated it, but the master has not received it yet.
+  // The producer's node has given this message its timestamp, but the master has not received the message yet.
   bench.broker.edge.handle(
     { ...send('p', q, 'late', schedule({ delayMs: 20_000 })), token: ++bench.token } as Request,
     [],

@@ -210,7 +210,7 @@ t.test("a busy worker's overdue job returns with its group, in order, and only t
     const jobs = ['g1', 'g2', 'h1', 'i1'].map((body) => send('p', q, body, { group: body[0]! }));
     const held = tags(bench.do(consume('x', 1, q, { isWorker: true }), ...jobs));
     bench.do(settle('x', 1, 'ack', held.slice(3)));
-    // Its lower priority gives it no share of the groups.
+    // The consumer `y` has a lower priority, so it gets no share of the groups.
     if (successor === 'y') bench.do(subscribe('y', 1, q, 10, 1e6, { priority: -1 }));
     t.same(deliveries(bench.pass(1000)), [`${successor}/1 g1 again #2`, `${successor}/1 g2 again`]);
   }

@@ -14,7 +14,7 @@ interface Known {
   count: number;
   /** The number of its last delivery. 0: it has not been delivered. */
   lastDelivery: number;
-  /** It was returned, or may have been delivered before. */
+  /** The message was returned, or may have been delivered before. */
   redelivered: boolean;
 }
 
@@ -121,7 +121,8 @@ class DeliveryModel {
       message.redelivered = true;
     }
     const early = this.#bench.ask(how === 'unsubscribe' ? unsubscribe(name, 1) : end(name, how));
-    // Its messages are not returned yet: until then no other consumer gets its groups.
+    // The messages of the leaving consumer are not returned yet. Until they are, no other consumer may get their
+    // groups.
     this.#check(early);
     for (const position of held) this.#messages.get(position)!.holder = null;
     this.#check(this.#bench.rest());

@@ -98,7 +98,8 @@ t.test('a transaction that settles a deleted message has no effect on any replic
   const [first, second] = [...bench.records.positions];
   const commit = { session: session('c'), sends: [{ destination: '/queue/r', message: newMessage('new') }] };
   bench.ask({ ...commit, type: 'commit', settlements: [{ subscription: 1, outcome: 'ack', tags: [first!, second!] }] });
-  // No master of this version proposes this: another command settles the same message just before.
+  // Builds a command that no master of this version proposes: it settles a message of the transaction just before the
+  // transaction's end.
   const names = new DestinationNames();
   const out = new ByteWriter(64);
   writeSettleHead(out);

@@ -5,7 +5,7 @@ import { DestinationNames } from '../../../src/model/commands/destination-names.
 
 t.test('the cache keeps 10,000 ordinary names, but not 1,000 long routes', async (t) => {
   const isFirstKeptAfter = (count: number, length: number): boolean => {
-    // All caches share one limit. An entry above it empties those of earlier tests.
+    // All caches share one limit. An entry above that limit empties the caches of earlier tests.
     const other = new BoundedCache<true>();
     other.set('', true, 2 ** 30);
     other.clear();

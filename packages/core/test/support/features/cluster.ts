@@ -20,7 +20,7 @@ export class Cluster {
   readonly #log: TestLog;
   readonly #brokers: Broker[];
   #watcher: Broker;
-  /** The records that each replica refers to. The watcher's are the last. */
+  /** The records that each replica refers to. Those of the replica without sessions (`watcher`) come last. */
   readonly #records = [...nodes, 'watcher'].map(() => new RecordSet());
   readonly #effects: BrokerEffect[][] = nodes.map(() => []);
   readonly #take: (effects: readonly Effect[]) => void;
@@ -102,7 +102,7 @@ export class Cluster {
     return true;
   }
 
-  /** Lets time pass. Whenever something is due, calls `moment` and does it. */
+  /** Lets time pass. Whenever work is due, calls `moment`, and then does the work. */
   pass(ms: number, moment: () => void): void {
     for (const until = this.now + ms; ;) {
       const next = Math.min(...this.#brokers.map(({ nextTimerMs }) => nextTimerMs));

@@ -9,16 +9,19 @@ export function require(condition: boolean, otherwise: string): asserts conditio
   if (!condition) throw new Error(otherwise);
 }
 
-/** Checks deliveries by the model where the broker has a choice. */
+/** Where the broker has a choice, this class checks that the model allows the delivery that the broker has chosen. */
 export class DeliveryChecker {
   readonly #model: Model;
-  /** Messages that the current step has moved. The broker may not have moved them yet. */
+  /** Messages that the current step has moved in the model. The broker may not have moved them yet. */
   readonly moved: Set<Copy> = new Set();
   /** The exclusive consumer that is served, by queue. */
   readonly #alone = new Map<string, Subscription>();
   /** The deliveries whose choice is not checked yet. */
   readonly #taken: { readonly one: Subscription; readonly copy: Copy }[] = [];
-  /** A consumer has stalled. Its node passes on no delivery until it has applied the return, so other nodes are ahead. */
+  /**
+   * A consumer has stalled. Its node passes on no delivery until it has applied the return of the consumer's messages,
+   * so the other nodes are ahead.
+   */
   #hasLaggingNode = false;
 
   constructor(model: Model) {
@@ -77,7 +80,8 @@ export class DeliveryChecker {
       model.copies.filter((copy) => {
         return copy.body === body && isAt(copy, message.destination) && model.reads(one, copy.queue);
       });
-    // Two messages with the same body are dead letters from a queue and from a topic.
+    // Two messages can have the same body: the dead letters from a queue and from a topic. The delivery count tells
+    // them apart.
     const same = (): Copy | undefined =>
       find().find(({ holder, count }) => holder === null && count === deliveryCount - 1);
     // The delivery shows that the expired message has become a dead letter.
@@ -126,7 +130,7 @@ export class DeliveryChecker {
     const exclusive = others.filter(({ isExclusive }) => isExclusive);
     if (one.isExclusive || exclusive.length > 0) {
       if (!one.isExclusive && exclusive.every((each) => this.#model.isStalled(each, copy.queue))) return;
-      // It has the place only until another consumer asks for it.
+      // A stalled consumer keeps the exclusive place only until another consumer asks for the place.
       if (this.#model.isStalled(one, copy.queue)) return;
       const alone = this.#alone.get(copy.queue) ?? one;
       require(one.isExclusive, `${what}: ${exclusive[0]?.session} is exclusive`);

@@ -7,7 +7,7 @@ export interface Copy {
   queue: string;
   /** Its place in the order of all messages. */
   readonly order: number;
-  /** Other queues may have got the same message. As a dead letter it may then be a copy, with a later position. */
+  /** Other queues may have got the same message. Its dead letter may then be a copy, with a later position. */
   readonly isShared: boolean;
   readonly priority: number;
   readonly group: string;
@@ -15,7 +15,7 @@ export interface Copy {
   /** Infinity: never. */
   expiresAt: number;
   notBefore: number;
-  /** Its sender asked for a dead letter when it expires. */
+  /** The sender has asked that the message become a dead letter when it expires. */
   readonly asked: boolean;
   /** It is lost with the master. */
   readonly isNonPersistent: boolean;
@@ -25,7 +25,7 @@ export interface Copy {
   /** It has been delivered. */
   had: boolean;
   isDead: boolean;
-  /** Its key and its alias, while it is current. */
+  /** The message's key and alias, as long as it is the current message of that key. */
   keys: readonly string[];
   isOutdated: boolean;
   holder: Subscription | null;
@@ -46,7 +46,7 @@ export interface Held {
   readonly position: number;
   /** It was delivered by an earlier master. */
   isReported?: boolean;
-  /** It has stayed open at a timeout under this master. */
+  /** The message was open when a timeout under this master let the consumer keep its messages. */
   isKept?: boolean;
   readonly body: string;
   readonly copy: Copy | null;
@@ -61,7 +61,7 @@ export interface SubscribeOptions {
   readonly prefetch: number;
   readonly rank: number;
   readonly isExclusive: boolean;
-  /** A subscription with a timeout is a `lockstep-worker`, so it keeps its own time. */
+  /** A subscription with a timeout is a `lockstep-worker`, so its timeout runs independently of other subscriptions. */
   readonly ackTimeoutMs: number;
   readonly noLocal: boolean;
   readonly durableName: string | null;
@@ -70,7 +70,7 @@ export interface SubscribeOptions {
 export interface Waiting {
   readonly body: string;
   readonly expiresAt: number;
-  /** False: the master changed at that time, and the message may be lost. */
+  /** False: the message was published while the old master did not reach all nodes, so it may be lost. */
   readonly isSure: boolean;
   /** Deliveries so far. */
   readonly count: number;
@@ -84,19 +84,19 @@ export interface Subscription extends SubscribeOptions {
   /** Topic messages that wait for it, in order. */
   waiting: Waiting[];
   timeout?: Timeout;
-  /** The messages that it has lost by a timeout and not settled since, as queue and position. */
+  /** The messages that the subscription has lost by a timeout and has not settled since, as queue and position. */
   readonly timedOut: Set<string>;
 }
 
 /** The acknowledgement timeout of a subscription. */
 export interface Timeout {
-  /** The oldest open delivery, and when it became that. */
+  /** The oldest open delivery. `since` is the time at which it became the oldest. */
   oldest: Held | undefined;
   since: number;
   hasSettledOthers: boolean;
-  /** The queues in which it has lost all its messages since its last settlement. */
+  /** The queues in which the subscription has lost all its messages since its last settlement. */
   readonly stalledIn: Set<string>;
-  /** It has settled nothing since it got this message, which was in that queue. */
+  /** The subscription has settled nothing since it got the message `copy`, which was in `queue`. */
   hangsOn: { readonly copy: Copy; readonly queue: string } | null;
 }
 
@@ -105,7 +105,7 @@ export interface Binding {
   readonly queue: string;
   readonly topic: string;
   readonly selector: string;
-  /** A client whose messages it does not get. */
+  /** The queue does not get the messages of this client. */
   readonly notFrom: string;
 }
 
@@ -142,7 +142,7 @@ function hasNoDeadLetter({ queue, isNonPersistent }: Copy): boolean {
 /** A simple model of queues, topics and consumers, with the rules that users know. */
 export class Model {
   now = 0;
-  /** The master's last messages do not reach all nodes. */
+  /** True while the master's last messages do not reach all nodes. */
   isCut = false;
   copies: Copy[] = [];
   subscriptions: Subscription[] = [];
@@ -174,7 +174,10 @@ export class Model {
     return exists && key.action === 'keep' ? 'kept' : 'stored';
   }
 
-  /** A new master removes an outdated message at its next attempt, if a node may have held it at the first. */
+  /**
+   * Whether an outdated message may still be stored. If a node may have held the message at a new master's first
+   * attempt to remove it, the master removes it only at its next attempt.
+   */
   mayLinger(body: string): boolean {
     return this.#outdated.has(body) && this.now < this.#masterSince + 250;
   }
@@ -265,7 +268,8 @@ export class Model {
     this.#jobs = this.#jobs.filter((job) => !due.includes(job));
     for (const { copy, destination, sent } of due.sort((a, b) => a.copy.notBefore - b.copy.notBefore)) {
       this.#remove(copy);
-      // The broker sends it now, so no-local does not apply. It was stored until now, so it is not non-persistent any more.
+      // The broker itself sends the message now, so no-local does not apply. The message was stored until now, so it
+      // does not count as non-persistent.
       const persistence = sent.persistence === 'no' ? 'unsaid' : sent.persistence;
       this.send(destination, copy.body, { ...sent, delayMs: 0, persistence }, { session: '', client: '' });
     }
@@ -329,7 +333,10 @@ export class Model {
     return one.parts.some((part) => !isTopic(part) && isMatch(part, queue));
   }
 
-  /** True if only other consumers can keep the subscription from the message. */
+  /**
+   * True if the subscription could get the message now, apart from the claims of other consumers and from its prefetch
+   * window.
+   */
   mayGet(one: Subscription, copy: Copy): boolean {
     const selector = one.durableName === null ? one.selector : '';
     const isDue = copy.notBefore <= this.now && !this.isExpired(copy);
@@ -364,7 +371,7 @@ export class Model {
     return this.timeoutOf(one).stalledIn.has(queue);
   }
 
-  /** The other consumers of the queue that do not hang, and do not stand by for an exclusive one. */
+  /** The other consumers of the queue that do not hang, and that do not stand by for an exclusive consumer. */
   healthyRivals(one: Subscription, queue: string): Subscription[] {
     const all = this.subscriptions.filter((each) => this.reads(each, queue));
     const candidates = all.filter((each) => each.isExclusive && !this.isStalled(each, queue));
@@ -379,7 +386,10 @@ export class Model {
     return this.in(queue).some((copy) => copy.had && rivals.some((each) => this.mayGet(each, copy)));
   }
 
-  /** True if the subscription has stalled in the queue, and has the one message that it gets beside other consumers. */
+  /**
+   * True if the subscription has stalled in a queue that has other consumers. It then gets only one message at a time,
+   * and already holds that one.
+   */
   isRationed(one: Subscription, queue: string): boolean {
     return this.hasRival(one, queue) && this.isStalled(one, queue) && this.heldIn(one, queue).length > 0;
   }
@@ -399,7 +409,7 @@ export class Model {
     this.copies = this.copies.filter((copy) => copy.queue !== queue);
   }
 
-  /** Groups keep their owners only while these have messages of them. */
+  /** A change of master: a group keeps its owner only if the owner holds messages of the group. */
   masterChanged(): void {
     this.#masterSince = this.now;
     for (const one of this.subscriptions) {

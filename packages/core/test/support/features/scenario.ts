@@ -395,7 +395,10 @@ export class Scenario {
     model.timeoutOf(one).hangsOn = hasSettledOthers ? null : culprit;
   }
 
-  /** A further timeout of a subscription without rivals counts for the message that it hangs on, and returns no other. */
+  /**
+   * Applies a further timeout of a subscription without rivals. The timeout counts against the message that the
+   * subscription hangs on, and returns no other message.
+   */
   #countAgain(one: Subscription, copy: Copy, queue: string): void {
     const model = this.#model;
     const held = one.held.find((each) => each.copy === copy);
