@@ -79,8 +79,8 @@ export class Replica {
   }
 
   /**
-   * For a log with a lost entry at `lost`, besides `apply`: drops the incomplete transactions' parts. Returns their
-   * positions.
+   * For the replay of a damaged log, when it reaches the lost entry at `lost`. Notes the loss, and drops the messages
+   * of all open transactions, because the entry may have belonged to any of them. Returns their positions.
    */
   abandonParts(lost: LogPosition): readonly LogPosition[] {
     return this.#commands.abandonParts(lost);
@@ -107,13 +107,14 @@ export class Replica {
   }
 
   /**
-   * After a restore or a repair, the log skips ahead and continues at `position`. `mayBeCopy`: an earlier restore may have
-   * continued the same data at the same position, so the new messages of streams need offsets that it has not used.
+   * Call it when a restore or a repair makes the log skip ahead and continue at `position`. `mayBeCopy`: the data may
+   * be a copy, such as a backup, that an earlier restore has already continued at the same position. Messages that
+   * streams get from here on then need offsets that the broker of that earlier restore has not used.
    */
   skipTo(position: number, nowMs: number, mayBeCopy: boolean): void {
     const { hasOrigin, offsets } = this.#state.messages.streams;
     const hasBase = offsets.offsetOf(position) > position;
-    // The snapshot has that position, so it gets a new offset too.
+    // The snapshot of the restore lies at `position` itself, so the new offsets begin there, and not after it.
     if (hasOrigin && (mayBeCopy || hasBase)) offsets.skip(this.applied, position - 1, unusedOffsetAt(nowMs));
   }
 
@@ -131,9 +132,11 @@ export class Replica {
   }
 
   /**
-   * True if the command ends a transaction or an import with missing parts, so that it must not be applied. In a log
-   * without lost entries, only an interrupted repair leaves such a command, and never in a sequence: a sequence repeats its
-   * commands, and the repeated end of a transaction has no effect.
+   * True if the command ends a transaction or an import with missing parts, so that it must not be applied.
+   *
+   * If the log has no lost entries, only an interrupted repair leaves such a command, and only outside a proposal
+   * sequence. Within a sequence, an end without parts is normal: a node sends its commands again, and the repeated end
+   * of a transaction has no effect.
    */
   lacksParts(command: Uint8Array, hasLostEntries: boolean): boolean {
     return this.#commands.lacksParts(command, hasLostEntries);
@@ -146,8 +149,8 @@ export class Replica {
   }
 
   /**
-   * Number of messages that commands have added to queues or removed, as a measure of the cost of applying them.
-   * Restarts with another state.
+   * Number of messages that commands have added to queues or removed, as a measure of the cost of applying them. The
+   * count starts anew when `restore` replaces the state.
    */
   get changeCount(): number {
     return this.#state.messages.counts.changes;
@@ -307,7 +310,7 @@ export class Replica {
     return this.#state.messages.scheduleNames.get(scheduleKeyOf(destination, name))?.digest ?? null;
   }
 
-  /** Scheduled jobs (`AMQ_SCHEDULED_…`) of one virtual host, or of all. `QueueAdmin.removeJobs` deletes them. */
+  /** The schedules (`AMQ_SCHEDULED_…`) of one virtual host, or of all. `QueueAdmin.removeJobs` deletes them. */
   scheduledJobs(host?: string): readonly ScheduledJob[] {
     const jobs: ScheduledJob[] = [];
     for (const { name, list } of this.#state.messages.directory.jobQueues) {
@@ -318,14 +321,14 @@ export class Replica {
     return jobs;
   }
 
-  /** Whether a virtual host other than the default one has messages, jobs or bindings. */
+  /** Whether a virtual host other than the default one has messages, schedules or bindings. */
   get usesVirtualHosts(): boolean {
     return this.#state.costs.hasHostedMessages || this.bindings().some(({ queue }) => hasHostMark(queue));
   }
 
   /**
-   * The messages and jobs that a virtual host stores. A message in several queues counts once for each. The bytes include
-   * those that wait for other brokers.
+   * The messages and schedules that a virtual host stores. A message in several queues counts once for each. The bytes
+   * include those that wait for other brokers.
    */
   usageOf(host: string): MessageTotals {
     const { messages, bytes } = this.#state.costs.ofHost(host);

@@ -12,7 +12,10 @@ import type { TwoSites } from '../standby/two-sites.ts';
 /** How often a node has each message. A message is named by its queue and its body, such as `/queue/a m7`. */
 export type Contents = ReadonlyMap<string, number>;
 
-/** Its messages go to a master that is cut off, so only a retry gets a RECEIPT. */
+/**
+ * The queue for `sendToIsolatedMaster`. That master cannot confirm the SENDs, so they get a RECEIPT only when `#retry`
+ * repeats them after a restore.
+ */
 const retriedQueue = '/queue/retried';
 
 /** Returns the messages that wait in the node's applied state. */
@@ -105,7 +108,10 @@ export class ChainClients {
     this.#inTransaction = null;
   }
 
-  /** Repeats the unconfirmed SENDs that a restore has brought to the broker. It confirms them, and stores nothing new. */
+  /**
+   * Repeats the unconfirmed SENDs that a restore has brought to the broker. The broker knows their duplicate ids, so it
+   * confirms them and stores nothing new.
+   */
   async #retry(contents: Contents): Promise<void> {
     const bodies = [...this.#unconfirmed].filter((body) => contents.has(`${retriedQueue} ${body}`));
     if (bodies.length > 0) await this.#drill.say(...bodies.map((body) => identifiedSend(retriedQueue, body)));

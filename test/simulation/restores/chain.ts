@@ -29,7 +29,10 @@ export class RestoreChain {
   readonly #sources: Source[] = [];
   /** What each stopped node of the present cluster had when it stopped. */
   readonly #stopped = new Map<SiteNode, Contents>();
-  /** The messages that a restore has imported. Their copies have new entries, so they can come once more. */
+  /**
+   * The messages that a restore has imported. An import stores a message in a new entry, so the restore of another
+   * source may bring the message a second time. The check for doubled messages skips them.
+   */
   readonly #copied = new Set<string>();
   /** Sources that the command has refused until the other sources of their cluster are restored. */
   readonly #postponed: Source[] = [];
@@ -99,7 +102,9 @@ export class RestoreChain {
     sites.cutLine();
   }
 
-  /** Leaves a disk whose last entries were never committed. The next master writes others at their positions. */
+  /**
+   * Leaves a disk whose last entries were never committed. The next master writes different entries at their positions.
+   */
   async #deposeMaster(): Promise<void> {
     const { sites, master } = this.#drill;
     this.story.push(`the master ${master.id} is cut off, and stops`);

@@ -1,4 +1,4 @@
-/** Orders of sources that random chains reach too seldom for the gate. */
+/** Restores sources in particular orders, which the random runs of `chains.test.ts` reach too seldom for the gate. */
 import t from 'tap';
 
 import { durable, marked, sends } from '../standby/drill.ts';

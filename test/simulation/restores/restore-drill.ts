@@ -17,7 +17,7 @@ import type { SiteNode } from '../standby/two-sites.ts';
 export class RestoreDrill extends Drill {
   #names = 0;
 
-  /** The machine's file names the nodes that serve now. */
+  /** Returns a machine whose configuration lists itself and the nodes that serve at this moment. */
   newMachine({ witness = false }: { readonly witness?: boolean } = {}): SiteNode {
     const id = `n${this.#names++}` as NodeId;
     const configured = [id, ...this.sites.active.map((one) => one.id)];

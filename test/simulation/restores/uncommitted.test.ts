@@ -1,6 +1,8 @@
 /**
- * A restore makes the uncommitted entries of a cut-off master valid, and a producer's retry then confirms them. A later log
- * of the first cluster has other entries at their positions, and must not hide them after a second disaster.
+ * A restore makes the uncommitted entries of a cut-off master valid, and a producer's retry then confirms them.
+ * Meanwhile, the next master of the original cluster has written different entries at the same positions. When the
+ * restored broker is lost too, its disk must still bring the confirmed messages back, even to a broker that knows the
+ * log of that next master.
  */
 import t from 'tap';
 
@@ -14,12 +16,15 @@ interface CutOff {
   readonly cutOff: SiteNode;
   readonly cutOffDisk: string;
   readonly earlyBackup: string;
-  /** These two are of the next master. */
+  /** `laterBackup` and `laterDisk` are of the master that was elected after the cut. */
   readonly laterBackup: string;
   readonly laterDisk: string;
 }
 
-/** The master gets a SEND, a COMMIT and a subscription while it is cut off. The others go on, and then all nodes stop. */
+/**
+ * The master gets a SEND, a COMMIT and a subscription while it is cut off. The other nodes go on, and then all nodes
+ * stop.
+ */
 async function cutMasterOff(): Promise<CutOff> {
   const drill = new RestoreDrill({ sizes: [3, 0] });
   const { sites } = drill;

@@ -24,7 +24,7 @@ export function findLosses(
   const { lastIndex } = survey.log;
   const isEndLost = lacksEnd(damages) || lastIndex < (survey.snapshot?.index ?? 0);
   const messages = findLostMessages(data);
-  // `state.lost` ends at the last intact entry.
+  // `state.lost` lists only the damaged entries before the last intact one, so later ones need a check of their own.
   const isLastUnknown = damages.some(
     ({ kind, entries }) => kind === 'record' && entries !== null && entries.to > lastIndex && !messages.has(entries.to),
   );
@@ -33,12 +33,16 @@ export function findLosses(
     isLastUnknown ||
     state.lost.some((index) => !messages.has(index)) ||
     state.abandoned.some(({ isSettling }) => isSettling) ||
-    // The lost message may be the copy of a record for a second queue. The master then makes that copy again.
+    // A message for a second queue waits until the master has written a copy of its record. If the lost entry was that
+    // copy, the master writes it again, although a consumer may have had the lost copy.
     (messages.size > 0 && state.broker.replica.pendingCopies > 0);
   return { isEndLost, messages, mayHideDeliveries };
 }
 
-/** The damaged entries that a later entry settles, or that can still be read as messages. */
+/**
+ * Returns the positions of the damaged entries that are known to be messages: a later entry settles them, or their
+ * bytes can still be read as a message.
+ */
 function findLostMessages({ state, damages }: OfflineData): ReadonlySet<number> {
   const { replica } = state.broker;
   const positions = new Set(state.lost.filter((index) => replica.removedLostFrom(index as LogPosition).size > 0));

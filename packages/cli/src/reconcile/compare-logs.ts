@@ -47,7 +47,8 @@ export function sharedEnd(one: Lineage, other: Lineage): SharedEnd | null {
   ]) as [Ancestor[], Ancestor[]];
   const common = first.findLast(({ clusterId }) => second.some((step) => step.clusterId === clusterId));
   if (common === undefined) return null;
-  // A later takeover can have kept less, if its members had not caught up with the one before.
+  // Each step after the common ancestor counts. For example, D replaces A at entry 13, and E replaces D with a log that
+  // ends at entry 11, because E's members had not caught up. E then has A's entries only up to 11.
   const steps = [first, second].flatMap((line) =>
     line.slice(line.findIndex(({ clusterId }) => clusterId === common.clusterId)),
   );
@@ -66,8 +67,8 @@ export function joinAncestors(recorded: readonly Ancestor[], noticed: readonly A
   let next = line.length;
   for (const ancestor of noticed.toReversed()) {
     const known = line.findIndex(({ clusterId }) => clusterId === ancestor.clusterId);
-    // A state records no takeover below feature level 6, and a node that has missed the snapshot of a takeover lacks
-    // that record too.
+    // `recorded` can lack a takeover in two cases: the takeover happened below feature level 6, or this node never
+    // received the snapshot that the takeover wrote.
     if (known === -1) line.splice((next = ancestor === noticed.at(-1) ? 0 : next), 0, ancestor);
     else next = known;
   }
@@ -107,13 +108,16 @@ export function entryIdAt({ terms }: LogSummary, position: number): EntryId {
 export type LogReach = Lineage & Pick<LogExtent, 'decidedTerm' | 'ends'>;
 
 /**
- * Whether one of the `known` logs may have other entries in place of those that lead up to `end`. That is so if such a
- * log has reached a later term of the same cluster, and none of these logs shows that it has the entry `end`.
+ * `end` is the last entry that a restore or an import has taken from an old cluster, and it may never have been
+ * committed there. Returns whether one of the `known` logs may have different entries at the positions that lead up to
+ * `end`. This is the case if at least one known log has reached a later term of the old cluster, and none of the logs
+ * with a later term shows that it has the entry `end`.
  *
- * For example, the master of term 1 is cut off, and writes the entries 11 to 20. The master of term 2 writes others at
- * these positions. Its log then covers the first master's entries, as never committed. But if the first master is
- * restored, its entries become valid, and a producer's retry gets a receipt for them. They must not count as covered
- * when the restored broker becomes a source itself.
+ * For example, node a is the master of term 1, is cut off, and writes the entries 11 to 20. Node b, the master of term
+ * 2, writes different entries at these positions. By b's log, a's entries were never committed, so a comparison would
+ * skip them. But then the broker is restored from a's disk. That makes a's entries valid, and a producer that repeats
+ * one of the SENDs gets a RECEIPT. If the restored broker is lost too, a comparison of its disk must import the entries
+ * 11 to 20, even if b's log is known.
  */
 export function isOverruled(end: Ancestor, known: readonly LogReach[]): boolean {
   const later = known.filter(({ ancestors, clusterId, decidedTerm }) =>
@@ -153,10 +157,10 @@ export class KnownLog {
 
   /**
    * Whether the broker has had a message from this log. `lineage` is the message's entry, followed by the entries from
-   * which the message was made, such as the job of a run.
+   * which the message was made, such as the schedule that has made a run.
    *
-   * The first of these entries that this log reaches decides. For example, a job at entry 12 runs at entry 18, and this
-   * log ends at 13. The broker has got the job and runs it itself, so it does not need the run at 18.
+   * The first of these entries that this log reaches decides. For example, a schedule at entry 12 runs at entry 18, and
+   * this log ends at 13. The broker has got the schedule and runs it itself, so it does not need the run at 18.
    */
   hasMessage(lineage: readonly EntryId[]): boolean {
     const entry = lineage.find((one) => this.#reaches(one));
@@ -168,8 +172,9 @@ export class KnownLog {
    * Whether the comparison of this log has brought nothing for a message, because `earlier` was compared first and had
    * a later stage of the message.
    *
-   * For example, `earlier` had the run at entry 18, and this log has only the job at entry 12. The job counted as dealt
-   * with and was not imported, so this log cannot vouch for the run.
+   * For example, a schedule at entry 12 has run at entry 18. `earlier` has both entries, and this log ends at 13. When
+   * this log was compared, the schedule was skipped, because `earlier` had already dealt with it. So the broker has got
+   * no run of the schedule from this log.
    */
   isOvertakenBy(earlier: KnownLog, lineage: readonly EntryId[]): boolean {
     const reached = lineage.findIndex((one) => this.#reaches(one));

@@ -24,8 +24,8 @@ export interface MissingMessage {
   readonly timestampMs: number;
   /**
    * The SEND from which the message stems; null if that SEND had no duplicate id. `isOfJob` is true if the imported
-   * message does not show the id and time of the SEND: the run of a job lacks the id, and a repeating job is imported
-   * with the time of its next run.
+   * message does not show the id and time of the SEND: the run of a schedule lacks the id, and a repeating schedule is
+   * imported with the time of its next run.
    */
   readonly send: { readonly id: string; readonly timestampMs: number; readonly isOfJob: boolean } | null;
   /** The broker may have had the message, and nothing shows any more whether it has. */
@@ -47,8 +47,8 @@ export interface LogDifference {
 }
 
 /**
- * Finds the messages that the broker has never had. It gets the old logs one by one, the latest first, and remembers
- * each, so that no later log brings the same message again.
+ * Finds the messages that the broker has never had. The caller passes the old logs one by one, the one with the latest
+ * end first. This class remembers each log, so that the logs that follow do not bring the same message again.
  */
 export class MissingMessages {
   /** The compared logs. The import stores them in the broker's state, together with the missing messages. */
@@ -74,14 +74,16 @@ export class MissingMessages {
     if (head.broker !== this.#broker.basis.broker) return null;
     const from = shared === undefined && this.#isFoundedAnew(head, fromEntry) ? 1 : fromEntry;
     if (from === null) return null;
-    // A branch of the broker's own log counts as a cluster of its own.
+    // The broker may have been started with an old copy of its data. The old log then has the broker's cluster id, but
+    // different entries from `from` on. It gets a cluster id of its own, so that the two logs stay distinct.
     const clusterId = shared === undefined ? own.clusterId : `${own.clusterId} from ${from}`;
     return { clusterId, ancestors: [{ clusterId: lineage.clusterId, position: from - 1, term: 0 }] };
   }
 
   /**
-   * A witness has no state, so it does not know that a restore has made its cluster from another one. The compared logs
-   * of that cluster and of its successors know the ancestors.
+   * Adds the ancestors that the log of a witness lacks. If a restore has made a cluster from another one, only the
+   * replicated state records that, and a witness has no state. The ancestors then come from an already compared log of
+   * the witness's cluster, or of a successor of that cluster.
    */
   #completeLineage(own: Lineage): Lineage {
     if (sharedEnd(own, this.#broker.lineage) !== null) return own;
@@ -95,8 +97,8 @@ export class MissingMessages {
 
   /**
    * A first site that has lost its disks can found a new cluster, whose log shares no entry with the broker. Returns
-   * whether this is known of the log: either the broker has made the node set the log aside, or the operator has named
-   * the first entry after the takeover.
+   * whether the log is known to be of such a cluster. There are two signs: the broker has told the log's node to set
+   * its data aside, or the operator has passed the first entry after the takeover as `fromEntry`.
    */
   #isFoundedAnew({ successorId }: LogSummary, fromEntry: number | null): boolean {
     const { basis, lineage } = this.#broker;
@@ -136,7 +138,8 @@ export class MissingMessages {
       holes: log.holes,
       lacking: joinRanges(lacking, ...state.recoveries.successions.map((one) => one.lacking)),
     };
-    // If the source has lost something, the older logs may have the only copies, so they must stay open to comparison.
+    // `inherited` are older logs whose messages the source's cluster has imported. If the source has lost entries or
+    // records, those logs may have the only copies, so they must not count as compared.
     const isComplete = unreadable.length + log.holes.length + log.abandoned.length === 0;
     if (isComplete) for (const older of inherited) this.#add(older);
     this.#add(extent);
@@ -150,8 +153,9 @@ export class MissingMessages {
   }
 
   /**
-   * Returns the positions that a restore has made valid in the source, and that may be missing in a log which shares
-   * only the entries up to `shared` with the source.
+   * The source's cluster may stem from a restore that has made uncommitted entries valid (see `isOverruled`). Returns
+   * the positions of those entries, if a log that shares only the entries up to `shared` with the source may lack their
+   * messages.
    */
   #findOverruled({ replica }: OldLog, shared: SharedEnd): readonly Ranges[] {
     return replica.state.recoveries.successions.flatMap(({ uncommitted, ...end }) =>
@@ -200,7 +204,8 @@ export class MissingMessages {
 
   /** Whether the broker has compared all of this log, or has all of it at the beginning of its own log. */
   #hasTaken(log: LogExtent): boolean {
-    // An import makes uncommitted entries valid too.
+    // The source's cluster has imported all of `log`, including entries that were never committed. If the broker knows
+    // a log with different entries at those positions, it may have skipped their messages (see `isOverruled`).
     const [lastTerm, position] = log.ends.at(-1) ?? [Infinity, 0];
     if (this.#isOverruled({ clusterId: log.clusterId, position, term: lastTerm })) return false;
     if (this.#known.some((known) => !known.isInherited && includes(known, log))) return true;
@@ -231,7 +236,7 @@ export class MissingMessages {
       for (const live of all) {
         const { position, destination } = live;
         positions.push(position);
-        // These queues have ended with their connections.
+        // Temporary and exclusive queues have ended with their owners' connections to the lost site.
         if (isTemporary(destination) || declarations.exclusiveOf(destination) !== undefined) continue;
         // A log that lacks the entry that made a subscription has put no message into the queue of that subscription.
         const bound = declarations.bindingOf(destination)?.position ?? 0;
@@ -247,12 +252,13 @@ export class MissingMessages {
         const doubt = isExact ? false : this.#findDoubt(log, lineage, record, shared.position);
         const run = record === null ? null : await runs.find(live, record, lineage);
         const job = run?.job ?? 0;
-        // The broker's own run of the job has missed this queue, so having the job does not count as having the
-        // message.
+        // If `job` is set, the broker has the schedule at that position, but its own run has missed this queue. Having
+        // the schedule then does not count as having the message.
         const origins = lineage.filter((one) => one.position !== job);
         const has = (known: KnownLog): boolean => known.hasMessage(origins) && (job === 0 || !known.isHole(job));
         if (mayBeOwn && doubt === false && has(own)) continue;
-        // The interest of a linked broker can be in any earlier entry, so a log with a hole may not have known it.
+        // A topic message is kept for a linked broker only if an earlier entry has stored that broker's interest. Any
+        // earlier entry can be that one, so a log with a hole before the message may not have kept the message.
         const isBoundIn = (known: KnownLog): boolean =>
           all === forLinks
             ? !known.hasHoleBefore(position)
@@ -280,11 +286,13 @@ export class MissingMessages {
   }
 
   /**
-   * A takeover below feature level 6 has not recorded which transactions were open. Their messages lie before the
-   * shared entry, and the broker has never delivered them. Returns whether the message is one of them.
+   * A takeover below feature level 6 has not recorded which transactions were open. The messages of those transactions
+   * have positions before the shared entry, but the broker has never delivered them, because it lacks the COMMIT.
+   * Returns whether this message is of such a transaction.
    *
-   * The broker keeps an open transaction until its node serves again, and drops an open import at once. In these two
-   * cases nothing is left to tell, and the answer is `maybe`.
+   * The broker's state lists an open transaction until the node of its client serves again, and drops an open import at
+   * once. So for a transaction whose node has served since, and for an import, nothing shows whether it was open at the
+   * takeover. The answer is then `maybe`.
    */
   #findDoubt(
     { head }: OldLog,
@@ -328,7 +336,10 @@ async function readSend(
   return lineage.length === 1 ? null : readSendOfRun(log, live, own);
 }
 
-/** The record of a job may be compacted. Its runs have its headers, and the state remembers the time of its SEND. */
+/**
+ * Finds the SEND behind a run if compaction has removed the record of the schedule. The run has the schedule's headers,
+ * including `duplicate-id`, and the state remembers the time of the SEND with that id.
+ */
 function readSendOfRun({ replica }: OldLog, live: LiveMessage, record: Uint8Array): MissingMessage['send'] {
   const run = readMessage(record, live);
   const [, id] = messageHeaders(run, false, 1).find(([name]) => name === 'duplicate-id') ?? [];

@@ -41,13 +41,17 @@ export interface PlannedMessage extends MissingMessage {
   readonly sentTo: string | null;
   readonly isLastValue: boolean;
   /**
-   * The producer has repeated this delayed SEND at the broker, where it waits as `job`. If the import makes the
-   * subscription before the job is due, the job reaches the subscription, and this message is left out.
+   * Set for a run of a delayed topic message whose producer has repeated the SEND at the broker. `job` is the schedule
+   * that the repeated SEND has made there. If the import makes the subscription before that schedule is due, the
+   * schedule's run reaches the subscription, and this message is left out.
    */
   readonly repetition?: { readonly send: Omit<FurtherSend, 'messages'>; readonly job: PendingJob };
 }
 
-/** Keeps the first request of an import small. Only the last SENDs of a lost site can lack their RECEIPTs. */
+/**
+ * Bounds `furtherSends` and `delayedSends`, so that the first request of an import stays small. The latest SENDs are
+ * kept: only they can lack their RECEIPTs, so only they are repeated by their producers.
+ */
 const furtherSendCharactersMax = 256 * 1024;
 
 /** What a stream, or a queue that drops its oldest messages, can still take. */
@@ -70,7 +74,7 @@ function isSameBinding(one: Omit<ExportedBinding, 'owner'>, other: Omit<Exported
   return one.topic === other.topic && one.selector === other.selector && one.notFrom === other.notFrom;
 }
 
-/** Whether one of the messages is in the queue, or is a job for the topics that the queue collects. */
+/** Whether one of the messages is in the queue, or is a schedule for the topics that the queue collects. */
 async function reachesQueue(messages: readonly PlannedMessage[], queue: string, topics: string): Promise<boolean> {
   const collects = topicMatcher(topics);
   for (const { log, live } of messages) {
@@ -222,8 +226,9 @@ export class ImportPlan {
       if (resentMs !== null) resent.set(message, resentMs);
       else this.#sendsById.set(key, timestampMs);
     }
-    // A subscription that the broker has made after the repeated SEND, or still lacks, has missed that SEND, unless the
-    // SEND still waits as a job.
+    // A producer has repeated a SEND to a topic at the broker, so the old message is usually needless. But the repeated
+    // SEND has missed a subscription that the broker made only later, or still lacks. That subscription needs the old
+    // message, unless the repeated SEND is delayed and still waits as a schedule.
     const missed = new Set(
       [...resent].flatMap(([message, ms]) => ((boundMs.get(message.live.destination) ?? -1) >= ms ? [message] : [])),
     );
@@ -270,13 +275,14 @@ export class ImportPlan {
       // If the subscription was changed at the broker, that change has removed its messages. If it was changed at the
       // lost site, the takeover has undone the change, and the messages are still wanted.
       if (present !== null && !isSameBinding(present, old) && hasHad(binding.position)) return 'changed';
-      // The broker has a later binding than the shared one, so a client has ended the subscription and made it again.
-      // That does not follow for a subscription that ends with its consumers, because the takeover itself ends those.
+      // The subscription existed at the shared entry, but the broker's binding is younger than that entry. So a client
+      // has ended the subscription at the broker and made it again, which has discarded the old messages. The exception
+      // is a subscription that ends with its consumers: there the takeover has ended it, and no client has.
       const isRemade =
         binding.position <= shared && hasHad(binding.position) && (facts.binding?.position ?? 0) > shared;
       if (isRemade && isDurableQueue(queue) && !endsWithConsumers(queue)) return 'ended';
       this.bindings.set(queue, present ?? old);
-      // The broker deletes the binding of a topic's stream while that is empty.
+      // The broker deletes the binding of a topic's stream while the stream is empty, so the import always makes it.
       if (present === null || isRetainedQueue(queue)) this.newBindings.add(queue);
     }
     if (isNewStream) this.newStreams.set(queue, stream);
@@ -284,9 +290,10 @@ export class ImportPlan {
   }
 
   /**
-   * A consumer that has changed its subscription at the lost site repeats the change when it returns, and that deletes
-   * the messages in the subscription. No later run would import them again, so the import fails until the consumer has
-   * returned. @throws CommandError
+   * Fails if a consumer has changed its durable subscription at the lost site, and the broker still has the old form.
+   * When the consumer connects to the broker, it repeats the change, which deletes all messages in the subscription.
+   * Messages that were imported before would be lost, because a repeated command does not import them again.
+   * @throws CommandError
    */
   async #requireChange(
     { log, shared }: LogDifference,
@@ -305,8 +312,9 @@ export class ImportPlan {
   }
 
   /**
-   * The lost site may have set the policy of a stream after the shared entry. Without the policy, the messages are left
-   * out, and no later run would import them, so the import fails. @throws CommandError
+   * Fails if the lost site has set the policy of a stream after the shared entry, and the broker lacks that policy. The
+   * import would leave the stream's messages out and still record the log as compared, so a repeated command would not
+   * import them either. @throws CommandError
    */
   #requirePolicy({ log, hasHad }: LogDifference, queue: string): void {
     const old = isRetainedQueue(queue) ? log.replica.state.declarations.bindingOf(queue) : undefined;
@@ -343,7 +351,9 @@ export class ImportPlan {
     shared: number,
   ): readonly PlannedMessage[] {
     if (all.length === 0) return all;
-    // The queue's last message may be an older one that an earlier reconciliation has brought.
+    // Usually the messages in the queue are newer than the imported ones, and must not be displaced. But an earlier
+    // reconciliation may have brought the queue's last message from another log. If that message was sent no later than
+    // the last of `all`, the present messages are the older ones, and do not limit the room.
     const firstImport = this.#broker.basis.reconciliations.find(({ from }) => from > shared)?.from ?? Infinity;
     const isOutdated = facts.lastPosition > firstImport && (facts.lastSentMs ?? Infinity) <= all.at(-1)!.timestampMs;
     const { roomMessages, roomBytes } = isOutdated ? { roomMessages: null, roomBytes: null } : facts;

@@ -19,9 +19,9 @@ export function isDescendant(log: OldLog, broker: BrokerView): boolean {
 }
 
 /**
- * A test broker shares its past with the original, so its messages look like lost ones. A log with another broker id
- * therefore counts only if the running broker was restored from that broker. Returns the reason for refusing the log,
- * or null.
+ * An operator can restore a backup under another broker id, for a test. The log of that test broker begins like the
+ * original's, so a comparison would take its test messages for lost ones. A log with another broker id therefore counts
+ * only if the running broker was restored from that broker. Returns the reason for refusing the log, or null.
  */
 export function objectToCopy(log: OldLog, broker: BrokerView): string | null {
   const { head } = log;

@@ -87,8 +87,8 @@ export async function* logLines(log: SavedLog): AsyncGenerator<string, void> {
 }
 
 /**
- * Selects among the records that the snapshot refers to: those from `log.fromEntry` on, and the parts of transactions,
- * which may have ended after that entry.
+ * Selects which of the records that the snapshot refers to go into the file: the records from `log.fromEntry` on, and
+ * earlier messages of transactions, because their COMMIT may have come after that entry.
  */
 async function selectRecords(log: SavedLog, live: readonly number[], open: ReadonlySet<number>): Promise<Float64Array> {
   const fromEntry = log.fromEntry ?? 1;

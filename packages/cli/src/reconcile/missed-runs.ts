@@ -13,20 +13,20 @@ import type { OldLog } from './old-log.ts';
 type Source = readonly [log: KnownLog, since: number];
 
 interface MissedRun {
-  /** The position of the job that has made this run. */
+  /** The position of the schedule that has made this run. */
   readonly job: number;
   /** The message of the run. Its `forLinks` names only the linked brokers that lack it. */
   readonly live: LiveMessage;
 }
 
 /**
- * The broker runs the jobs that it has from an old log itself, so the old log's runs are usually not imported. This
- * class finds the exceptions: runs to a topic that have reached a subscription which the broker lacked at its own run.
- * The subscription can also be at a linked broker.
+ * The broker runs the schedules that it has from an old log itself, so the old log's runs are usually not imported.
+ * This class finds the exceptions: runs to a topic that have reached a subscription which the broker lacked at its own
+ * run. The subscription can also be at a linked broker.
  *
- * For example, a job at entry 12 sends to `/topic/news`, and the takeover keeps the entries up to 13. At the lost site,
- * a client makes a subscription at entry 15, and the job runs at entry 18. The broker runs the job too, but without
- * that subscription. So the run at 18 is imported for the subscription.
+ * For example, a schedule at entry 12 sends to `/topic/news`, and the takeover keeps the entries up to 13. At the lost
+ * site, a client makes a subscription at entry 15, and the schedule runs at entry 18. The broker runs the schedule too,
+ * but without that subscription. So the run at 18 is imported for the subscription.
  */
 export class MissedRuns {
   readonly #broker: BrokerView;
@@ -59,7 +59,7 @@ export class MissedRuns {
     this.#sources = [[own, shared], ...reconciled];
   }
 
-  /** Null: the message is no run of a job, or the broker's own run has reached its queue or its linked brokers. */
+  /** Null: the message is no run of a schedule, or the broker's own run has reached its queue or its linked brokers. */
   async find(live: LiveMessage, record: Uint8Array, lineage: readonly EntryId[]): Promise<MissedRun | null> {
     if (lineage.length === 1) return null;
     const queue = live.deadLetter?.originalDestination ?? live.destination;
@@ -67,7 +67,7 @@ export class MissedRuns {
     const topic = message.topic ?? message.destination;
     const job = lineage.find(({ position }) => position === message.job);
     const source = job && this.#sources.find(([known]) => known.has(job));
-    // The broker binds the stream of a topic whenever that gets a message.
+    // A run cannot miss the stream of a topic: the broker binds that stream whenever the topic gets a message.
     if (job === undefined || source === undefined || !isNamedTopic(topic) || isRetainedQueue(queue)) return null;
     const [known, since] = source;
     if (live.forLinks !== undefined) {
@@ -81,7 +81,8 @@ export class MissedRuns {
     if (old.length === 0 || old.some(({ position }) => known.has(entryIdAt(head, position)))) return null;
     if (!this.#declared.has(topic))
       this.#declared.set(topic, (await this.#broker.ask(this.#shared, 'topics', [topic]))[0]!);
-    // The broker runs a job as soon as it has it, but not before its time.
+    // The broker runs the schedule when it has got it (at the position `since`) and the schedule is due. So its run has
+    // reached a subscription that existed at `since`, or before the time of the run.
     const isReached = this.#declared
       .get(topic)!
       .some((one) => one.declaration.queue === queue && (one.position <= since || one.usedMs < message.timestampMs));

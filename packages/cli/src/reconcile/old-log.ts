@@ -18,7 +18,7 @@ interface ReplayEnd {
   readonly uncommitted: Ranges | undefined;
 }
 
-/** The log of one node, completed from the others of its cluster, and the state at its end. */
+/** The log of one node, and the state at its end. The logs of other nodes of its cluster fill its gaps. */
 export class OldLog {
   readonly head: SavedLog;
   readonly replica: Replica = new Replica();
@@ -146,8 +146,8 @@ export class OldLog {
     await this.#each(
       (first, last) => {
         this.#holes.push([first, last]);
-        // An import can do without lost messages. A hole of a million entries or more is not taken for a part of an
-        // import.
+        // A lost entry may have been a message of an import, and `imports` lets that import end without the message. A
+        // hole of a million entries or more does not count as messages of an import.
         for (let index = first; index <= last && last - first < 1_000_000; index++) imports.addLost(index);
       },
       (index, command) => {
@@ -190,8 +190,9 @@ export class OldLog {
   }
 
   /**
-   * The entry that began the stream of a topic may be missing. If the broker retains the topic, the replay therefore
-   * binds the stream itself, and the messages of the topic reach it.
+   * In a log with holes or without a snapshot, the entry that bound the stream of a retained topic may be missing.
+   * `topics` are the topics that the running broker retains. The replay binds their streams itself, so that their
+   * messages reach the streams.
    */
   #retain(topics: readonly string[]): void {
     const { declarations } = this.replica.state;

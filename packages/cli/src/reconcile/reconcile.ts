@@ -106,8 +106,8 @@ async function withoutFailedEntries<Result>(
 interface Options extends Pick<ReconcileFlags, 'yes' | 'json' | 'partial'> {
   readonly fromEntry: number | null;
   /**
-   * For `import`: a file is compared only with a broker that has replaced its cluster, whichever first entry the file
-   * names.
+   * Set by `import`: a file is compared only if the broker's cluster descends from the file's cluster. The first
+   * missing entry that the file itself names (`LogSummary.fromEntry`) is ignored.
    */
   readonly isForSuccessors?: boolean;
   /**
@@ -134,7 +134,8 @@ export function reconcileWith(
     for (const head of logs) {
       const isOwn = head.clusterId === broker.basis.clusterId;
       const { history = null } = broker.basis;
-      // The broker may have been started with an old copy of its data.
+      // A log of the broker's own cluster can have entries that the broker lacks, if the broker was started with an old
+      // copy of its data. `divergence` then tells where the two logs part.
       const divergence = isOwn && history !== null && head.history ? findDivergence(head.history, history) : undefined;
       const mayBeContained =
         head.savedAtMs !== undefined || (options.acceptsContained === true && head.fromEntry === null);
@@ -148,8 +149,8 @@ export function reconcileWith(
       const isOrdered = options.isForSuccessors === true || options.fromEntry !== null;
       const objection = isOrdered ? null : objectToCopy(log, broker);
       if (objection !== null) return objection;
-      // A file of `rejoin` names the entry at which another cluster has taken over. For the file's own cluster, that
-      // entry means nothing.
+      // A file of `rejoin` names the first entry that the cluster which took over lacks. If the running broker is the
+      // file's own cluster, and not the one that took over, that entry says nothing about what it lacks.
       const isTrusted = !isOwn && options.isForSuccessors !== true;
       const lineage = missing.lineageOf(
         log,

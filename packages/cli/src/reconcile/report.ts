@@ -48,7 +48,7 @@ export interface ReconcileReport {
   readonly unreadable: number;
   /** The number of entries that the broker lacks and no source has. */
   readonly lostEntries: number;
-  /** The number of messages in transactions that may have lost a part with those entries. */
+  /** The number of messages in transactions that may have lost a part with the entries that `lostEntries` counts. */
   readonly incomplete: number;
   /** Members whose logs may have further confirmed messages. */
   readonly absent: readonly string[];
@@ -74,7 +74,8 @@ export function makeReport(
   const counts = new Map<string, number>();
   for (const { queue } of plan.messages) counts.set(queue, (counts.get(queue) ?? 0) + 1);
   const declared = new Set([...plan.newBindings, ...plan.newStreams.keys()].filter((queue) => !isRetainedQueue(queue)));
-  // The logs of a cluster complete each other, so the one with the latest end tells what they lack.
+  // The logs of one cluster fill each other's gaps. So only the log with the latest end counts for what is still
+  // missing of each cluster.
   const latest = differences.filter(({ log: { head } }, i) =>
     differences.slice(0, i).every(({ log }) => log.head.clusterId !== head.clusterId),
   );

@@ -68,8 +68,8 @@ export function isOfWitness({ identity }: Survey): boolean {
 export async function openDataLog(disk: ReadableDisk, survey: Survey, fromEntry: number | null): Promise<SavedLog> {
   const { identity, snapshot, log, configuration, hardState, damages } = survey;
   const { broker, node, clusterId, takeover, members, aside } = identity!;
-  // A replaced node has the notice of the cluster that has replaced it. Only the formers before its own cluster are its
-  // ancestors.
+  // If a takeover has replaced this node's cluster, the node has the notice of that takeover, and `formers` includes
+  // the node's own cluster. Only the clusters before its own one in that list are its ancestors.
   const formers = takeover?.formers ?? [];
   const own = formers.findIndex((former) => former.clusterId === clusterId);
   const { voters = members, votersOutgoing = [] } = configuration?.configuration ?? {};
@@ -129,7 +129,7 @@ async function readTerms(
   const { last, starts } = await readHistory(disk);
   const ends = starts.map(({ index, previousTerm }) => ({ index: index - 1, term: previousTerm }));
   for (const { index, term } of [...(snapshot === null ? [] : [snapshot]), ...starts, ...ends, last]) {
-    // A crash may have removed the end of the log.
+    // The history file can name entries that a crash has since removed from the end of the log. They do not count.
     if (index === 0 || (index >= log.firstIndex && termAt(index) !== term)) continue;
     note(index, term);
     committedIndex = Math.max(committedIndex, index);

@@ -86,7 +86,7 @@ function restoreQueue(
 
 /**
  * A restored message gets a new id, so `--only` recognizes a message by its time, headers and body. If the source has
- * three equal messages and the queue has one, two are missing. The time of a repeating job is left out, because it
+ * three equal messages and the queue has one, two are missing. The time of a repeating schedule is left out, because it
  * changes with each run.
  */
 function fingerprintOf(
@@ -101,7 +101,7 @@ function fingerprintOf(
   return hash.update(headerBlock).update(body).digest().toString('latin1', 0, 16);
 }
 
-/** Counts the messages that the queue has now, and the jobs of its virtual host, by their fingerprints. */
+/** Counts the messages that the queue has now, and the schedules of its virtual host, by their fingerprints. */
 async function countPresent(
   queue: string,
   { host: _host, ...flags }: BrokerRestoreFlags,
@@ -109,7 +109,7 @@ async function countPresent(
   const counts = new Map<string, number>();
   try {
     for (const name of new Set([inHostOf(queue, jobQueue), queue])) {
-      // A node of version 0.6 lists the messages of a forward queue only with all others.
+      // A node of version 0.6 lists the messages of a forward queue only in a backup of all queues.
       const query = isForwardQueue(name) ? '' : `?queue=${encodeURIComponent(name)}`;
       const { body } = await readAdmin(adminUrlOf(flags), `/api/v1/backup${query}`);
       const reader = new ExportFileReader();
@@ -130,7 +130,7 @@ async function countPresent(
   return counts;
 }
 
-/** Whether a message has expired, or the last run of a job is past. */
+/** Whether a message has expired, or the last run of a schedule is past. */
 function isOver({ attributes, deadLetter }: ImportedMessage, live: LiveMessage, nowMs: number): boolean {
   const { expiresAtMs = 0, schedule = null } = attributes ?? {};
   if (!isJobQueue(live.destination) || schedule === null)
@@ -140,8 +140,8 @@ function isOver({ attributes, deadLetter }: ImportedMessage, live: LiveMessage, 
 }
 
 /**
- * Finds the messages and jobs of the queue that the broker lacks now, and adds them to `present`, so that the next
- * source does not bring them again. Returns null if the log knows neither the queue nor a job for it.
+ * Finds the messages and schedules of the queue that the broker lacks now, and adds them to `present`, so that the next
+ * source does not bring them again. Returns null if the log knows neither the queue nor a schedule for it.
  */
 async function findLacking(
   log: OldLog,

@@ -73,7 +73,8 @@ export async function restoreIntoNode(
       throw refusal(`the sources belong to the brokers ${formatList(brokers)}: name those of one`);
     const states = logs.filter(({ path, hasState }) => hasState && named.includes(path));
     await requireCommonHistory(states);
-    // Positions jump when a cluster replaces another one, so the highest one is of the latest cluster.
+    // Positions jump ahead when a cluster replaces another one, so the log with the highest position belongs to the
+    // latest cluster.
     const { clusterId } = logs.toSorted((one, other) => other.lastIndex - one.lastIndex)[0]!;
     const ordered = logs.toSorted(
       (one, other) => Number(other.clusterId === clusterId) - Number(one.clusterId === clusterId),
@@ -113,8 +114,9 @@ async function requireCommonHistory(states: readonly Source[]): Promise<void> {
 }
 
 /**
- * Refuses another id for a restore in place. Only a restore into an empty directory can change the ids, and leave out
- * the links of a test broker. @throws CommandError
+ * Refuses a `--broker` or `--node` that differs from the id in a directory which is restored in place. Only a restore
+ * into an empty directory can change the ids, and remove the links from the settings of a test broker (`planLinks`).
+ * @throws CommandError
  */
 function requireSameOwner(own: Source, flags: NodeRestoreFlags): void {
   for (const option of ['broker', 'node'] as const) {
@@ -214,7 +216,7 @@ async function planInstall(
   const carryOut = (): Promise<void> =>
     fillDirectory(directory, owner, async (disk) => {
       await state.install({ ...systemPorts(), disk }, owner);
-      // The node decides by this file whether it may listen beyond loopback.
+      // A starting node reads `settings.json` to decide whether it may listen beyond loopback.
       if (revision !== undefined) await writeSettingsFile(disk, revision);
     });
   return { directory, lines, isIncomplete: index < head.lastIndex, carryOut };

@@ -55,7 +55,7 @@ export async function restore(named: readonly string[], flags: RestoreFlags): Pr
 async function hasSurvivor(sources: readonly string[]): Promise<boolean> {
   const directories = sources.filter((source) => source !== '-' && thisMachine.isDirectory(source));
   for (const directory of directories) {
-    // `restoreIntoNode` describes the damage.
+    // A directory with an unreadable identity counts as a survivor, so that `restoreIntoNode` describes the damage.
     const identity = await readIdentity(thisMachine.diskOf(directory)).catch(() => undefined);
     if (identity === null || (identity && keptPosition(identity.takeover, identity.clusterId) !== null)) return false;
   }

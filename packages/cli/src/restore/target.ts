@@ -57,7 +57,7 @@ async function findNode({ node, isNodeNamed, members }: NodeIdentity): Promise<s
 
 async function isThisMachine(host: string): Promise<boolean> {
   const own = Object.values(networkInterfaces()).flatMap((list = []) => list.map(({ address }) => address));
-  // The name of a lost machine may be gone.
+  // The lookup can fail, because the host name of a lost machine may have been removed from DNS.
   const found = await lookup(host, { all: true }).catch(() => []);
   return found.some(({ address }) => isLoopback(address) || own.includes(address));
 }

@@ -10,8 +10,9 @@ export function isInRanges(ranges: Ranges, number: number): boolean {
 }
 
 /**
- * Returns few ranges with all of `numbers`. `others`: the numbers that must stay outside, unless they are among
- * `numbers`. Default: all.
+ * Returns as few ranges as possible that cover all of `numbers`. Without `others`, the ranges cover nothing else. With
+ * `others`, they may cover further numbers, but none that is only in `others`. For example, 1, 2, 5 and 9 with the
+ * others 7 and 8 give the ranges 1 to 5 and 9 to 9.
  */
 export function toRanges(numbers: Iterable<number>, others?: Iterable<number>): Ranges {
   const inside = Float64Array.from(numbers).sort();
@@ -32,18 +33,24 @@ export function toRanges(numbers: Iterable<number>, others?: Iterable<number>): 
 export interface Ancestor {
   readonly clusterId: string;
   readonly position: number;
-  /** The term of that entry, because another log may have other entries there; 0: it is not known. */
+  /**
+   * The term of the entry at `position`; 0: it is not known. It matters because another log of the cluster may have a
+   * different entry at that position.
+   */
   readonly term: number;
 }
 
 /** The step from a former cluster to the next one: a takeover, or a restore into a stopped node. */
 export interface Succession extends Ancestor {
-  /** Positions up to `position` whose messages did not come along: their records were missing, or their transactions open. */
+  /**
+   * Positions up to `position` whose messages the next cluster lacks: their records were missing, or their transactions
+   * open.
+   */
   readonly lacking: Ranges;
   /**
-   * Positions up to `position` that came along, although they were not known to be committed: see `toUncommitted`.
-   * Another log of the former cluster may lack their messages. Left out: there are none, or a version up to 0.7.0 has
-   * noted the step.
+   * Positions up to `position` that the next cluster has kept, although they were not known to be committed: see
+   * `toUncommitted`. Another log of the former cluster may lack their messages. Left out: there are none, or a version
+   * up to 0.7.0 has noted the step.
    */
   readonly uncommitted?: Ranges;
 }
@@ -91,12 +98,18 @@ export interface ReconciliationOrder {
   readonly clusterId: string;
   readonly comparedAt: number;
   readonly logs: readonly LogExtent[];
-  /** The queues whose bindings it makes. The other bindings of the import must not return if they end meanwhile. */
+  /**
+   * The queues whose bindings the import makes. It also lists bindings that the broker had at the comparison. If a
+   * client ends one of those before the import ends, the import must not make it again.
+   */
   readonly bound: readonly string[];
   /** Messages whose duplicate ids count, with the destinations to which they were sent. */
   readonly identified: readonly (readonly [destination: string, messages: Ranges])[];
   readonly rooms: readonly ImportRoom[];
-  /** SENDs whose duplicate ids count, although no message carries them: jobs and their runs, and displaced values. */
+  /**
+   * SENDs whose duplicate ids count, although no message carries them: SENDs that have made schedules, and earlier
+   * values of a topic that retains only its last one.
+   */
   readonly furtherSends: readonly FurtherSend[];
   /** Only the master reads them, in `finalOrder`. */
   readonly delayedSends?: readonly DelayedSend[] | undefined;
@@ -132,7 +145,7 @@ export interface FurtherSend {
   readonly messages: readonly number[];
 }
 
-/** A job before its first run. */
+/** A schedule before its first run. */
 export interface PendingJob {
   readonly position: number;
   readonly dueMs: number;
@@ -141,13 +154,13 @@ export interface PendingJob {
 /** A delayed SEND to a topic that its producer has repeated. Its messages are for subscriptions that the import makes. */
 export interface DelayedSend {
   readonly send: FurtherSend;
-  /** The repeated message at the broker. */
+  /** The schedule that the repeated SEND has made at the broker. */
   readonly job: PendingJob;
 }
 
 /**
- * Returns the order that goes into the log. A repeated SEND that still waits as a job reaches the new subscriptions by
- * itself, so it joins `furtherSends`, and its imported messages are left out as duplicates.
+ * Returns the order that goes into the log. A repeated SEND that still waits as a schedule will reach the subscriptions
+ * that the import makes, so it joins `furtherSends`, and its imported messages are left out as duplicates.
  */
 export function finalOrder(
   { delayedSends = [], ...order }: ReconciliationOrder,

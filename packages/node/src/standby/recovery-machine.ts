@@ -10,7 +10,10 @@ export interface RecoveryLosses extends LogLosses {
   readonly mayHideDeliveries?: boolean;
   /** See `LinkRecovery.broker`. */
   readonly broker?: string;
-  /** The data may be a copy from which another recovery has continued before, with the same positions. */
+  /**
+   * The data may be a copy, such as a backup, that was restored before. The broker of that earlier restore may have
+   * used the same positions for different messages.
+   */
   readonly mayBeCopy?: boolean;
   /** For a snapshot that includes uncommitted entries: see `toUncommitted`. */
   readonly uncommitted?: Ranges | undefined;

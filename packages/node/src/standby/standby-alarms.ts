@@ -67,8 +67,8 @@ function secondBroker({ by, cause }: NonNullable<SiteStatus['rival']>, isStandby
 }
 
 /**
- * The alarm of a restored node that does not serve. This alarm replaces `no-majority`, which would advise another
- * restore.
+ * The alarm of a restored node that does not serve. The node has met a node that belongs to a different restore of the
+ * same broker (`closedBy`). This alarm replaces `no-majority`, which would advise yet another restore.
  */
 export function gateAlarms(
   node: NodeId,

@@ -28,8 +28,8 @@ export class LostEntries {
   }
 
   /**
-   * Notes a message that no queue has kept. After a loss, it counts as lost too, because the entry that made its
-   * subscription may be missing.
+   * Notes a message that no queue has kept, such as a topic message without subscriptions. If earlier entries are lost,
+   * one of them may have made a subscription that would have got the message. The message then counts as lost.
    */
   addUnkept(position: number): void {
     const hasLostEntries = this.#positions.size > 0 || this.isBeginningLost;

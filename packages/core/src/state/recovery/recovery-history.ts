@@ -49,7 +49,10 @@ function* eachNumber(ranges: Ranges, max: number): Generator<number, void> {
   for (const [first, last] of ranges) for (let number = first; number <= Math.min(last, max); number++) yield number;
 }
 
-/** Decides about the messages of a reconciliation when it ends, because clients have gone on since the comparison. */
+/**
+ * Decides, when a reconciliation ends, which of its messages still enter their queues. Clients have gone on sending
+ * since the comparison, so a producer may have repeated a message, or newer messages may have filled a stream.
+ */
 export class ReconciliationEnd {
   readonly #state: ReplicatedState;
   readonly #order: ReconciliationOrder;

@@ -17,7 +17,10 @@ import type { Storage } from '../storage/storage.ts';
 import { finishTakeover, skipLostEntries } from './take-over.ts';
 import { keptPosition, skippedEntries } from './takeover-notice.ts';
 
-/** The machines of the first site may be starting at the same time. */
+/**
+ * How long a node that was interrupted in a takeover asks whether the first site runs. One try is not enough, because
+ * the machines of that site may be starting at the same time.
+ */
 const askMs = 3000;
 const askAgainMs = 500;
 
@@ -35,9 +38,9 @@ export class AbandonedTakeoverError extends Error {
 
 /**
  * Opens the data directory, after it has done what a crash has left undone: the rest of a takeover, or the jump after a
- * lost end of the log. `isTakingOver`: this process has just made the takeover itself, so it need not ask the first site
- * again whether that runs.
- * @throws AbandonedTakeoverError, InterruptedRepairError; see also `openDataDirectory`
+ * lost end of the log. `isTakingOver`: this process has just made the takeover itself, so it need not ask the first
+ * site again whether that site runs. @throws AbandonedTakeoverError, InterruptedRepairError; see also
+ * `openDataDirectory`
  */
 export async function openFinishedDirectory(
   options: ReplicatedLogOptions,
@@ -107,8 +110,8 @@ async function forgetCluster(disk: Disk): Promise<void> {
  */
 function hasNeverLed({ identity, recovered }: Storage): boolean {
   if (identity?.leftBehind === undefined || identity.takeover?.clusterId !== identity.clusterId) return false;
-  // `leftBehind` may stem from an earlier takeover by this node, which has since followed the takeover of another
-  // member.
+  // This node may have taken over once, become a standby member again, and then followed the takeover of another
+  // member. Its `leftBehind` is then left from its own earlier takeover, and the notice names the other member.
   if ((identity.takeover.leader?.id ?? identity.node) !== identity.node) return false;
   // The entry after the position is the new configuration.
   return recovered.lastIndex === identity.takeover.formers.at(-1)!.position + 1 + skippedEntries;

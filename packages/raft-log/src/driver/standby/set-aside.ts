@@ -40,7 +40,8 @@ export async function finishSetAside(disk: Disk, log: Pick<Logger, 'warn'>): Pro
   if (identity === null || order === null) return null;
   const moved = names.filter((name) => nodeFiles.test(name));
   let folder = `replaced-${identity.clusterId}`;
-  // The folder may be in use, because the node may have left the same cluster before.
+  // If the node has set data of the same cluster aside before, a folder of that name already holds it. The new folder
+  // then gets a longer name.
   const isTaken = (name: string): boolean => name === identityPath || moved.includes(name);
   while (names.includes(folder) && (await disk.list(folder)).some(isTaken)) folder += '+';
   const { isSaved, ...rejoin } = order;

@@ -13,7 +13,10 @@ import type { AsideOrder, TakeoverNotice } from './takeover-notice.ts';
 const askMs = 5000;
 /** A rival that has not been heard for this long has been stopped. */
 const rivalMs = 30_000;
-/** `rivalMs` for a member that a takeover has left behind. It is greeted every 400 ms, and usually gives way at once. */
+/**
+ * Replaces `rivalMs` if the rival is a member that this cluster's takeover has left behind. Such a member is greeted
+ * every 400 ms, and usually gives way at once.
+ */
 const unreplacedMs = 5000;
 /** A takeover that begins at all does so well within this time after its followers have agreed. */
 const agreementMs = 20_000;
@@ -119,8 +122,8 @@ export class SiteWatch {
 
   /**
    * Another node reports the takeover that has made its cluster. This node may lack that notice, because it was added
-   * later or has lost its disk. It stores the notice once it belongs to that cluster, and can then tell the replaced
-   * nodes too.
+   * later or has lost its disk. It stores the notice once it belongs to that cluster, and from then on its own hellos
+   * tell the replaced nodes of the takeover.
    */
   noteTakeover(takeover: TakeoverNotice): void {
     this.#heard = takeover;
@@ -232,9 +235,9 @@ export class SiteWatch {
   }
 
   /**
-   * Ends this starting voter's wait for the standby members if the leader serves. Clients are served anyway then, so
-   * the wait protects none of them. It would only stop the broker if this node became the leader, as in a rolling
-   * restart.
+   * Ends this starting voter's wait for the standby members if the leader serves. The wait keeps clients away from a
+   * site that may have been replaced, which is pointless while the leader serves them anyway. And the wait would do
+   * harm: if this node became the leader meanwhile, as in a rolling restart, the whole broker would stop serving.
    */
   async #askLeader(leader: NodeId): Promise<void> {
     if (this.#isAskingLeader) return;

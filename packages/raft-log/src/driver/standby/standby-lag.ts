@@ -128,8 +128,9 @@ export class StandbyLag {
     const { lastIndex, hardState } = storage.recovered;
     const isAdmittedSinceStart = standing === 'voter' && (lastIndex === 0 || hardState.standing !== 'voter');
     // `#firstIndex` is the entry that this member must apply to count as caught up, and usually comes with the leader's
-    // first mark. That mark may never come. But the leader ends an abstention only when the member has caught up, so
-    // the commit index at that moment serves as well.
+    // first mark. A member that has started with an empty or damaged disk abstains at first, and the leader may be lost
+    // after it has ended the abstention and before it has sent a mark. The leader ends an abstention only when the
+    // member has caught up, so the commit index at that moment serves instead of the mark.
     if (isAdmittedSinceStart) this.#firstIndex = Math.min(this.#firstIndex, commitIndex);
     this.hasCaughtUp ||= appliedIndex >= this.#firstIndex;
     const mark = this.#own.reach(Math.min(persistedIndex, commitIndex));

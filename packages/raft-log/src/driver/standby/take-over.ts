@@ -41,13 +41,14 @@ export interface TakeoverOrder {
 
 /**
  * Turns a data directory into that of a new cluster with this node as its only voter. All entries in its log, committed
- * or not, become valid, and the log continues far behind them. Returns the new cluster id.
+ * or not, become valid, and the log continues at a much higher position. Returns the new cluster id.
  *
  * With an `order`, which only a running standby member gets, the nodes of the old cluster stop serving when they meet
  * the new one. Without one, they are left alone, because the directory may be a copy.
  *
- * The write of the new identity decides. After a crash, the next start or another call does the rest.
- * @throws CorruptionError, NewerFormatError, DiskError; an Error when the directory does not belong to a cluster member
+ * The takeover is decided once the new identity is on disk. If the process crashes after that, the next start or
+ * another call finishes the takeover. @throws CorruptionError, NewerFormatError, DiskError; an Error when the directory
+ * does not belong to a cluster member
  */
 export async function takeOver(
   ports: ClosedLogPorts & { readonly random: Random },
@@ -60,7 +61,8 @@ export async function takeOver(
     const { identity } = storage;
     if (identity?.state !== 'founded') throw new Error('the data directory does not belong to a cluster member');
     if (identity.unfinished !== undefined) return identity.clusterId;
-    // Damage that was found after the decision would stop every start.
+    // Check the snapshot before the new identity is written. From then on, each start must finish the takeover, and
+    // would fail at a damaged snapshot.
     if (storage.snapshot !== null) await storage.snapshots.load(() => {});
     // The identity separates this node from the old cluster, so that it cannot outvote the old members even if a later
     // step fails.
@@ -104,10 +106,9 @@ export async function finishTakeover(ports: ClosedLogPorts, machine: RecoveryMac
 }
 
 /**
- * For the only member, whose log may have lost its end: continues the log far behind it, so that no position is used
- * twice. `machine` gets all commands, and its snapshot replaces the log. After a crash, the log is as it was before or
- * as it is afterwards.
- * @throws CorruptionError, NewerFormatError, DiskError
+ * For the only member, whose log may have lost its end: continues the log at a much higher position, so that no
+ * position is used twice. `machine` gets all commands, and its snapshot replaces the log. After a crash, the log is as
+ * it was before or as it is afterwards. @throws CorruptionError, NewerFormatError, DiskError
  */
 export function skipLostEntries(ports: ClosedLogPorts, machine: RecoveryMachine): Promise<void> {
   return withStorage(ports, async (storage) => {
@@ -153,16 +154,22 @@ function nextIdentity(storage: Storage, order: TakeoverOrder, incarnation: strin
 }
 
 /**
- * For a restore, which must not stop the cluster that it continues, and so adds no notice. If that cluster stems from a
- * takeover, the restored one keeps its notice, so that the sites which the takeover has replaced stay replaced.
+ * Returns the takeover notice for a cluster that a restore makes. A node stops serving when it meets a notice that
+ * names its cluster as replaced. A restore may work on a copy while the original cluster still runs, so it never names
+ * the original as replaced. It only carries on a notice that the original already had.
+ *
+ * For example, cluster B has taken over from cluster A, and B's notice says that A is replaced. Later, cluster C is
+ * restored from a disk of B. C gets B's notice with C's id in it. A node of A that meets C then still stops serving,
+ * and a node of B does not.
  */
 function keepNotice(
   { clusterId: formerId, takeover, abandoned }: Identity,
   { clusterId }: TakeoverOrder,
 ): TakeoverIdentity {
-  // The notice of an abandoned takeover names a cluster that has gone on.
+  // If this node has abandoned a takeover, its notice names a cluster as replaced that in fact still serves.
   if (abandoned !== undefined) return {};
-  // A node that was replaced itself holds the notice of the other side.
+  // If a takeover has replaced this node's own cluster, the node holds the notice of the cluster that took over. That
+  // notice does not describe the past of this data, so it is dropped.
   return takeover?.clusterId === formerId ? { takeover: { ...takeover, clusterId } } : {};
 }
 

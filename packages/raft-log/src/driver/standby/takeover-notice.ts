@@ -12,7 +12,7 @@ export interface TakeoverNotice {
   readonly number: number;
   /** The cluster that the takeover made. */
   readonly clusterId: string;
-  /** The latest ones, oldest first. Never empty. */
+  /** The last `formersMax` clusters that takeovers have replaced, oldest first. Never empty. */
   readonly formers: readonly FormerCluster[];
   /** The member that has taken over, with its address for peers. Versions before 0.5 leave it out. */
   readonly leader?: { readonly id: NodeId; readonly address: string };
@@ -25,7 +25,10 @@ export const skippedEntries = 1_000_000_000;
 const positionsFromMs = 1_764_547_200_000;
 /** How fast `positionAfterLoss` grows with the clock: faster than a broker writes entries on average. */
 const positionsPerMs = 200;
-/** The clock reaches this position in 2048. A wrong clock must not lead to positions that leave no room for the marks above 2^48. */
+/**
+ * The limit for a position that comes from the clock, which reaches it in 2048. Without the limit, a wrong clock could
+ * lead to positions near 2^48, and the numbers from there on are reserved (see `renumberedFrom` in `core`).
+ */
 const clockPositionMax = 2 ** 47;
 
 /**
@@ -97,9 +100,11 @@ export interface TakeoverIdentity {
   /** The members that the takeover left behind, with their addresses. They are told until `untilMs` (wall clock). */
   readonly leftBehind?: { readonly addresses: Readonly<Record<string, string>>; readonly untilMs: number };
   /**
-   * The cluster that this standby member has agreed to join if a takeover makes it. If its log ended in an older term than
-   * the leader's, `position` is the end of that log, and otherwise 0. Its entries between the takeover's position and
-   * `position` were never committed, so it may discard them.
+   * The cluster that this standby member has agreed to join if a takeover makes it. Usually the member joins only if
+   * its log does not go beyond the last entry that the takeover has kept, and `position` is 0.
+   *
+   * But its log may have ended in an older term than the log of the takeover's leader. Its entries beyond the leader's
+   * last one were then never committed, so it may discard them. `position` is then the end of its log when it agreed.
    */
   readonly joins?: { readonly clusterId: string; readonly position: number };
   /** The number of messages whose records this node lacked when it took over. */
@@ -110,7 +115,7 @@ export interface TakeoverIdentity {
   readonly abandoned?: string;
   /** This node has begun to become the only voter, and must finish that before it opens its log. */
   readonly unfinished?: {
-    /** The end of the log before. */
+    /** The last entry of the log when the takeover or restore began. */
     readonly position: number;
     /** Later than all terms that this node and `followers` have seen. */
     readonly term: number;

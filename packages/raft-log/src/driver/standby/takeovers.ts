@@ -33,7 +33,7 @@ export interface TakeoverParts {
   readonly lag: StandbyLag;
   /** Closes the log, takes over, and opens it again. */
   readonly lead: (order: TakeoverOrder) => void;
-  /** The context of the log, which is another one after `lead`; null: the log is closed or has failed. */
+  /** The context of the log, which `lead` replaces with a new one; null: the log is closed or has failed. */
   readonly current: () => DriverContext | null;
 }
 
@@ -56,9 +56,10 @@ const isOrder = withFields<Omit<TakeoverOrder, 'entries'>>({
 });
 
 /**
- * Carries out an operator's takeover at a standby member. It asks all standby members for their reports, has the others
- * store that they will follow, and then tells the chosen one to lead. Nothing has changed until that member has stored
- * its new identity. From then on the takeover completes by itself, whichever process dies.
+ * Carries out an operator's takeover at a standby member. It asks all standby members for their reports, chooses one of
+ * them as the leader, has the other members store that they will follow, and then tells the chosen member to lead.
+ * Nothing has changed until that member has stored its new identity. From then on the takeover completes by itself,
+ * whichever process dies.
  *
  * Example: the operator asks e. The reports show that d has 4711 entries and e 4700, and that the first site answers
  * neither. Node e stores the id of d's next cluster, and tells d to lead. Node d closes its log, runs `takeOver`, and opens
@@ -137,7 +138,8 @@ export class Takeovers {
     )
       await this.#pause();
     if ((await findMissingRecords(context, context.live)).size === 0) return 0;
-    // A restarted member has applied only its snapshot. Later entries may remove the messages whose records are missing.
+    // Records are missing, but the applied state may be out of date: a member that has restarted without a leader has
+    // applied only its snapshot. Later entries may remove the affected messages, so the count replays the whole log.
     const machine = options.recoveryMachine!();
     const live = await replay(storage, machine).catch(() => null);
     return live && machine.countMessages(findMissing(storage, live));
@@ -165,7 +167,8 @@ export class Takeovers {
     if (this.#parts.membership.removed) return `${node} was removed from the broker`;
     if (this.#isVoter && members.isStandby(false))
       return `${node} has missed the switch that has made it a standby member: name the admin port of another one with \`--admin\``;
-    // Damage may have removed the entries that make this node a standby member.
+    // A node whose disk was damaged may have lost the entries that make it a standby member. Its configuration then
+    // does not list it as one, but it abstains and knows no leader.
     const isCatchingUp = raft?.status.standing === 'abstaining' && raft.leader === null;
     if (members.isStandby(false) || isCatchingUp)
       return `${node} has no complete state, because it has not caught up since its disk was empty or damaged: ask another standby member, or ${saveTheRest([options.node])}`;

@@ -37,7 +37,10 @@ export class Fleet {
   confirmed: string[] = [];
   /** The clusters that have had a leader. */
   readonly served: Set<string> = new Set();
-  /** The machines that may be told to give way. */
+  /**
+   * The machines whose nodes may exit because a leader tells them to set their outdated data aside ("give way"). Any
+   * other exit fails the run.
+   */
   readonly mayGiveWay: Set<string> = new Set();
   /** The rare states that the run has reached. */
   readonly seen: Set<string> = new Set();
@@ -56,7 +59,7 @@ export class Fleet {
     return this.members.filter((name) => name !== this.witness);
   }
 
-  /** Among all machines but that of rehearsals. */
+  /** The machines whose nodes lead, apart from `rehearsalMachine`. */
   get leaders(): readonly string[] {
     return machines.filter((name) => this.isRunning(name) && this.cluster.member(name).log?.leading === true);
   }
@@ -163,7 +166,10 @@ export class Fleet {
     return this.change({ remove: [name as NodeId] });
   }
 
-  /** The law of progress: the members are one broker, which confirms a command and has all earlier ones. */
+  /**
+   * The law of progress: the members are one broker, which confirms a command and has all commands that were confirmed
+   * before.
+   */
   async requireOneBroker(): Promise<void> {
     const isSettled = (name: string): boolean => {
       const raft = this.status(name)?.raft;
@@ -179,7 +185,7 @@ export class Fleet {
     this.confirmed.push(text);
     const hasAll = (name: string): boolean => this.confirmed.every((one) => this.cluster.texts(name).includes(one));
     await this.until('the members have all confirmed commands', () => this.holders.every(hasAll));
-    // A disaster that follows finds them on all disks.
+    // Let the writes finish, so that the confirmed commands are on all disks if the next step destroys machines.
     await this.pass(100);
   }
 
@@ -205,7 +211,7 @@ export class Fleet {
     }
   }
 
-  /** Lets a time pass that is as short as a handshake, or as long as an election. */
+  /** Lets a random time pass, from as short as a handshake to as long as an election. */
   pause(): Promise<void> {
     return this.pass(this.random.below(this.random.pick([5, 50, 1000, 4000])));
   }
