@@ -36,8 +36,9 @@ export class MastershipStarts {
   }
 
   /**
-   * Whether this mastership must begin an `OffsetHistory`. It need not if the log already has the sequence of this
-   * process, because the process then has not started from a copy of the log.
+   * Whether this mastership must begin an `OffsetHistory`. A process that has just started may run on an old copy of
+   * the data, and its offsets then need a history of their own. If the log already has the sequence of this very
+   * process, the process has not started from a copy.
    */
   get #needsOrigin(): boolean {
     const { options, state } = this.#ports;
@@ -47,8 +48,9 @@ export class MastershipStarts {
   }
 
   /**
-   * Joins the histories of offsets through which an attaching node has run: its process opened its sequence at `epoch`,
-   * before they began. False: the log accepts nothing now.
+   * Call it when a node attaches whose process opened its sequence at `epoch`. If an `OffsetHistory` has begun after
+   * `epoch`, this process has run both before and after that beginning, so the log was not replaced by a copy there.
+   * The master then proposes to join that history to the one before it. False: the log accepts nothing now.
    */
   joinHistories(epoch: number): boolean {
     const { state, proposer } = this.#ports;

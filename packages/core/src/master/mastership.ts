@@ -148,7 +148,8 @@ export class Mastership {
   get links(): LinkPort | null {
     const { starts, state } = this.#context;
     if (this.#links?.isClosed === true) {
-      // The entry changes nothing. Its position puts the next announcements of demand after the earlier ones.
+      // An empty entry gives the new port a position. Its announcements of demand are stamped with that position, so
+      // other brokers see them as later than those of the closed port.
       const position = this.proposer.propose([linkCommand({ type: 'interests', changes: [] })]);
       if (position === null) return null;
       this.#linksRestartPosition = position;
@@ -179,7 +180,7 @@ export class Mastership {
   handleNodeMessage(node: string, message: NodeMessage): boolean {
     const connection = this.#context.connections.of(node);
     if (connection.isBroken) return false;
-    // The waiting messages may wait for these answers.
+    // An answer skips the line, because the node's waiting messages may be waiting for this very answer.
     const isAnswer = message.type === 'confirmed' || message.type === 'refusalsConfirmed';
     if (connection.waiting.size > 0 && !isAnswer) connection.queueMessage(message);
     else this.#processOrQueue(connection, message);

@@ -41,7 +41,7 @@ export function findLostRetention(
   for (const [place, old] of before.entries()) {
     if (!old.retains) continue;
     const keeps = (rule: RetentionRule | undefined): boolean => rule?.retains === true && covers(rule, old);
-    // Most rules stay, so this spares most searches.
+    // Most rules are unchanged, so the rule with the same topics is tried before all rules are searched.
     const same = byTopics.get(old.topics) ?? -1;
     const keeper = keeps(after[same]) ? same : after.findIndex(keeps);
     if (keeper === -1) lost.add(old.topics);

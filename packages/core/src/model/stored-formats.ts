@@ -30,7 +30,7 @@ export interface StoredFormats {
    * The command is in `bytes` from `from` up to `end`, by default all of them.
    */
   unknownInCommand(bytes: Uint8Array, from?: number, end?: number): string | null;
-  /** The same for a snapshot, by its first chunk. */
+  /** Like `unknownInCommand`, for a snapshot. `beginning` is its first chunk. */
   unknownInSnapshot(beginning: Uint8Array): string | null;
 }
 

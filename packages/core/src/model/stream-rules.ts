@@ -35,7 +35,8 @@ export function findConflict(
   const isSameAge = ageMs === 0 || ageMs === existing.ageMs;
   const isSameSize = bytesMax === 0 || bytesMax === existing.bytesMax;
   if (isSameAge && isSameSize) return null;
-  // A stream without a declared limit has only that of its policy, which would take precedence anyway.
+  // A differing limit is no conflict if the stream was declared without that limit and its policy sets one. The
+  // policy's limit would take precedence over the client's anyway.
   const { retainedMs, retainedBytes } = options.policyOf(existing.queue);
   const differs = (header: string, value: number, unit: string): Refusal =>
     streamRefusal(

@@ -46,6 +46,7 @@ export function readAccount(input: ByteReader, names: DestinationNames, state: R
   accounts.isEnabled = true;
   if (queue === allQueues) return;
   accounts.restore(queue, account);
-  // The account of an empty temporary queue must end with its owner, too.
+  // `accepts` lists a temporary queue with its owner. The queue may be empty, and its account must still end when the
+  // owner disconnects.
   temporaryQueues.accepts(queue);
 }

@@ -55,7 +55,7 @@ const kind = {
   doubtful: 9,
   /** From feature level 6. */
   route: 10,
-  /** These two from feature level 7. */
+  /** This kind and the next are written from feature level 7 on. */
   hasQueues: 115,
   linkRoute: 116,
   /** From feature level 8. */

@@ -168,7 +168,8 @@ export class StateSnapshotReader {
       case sectionType.keys:
         return readKeys(input, this.#state.messages.keys, this.#queue);
       case sectionType.deliveryBound:
-        // It follows the queues, so that reading their messages has moved no bound.
+        // This section follows the queues. The bounds are therefore still disabled while the messages are read, and
+        // adding those messages moves no bound.
         this.#state.messages.deliveryBound.messages = input.number();
         break;
       case sectionType.end:

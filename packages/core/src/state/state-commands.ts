@@ -87,7 +87,7 @@ export class StateCommands {
         this.#messages.enqueue(position, input);
         return true;
       case commandType.settle:
-        // An empty one stands for a lost message of an import: see `DamagedImports`.
+        // An empty `settle` command stands for a lost message of an import: see `DamagedImports`.
         if (input.at === input.end) state.messages.streams.noteHole(anyStream, position);
         this.#messages.settle(input);
         return true;

@@ -24,12 +24,15 @@ import type { MasterContext } from '../master-context.ts';
 const graceMs = 500;
 /**
  * How long a durable subscriber waits for a consumer at another node, which is usually its own earlier connection. On a
- * slow disk, the last acknowledgements of that connection take longer than `graceMs`. A consumer of an exclusive queue
- * waits as long if the node of the queue's owner was away.
+ * slow disk, the last acknowledgements of that connection take longer than `graceMs`. The same time applies to a
+ * consumer of an exclusive queue, from the moment at which the detached node of the queue's owner attaches again.
  */
 const otherNodeGraceMs = 10_000;
 
-/** Room for a usual binding, which must be left behind the claim to a new durable subscription. */
+/**
+ * A new durable subscription takes two requests: one declares its owner, and the next its binding. The owner is
+ * admitted only if the limits leave this much room for a typical binding.
+ */
 const bindingReserveBytes = 4096;
 
 type Unbind = Extract<NodeMessage, { type: 'unbind' }>;
@@ -55,8 +58,8 @@ interface Pending {
 }
 
 /**
- * Handles consumers of queues that are bound to topics or declared by their consumers. Each is accepted once the log
- * has the declaration that it requests.
+ * Handles consumers of queues that are bound to topics or declared by their consumers. Each consumer is accepted once
+ * the log has the declaration that it requests.
  */
 export class BoundConsumers {
   readonly #context: MasterContext;
@@ -90,8 +93,8 @@ export class BoundConsumers {
   }
 
   /**
-   * Handles the consumers with which a node attached. Those that are ready are confirmed, since the node may still wait
-   * for the answer.
+   * Handles the consumers with which a node attached. A consumer that was not ready (`isReady`) becomes a pending
+   * request. A ready consumer with a binding is confirmed again, because the node may have missed the first answer.
    */
   resume(connection: EdgeConnection, attachedNode: AttachedNode, consumers: readonly AttachedConsumer[]): void {
     for (const consumerRequest of consumers) {
@@ -198,7 +201,9 @@ export class BoundConsumers {
       declared.evict(queue);
       return false;
     }
-    // The owner's node is back. It may be about to report that the owner has left, usually to make this very request.
+    // This request has waited for the detached node of the queue's owner, and that node has attached again. Often the
+    // owner itself has reconnected elsewhere and made this request, and its old node is about to report that it has
+    // left. So the grace period starts again.
     if (pending.waitsForNode && answer !== 'wait') this.#startGrace(pending, otherNodeGraceMs);
     pending.waitsForNode = answer === 'wait';
     if (answer === 'wait' || (typeof answer === 'object' && !pending.isLate)) return false;
@@ -211,7 +216,8 @@ export class BoundConsumers {
   #isStream(pending: Pending, consumerRequest: ConsumerRequest, wanted: Declaration<'stream'>): boolean {
     const { changes, state, proposer } = this.#context;
     const { queue, topic } = wanted;
-    // Messages in flight count as messages of the queue.
+    // A queue with messages may be refused as a stream. SENDs that were proposed before this request count too, so the
+    // request waits until they are applied.
     pending.arrivedAt ??= proposer.position;
     if (state.applied < pending.arrivedAt || changes.isInFlight(queue)) return false;
     const answer = this.#declared.decideStream(wanted, requestedScope(consumerRequest));
@@ -264,7 +270,10 @@ export class BoundConsumers {
     return true;
   }
 
-  /** `isReattached`: the client may have its RECEIPT. */
+  /**
+   * Returns why the limits refuse the declaration, or null. `isReattached`: the node has reported the consumer when it
+   * attached. Its client may already have the RECEIPT, so the limits do not apply.
+   */
   #admit(wanted: Declaration, isReattached: boolean): Refusal | null {
     const { state, limits } = this.#context;
     const { kind, queue } = wanted;
@@ -298,7 +307,10 @@ export class BoundConsumers {
     return true;
   }
 
-  /** Null: the queue has no consumers. */
+  /**
+   * Decides about a request that needs a queue without consumers. Null: the queue has none. `wait`: they may still
+   * leave.
+   */
   #inUse(queue: string, isLate: boolean): Refusal | 'wait' | null {
     if (this.#context.dispatcher.countConsumers(queue).consumers === 0) return null;
     return isLate ? durableSubscriptionInUse(queue) : 'wait';

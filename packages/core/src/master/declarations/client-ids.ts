@@ -16,7 +16,7 @@ import type { MasterContext } from '../master-context.ts';
  */
 export class ClientIds {
   readonly #context: MasterContext;
-  /** Holds no owner longer than the dispatcher does. */
+  /** The consumers that own their client-ids. The set is weak, so a consumer that has left needs no removal. */
   readonly #owners = new WeakSet<DispatchConsumer>();
   readonly #claims = new Set<DispatchConsumer>();
 
@@ -24,7 +24,7 @@ export class ClientIds {
     this.#context = context;
   }
 
-  /** The answer is sent as `subscribed`. */
+  /** Asks for the client-id of this consumer. Its node gets the answer later, in a `subscribed` message. */
   claim(consumer: DispatchConsumer): void {
     this.#claims.add(consumer);
     this.#context.turns.add(this);
@@ -33,7 +33,7 @@ export class ClientIds {
 
   /**
    * Restores the owners that a node reports when it attaches. Another client may have obtained the client-id while the
-   * node was detached.
+   * node was detached; the reported owner is then refused.
    */
   resume({ consumers }: AttachedNode, attached: readonly AttachedConsumer[]): void {
     for (const { consumer: key, destination, prefetchMessages } of attached) {

@@ -17,9 +17,9 @@ const aliasInUse = `this is another name of an ordinary queue; ${inUse}`;
 
 /**
  * Handles queues that their consumers declare as exclusive or auto-delete. It decides which consumers may use them, and
- * deletes exclusive ones with their connections. A declaration must not cause the deletion of a queue that other
- * clients rely on. So a queue that has messages or consumers does not become exclusive, and an auto-delete consumer
- * uses it unchanged.
+ * deletes an exclusive queue when its owner's connection ends. A declaration must not cause the deletion of a queue
+ * that other clients rely on. So a queue that has messages or consumers does not become exclusive, and an auto-delete
+ * consumer uses such a queue without making it auto-delete.
  */
 export class DeclaredQueues {
   readonly #context: MasterContext;
@@ -44,8 +44,8 @@ export class DeclaredQueues {
    * here. `evict`: the lease of the owner's node has expired, so the owner must lose the queue first. A refusal may
    * soon be outdated if another consumer is just leaving.
    *
-   * `isAgain`: the consumer is one with which its node has attached. The node reports the owners of its queues only
-   * afterwards.
+   * `isAgain`: the consumer's node has reported it when it attached. The node reports which of its connections own
+   * queues only after its consumers, so an exclusive consumer waits until its connection is known as an owner.
    */
   decide(
     queue: string,
@@ -102,8 +102,8 @@ export class DeclaredQueues {
   }
 
   /**
-   * Decides about the declaration of a stream. A declaration as the result: the log must hold it first. A refusal may be outdated soon,
-   * while a consumer leaves.
+   * Decides about a request to declare a stream. `take`: the stream exists. If the result is a declaration, the log
+   * must hold that declaration first. A refusal may soon be outdated if a consumer of the queue is just leaving.
    */
   decideStream(wanted: Declaration<'stream'>, scope: DeclaringScope): 'take' | Declaration<'stream'> | Refusal {
     const { state, options } = this.#context;
@@ -122,7 +122,10 @@ export class DeclaredQueues {
     return isTopicBacklog(queue) ? { ...wanted, hasTopicLimits: true } : wanted;
   }
 
-  /** Whether a client with this scope may declare something about the queue. Its own node may not know the queue yet. */
+  /**
+   * Whether a client with this scope may declare something about the queue. The scope `new` permits only a queue that
+   * does not exist. The master checks that, because the client's node may not know the queue yet.
+   */
   isInScope(queue: string, scope: DeclaringScope): boolean {
     if (scope !== 'new') return scope === 'any';
     const { state, attachments } = this.#context;

@@ -14,7 +14,10 @@ const proposalCost = 10;
 const expiryCost = 100;
 /** Use is logged after this fraction of the permitted idle time, so the log may be that much behind. */
 const loggedFraction = 0.25;
-/** Bindings whose last use is corrected in one pass. After a time change, all of them need it at once. */
+/**
+ * Bindings whose last use is corrected in one pass. After the broker's time was set, all bindings need a correction at
+ * once.
+ */
 const correctedMax = 1000;
 /** Maximum difference between the clocks of two masters. A later last use was logged by a wrong clock. */
 const clockErrorMs = 60_000;
@@ -54,7 +57,10 @@ export class IdleBindingExpiry {
     });
   }
 
-  /** A consumer has left the queue, or has repeated the declaration of that key. It may have come after the last pass. */
+  /**
+   * Notes a use: a consumer has left the queue, or has repeated the declaration with the key `name`. A consumer that
+   * comes and goes between two passes would otherwise stay unnoticed.
+   */
   noteUse(name: string): void {
     const { state, now } = this.#context;
     if (state.declarations.size === 0) return;
@@ -99,14 +105,18 @@ export class IdleBindingExpiry {
   }
 
   /**
-   * Returns when to examine a queue that counts as used. If it has a consumer, it changes when that consumer leaves. If
-   * it only waits for a node that may have one, no change reports the end of the wait, so each pass examines it.
+   * Returns when to examine a queue that counts as used. If the queue has a consumer, it needs no time: the consumer's
+   * departure is reported as a change. If the queue only waits for a node that may have a consumer, nothing reports the
+   * end of that wait, so each pass examines the queue.
    */
   #dueWhileUsedMs(queue: string): number {
     return this.#context.dispatcher.countConsumers(queue).consumers > 0 ? Infinity : nextPass;
   }
 
-  /** Returns when the queue expires or must be examined again. The time begins anew with each master, and after it was set. */
+  /**
+   * Returns when the queue expires or must be examined again. The idle time starts anew with each master, and whenever
+   * the broker's time is set.
+   */
   #expiryTimeMs(expiry: Stored<'expiry'>): number | 'now' {
     const { state, changes, attachments, now } = this.#context;
     const { key, queue, unusedMs } = expiry;
@@ -121,7 +131,10 @@ export class IdleBindingExpiry {
     return isUsed ? this.#dueWhileUsedMs(queue) : now() + unusedMs;
   }
 
-  /** Removes the queue's messages as expired, and then the queue. A consumer that arrives in between keeps the rest. */
+  /**
+   * Removes the queue's messages as expired, and then the queue. If a consumer arrives between two steps, the queue and
+   * its remaining messages stay.
+   */
   *#expireIfDue(expiry: Stored<'expiry'>): Steps<number> {
     const { queue } = expiry;
     for (;;) {
@@ -157,7 +170,8 @@ export class IdleBindingExpiry {
     if (deleteIdleMs === Infinity) return Infinity;
     if (changes.isInFlight(queue)) return nextPass;
     const nowMs = now();
-    // Logged, so that the idle time does not restart with each master.
+    // The logged time of the last use is not reliable: it is from before the broker's time was set, or lies in the
+    // future. The idle time starts again. The new start is logged, so that the next master does not start it once more.
     if (usedMs < this.#timekeeping.idleFromMs || usedMs > nowMs + clockErrorMs) {
       this.#seen.delete(queue);
       if (this.#corrected++ < correctedMax) changes.declare(binding);

@@ -44,7 +44,10 @@ export class IdleQueues {
     this.passes.examineAll();
   }
 
-  /** A consumer has left the queue. It may have come after the last pass. */
+  /**
+   * Notes that a consumer has left the queue. A consumer that comes and goes between two passes would otherwise stay
+   * unnoticed.
+   */
   noteUse(name: string): void {
     const queue = this.#context.state.queues.get(name);
     if (queue !== undefined) this.#unusedSinceMs.delete(queue);
@@ -86,7 +89,10 @@ export class IdleQueues {
     return limitMs === Infinity || consumer !== undefined ? Infinity : 1;
   }
 
-  /** A consumer that arrives between two steps keeps the rest. Later messages begin a new queue with its own time. */
+  /**
+   * Deletes the queue's messages in steps, and then the queue. If a consumer arrives between two steps, the remaining
+   * messages stay. Messages that are sent meanwhile also stay, and count as a new queue with its own idle time.
+   */
   *#delete(queue: Queue): Steps {
     const through = this.#context.state.applied;
     const search = { queue: queue.name, through, of: 'all', foundMax: costPerRun, seenMax: costPerRun } as const;

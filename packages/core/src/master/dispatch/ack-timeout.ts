@@ -91,7 +91,7 @@ export class AckTimeout<T extends TimedConsumer> {
     this.watch();
   }
 
-  /** One of the consumers is gone. The timer ends unless others hold messages. */
+  /** One of the consumers is gone. The timer ends unless the subscription's other consumers hold messages. */
   noteLeaving(consumer: T): void {
     this.stalled.delete(consumer);
     if (--this.consumers === 0) this.#connection?.timeouts.delete(this);
@@ -136,7 +136,7 @@ export class AckTimeout<T extends TimedConsumer> {
       if (!wasSuspended && monotonicMs() - dueMs >= suspensionMs) return this.#startTimer(suspensionMs, true);
       if (this.#isOverdue()) {
         this.#ports.onAckTimeout(this.deliveries.get(this.#oldest)!);
-        // The oldest delivery may have stayed open.
+        // The timeout may have left the oldest delivery open (see `keptThrough`), so its time starts again.
         this.#restart();
       }
       this.#cancelTimer = null;

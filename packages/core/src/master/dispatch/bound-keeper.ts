@@ -57,7 +57,8 @@ export class BoundKeeper {
       this.#ports.turns.add(this);
       movingPosition = findMovingPosition();
     }
-    // Messages that have yet to arrive count too.
+    // The positions were counted among the present messages. Later messages can lie beyond the bound, so the result
+    // holds only up to the applied position.
     check.freeBelow = Math.min(movingPosition, this.#bound.of(queue), this.#ports.state.applied + 1);
     return position < check.freeBelow;
   }
@@ -95,7 +96,10 @@ export class BoundKeeper {
     }
   }
 
-  /** A master that finds the bounds enabled also relies on the marks of exclusive consumers, which older versions lack. */
+  /**
+   * Enables the bounds once every node has attached and its marks are proposed. A later master that finds the bounds
+   * enabled assumes that each exclusive consumer has its mark, and masters of older versions have not set those marks.
+   */
   #enable(): void {
     if (hasFeature(this.#ports.options, 'deliveryBounds') && this.#knowsAllConsumers())
       this.#isEnablingProposed = this.#propose([]);

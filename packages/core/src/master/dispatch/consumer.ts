@@ -48,7 +48,7 @@ export class Consumer<Queue extends ConsumerQueue = ConsumerQueue> {
   readonly holderId: number;
   readonly window: PrefetchWindow;
   readonly client: ConsumerRequest['client'];
-  /** They change only for a link's consumer and for a draining consumer: see `QueueDispatch.update`. */
+  /** The attributes change only for a link's consumer and for a draining consumer: see `QueueDispatch.update`. */
   attributes: ConsumerAttributes;
   /** Shared with all consumers of the queue that have the same selector. */
   readonly view: SelectorView;
@@ -72,7 +72,10 @@ export class Consumer<Queue extends ConsumerQueue = ConsumerQueue> {
    * again once its subscription settles anything, however late.
    */
   stalledAt: number = notStalled;
-  /** The last delivery number when its node reported the messages that it holds; 0: it has reported none. */
+  /**
+   * The last delivery number when the consumer's node reported the messages that the consumer holds; 0: the node has
+   * reported none.
+   */
   lastReported = 0;
   /** The broker's time of its last settlement in this mastership; 0: there was none. */
   settledAtMs = 0;
@@ -156,8 +159,9 @@ export class Consumer<Queue extends ConsumerQueue = ConsumerQueue> {
   }
 
   /**
-   * Pauses the window, so that no job follows this one. It then becomes the worker's oldest job only when it is the
-   * only one, and no other job can cause a lost connection that counts against it.
+   * Pauses the window, so that the worker gets no job after the suspected one. The suspected job thus becomes the
+   * worker's oldest job only when the worker has no other. A lost connection that counts against it cannot then have
+   * been caused by another job.
    */
   #isolate(position: number): void {
     if (this.#isolated === null) this.window.pause(position);

@@ -36,7 +36,10 @@ export class DelayedMessages {
   #heap = new TimeHeap();
   /** Due time by position: several views may find the same message. */
   #times = new Map<number, number>();
-  /** The messages from here on have no entries; null: all have. */
+  /**
+   * Delayed messages that are due at or after this place have no entries, and a later search finds them again; null:
+   * all have entries.
+   */
   #horizon: DueOrder | null = null;
   #cancel: Cancel | null = null;
   /** Approximate broker time at which the timer fires. */
@@ -112,7 +115,7 @@ export class DelayedMessages {
     this.#search(horizon, 0);
   }
 
-  /** Adds the messages that are not before `first`, from that position on. */
+  /** Searches the queue from the position `from`, and adds the messages that are due at or after `first`. */
   #search(first: DueOrder, from: number): void {
     const list = this.#ports.list!;
     for (let left = searchedPerTurn; list.findFrom(from); left--) {

@@ -38,8 +38,9 @@ import { DispatchBudget } from './dispatch-budget.ts';
 const deliveriesPerTurn = 500;
 
 /**
- * How long the successor of a draining consumer waits before it takes over. A client that reads or closes its socket is
- * gone by then, so the messages stay in order. Any other client can keep its node waiting for an hour.
+ * How long the successor of a draining consumer waits before it takes over. Usually the draining client reads its last
+ * messages or closes its socket within this time, so the messages stay in order. A client that does neither can drain
+ * for up to an hour, and must not block the queue for so long.
  */
 const handOverMs = 5000;
 
@@ -146,7 +147,7 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
 
   renewLimit(queue: QueueDispatch): void {
     const { name } = queue.queue;
-    // The runs of a schedule meet the limit in their destination.
+    // The queue of schedules has no limit. A run is limited by the policy of the queue to which it is sent.
     if (isJobQueue(name)) return;
     const policy = this.#options.policyOf(policyDestinationOf(name, this.#state.declarations.topicOf(name)));
     if (queue.limit !== null) this.wake(queue);
@@ -221,8 +222,9 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
   }
 
   /**
-   * Stops the deliveries to a consumer that leaves, and takes back all its messages but `held`. A worker keeps the groups
-   * of these, and its exclusive place. A consumer with `ack:auto` hands them over.
+   * Stops the deliveries to a consumer that leaves, and takes back all its messages but `held`. A worker keeps the
+   * groups of the `held` messages, and its place as the exclusive consumer. A consumer with `ack:auto` hands its groups
+   * and that place over to other consumers, after at most `handOverMs`.
    */
   drain(consumer: DispatchConsumer, held: readonly number[], isWorker: boolean): void {
     const { queue } = consumer;
@@ -268,7 +270,8 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
   noteSettlement(consumer: DispatchConsumer, isLate: boolean): void {
     const { ackTimeout, connection, lastSettled } = consumer;
     if (connection !== undefined) {
-      // A node reports its deliveries to a new master in no order.
+      // A node reports its deliveries to a new master queue by queue, so their numbers do not show the order in which
+      // the client got them.
       const isInOrder = !isLate && !consumer.wasReported(lastSettled);
       connection.noteSettlement(isInOrder ? lastSettled : beforeAllDeliveries, this.#options.monotonicMs());
     }

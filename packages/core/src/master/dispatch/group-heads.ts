@@ -113,7 +113,10 @@ export class GroupHeads {
     this.#groups.delete(group.key);
   }
 
-  /** Each view lists the messages again, and so does a view that restarts. */
+  /**
+   * Removes duplicates and departed messages from all `behind`. Duplicates arise because each view adds the messages
+   * that it finds, and adds them again when it restarts.
+   */
   #dropStale(): void {
     this.#listed = 0;
     for (const { behind } of this.#groups.values()) {

@@ -29,7 +29,8 @@ export class GroupRoom {
 
   /** Call it before the holder adds a group. */
   take(holder: GroupHolder): void {
-    // Twice, to make up for the searches that have found nothing.
+    // An eviction can fail to find a group, and the number then exceeds the limit. Two tries for each new group bring
+    // it back.
     for (let round = 0; round < 2; round++) {
       if (holder.size >= groupsMax) holder.evict();
       else if (this.#size >= this.#max) this.#findLarge()?.evict();

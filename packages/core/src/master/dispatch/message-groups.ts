@@ -120,7 +120,8 @@ export class MessageGroups {
   endReturning({ position, group: value }: GroupedMessage): MessageGroup | undefined {
     const group = this.#groups.get(keyWithoutFlag(value));
     if (group?.returning.delete(position) === true && group.returning.size === 0) {
-      // During the return, no check was made whether the owner selects the messages that other views have found.
+      // While messages of the group were returning, other views have kept its messages for the owner without checking
+      // that the owner's selector matches them. These views must examine them again.
       this.#returnToAll(group, group.owner?.view ?? null);
       this.#updateFirstWaiting(group);
     }
@@ -256,7 +257,8 @@ export class MessageGroups {
       if (waiting !== undefined && this.#findFreeIn(waiting) && waiting.position === position) return true;
       places.pop();
       if (waiting?.size === 0) consumer.view.waiting.delete(group!.key);
-      // Another message is first now, or the group was reassigned, or it stays with its owner after all.
+      // The entry was stale: another message of the group is first by now, or the group's move to another consumer has
+      // begun or was called off. The group gets a new entry.
       else if (group?.owner === consumer && group.returning.size === 0) this.#updateFirstWaiting(group);
     }
     return false;

@@ -262,7 +262,10 @@ export class MessagePicker<T extends InspectionClient> {
     return found;
   };
 
-  /** Like `#select`, with `strictGroupOrder`. A returned message holds its group during its delay; a first delay does not. */
+  /**
+   * Like `#select`, with `strictGroupOrder`. A returned message blocks its group while it waits for its redelivery. A
+   * message that its producer has delayed does not block its group before it is due.
+   */
   #selectHead(view: SelectorView, heads: GroupHeads): CursorDecision<'take' | 'pass' | 'wait'> {
     const isBehindHead = this.#list.wasDelivered && !heads.admit();
     if (!isBehindHead) {

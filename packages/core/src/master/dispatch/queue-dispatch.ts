@@ -205,7 +205,8 @@ export class QueueDispatch implements QueueListener {
 
   /** Starts delivery to the consumer, or (`served` false) stops it. The consumer keeps its unacknowledged messages. */
   setServed(consumer: Consumer, served: boolean): void {
-    // A durable subscription has the policy of its topic, which the state knows only by now.
+    // The queue of a durable subscription has the policy of its topic. The state may not have had the binding yet when
+    // this dispatch was created, so the limit is looked up again.
     if (served) this.#context.renewLimit(this);
     const wasServed = consumer.isServed;
     consumer.isServed = served && !consumer.isClosing;
@@ -502,7 +503,8 @@ export class QueueDispatch implements QueueListener {
   // The queue calls the following methods while it applies the log. See `QueueListener`: it has just found the message.
 
   onAdded(priority: number, position: number): void {
-    // A message with an older position was not counted by the last check.
+    // A message can enter the queue with an old position, for example when it is moved here. The last check of the
+    // bound has not counted it, so the check must be repeated.
     if (this.#boundCheck !== null && position < this.#boundCheck.freeBelow) this.#boundCheck.freeBelow = 0;
     this.#offer(priority, position);
   }
@@ -523,7 +525,8 @@ export class QueueDispatch implements QueueListener {
     this.picker.noteRemoving(found);
     if (holder === noHolder) return;
     this.#endInFlight(found);
-    // The start of a settlement frees the consumer's window. A message that is deleted with its queue has none.
+    // Usually `startSettlement` has already freed the consumer's window. But a held message that is deleted with its
+    // queue is not settled first, so its place is freed here.
     const consumer = isSettling(holder) ? undefined : this.#context.findConsumer(holder);
     if (consumer !== undefined) {
       consumer.free(found);

@@ -202,7 +202,7 @@ export class CostAdmission {
   refusalOfReceived(message: PricedMessage): Refusal | null {
     const { messageBytesMax } = this.#options;
     if (message.size > messageBytesMax) return tooLarge(message.destination, message.size, messageBytesMax);
-    // No client could subscribe to it.
+    // No client could subscribe to a destination with such a long name.
     if (!isReadableLength(readRouteTopic(message.destination)))
       return { ...badDestination(message.destination), code: 'too-large' };
     return this.#refusalOf(this.newCost().addMessages(message), 'received');
@@ -308,7 +308,7 @@ export class CostAdmission {
     const host = hostOwnerOf(owner)?.name ?? null;
     const measure = (): number => {
       if (resource === 'disk') return this.#options.sendsRefused() === null ? 0 : 1;
-      // The host's limit may have changed.
+      // `measure` runs later, when the host's limit may have changed, so the host is looked up again.
       let current = owner;
       if (host !== null)
         current = owner.kind === 'forwards' ? { ...owner, within: this.#hostOwner(host) } : this.#hostOwner(host);

@@ -127,7 +127,8 @@ export class ForwardLimits {
     if (!exceeds(sumOf(consumers.countForLimits(queue, policy), arriving), size, policy, 1)) return false;
     if (consumers.countTakenAtOnce(queue, size) > arriving.messages) return false;
     const remote = links.consumersFor(queue);
-    // A link with credit has passed over the waiting messages, so they will not make room.
+    // A refusal helps only if links will take the waiting messages and so make room. If the queue is idle although a
+    // link has credit, that link has passed over them, and the queue would stay full.
     const isIdle = arriving.messages === 0 && !consumers.isDispatching(queue);
     return remote.length > 0 && !(isIdle && remote.some(({ link }) => links.hasCredit(queue, link)));
   }

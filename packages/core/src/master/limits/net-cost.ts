@@ -139,8 +139,8 @@ export class NetCost {
       for (const cost of [this.all, host]) if (cost !== null) cost.heapBytes += nameBytes;
     }
     for (const queue of receivers) {
-      // A schedule that its queues would refuse now would probably wait for ever, so they are checked now. Their cost
-      // is charged only when it runs.
+      // If a schedule's queues have no room for its message now, its run would probably wait for ever. So the queues
+      // are checked when the schedule is sent, although the message is charged to them only when it runs.
       recordBytes = Math.max(recordBytes, this.#addToQueue(queue, count, size, waits ? null : this.all, host));
       if (this.streams !== null) this.streamDestination ||= destination;
       if (options.hasQueueLimits() && !(waits && isOfTopic) && !attributes?.schedule?.named)

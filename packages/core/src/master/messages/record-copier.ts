@@ -31,7 +31,10 @@ export class RecordCopier {
     return this.#ports.state.messages.hasSharedRecords || this.#ports.state.copies.size > 0;
   }
 
-  /** True while new messages must wait: those for streams would need copies, too, and the copying would never end. */
+  /**
+   * True while a message waits for its copy before it can enter a stream. New messages must wait meanwhile: to keep the
+   * order, each one for that stream would need a copy too, and the copying would never end.
+   */
   get holdsBackMessages(): boolean {
     const { ordered } = this.#ports.state.messages.streams;
     if (ordered.size > 0) for (const position of ordered) if (!this.#unreadable.has(position)) return true;

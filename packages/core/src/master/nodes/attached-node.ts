@@ -17,8 +17,9 @@ import { TopicPublisher } from '../topics/topic-publisher.ts';
 
 const fastProducerWaitMs = 2;
 /**
- * A short sync blocks the event loop, so a producer can get ahead of the log only while one of its messages is held
- * back. After this many early receipts, one message is held back to see whether the producer is that fast.
+ * `FastProducer` detects a producer that sends its next message before the previous one is committed. On a fast disk,
+ * the sync blocks the event loop, so that can happen only while the master holds the previous proposal back. After this
+ * many early receipts, the master therefore holds one proposal back, to see whether the producer is that fast.
  */
 const receiptsPerProbe = 256;
 

@@ -38,7 +38,10 @@ export class Attachments {
   readonly #turns: TurnList<boolean>;
   readonly #deliveriesMax: number;
   readonly #attachedNodes = new Map<number, AttachedNode>();
-  /** The consumers that have subscribed as exclusive ones. A draining one loses that attribute, and keeps its mark. */
+  /**
+   * The consumers that have subscribed as exclusive ones. The attributes do not tell, because a draining consumer loses
+   * the attribute `exclusive` while it still needs the exclusive mark.
+   */
   readonly #exclusive = new Set<DispatchConsumer>();
   /** The queues with consumers that get their marks when a wait for a node has ended. */
   readonly #unmarked = new Set<string>();
@@ -264,8 +267,10 @@ export class Attachments {
   #serveIfMarked(attachedNode: AttachedNode, consumer: DispatchConsumer): void {
     const missing = this.#marksOf(consumer).filter((mark) => !this.#marks.isSet(attachedNode, mark));
     if (missing.length === 0) return consumer.queue.setServed(consumer, true);
-    // If the queue waits for nodes that had all its consumers, this consumer gets no mark yet. From the mark, the next
-    // master would conclude that the queue had been shared, and would deliver its messages early and so out of order.
+    // Suppose that the queue's only consumer was at node a, which has not attached to this master, and a new consumer
+    // subscribes at node b. That consumer gets no mark until the wait for a has ended. Otherwise, after another change
+    // of master, the marks of a and b would look as if both had shared the queue. That master would deliver messages to
+    // b early, ahead of those that a holds.
     const { name } = consumer.queue.queue;
     if (this.awaited.hadAllConsumersOf(name)) return void this.#unmarked.add(name);
     for (const mark of missing) this.#marks.scheduleCheck(attachedNode, mark);

@@ -102,7 +102,8 @@ export class NodeMessageHandler {
         this.receiver.skip(attachedNode, message.number);
         return 'accepted';
       case 'settleInMemory':
-        // The messages are gone with the master of an earlier version that delivered them.
+        // Only masters of earlier versions kept messages in memory alone. The messages that this request settles have
+        // ended with such a master, so there is nothing to do.
         return 'accepted';
       case 'advisoryEvent':
         this.#context.advisories.handleNodeEvent(connection.node, message.event);
@@ -211,9 +212,11 @@ export class NodeMessageHandler {
 
   #attach(connection: EdgeConnection, message: Extract<NodeMessage, { type: 'attach' }>): ProposalAcceptance {
     const { epoch, topics } = message;
-    // The node has applied more than its master, or its lease expiry is in flight, which decides what it holds.
+    // The attachment waits in two cases: this master has not yet applied the entry that opened the node's sequence, or
+    // the expiry of the node's lease is in flight, and decides which messages the node still holds.
     if (epoch > this.#context.state.applied || this.#context.leaseExpiry.isInFlight(epoch)) return 'later';
-    // The node learns from the applied log which exclusive queues its clients have lost.
+    // It also waits while an exclusive queue of one of the node's clients is being deleted, because the node learns
+    // only from the applied log which queues its clients have lost.
     if (this.declared.isDeletingAt(connection.node)) return 'later';
     this.#context.topicDispatcher.removeNode(connection);
     this.consumers.dropRequests(connection);

@@ -304,8 +304,9 @@ export class SequenceProposals {
 }
 
 /**
- * Refuses a command behind a refused message. The log holds the cause if that was a topic message, because this master
- * may fail before the node learns it.
+ * Returns the refusal of a command whose session has had an earlier message refused. If the earlier message was a topic
+ * message, its own refusal is not in the log, and this master may fail before the node learns of it. This refusal,
+ * which is logged, therefore includes that cause.
  */
 function refusalBehind({ publisher }: AttachedNode, session: SessionKey): Refusal {
   return predecessorRefused(publisher.causeOf(session));

@@ -162,7 +162,8 @@ export class AliasForwarder {
     const isWanted = this.#hasClients(target)
       ? state.declarations.get(target) !== undefined
       : this.#isWantedRemotely(target);
-    // A SEND to `A::A` goes straight to a stream, unless it has come before the declaration.
+    // If `A` is a stream, a SEND to `A::A` goes straight there. Only messages that were sent before `A` became a stream
+    // are still in `A::A`, and need the move.
     if (!isWanted && !this.#isStream(target)) return null;
     const filter = options.filterOf(aliasSelector);
     return { target, selects: (message) => filter.matches(message, false, 0) };
@@ -187,7 +188,8 @@ export class AliasForwarder {
       if (!this.#isStream(queue) && !this.#hasClients(queue)) continue;
       if (this.#mayJoin(name, topic)) oldest = binding;
     }
-    // A dead letter could circle between the two queues.
+    // Dead letters never move. If this queue is the target's dead letter queue, a message would otherwise circle
+    // between the two.
     const selects = (message: Message): boolean =>
       message.deadLetter === null && (isSameQueue || options.isSentToDeclaredQueue(message));
     return oldest === undefined ? null : { target: oldest.queue, selects };
@@ -228,7 +230,8 @@ export class AliasForwarder {
       next = position + 1;
     }
     const moved = this.#admin.move(name, chosen, target);
-    // The settlements of a new consumer must not prolong the move.
+    // The move waits for a settlement in flight only while the queue has no consumers. A new consumer could otherwise
+    // keep it waiting with one settlement after another.
     const awaitsSettlement = isSettling && proposer.position > this.#context.state.applied && !this.#hasClients(name);
     if (awaitsSettlement) this.#interrupted = name;
     this.#proposed = awaitsSettlement ? proposer.position : (moved?.through ?? 0);

@@ -31,8 +31,11 @@ export class Expiry {
   }
 
   /**
-   * Removes the queue's oldest messages as expired. True: those were all of them. A message without an expiry does not
-   * store whether its sender asked for persistence, so it counts as asked unless the sender declined it.
+   * Removes the queue's oldest messages as expired. Returns true if no message is left to remove.
+   *
+   * With the policy `expired: asked`, only a message that was sent with `persistent:true` becomes a dead letter. A
+   * message without an expiry does not store that header, so here every message counts as persistent unless it was sent
+   * with `persistent:false`.
    */
   expireAll(name: string): boolean {
     const queue = this.#context.state.queues.get(name);

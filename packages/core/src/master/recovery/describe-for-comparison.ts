@@ -112,7 +112,8 @@ export function describeQueue(context: QueueContext, name: string, shared: numbe
     ? [policy.retained, policy.retainedBytes]
     : [limitOf(policy.messagesMax), limitOf(policy.bytesMax)];
   const length = queue?.list.length ?? 0;
-  // Consumers hold the oldest messages, which may not count.
+  // With some policies, unacknowledged messages do not count for the limit. They are the oldest ones, so the newer
+  // messages count only up to the number of all counted messages.
   const countsUnacknowledged = isStream || policy.countsUnacknowledged;
   const counted = dispatcher?.countForLimits(name, { countsUnacknowledged }) ?? { messages: length, bytes: Infinity };
   const newer = retained === 0 || length === 0 ? 0 : Math.min(counted.messages, queue!.list.countFrom(shared + 1));

@@ -217,7 +217,8 @@ export class MessageImport {
     const known = state.declarations.get(queue);
     if (known !== undefined && !isSameDeclaration(known, binding))
       return `${queue} already exists with another binding`;
-    // The empty stream of a topic may be deleted before the import ends.
+    // The stream of a topic is declared again even if it exists, because the master may delete it as empty before the
+    // import ends.
     if (known !== undefined && !isRetainedQueue(queue)) return [];
     return owner === null ? [binding] : [{ kind: 'durable-owner', queue, login: owner }, binding];
   }
@@ -297,7 +298,8 @@ export class MessageImport {
     if (this.isVoid || state.transactions.unsequenced.length !== this.#queues.length) return 'void';
     if (this.#isOutdated) return 'outdated';
     if (!this.#separateOffsets()) return 'later';
-    // A queue's message from a topic was published long ago, so linked brokers must not get it.
+    // An imported message of a subscription names its topic, but it was published long ago. `isLocal` keeps it from
+    // being forwarded to linked brokers like a new message of that topic.
     const isLocal = state.links.hasLinked && level() >= featureLevels.reconciliations;
     const omissions: ImportOmissions | null = this.omitted > 0 ? { omitted: toRanges(this.#omitted) } : null;
     const order = this.order === null ? omissions : finalOrder(this.order, (job) => this.#isWaiting(job));

@@ -88,7 +88,8 @@ export class JobStateStreams {
         .map((queue) => ({ queue, cost: costOfMessages(queue) }));
       const ofStates = streams.reduce((sum, { cost }) => sum + cost[resource], 0);
       const room = bound - (own[resource] - ofStates);
-      // If others fill the bound, SENDs are refused however few states there are.
+      // If other messages fill the bound by themselves, removing job states would not let any SEND pass, so none are
+      // removed.
       let excess = room <= 0 ? 0 : ofStates - roomShare * room;
       for (const { queue } of streams.toSorted((one, other) => other.cost[resource] - one.cost[resource])) {
         if (excess <= 0) break;

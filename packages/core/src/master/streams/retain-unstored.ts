@@ -18,13 +18,14 @@ export function retainUnstored(
   message: NewMessage,
 ): boolean {
   if (!isNamedTopic(topic) || !retainsMessages(options.policyOf(topic))) return false;
-  // The result is ignored, because this message cannot wait.
+  // `prepareTopic` may ask the caller to wait. Its result is ignored, because a message that the log does not store
+  // cannot wait.
   streams.prepareTopic(topic);
   const queue = retainedQueueName(topic);
   const size = message.headerBlock.length + message.body.length;
   const hasRoom = limits.refusalOfReceived({ destination: queue, size }) === null && streams.logMissed();
   const proposed = changes.proposedFor(queue);
-  // If the empty stream is being deleted, it is needed again.
+  // The stream is declared if it does not exist, and also if its removal as an empty stream is in flight.
   if (hasRoom && (proposed === 'removal' || (proposed === null && state.declarations.get(queue) === undefined)))
     changes.declare(retainedBinding(topic));
   if (hasRoom) limits.reserve({ destination: queue, size });

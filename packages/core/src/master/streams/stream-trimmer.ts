@@ -115,7 +115,8 @@ export class StreamTrimmer {
     const { state, names, proposer, settlements, streams, timers } = this.#context;
     const commands: Uint8Array[] = [];
     const before = proposer.position;
-    // Producers can add any number of messages in one round trip.
+    // Producers can add any number of messages while one proposal is in flight. The limit grows by that number, so that
+    // the trimming keeps up with them.
     const costMax = proposedAtOnceMax + this.#added;
     this.#added = 0;
     let cost = 0;
@@ -143,7 +144,8 @@ export class StreamTrimmer {
     const waitMs = cost < removedAtOnceMax ? settlementWaitMs : 0;
     if (commands.length > 0) proposer.propose(commands, waitMs);
     if (proposer.position > before) this.#through = proposer.position;
-    // The rest of a long list needs a turn, too.
+    // Nothing was proposed, so no commit will cause the next turn. If streams remain to be examined, an empty timer
+    // causes it.
     else if (this.hasWork) timers.after(this.#due.size > 0 ? tickMs / 10 : pauseMs, () => {});
   }
 
@@ -176,7 +178,7 @@ export class StreamTrimmer {
   #nextLookMs(name: string, queue: Queue | undefined): number {
     const { state, options, changes, now } = this.#context;
     const wasEmpty = this.#empty.delete(name);
-    // A time that is already over would keep the master busy.
+    // The result is always after the last tick. With an earlier time, the stream would be due again in every turn.
     const soonestMs = this.#tickedMs + 1;
     if (queue?.isStream !== true || !queue.list.findFrom(0)) {
       // No event reports the feature level that lets the queue become a stream, so each tick checks.

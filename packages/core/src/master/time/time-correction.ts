@@ -75,7 +75,8 @@ export class TimeCorrection {
     const { fromMs, byMs } = change;
     const late = { through: 0 };
     timers.after(clockUpdateMs, () => void (late.through = Math.max(proposer.position, setAt + 1)));
-    // The new time enters the log first. Otherwise a cold start would correct the same messages again.
+    // The new time enters the log first. Otherwise, if all nodes restarted now, the next master would find the time set
+    // back again, and would correct the same messages a second time.
     while (state.mastershipStart.position <= setAt) yield 'soon';
     // After the step back, even a message that was already due would wait again, so it is corrected too.
     yield* this.#stepsOfAll({ ...change, first: 0, through: setAt, oldAfterMs: fromMs + byMs }, held);

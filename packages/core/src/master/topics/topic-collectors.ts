@@ -81,7 +81,10 @@ export class TopicCollectors {
     return true;
   }
 
-  /** The queue of a virtual topic has no time to live of its own, whether a policy or a consumer binds it. */
+  /**
+   * Returns the declaration of a collector, with the time to live of its queue's policy. The queue of a virtual topic
+   * gets none, so that it behaves the same whether a policy or a consumer binds it.
+   */
   #declarationOf({ queue, topic, selector }: Collector): Declaration {
     const { options } = this.#ports;
     const { timeToLiveMs } = options.policyOf(queue);
@@ -107,7 +110,7 @@ export class TopicCollectors {
       return true;
     }
     if (wanted.size > 0 && !hasFeature(this.#ports.options, 'collectorLifetimes')) {
-      // `update` precedes every topic message, and notices the level.
+      // No timer waits for this feature level: `update` runs before every topic message, and checks the level then.
       this.#needed = 'collectorLifetimes';
       this.#waitsForLevel = true;
     }

@@ -226,8 +226,9 @@ export class TopicDistribution {
   }
 
   /**
-   * Returns the last number that all nodes have confirmed, apart from absent and late ones. Messages in the log wait
-   * too, so that a subscription that begins after their RECEIPT does not get them.
+   * Returns the last number that all nodes have confirmed, apart from absent and late ones. A message that goes through
+   * the log also waits for these confirmations. Otherwise a client could get the RECEIPT, subscribe at a node that has
+   * not applied the message yet, and receive a message from before its subscription.
    */
   #confirmed(): number {
     let number = this.#released;

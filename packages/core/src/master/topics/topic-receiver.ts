@@ -178,7 +178,7 @@ export class TopicReceiver {
       return null;
     }
     const id = duplicateIdOf(message);
-    // A transaction has stored it.
+    // The message was sent in a transaction, which has already stored it at the position `stored`.
     if (stored !== 0) {
       if (id !== '') this.#published.add(stored);
       distribution.add(publication);
@@ -209,14 +209,17 @@ export class TopicReceiver {
   }
 
   /**
-   * Handles a duplicate whose original a transaction has stored, but which this master has not published. The node of
-   * the original may never publish it, even if that node is attached, so the duplicate is published in its place. If
-   * both arrive, nodes drop the second by its position. A master that has loaded a snapshot may not know the original,
-   * and each node then looks for it itself.
+   * Handles a duplicate whose original a transaction has stored, but which this master has not published.
+   *
+   * A topic message in a transaction takes two steps: the COMMIT stores it, and then the producer's node publishes it
+   * to the subscribers. If that node fails in between, the producer repeats the SEND, which counts as a duplicate
+   * although no subscriber has got the original. The original may never be published, even if its node is attached, so
+   * the duplicate is published in its place. If both arrive, nodes drop the second by its position. A master that has
+   * loaded a snapshot may not know the original, and each node then looks for it itself.
    */
   #replaceOriginal(publication: Publication, id: string): void {
     const { state, distribution, options } = this.#context;
-    // Older nodes would deliver both.
+    // Nodes of older versions would deliver both the original and the duplicate.
     if (!hasFeature(options, 'topicOriginals')) return;
     const stored = state.committedTopicIds.get(duplicateKey({ destination: publication.destination, id }));
     if (stored === undefined || this.#published.add(stored))

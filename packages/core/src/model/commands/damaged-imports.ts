@@ -44,7 +44,8 @@ export class DamagedImports {
     input.skip(1);
     const type = input.byte();
     if (type === commandType.transactionPart) this.#parts++;
-    // An interrupted repair has replaced the message, but not the end.
+    // This is a `lostPartCommand`. An earlier repair has written it in place of a lost message, and was interrupted
+    // before it replaced the end of the import.
     else if (type === commandType.settle && command.length === lostPartCommand.length) this.addLost(position);
     else if (type === commandType.importEnd || type === commandType.localImportEnd) this.#end(position, input, type);
     else if (type === commandType.startMastership || type === commandType.transactionEnd || type === commandType.lost)
@@ -59,7 +60,8 @@ export class DamagedImports {
     // The lost entries count as parts of the import only if they make up exactly the missing number. Otherwise some of
     // them were other commands, and nobody knows which.
     const areParts = this.#parts < count && unknown === before;
-    // A reconciliation is lost as a whole, so that the broker forgets it and its next run brings all messages.
+    // An import with an `order` is not repaired, and so is lost as a whole. The broker then has no record of that
+    // reconciliation, and a repeated one brings all its messages.
     if (areParts && (order ?? '') === '') {
       const lostParts = [...Array(before).keys(), ...this.#lost.map(({ part }) => before + part)];
       const histories = withoutParts(readHistories(input), lostParts);

@@ -37,7 +37,7 @@ export const commandType = {
   /** From feature level 3: see `PendingCopies`. */
   enableCopies: 45,
   copy: 46,
-  /** The same, with its delivery history at the end of the head. Needs feature level 3. */
+  /** Like `takeOver`, with the message's delivery history at the end of the head. Needs feature level 3. */
   takeOverWithHistory: 50,
   /** A revision of the broker's settings. Needs feature level 4. */
   settings: 70,

@@ -41,7 +41,7 @@ const kind = {
   bindExclusive: 50,
   /** An `endSeries` with `isDoubtful`. Needs feature level 6. */
   endDoubtfulSeries: 60,
-  /** These two need feature level 7. */
+  /** This kind and the next need feature level 7. */
   beginForwardQueues: 115,
   route: 116,
   /** Needs feature level 8. */

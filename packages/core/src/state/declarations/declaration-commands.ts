@@ -20,7 +20,10 @@ import {
   trimStream,
 } from '../streams/stream-changes.ts';
 
-/** Far more than are removed within the day that a history lasts. */
+/**
+ * The number of removed virtual hosts that the state remembers. The history of the queues needs a removal for one day,
+ * and far fewer hosts are removed in that time.
+ */
 const hostRemovalsMax = 10_000;
 
 /** Applies `bind`, whose type has been read. */
@@ -61,7 +64,7 @@ export function forgetHost(state: ReplicatedState, host: string, position: numbe
   const left = [...state.declarations.all()].filter(({ kind, queue }) => {
     return (kind === 'expiry' || kind === 'stream') && hostOf(queue) === host;
   });
-  // The order of the declarations differs between replicas.
+  // The declarations are sorted, because `all` lists them in a different order on each replica.
   for (const stored of left.toSorted((one, other) => compareNames(one.key, other.key))) {
     removeDeclaration(state, stored);
     if (stored.kind === 'stream') removeStream(state, stored.queue);

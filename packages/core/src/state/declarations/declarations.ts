@@ -114,7 +114,8 @@ export class Declarations {
     if (collectors === undefined) return Infinity;
     let shortestMs = this.#timesToLive.get(queue);
     if (shortestMs !== undefined) return shortestMs;
-    // They differ while the master changes them, and their order is not the same at all replicas.
+    // While the master applies a new policy, the queue's collectors have different times to live, and each replica may
+    // list them in another order. The shortest time is the same on all replicas.
     shortestMs = Infinity;
     for (const { timeToLiveMs = Infinity } of collectors) shortestMs = Math.min(shortestMs, timeToLiveMs);
     this.#timesToLive.set(queue, shortestMs);

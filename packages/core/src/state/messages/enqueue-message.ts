@@ -89,7 +89,9 @@ export function enqueueInto(
     const queue = state.messages.queue(name);
     const lifeMs = isOfTopic ? state.declarations.collectedTimeToLiveMs(name) : Infinity;
     const own = lifeMs === Infinity ? traits : withTimeToLive(traits, timestampMs, lifeMs);
-    // A message without an expiry does not store whether its sender asked for persistence, so it counts as asked.
+    // The queue's time to live may give an expiry to a message that had none. Such a message has not stored whether it
+    // was sent with `persistent:true`, which decides whether it becomes a dead letter when it expires. It counts as
+    // persistent.
     const ownCounts = counts | flags | (own !== traits && (traits?.expiresAtMs ?? 0) === 0 ? persistentFlag : 0);
     if (queue.isStream && isLate) {
       state.copies.add({ destination: name, position, size, place: { priority, counts: ownCounts, traits: own } });

@@ -236,7 +236,8 @@ export class MessageChunk {
   appendLive(from: MessageChunk, slot: number): void {
     const notes = from.#notes;
     const { keys } = from;
-    // Notes of an earlier mastership would delete those of the present one.
+    // A chunk keeps the notes of one mastership only. If the other chunk's notes are of an earlier one, copying them
+    // would delete this chunk's present notes, so they are skipped.
     const hasNotes = notes !== null && (this.#notes === null || this.#notes.mastership <= notes.mastership);
     for (let i = slot; i < from.used; i++) {
       const size = from.sizes[i]!;

@@ -188,7 +188,8 @@ export class MessageCommands {
     const enqueueNext = (deliveries: number, traits: MessageTraits | null): void => {
       const part = parts[next++]!;
       const isOmitted = 'logs' in order ? !end!.admits(next - 1, part) : isInRanges(order.omitted, next - 1);
-      // The broker's own schedule may be newer than the imported one.
+      // A named schedule is left out if the broker has one with the same name and destination, because the broker's own
+      // may be newer.
       if (isOmitted || findNamesake(this.#state.messages, part.destination, part.attributes))
         return this.#state.messages.release(part.position);
       const { links } = this.#state;
@@ -254,12 +255,14 @@ export class MessageCommands {
 
   /** False: an earlier message has the same duplicate id, so this one has no effect. */
   #isFirst(sentTo: string, timestampMs: number, bytes: Uint8Array, range: ByteRange): boolean {
-    // The queues that receive a topic's messages may change between two messages.
+    // The destination of a topic message includes the queues that receive it, and these may change between a SEND and
+    // its repetition. So the id counts under the topic alone.
     const destination = isTopic(sentTo) ? readRouteTopic(sentTo) : sentTo;
     const { duplicateIds, committedTopicIds } = this.#state;
     if (!duplicateIds.admitBytes(destination, bytes, range, timestampMs)) return false;
     if (committedTopicIds.size === 0 || !isTopic(destination)) return true;
-    // An older transaction may have used the id.
+    // A transaction may have used this id so long ago that it counts as unused again. Its entry in `committedTopicIds`
+    // must not pass for the original of this message.
     const id = decodeText(bytes.subarray(range.from, range.from + range.length));
     committedTopicIds.delete(duplicateKey({ destination, id }));
     return true;

@@ -241,9 +241,10 @@ export class MessageStore {
     const { position } = queue.list;
     queue.removeFound(reason);
     this.streams.count(queue, -1);
-    // A reader of several streams may have waited for this message.
+    // A reader of several streams waits when its next message is in a paused stream. If that was this message, the
+    // reader can go on.
     if (queue.paused) this.streams.watcher?.onGrown(queue.name);
-    // Readers skip a message whose own time to live has ended.
+    // The removal of an expired message is no gap, because readers would skip that message anyway.
     if (reason === 'expired') return;
     const hasOlder = reason !== 'displaced' && queue.list.findFrom(0) && queue.list.position < position;
     if (hasOlder) this.streams.noteHole(queue.name, position);

@@ -47,7 +47,8 @@ export class SequenceCommands {
     const node = decodeText(input.prefixed());
     const run = decodeText(input.prefixed());
     const old = this.#sequences.byNode.get(node);
-    // Only the process that owns the open sequence keeps its epoch.
+    // If the same process opens its sequence again, nothing changes, and it keeps its epoch. A new process of the node
+    // ends the old sequence.
     if (old?.run === run) return;
     if (old !== undefined) {
       this.#state.transactions.drop(old);

@@ -68,7 +68,8 @@ export function applyQueueCommand(
 }
 
 export function beginAccounts(state: ReplicatedState): void {
-  // Without copies, a message can vanish on its way to another queue.
+  // Accounts need copies. Without them, a message that moves to a queue which already has its record is dropped, and
+  // the accounts would not balance.
   state.copies.isEnabled = true;
   state.accounts.begin(countPresent(state));
   beginStreams(state);

@@ -64,7 +64,8 @@ export class Settler implements SettlementSink {
       return;
     }
     if (this.#refusing !== 'no') {
-      // The client that held it may be gone, and no other trace of the delivery exists.
+      // A client has tried to settle the message, so it was delivered. That client may be gone by now, and nothing else
+      // in the log shows the delivery, so the message is marked as redelivered.
       if (this.#refusing === 'sequenced') queue.list.setReturned();
       queue.listener?.onUnchanged();
     } else if (this.#removal === null && queue.keys?.outdated.has(position) === true) {

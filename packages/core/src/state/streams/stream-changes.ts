@@ -12,7 +12,8 @@ export function beginStreams({ messages, copies, applied }: ReplicatedState): vo
   if (streams.isEnabled) return;
   streams.isEnabled = copies.isEnabled = true;
   streams.end = applied;
-  // Nobody has noted what these topics removed so far.
+  // Topics have retained messages before streams were enabled, and nothing shows which of those they have removed. So
+  // everything before a topic's oldest message counts as removed.
   for (const { name, list } of [...streams.filled].toSorted((one, other) => (one.name < other.name ? -1 : 1)))
     if (list.findFrom(0)) streams.noteRemoved(name, list.position - 1);
 }
@@ -33,7 +34,8 @@ export function recordStream(
 export function addStream(state: ReplicatedState, name: string, timeMs: number): void {
   const { streams } = state.messages;
   beginStreams(state);
-  // A new reader starts behind the messages that consumers have taken in the meantime.
+  // The queue has been a stream before, and consumers may have taken messages while it was an ordinary queue. The end
+  // of the streams moves here, so that a new reader starts behind those messages.
   if (streams.hasOrigin && streams.records.hasEnded(name)) streams.advance(state.applied, null);
   streams.watcher?.onChanged(name);
   const queue = state.queues.get(name);
@@ -70,7 +72,8 @@ function takeDelayed({ messages }: ReplicatedState, queue: Queue, timeMs: number
 export function removeStream(state: ReplicatedState, name: string): void {
   const { streams } = state.messages;
   const queue = state.queues.get(name);
-  // Consumers may take what is left.
+  // From now on, consumers may take the remaining messages. If the queue becomes a stream again, its readers must
+  // expect a gap up to this position.
   streams.advance(state.applied, null);
   streams.noteRemoved(name, state.applied);
   streams.forget(name);
@@ -79,7 +82,7 @@ export function removeStream(state: ReplicatedState, name: string): void {
   queue.isStream = false;
   if (queue.list.length > 0) {
     streams.count(queue, -queue.list.length);
-    // Wildcard subscriptions have left the stream out.
+    // Subscriptions to patterns skip streams. They must now find this queue, as if it had just got its first message.
     state.messages.newlyNonEmpty?.add(name);
     // The limits of a queue apply from now on.
     state.messages.grownQueues?.add(queue);
@@ -96,9 +99,11 @@ export function endRetention({ messages: { streams }, applied }: ReplicatedState
 }
 
 /**
- * Adds a hole to a stream that stops collecting a topic, because its readers miss the next messages. A stream that
- * begins to collect (`isAdded`) gets a hole too, unless it is complete. It may have collected the topic before, and
- * this hole follows the last message that it has missed since.
+ * Adds a hole to a stream that stops collecting a topic, because its readers miss the next messages.
+ *
+ * A stream that begins to collect (`isAdded`) may have collected the topic before, and then has missed all messages of
+ * the pause. So it gets a hole here too, behind the last missed message. The exception is a stream that has no hole of
+ * its own and has removed no message (`isComplete`), because it cannot have had such a pause.
  */
 export function noteCollectorChange(
   { messages: { streams }, applied }: ReplicatedState,

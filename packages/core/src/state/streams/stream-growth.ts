@@ -15,7 +15,8 @@ export function receiversOf(state: ReplicatedState, options: Policies, destinati
   if (!isTopic(destination)) return splitComposite(destination).filter((name) => !isTopicNote(name));
   const [topic, queues] = [readRouteTopic(destination), boundQueues(state, destination)];
   if (!isNamedTopic(topic) || !retainsMessages(options.policyOf(topic))) return queues;
-  // The first message of a topic is in flight together with the declaration of its stream.
+  // A topic's first message is proposed together with the declaration of its stream. The state then lacks the binding,
+  // but the stream will get the message.
   const stream = retainedQueueName(topic);
   return state.declarations.get(stream) === undefined ? [...queues, stream] : queues;
 }

@@ -24,7 +24,7 @@ export interface OffsetHistory {
   readonly isJoined: boolean;
 }
 
-/** Part of the format: all replicas must agree. */
+/** The number of histories that the state keeps. It is part of the format: all replicas must agree. */
 const historiesMax = 1000;
 
 /** Where a reader continues. `isCertain` false: its offset may also belong to another history. */
@@ -53,7 +53,10 @@ export class StreamOffsets {
     return this.histories.at(-1)?.origin ?? this.origin;
   }
 
-  /** A directory that no master has continued yet holds only imported messages, so its export names their broker. */
+  /**
+   * The origin that an export names. A data directory that an offline import has filled has no origin until a master
+   * starts on it. It holds only imported messages, so its export names the broker from which they came.
+   */
   get exportedOrigin(): string {
     return this.origin || (this.jumps.findLast(({ from }) => from !== fromRepair)?.from ?? '');
   }
@@ -92,7 +95,8 @@ export class StreamOffsets {
     const index = this.jumps.findLastIndex(({ position, base }) => position + base < offset);
     const position = offset - (this.jumps[index]?.base ?? 0);
     const later = this.jumps.slice(index + 1);
-    // A copy has the same history up to its jump, and a hole behind that.
+    // Whether an offset from before this jump is known to be of this broker's history. If the broker was restored from
+    // a copy of its own data, it has the same history up to the jump, and a hole behind it.
     const isSameHistory = ({ from }: OffsetJump): boolean => from === fromCopy || (from !== fromRepair && hasOrigin);
     const isCertain = later.every(isSameHistory);
     if (position <= (later[0]?.position ?? Infinity)) return { position, isCertain };

@@ -39,8 +39,8 @@ export class AbandonedTakeoverError extends Error {
 /**
  * Opens the data directory, after it has done what a crash has left undone: the rest of a takeover, or the jump after a
  * lost end of the log. `isTakingOver`: this process has just made the takeover itself, so it need not ask the first
- * site again whether that site runs. @throws AbandonedTakeoverError, InterruptedRepairError; see also
- * `openDataDirectory`
+ * site again whether that site runs.
+ * @throws AbandonedTakeoverError, InterruptedRepairError; see also `openDataDirectory`
  */
 export async function openFinishedDirectory(
   options: ReplicatedLogOptions,

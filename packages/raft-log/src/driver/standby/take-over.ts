@@ -47,8 +47,8 @@ export interface TakeoverOrder {
  * the new one. Without one, they are left alone, because the directory may be a copy.
  *
  * The takeover is decided once the new identity is on disk. If the process crashes after that, the next start or
- * another call finishes the takeover. @throws CorruptionError, NewerFormatError, DiskError; an Error when the directory
- * does not belong to a cluster member
+ * another call finishes the takeover.
+ * @throws CorruptionError, NewerFormatError, DiskError; an Error when the directory does not belong to a cluster member
  */
 export async function takeOver(
   ports: ClosedLogPorts & { readonly random: Random },
@@ -108,7 +108,8 @@ export async function finishTakeover(ports: ClosedLogPorts, machine: RecoveryMac
 /**
  * For the only member, whose log may have lost its end: continues the log at a much higher position, so that no
  * position is used twice. `machine` gets all commands, and its snapshot replaces the log. After a crash, the log is as
- * it was before or as it is afterwards. @throws CorruptionError, NewerFormatError, DiskError
+ * it was before or as it is afterwards.
+ * @throws CorruptionError, NewerFormatError, DiskError
  */
 export function skipLostEntries(ports: ClosedLogPorts, machine: RecoveryMachine): Promise<void> {
   return withStorage(ports, async (storage) => {
