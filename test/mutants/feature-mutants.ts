@@ -71,7 +71,7 @@ export const featureMutants: readonly (Mutant & { readonly edits: readonly Sourc
   ]),
   broken('missed times of a schedule are omitted', 'schedules', [
     {
-      file: 'core/build/src/master/jobs/schedules.js',
+      file: 'core/build/src/master/schedules/schedules.js',
       from: 'nextRun(schedule, message.timestampMs, dueMs, nowMs)',
       to: 'nextRun(schedule, message.timestampMs, Math.max(dueMs, nowMs), nowMs)',
     },

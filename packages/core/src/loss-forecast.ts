@@ -4,7 +4,7 @@ import type { Steps } from '@lockstep/kernel';
 import type { Broker } from './broker.ts';
 import type { ForwardWay } from './links/forwarded-message.ts';
 import type { LinkFilter } from './links/link-filter.ts';
-import type { LinkRoutes } from './links/link-routes.ts';
+import type { LinkRoutes } from './links/network-links.ts';
 import { findFirstNewer, findOverflow, findStreamExcess, measureOverflow } from './master/limits/excess-messages.ts';
 import { idleLimitMs } from './master/declarations/idle-queues.ts';
 import { retainsMessages } from './model/destination-policy.ts';

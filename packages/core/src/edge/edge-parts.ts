@@ -21,7 +21,7 @@ import { StreamReaders } from './streams/stream-readers.ts';
 import { TopicFanOut } from './topics/topic-fan-out.ts';
 import { TopicMessages } from './topics/topic-messages.ts';
 import type { TopicSubscription } from './topics/topic-subscription.ts';
-import { DelayCancellations } from './jobs/delay-cancellations.ts';
+import { DelayCancellations } from './schedules/delay-cancellations.ts';
 
 /** Maximum messages that this node's clients receive in a turn. */
 const deliveriesPerTurn = 500;

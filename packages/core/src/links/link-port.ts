@@ -10,7 +10,7 @@ import type { TransferRefusal, SeriesProgress } from './received-series.ts';
 import type { RemoteInterest } from './remote-interests.ts';
 import type { LinkedBroker } from './series-id.ts';
 import type { LinkEntry } from '../model/commands/links.ts';
-import type { LinkExit, LinkRoute, LinkRoutes } from './link-routes.ts';
+import type { LinkExit, LinkRoute, LinkRoutes } from './network-links.ts';
 
 /** The combined demand of this broker's clients for a destination. */
 export interface LocalDemand {

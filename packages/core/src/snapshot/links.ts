@@ -34,7 +34,7 @@ import type { BoundCopy, BoundLink, QueuePlace } from '../state/links/replicated
 import type { Forward, ForwardWay, TopicCopy } from '../links/forwarded-message.ts';
 import { setFounding } from '../links/founding.ts';
 import type { Founding } from '../links/founding.ts';
-import type { LinkRoute } from '../links/link-routes.ts';
+import type { LinkRoute } from '../links/network-links.ts';
 import { captureListedForwards, restoreListedForward } from '../upgrade/forward-snapshots.ts';
 import type { MessageTraits } from '../state/messages/message-traits.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';

@@ -4,7 +4,7 @@ import type { LogPosition } from '@lockstep/kernel';
 import type { DestinationNames } from '../model/commands/destination-names.ts';
 import { commandType, commandVersion } from '../model/commands/format.ts';
 import type { LiveRecords } from '../model/live-records.ts';
-import { advanceJob } from '../schedule/job.ts';
+import { advanceJob } from '../schedule/schedule.ts';
 import type { SequenceListener } from '../protocol/sequence-listener.ts';
 import { LinkCommands } from './links/link-commands.ts';
 import type { LinkRecovery } from './links/link-recovery.ts';

@@ -5,7 +5,7 @@ import { completesDemand, isCollecting, isPresence } from '../demand/demand-rout
 import type { DemandAnnouncement } from '../demand/demand-route.ts';
 import { isTopicDemand } from '../demand/network-demand.ts';
 import type { LinkMessage } from '../link/messages.ts';
-import { noteRoutes } from '../routing/route-notes.ts';
+import { noteRoutes } from '../routing/announced-links.ts';
 import type { BrokerLink } from './broker-links.ts';
 import type { ForwardReader } from './forward-reader.ts';
 import type { LinkContext } from './link-context.ts';

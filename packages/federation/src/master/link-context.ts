@@ -5,7 +5,7 @@ import type { Link } from '../link/link.ts';
 import { InterestSynchronizer } from '../routing/interest-synchronizer.ts';
 import { MessageRouter } from '../routing/message-router.ts';
 import { isKeptInterest, ReplacedBrokers } from '../routing/replaced-brokers.ts';
-import { isCutOff } from '../routing/route-notes.ts';
+import { isCutOff } from '../routing/announced-links.ts';
 import type { BrokerLink, MasterLinksOptions } from './broker-links.ts';
 import { CreditWatch } from './credit-watch.ts';
 import type { LinkOutbox } from './link-outbox.ts';

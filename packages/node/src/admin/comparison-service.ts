@@ -5,7 +5,7 @@ import type { ReplicatedLog } from '@lockstep/raft-log';
 
 import type { NodeRequests } from '../requests/node-requests.ts';
 import type { ComparisonOutcome } from './comparison-types.ts';
-import { findResentJobs } from './resent-jobs.ts';
+import { findResentJobs } from './resent-schedules.ts';
 
 /** The longest list of a query, so that its answer takes one short turn. */
 export const comparedAtOnceMax = 500;

@@ -12,7 +12,7 @@ import { ComparisonService } from './comparison-service.ts';
 import { EffectService } from './effect-service.ts';
 import { HostRemovals } from './host-removals.ts';
 import { ImportService } from './import-service.ts';
-import { JobService } from './job-service.ts';
+import { JobService } from './schedule-service.ts';
 import { Pager } from './paging.ts';
 import { QueueService } from './queue-service.ts';
 import { QueueWork } from './queue-work.ts';

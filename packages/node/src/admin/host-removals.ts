@@ -6,7 +6,7 @@ import type { Clock, Logger, Timer } from '@lockstep/kernel';
 import type { LinkService } from '../links/link-service.ts';
 import type { NodeLinks } from '../links/node-links.ts';
 import type { ClientService } from './client-service.ts';
-import type { JobService } from './job-service.ts';
+import type { JobService } from './schedule-service.ts';
 import { queuePages } from './queue-pages.ts';
 import type { QueueService } from './queue-service.ts';
 import type { QueueWork } from './queue-work.ts';

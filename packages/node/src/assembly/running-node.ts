@@ -9,7 +9,7 @@ import type { ComparisonService } from '../admin/comparison-service.ts';
 import type { EffectService } from '../admin/effect-service.ts';
 import type { HostRemovals } from '../admin/host-removals.ts';
 import type { ImportService } from '../admin/import-service.ts';
-import type { JobService } from '../admin/job-service.ts';
+import type { JobService } from '../admin/schedule-service.ts';
 import type { QueueService } from '../admin/queue-service.ts';
 import type { SettingsService } from '../admin/settings-service.ts';
 import type { AppliedSettings } from '../settings/applied-settings.ts';

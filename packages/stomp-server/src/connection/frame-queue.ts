@@ -1,6 +1,6 @@
 import { StompError } from '../codec/index.ts';
 import { FrameError, blockedTooLong } from '../session/frame-error.ts';
-import { namesSchedule } from '../session/jobs/named-schedule.ts';
+import { namesSchedule } from '../session/schedules/named-schedule.ts';
 import { asksOrRemoves } from '../session/keys/send-key.ts';
 import { BlockedTimer } from './blocked-timer.ts';
 import { BufferedFrames } from './buffered-frames.ts';

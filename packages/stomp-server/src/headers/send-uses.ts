@@ -5,7 +5,7 @@ import type { SendKind } from './destination-kinds.ts';
 import { envelopeHeaders, transactionHeaders } from './frame-headers.ts';
 import { forMessages, noEffect, obeyed, refusedWith, rowsOf } from './header-use.ts';
 import type { HeaderRow, HeaderUses, Treatment } from './header-use.ts';
-import { jobHeaders } from './job-headers.ts';
+import { jobHeaders } from './schedule-command-headers.ts';
 import { groupHeaders, routingHeaders, sendHeaders } from './send-headers.ts';
 import { streamLimitHeaders } from './stream-headers.ts';
 import { subscribeHeaders } from './subscribe-headers.ts';

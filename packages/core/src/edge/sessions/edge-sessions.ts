@@ -8,7 +8,7 @@ import type { Refusal, Request } from '../../model/requests.ts';
 import type { TransactionPart } from '../../state/nodes/proposal-sequence-state.ts';
 import { ownerEntry } from '../../state/declarations/temporary-queues.ts';
 import { isComposite } from '../../model/destinations/composite.ts';
-import { isJob } from '../../schedule/job.ts';
+import { isJob } from '../../schedule/schedule.ts';
 import type { EdgeParts } from '../edge-parts.ts';
 import type { Proposal, ProposalSequence } from '../nodes/proposal-sequence.ts';
 import type { PendingSettlements, QueueSubscription } from '../queues/queue-subscription.ts';

@@ -3,7 +3,7 @@ import { isJobCommandTopic, isTopic } from '@lockstep/kernel';
 import { retainsMessages } from '../../model/destination-policy.ts';
 import { hasFeature } from '../../model/features.ts';
 import type { NewMessage } from '../../model/requests.ts';
-import { isJob } from '../../schedule/job.ts';
+import { isJob } from '../../schedule/schedule.ts';
 import { joinComposite, splitComposite } from '../../model/destinations/composite.ts';
 import type { ReplicatedState } from '../../state/replicated-state.ts';
 import type { EdgeContext } from '../edge-context.ts';

@@ -18,7 +18,7 @@ import type { QueueAmounts } from '../../model/destinations/queue-amounts.ts';
 import { readRouteTopic } from '../../model/destinations/topic-route.ts';
 import type { BrokerOptions } from '../../model/options.ts';
 import { isStreamByPolicy, policyStream, retainedBinding } from '../../model/stream-rules.ts';
-import { findNamesake, isJob, isScheduleRemoval } from '../../schedule/job.ts';
+import { findNamesake, isJob, isScheduleRemoval } from '../../schedule/schedule.ts';
 import { Cost } from '../../state/limits/cost-account.ts';
 import {
   declarationBytesOf,

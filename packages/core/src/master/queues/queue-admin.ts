@@ -7,7 +7,7 @@ import { writeSettleHead } from '../../model/commands/encoder.ts';
 import { withoutBroker } from '../../model/destinations/remote-queue.ts';
 import { isOriginGone, isQueueGone } from '../../state/queues/dead-letter-origins.ts';
 import type { MessageReference } from '../../model/effects.ts';
-import { JobRemoval } from '../jobs/job-removal.ts';
+import { JobRemoval } from '../schedules/schedule-removal.ts';
 import type { ReconciliationOrder } from '../../model/recovery.ts';
 import { answerComparison, describeBasis } from '../recovery/describe-for-comparison.ts';
 import type { ComparisonAnswers, ComparisonBasis, ComparisonQuery } from '../recovery/describe-for-comparison.ts';

@@ -3,8 +3,14 @@ import { ByteWriter } from '../../model/commands/byte-writer.ts';
 import { writeDelays, writeSettleHead } from '../../model/commands/encoder.ts';
 import { priorityMax } from '../../model/attributes.ts';
 import type { Queue } from '../../state/queues/queue.ts';
-import { waitsByOldTime } from '../jobs/job-correction.ts';
-import type { JobCorrection, CorrectionSteps, HeldMessage, TimeChange, TimeStep } from '../jobs/job-correction.ts';
+import { waitsByOldTime } from '../schedules/schedule-correction.ts';
+import type {
+  JobCorrection,
+  CorrectionSteps,
+  HeldMessage,
+  TimeChange,
+  TimeStep,
+} from '../schedules/schedule-correction.ts';
 import type { MasterContext } from '../master-context.ts';
 
 /** Steps between two pauses, which let other work run, and messages examined in one step. */

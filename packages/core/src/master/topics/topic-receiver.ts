@@ -9,7 +9,7 @@ import { committedTopicIdsMax, duplicateKey, unknownOriginal } from '../../state
 import type { StoredDuplicateId } from '../../state/messages/duplicate-ids.ts';
 import type { NodeMessage, Publication, SessionKey } from '../../protocol/messages.ts';
 import type { AttachedNode } from '../nodes/attached-node.ts';
-import { JobRemoval } from '../jobs/job-removal.ts';
+import { JobRemoval } from '../schedules/schedule-removal.ts';
 import { copyMessage } from '../../model/copy-bytes.ts';
 import { RecentSet } from '../../model/recent-set.ts';
 import { predecessorRefused } from '../../model/refusals.ts';

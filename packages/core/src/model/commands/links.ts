@@ -22,8 +22,8 @@ import {
   writeReceivedMessageHead,
   writeText,
 } from './link-heads.ts';
-import { linkRouteKinds } from '../../links/link-routes.ts';
-import type { LinkRoute } from '../../links/link-routes.ts';
+import { linkRouteKinds } from '../../links/network-links.ts';
+import type { LinkRoute } from '../../links/network-links.ts';
 
 /** The kind of a `link` command, written after its type. These numbers are stored in logs. */
 const kind = {

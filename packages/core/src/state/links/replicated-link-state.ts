@@ -22,7 +22,7 @@ import { isRemovalSeries, seriesLane } from '../../links/series-id.ts';
 import type { LinkedBroker } from '../../links/series-id.ts';
 import type { BoundMessageDetails } from '../../model/status.ts';
 import type { MessageTraits } from '../messages/message-traits.ts';
-import { LinkRoutes } from '../../links/link-routes.ts';
+import { LinkRoutes } from '../../links/network-links.ts';
 
 /** The properties with which a queue's message returns to its old place. */
 export interface QueuePlace {

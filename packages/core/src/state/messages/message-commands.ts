@@ -12,7 +12,7 @@ import { splitComposite } from '../../model/destinations/composite.ts';
 import { readRouteBrokers, readRouteTopic } from '../../model/destinations/topic-route.ts';
 import { isInRanges } from '../../model/recovery.ts';
 import type { ImportOmissions, ReconciliationOrder } from '../../model/recovery.ts';
-import { addJob, findNamesake, isJob } from '../../schedule/job.ts';
+import { addJob, findNamesake, isJob } from '../../schedule/schedule.ts';
 import { committedTopicIdsMax, duplicateKey, unknownOriginal } from './duplicate-ids.ts';
 import { enqueueMessage } from './enqueue-message.ts';
 import { deliveriesMax, flagsOf, returnedFlag } from './message-chunk.ts';

@@ -5,7 +5,7 @@ import { readAttributes } from '../../model/commands/attributes.ts';
 import type { DestinationNames } from '../../model/commands/destination-names.ts';
 import { commandType } from '../../model/commands/format.ts';
 import { readRuns } from '../../model/commands/settlements-reader.ts';
-import { addJob } from '../../schedule/job.ts';
+import { addJob } from '../../schedule/schedule.ts';
 import { lostConnectionUnit, sharedFlag, withDeliveries } from '../messages/message-chunk.ts';
 import type { MessageTraits } from '../messages/message-traits.ts';
 import type { Queue } from './queue.ts';

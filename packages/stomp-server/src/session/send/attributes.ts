@@ -13,7 +13,7 @@ import { readHeaders } from '../../headers/header-rule.ts';
 import { effectiveArguments } from '../../headers/queue-arguments.ts';
 import { duplicateIdBytesMax, sendHeaders, groupHeaders } from '../../headers/send-headers.ts';
 import { duplicateKeyOf } from './duplicate-id.ts';
-import { toNamedSchedule } from '../jobs/named-schedule.ts';
+import { toNamedSchedule } from '../schedules/named-schedule.ts';
 import { FrameError } from '../frame-error.ts';
 import type { MessageAttributes, MessageSchedule } from '@lockstep/core';
 import type { Frame } from '../../codec/index.ts';

@@ -6,8 +6,8 @@ import { refuseKeyHeaders, refuseSendHeaders } from '../../headers/check-headers
 import { readStreamDeclaration } from '../../headers/stream-headers.ts';
 import { envelopeOfSend } from '../../codec/envelope.ts';
 import { FrameError, missingHeader } from '../frame-error.ts';
-import { jobsDeletedBy, refuseJobCommand } from '../jobs/job-command.ts';
-import { completeNamedSchedule } from '../jobs/named-schedule.ts';
+import { jobsDeletedBy, refuseJobCommand } from '../schedules/schedule-command.ts';
+import { completeNamedSchedule } from '../schedules/named-schedule.ts';
 import { mayHaveKey, planKey, planKeyRequest, readKey, withKey } from '../keys/send-key.ts';
 import { toSendDestination } from '../names/destination.ts';
 import { unresolvedTemporaryNames } from '../names/temporary-destinations.ts';

@@ -2,7 +2,7 @@ import { jobCommandTopic } from '@lockstep/kernel';
 import { HeaderSearch } from '../../codec/index.ts';
 import { refuseRequestHeaders } from '../../headers/check-headers.ts';
 import { readHeaders } from '../../headers/header-rule.ts';
-import { jobHeaders } from '../../headers/job-headers.ts';
+import { jobHeaders } from '../../headers/schedule-command-headers.ts';
 import { FrameError, missingHeader, unsupportedFeature } from '../frame-error.ts';
 import { versionOf } from '../../codec/envelope.ts';
 import type { NewMessage } from '@lockstep/core';

@@ -14,7 +14,7 @@ import { readMessage } from '../../model/read-message.ts';
 import { RecordCache } from '../messages/record-cache.ts';
 import { isTimeZone } from '../../schedule/time-zone.ts';
 import { firstRun, followsClock, nextRun } from '../../schedule/turns.ts';
-import { WaitingJobs } from './waiting-jobs.ts';
+import { WaitingJobs } from './waiting-schedules.ts';
 import type { MasterContext } from '../master-context.ts';
 
 /** Limits of the schedules that run at a time. */

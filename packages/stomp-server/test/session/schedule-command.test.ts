@@ -1,5 +1,5 @@
 import t from 'tap';
-import { jobsDeletedBy } from '../../src/session/jobs/job-command.ts';
+import { jobsDeletedBy } from '../../src/session/schedules/schedule-command.ts';
 import { errorOf, SessionBench } from './support.ts';
 import type { Headers } from './support.ts';
 

@@ -2,7 +2,7 @@ import type { JobRemoval, Mastership, ScheduledJob } from '@lockstep/core';
 import type { Clock } from '@lockstep/kernel';
 import t from 'tap';
 
-import { JobService } from '../../src/admin/job-service.ts';
+import { JobService } from '../../src/admin/schedule-service.ts';
 import { RequestNetwork } from '../requests/request-network.ts';
 
 /** The service of a master with schedule 17, whose removal takes `turns` turns. Infinity: it never finishes. */
