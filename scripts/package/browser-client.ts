@@ -7,7 +7,7 @@ import { packageSources } from './package-sources.ts';
 /** Properties that neither programs nor the browser use, so that the minifier may shorten them. */
 const internalNames = `
   ackId answer aside attemptOf atTurnEnd bodyLength bufferedBytes changed clock command connectedHeader connection
-  continuesAfterRefusal createId deliver dropConnection dropCopiesOf dueMs endJob enqueue epoch findExcess finish
+  continuesAfterRefusal createId deliver dropConnection dropCopiesOf dueMs endJob enqueue epoch findSizeRefusal finish
   finishAll frameEnd frameFor frames getToken handleClose handleLoss handleReceipt hasCopyOf hasEnded hasStreams
   hasWorker headerBlock holdsBack initialReconnectDelayMs isCancelled isConfirmed isCurrent isEstablished isFull
   isInDoubt isInTransaction isLockstep isMidFrame isReader isRejected isRepeatable isRepeated isRevoked isSettled

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import type { JobView } from '@lockstep/node';
+import type { ScheduleView } from '@lockstep/node';
 import t from 'tap';
 
 import { lockstep } from '../harness/commands.ts';
@@ -42,9 +42,9 @@ async function run(login: string, node: ProcessNode, ...args: readonly string[])
 }
 
 /** Waits until the node has that many schedules in the host, each with its next run. */
-function listed(node: ProcessNode, count: number, host = '/'): Promise<readonly JobView[]> {
+function listed(node: ProcessNode, count: number, host = '/'): Promise<readonly ScheduleView[]> {
   return until(`${count} schedules`, async () => {
-    const jobs = await get<readonly JobView[]>(node, 'root', `/api/v1/jobs?host=${host}`).catch(() => null);
+    const jobs = await get<readonly ScheduleView[]>(node, 'root', `/api/v1/jobs?host=${host}`).catch(() => null);
     return jobs?.length === count && jobs.every(({ nextMs }) => nextMs !== null) && jobs;
   });
 }

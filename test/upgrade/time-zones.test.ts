@@ -1,6 +1,6 @@
 /** Version 0.6.0 accepts ambiguous abbreviations as time zones. */
 import { connect } from '@lockstep/client';
-import type { JobView } from '@lockstep/node';
+import type { ScheduleView } from '@lockstep/node';
 import t from 'tap';
 
 import { ProcessCluster } from '../harness/process-cluster.ts';
@@ -27,7 +27,9 @@ t.test('an ambiguous zone is refused, except in the definition that the broker h
   await cluster.settled();
   await t.resolves(schedule('old', 'BST'));
   const nextMs = await until('the next run', async () => {
-    const jobs = (await (await fetch(`http://127.0.0.1:${node.adminPort}/api/v1/jobs`)).json()) as readonly JobView[];
+    const jobs = (await (
+      await fetch(`http://127.0.0.1:${node.adminPort}/api/v1/jobs`)
+    ).json()) as readonly ScheduleView[];
     return jobs[0]?.nextMs ?? false;
   });
   t.equal(new Date(nextMs).getUTCHours(), 3, 'it keeps the time of Dhaka');

@@ -8,7 +8,7 @@ export type {
   Alarm,
   ClusterMemberStatus,
   ConnectionView,
-  JobView,
+  ScheduleView,
   Explanation,
   FiguresEvent,
   FiguresSample,

@@ -242,7 +242,7 @@ export class FakeNode implements RunningNode {
     find: () => Promise.reject(new Error('a node without a broker has no settings')),
   };
 
-  readonly jobs: OperatorServices['jobs'] = {
+  readonly schedules: OperatorServices['schedules'] = {
     list: async () => [
       {
         id: '17',

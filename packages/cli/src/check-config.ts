@@ -70,8 +70,8 @@ async function checkCertificates(settings: NodeSettings): Promise<readonly strin
   if (missingRoot !== null) throw new CommandError(exitCodes.usage, `${missingRoot}: ${missingRootRemedy}`);
   const rootless = files.flatMap((file) => (file.areAuthorities ? (findMissingRoot(file) ?? []) : []));
   const untrusted = peerCertificateAlarms(files).map(({ reason }) => reason);
-  const objection = untrusted.length > 0 ? null : await tryPeerHandshake(files);
-  if (objection !== null) untrusted.push(`cluster.tls: members cannot connect with these files: ${objection}`);
+  const refusal = untrusted.length > 0 ? null : await tryPeerHandshake(files);
+  if (refusal !== null) untrusted.push(`cluster.tls: members cannot connect with these files: ${refusal}`);
   return [...untrusted, ...rootless.map((problem) => `${problem}: ${missingRootRemedy}`)];
 }
 

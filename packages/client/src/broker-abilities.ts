@@ -47,7 +47,7 @@ export class BrokerAbilities {
   }
 
   /** The broker closes the connection for a frame that exceeds its limits, so the client refuses such a frame itself. */
-  findExcess({ command, headers, body }: OutgoingFrame): StompClientError | null {
+  findSizeRefusal({ command, headers, body }: OutgoingFrame): StompClientError | null {
     const bodyBytes = body?.length ?? 0;
     if (bodyBytes > this.#bodyBytesMax) return excess(command, bodyBytes, 'bytes of body', this.#bodyBytesMax);
     if (headers.length >= this.#headersMax) return excess(command, headers.length + 1, 'headers', this.#headersMax);

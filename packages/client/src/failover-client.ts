@@ -149,8 +149,8 @@ export abstract class FailoverClient implements Omit<api.StompClient, keyof api.
     if (options.receipt !== false || connection === null || this.#requests.holdsBack(destination)) {
       return this.enqueue({ frames: [frame], isRepeatable: true }, options.signal);
     }
-    const excess = this.broker.findExcess(frame);
-    if (excess !== null) return Promise.reject(excess);
+    const sizeRefusal = this.broker.findSizeRefusal(frame);
+    if (sizeRefusal !== null) return Promise.reject(sizeRefusal);
     connection.write(frame.command, frame.headers, frame.body);
     return abortable(
       connection.waitForDrain(),
@@ -307,8 +307,8 @@ export abstract class FailoverClient implements Omit<api.StompClient, keyof api.
   enqueue(request: ClientRequest, signal?: AbortSignal): Promise<void> {
     if (this.#isClosed) return Promise.reject(this.#closedError());
     for (const frame of request.frames) {
-      const excess = this.broker.findExcess(frame);
-      if (excess !== null) return Promise.reject(excess);
+      const sizeRefusal = this.broker.findSizeRefusal(frame);
+      if (sizeRefusal !== null) return Promise.reject(sizeRefusal);
     }
     const done = this.#requests.submit(request, signal);
     this.#controlFlow();

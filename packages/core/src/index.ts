@@ -50,12 +50,12 @@ export type {
 } from './model/requests.ts';
 export { Broker, describeStoredQueue } from './broker.ts';
 export { isCron } from './schedule/cron.ts';
-export { isJob } from './schedule/schedule.ts';
+export { isScheduleMessage } from './schedule/schedule.ts';
 export { isAmbiguousTimeZone, isTimeZone } from './schedule/time-zone.ts';
 export { duplicateKey } from './state/messages/duplicate-ids.ts';
 export { followsClock, repeatForever as endlessRepeat } from './schedule/turns.ts';
 export type { Advisory, AdvisoryEvent, AdvisoryKind } from './model/advisories.ts';
-export type { JobRemoval } from './master/schedules/schedule-removal.ts';
+export type { ScheduleRemoval } from './master/schedules/schedule-removal.ts';
 export type {
   BrowsedMessage,
   ProposedAdminWork,
@@ -93,7 +93,7 @@ export type { Edge } from './edge/edge.ts';
 export type { Mastership } from './master/mastership.ts';
 export { Replica } from './replica.ts';
 export type { StatusReader } from './status-reader.ts';
-export type { ReplicaRestore, ScheduledJob } from './replica.ts';
+export type { ReplicaRestore, StoredSchedule } from './replica.ts';
 export { indexBytesOf, recordOverheadBytes } from './state/limits/costs.ts';
 export type { LogLosses } from './state/links/link-recovery.ts';
 export type { LiveMessage } from './state/messages/live-messages.ts';
@@ -173,8 +173,8 @@ export type { InterestChange, LinkCommand, TopicBinding } from './links/link-com
 export { LinkFilter, passAll } from './links/link-filter.ts';
 export type { LinkFilterOptions } from './links/link-filter.ts';
 export type { Founding } from './links/founding.ts';
-export { LinkRoutes } from './links/network-links.ts';
-export type { LinkExit, LinkRoute } from './links/network-links.ts';
+export { NetworkLinks } from './links/network-links.ts';
+export type { LinkExit, LinkList } from './links/network-links.ts';
 export { BoundSeries } from './links/bound-series.ts';
 export type { ReleasedMessages } from './links/bound-series.ts';
 export type { Transfer } from './links/transfer-history.ts';
@@ -205,7 +205,7 @@ export type {
   DelayedSend,
   FurtherSend,
   LogExtent,
-  PendingJob,
+  PendingSchedule,
   Ranges,
   ReconciliationOrder,
 } from './model/recovery.ts';

@@ -4,7 +4,7 @@ import type { Steps } from '@lockstep/kernel';
 import type { Broker } from './broker.ts';
 import type { ForwardWay } from './links/forwarded-message.ts';
 import type { LinkFilter } from './links/link-filter.ts';
-import type { LinkRoutes } from './links/network-links.ts';
+import type { NetworkLinks } from './links/network-links.ts';
 import { findFirstNewer, findOverflow, findStreamExcess, measureOverflow } from './master/limits/excess-messages.ts';
 import { idleLimitMs } from './master/declarations/idle-queues.ts';
 import { retainsMessages } from './model/destination-policy.ts';
@@ -187,7 +187,7 @@ class Forecaster {
   }
 
   /** The loss of a forward queue under these routes, among the messages that its `earlier` losses leave. */
-  *filter({ name, list }: Queue, routes: LinkRoutes, earlier: readonly KeyLoss[]): Steps<readonly KeyLoss[]> {
+  *filter({ name, list }: Queue, routes: NetworkLinks, earlier: readonly KeyLoss[]): Steps<readonly KeyLoss[]> {
     const { links } = this.#broker.replica.state;
     const fates = new Map<ForwardWay, Fate>();
     let displaced = earlier.reduce((sum, loss) => sum + (loss.isConditional ? 0 : sizeOf(loss)), 0);

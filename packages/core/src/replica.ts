@@ -26,7 +26,7 @@ import type { SequenceListener } from './protocol/sequence-listener.ts';
 import type { MessageTotals } from './model/status.ts';
 
 /** A message that is sent again whenever it is due. */
-export interface ScheduledJob {
+export interface StoredSchedule {
   /** Log position of its record, which contains the destination and the schedule. */
   readonly position: LogPosition;
   readonly size: number;
@@ -310,15 +310,15 @@ export class Replica {
     return this.#state.messages.scheduleNames.get(scheduleKeyOf(destination, name))?.digest ?? null;
   }
 
-  /** The schedules (`AMQ_SCHEDULED_…`) of one virtual host, or of all. `QueueAdmin.removeJobs` deletes them. */
-  scheduledJobs(host?: string): readonly ScheduledJob[] {
-    const jobs: ScheduledJob[] = [];
-    for (const { name, list } of this.#state.messages.directory.jobQueues) {
+  /** The schedules (`AMQ_SCHEDULED_…`) of one virtual host, or of all. `QueueAdmin.removeSchedules` deletes them. */
+  listSchedules(host?: string): readonly StoredSchedule[] {
+    const schedules: StoredSchedule[] = [];
+    for (const { name, list } of this.#state.messages.directory.scheduleQueues) {
       if (host !== undefined && hostOf(name) !== host) continue;
       for (let from = 0; list.findFrom(from); from = list.position + 1)
-        jobs.push({ position: list.position, size: list.size, nextMs: list.notBeforeMs });
+        schedules.push({ position: list.position, size: list.size, nextMs: list.notBeforeMs });
     }
-    return jobs;
+    return schedules;
   }
 
   /** Whether a virtual host other than the default one has messages, schedules or bindings. */

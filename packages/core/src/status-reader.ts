@@ -1,4 +1,4 @@
-import { isJobQueue } from '@lockstep/kernel';
+import { isScheduleQueue } from '@lockstep/kernel';
 
 import type { Mastership } from './master/mastership.ts';
 import type { DestinationPolicy } from './model/destination-policy.ts';
@@ -365,5 +365,5 @@ export class StatusReader {
 }
 
 function isInternal(queue: string): boolean {
-  return isClientDestination(queue) || isAuxiliaryKey(queue) || isJobQueue(queue);
+  return isClientDestination(queue) || isAuxiliaryKey(queue) || isScheduleQueue(queue);
 }

@@ -1,4 +1,4 @@
-import { LinkRoutes } from '@lockstep/core';
+import { NetworkLinks } from '@lockstep/core';
 import type { OfferedMessage } from '@lockstep/core';
 import t from 'tap';
 import { NetworkDemand, passAll, MessageRouter } from '../src/index.ts';
@@ -40,7 +40,7 @@ function routes(
     demand,
     new Map(links.map((one) => [one.name, one])),
     { ms: 100, msMax: 1000 },
-    new LinkRoutes(),
+    new NetworkLinks(),
   );
 }
 
@@ -118,7 +118,7 @@ t.test('no topic goes to a broker whose routes are known only in part, because i
     demand,
     new Map([['x', link('x', 'b', 1)]]),
     { ms: 100, msMax: 1000 },
-    new LinkRoutes(),
+    new NetworkLinks(),
   );
   demand.openLink('x', 'b', passAll);
   const links = ['/topic/t', ''].map((destination) => {

@@ -3,7 +3,7 @@ export type { Backup } from './admin/backup-service.ts';
 export type { AccessEffect, AccessPreview, ProposedSettings } from './admin/effect-types.ts';
 export { explainMissingHost, ImportService } from './admin/import-service.ts';
 export { queuePages } from './admin/queue-pages.ts';
-export type { JobView } from './admin/schedule-service.ts';
+export type { ScheduleView } from './admin/schedule-service.ts';
 export { PageMaker, readCursor } from './admin/paging.ts';
 export { sortQueueBy } from './admin/queue-service.ts';
 export type { ListQuery, LocalListQuery, Page, RowDescription } from './admin/paging.ts';
@@ -12,7 +12,7 @@ export type {
   ClockView,
   ConnectionView,
   ImportOutcome,
-  JobOutcome,
+  ScheduleOutcome,
   MessageView,
   MessagesPage,
   QueueAdminRefusal,

@@ -59,7 +59,7 @@ export class Endpoint implements SessionEndpoint {
   mayRead(): boolean {
     return true;
   }
-  findObjection(): null {
+  findAccessRefusal(): null {
     return null;
   }
   recheckAccess(): void {

@@ -8,7 +8,7 @@ import {
   hasPrefix,
   hostOf,
   inHost,
-  isJobQueue,
+  isScheduleQueue,
   isSharedSubscription,
   plainName,
   qualifiedTopicOf,
@@ -58,7 +58,7 @@ export function decideHostAccess(
   const rules = hosts.rulesOf(host);
   // A schedule can hold a message for any destination, so reading the schedules needs `read` for all queues and topics.
   // An administrator of the broker is exempt, because a backup shows them anyway.
-  if (action === 'read' && isJobQueue(destination) && !hosts.administersBroker(requester)) {
+  if (action === 'read' && isScheduleQueue(destination) && !hosts.administersBroker(requester)) {
     const unread = [allQueues, allTopics].find((all) => rules?.grants(requester, 'read', all) === false);
     if (unread !== undefined) return { permission: 'read', destination: unread };
   }

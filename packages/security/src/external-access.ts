@@ -33,7 +33,7 @@ export interface ExternalAccessParts {
   /** The section that has admitted the user, and its realm at that time (`realmsOf`). */
   readonly source: { readonly kind: 'ldap' | 'oidc'; readonly realm: string | null };
   /** Returns why the current settings no longer admit the user; null if they do. */
-  readonly findObjection: () => string | null;
+  readonly findRefusal: () => string | null;
   /** Null: the user has logged in with a password. */
   readonly checkToken: CheckToken | null;
 }
@@ -98,7 +98,7 @@ export class ExternalAccess implements Access {
 
   get revoked(): string | null {
     if (this.#lateRefusal !== null) return `The renewal of ${this.user} has failed: ${this.#lateRefusal}`;
-    if (this.#leftMs > 0) return this.#parts.findObjection();
+    if (this.#leftMs > 0) return this.#parts.findRefusal();
     if (this.#uncheckedToken !== null)
       return `The token of ${this.user} has expired, and the keys of the issuer cannot be fetched to check the new one: try again later`;
     return `The ${this.token === undefined ? 'session' : 'token'} of ${this.user} has expired: log in again`;

@@ -350,7 +350,7 @@ export class ExternalLogins {
   }
 
   #accessOf(kind: Kind, realm: string | null, identity: ExternalIdentity): ExternalAccess {
-    const findObjection = (): string | null => {
+    const findRefusal = (): string | null => {
       if (this.#realms[kind] !== realm) return `The settings of \`${kind}\` have changed: log in again`;
       return this.#findFault(identity) === null
         ? null
@@ -361,7 +361,7 @@ export class ExternalLogins {
       return result === issuerUnavailable ? null : result;
     };
     const checkToken = kind === 'oidc' ? checkRenewal : null;
-    const parts = { permissions: this.#permissions, clock: this.#clock, findObjection, checkToken };
+    const parts = { permissions: this.#permissions, clock: this.#clock, findRefusal, checkToken };
     return new ExternalAccess(identity, { ...parts, source: { kind, realm } });
   }
 }

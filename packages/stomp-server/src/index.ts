@@ -25,7 +25,7 @@ export { isSubscribableName } from './session/names/destination.ts';
 export { messageHeaders } from './session/deliveries/message-frame.ts';
 export { readRelayedMessage, sendRelayedMessage } from './session/links/relayed-message.ts';
 export type { RelayedMessage, RelayOptions } from './session/links/relayed-message.ts';
-export { jobsDeletedBy } from './session/schedules/schedule-command.ts';
+export { schedulesDeletedBy } from './session/schedules/schedule-command.ts';
 export { isSentToDeclaredQueue } from './codec/envelope.ts';
 export { messageFilter, MessageProperties } from './session/deliveries/message-properties.ts';
 export { defaultStompLimits } from './session/limits.ts';

@@ -169,7 +169,7 @@ export const sendForms: Forms<SendKind> = {
       policies: [{ match: '/queue/N', ...unlimited }],
     },
   },
-  jobCommand: {
+  scheduleCommand: {
     'a job command': {
       headers: at('/topic/ActiveMQ.Scheduler.Management', { AMQ_SCHEDULER_ACTION: 'REMOVE', scheduledJobId: '999999' }),
       other: at('/queue/N'),

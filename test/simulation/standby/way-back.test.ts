@@ -269,7 +269,7 @@ t.test('a job with a duplicate id comes back with its runs so far, and once', as
   await drill.say(...send);
   t.match((await drill.reconcile(await drill.takeOver())).text, /^2 messages imported/);
   await drill.say(...send);
-  t.equal(drill.sites.master!.broker.replica.scheduledJobs().length, 1);
+  t.equal(drill.sites.master!.broker.replica.listSchedules().length, 1);
   t.same(await drill.take('/queue/q'), ['x*']);
 });
 

@@ -106,7 +106,7 @@ function listsOfHosts(services: OperatorServices, scope: HostScope): ServicesVie
         }),
     },
     topicDrops: null,
-    jobs: null,
+    schedules: null,
     publisher: null,
     alarms: {
       get local() {
@@ -212,7 +212,7 @@ function visibleIn(host: string, isVisible: (name: string) => boolean = () => tr
 }
 
 function servicesOfHost(services: OperatorServices, host: string, scope: HostScope): Partial<ServicesView> {
-  const { clients, topicDrops, jobs, alarms, history, publisher } = services;
+  const { clients, topicDrops, schedules, alarms, history, publisher } = services;
   const hosts = [host];
   return {
     queueAdmin: queuesOfHost(services, host),
@@ -246,9 +246,9 @@ function servicesOfHost(services: OperatorServices, host: string, scope: HostSco
         };
       },
     },
-    jobs: {
-      list: async () => (await jobs.list(host)).map(plainClientRow),
-      remove: (id) => jobs.remove(id, host),
+    schedules: {
+      list: async () => (await schedules.list(host)).map(plainClientRow),
+      remove: (id) => schedules.remove(id, host),
     },
     alarms: {
       async list() {

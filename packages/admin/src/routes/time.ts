@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import type { ClockView, JobView } from '@lockstep/node';
+import type { ClockView, ScheduleView } from '@lockstep/node';
 
 import { timestampSchema, nodeIdSchema, missingMembersHeader, sendOutcome } from '../answers.ts';
 import { inputOf } from '../inputs.ts';
@@ -37,7 +37,7 @@ const setTime = {
   },
 };
 
-const job: z.ZodType<JobView> = z
+const job: z.ZodType<ScheduleView> = z
   .object({
     id: z.string().meta({ description: 'Id of the schedule; its messages have it in the header `scheduledJobId`' }),
     name: z.string().meta({ description: 'lockstep-schedule; empty: none' }),
@@ -74,9 +74,9 @@ export function addTimeRoutes(server: TypedServer): void {
     sendOutcome(reply, await node.services.clocks.set(body)),
   );
 
-  server.get('/api/v1/jobs', { schema: listJobs }, ({ node }) => node.services.jobs.list());
+  server.get('/api/v1/jobs', { schema: listJobs }, ({ node }) => node.services.schedules.list());
 
   server.delete('/api/v1/jobs/:id', { schema: removeJob }, async ({ params: { id }, node }, reply) =>
-    sendOutcome(reply, await node.services.jobs.remove(id)),
+    sendOutcome(reply, await node.services.schedules.remove(id)),
   );
 }

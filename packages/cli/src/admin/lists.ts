@@ -6,7 +6,7 @@ import type {
   ClockOutcome,
   ClockView,
   ConnectionView,
-  JobView,
+  ScheduleView,
   SubscriptionView,
   TopicDropView,
   TopicView,
@@ -159,7 +159,7 @@ export async function setTime(flags: ClockFlags): Promise<void> {
 }
 
 /** Example: `every 5 s, 9 times`. Nodes before 0.6.0 report no time zone and no name. */
-function repetitionText({ delayMs, periodMs, repeat, cron, timeZone }: JobView): string {
+function repetitionText({ delayMs, periodMs, repeat, cron, timeZone }: ScheduleView): string {
   const repetition =
     repeat === 0 ? '' : `every ${formatDuration(periodMs)}${repeat === null ? '' : `, ${repeat} times`}`;
   if (cron === '') return repetition === '' ? `once, after ${formatDuration(delayMs)}` : repetition;
@@ -185,7 +185,7 @@ async function describeTimeZoneData(flags: StatusFlags): Promise<string | null> 
 /** Shows the schedules. */
 export async function jobs(flags: StatusFlags): Promise<void> {
   const head = ['id', 'destination', 'next', 'repeated', 'name'];
-  await showItems<JobView>(flags, 'jobs', 'there are no schedules', async (items) => {
+  await showItems<ScheduleView>(flags, 'jobs', 'there are no schedules', async (items) => {
     const rows = items.map((job) => [
       job.id,
       job.destination,

@@ -20,7 +20,7 @@ export const uncutText =
 function countMessages({ state }: OfflineData): { readonly messages: number; readonly queues: number } {
   const queues = state.broker.status.queues();
   // The messages of schedules are in no queue.
-  const jobs = state.broker.replica.scheduledJobs().length;
+  const jobs = state.broker.replica.listSchedules().length;
   const known = queues.reduce((sum, { depth }) => sum + depth, jobs);
   // Messages that wait for linked brokers are not counted, so their missing records are not subtracted.
   const topics = new Set(

@@ -1,4 +1,4 @@
-import type { ComparisonQuery, PendingJob } from '@lockstep/core';
+import type { ComparisonQuery, PendingSchedule } from '@lockstep/core';
 import { comparedAtOnceMax } from '@lockstep/node';
 import type { BrokerAnswers, BrokerBasis, ComparisonOutcome } from '@lockstep/node';
 import { CommandError } from '@lockstep/platform/program';
@@ -49,7 +49,7 @@ export class BrokerView {
   }
 
   /** See `BrokerAnswers.resentJobs`. @throws CommandError */
-  async findResentJobs(shared: number, ids: ComparisonQuery['ids']): Promise<readonly (PendingJob | null)[]> {
+  async findResentSchedules(shared: number, ids: ComparisonQuery['ids']): Promise<readonly (PendingSchedule | null)[]> {
     const parts = await this.#askInParts(shared, 'ids', ids);
     return parts.flatMap((answers) => answers.resentJobs ?? answers.ids.map(() => null));
   }

@@ -1,11 +1,11 @@
 import { inspectCommand, readMessage, toRanges } from '@lockstep/core';
-import type { DelayedSend, FurtherSend, PendingJob, ReconciliationOrder } from '@lockstep/core';
+import type { DelayedSend, FurtherSend, PendingSchedule, ReconciliationOrder } from '@lockstep/core';
 import {
   defaultHost,
   endsWithConsumers,
   hostOf,
   isDurableQueue,
-  isJobQueue,
+  isScheduleQueue,
   isRetainedQueue,
   isTopicBacklog,
   plainName,
@@ -45,7 +45,7 @@ export interface PlannedMessage extends MissingMessage {
    * that the repeated SEND has made there. If the import makes the subscription before that schedule is due, the
    * schedule's run reaches the subscription, and this message is left out.
    */
-  readonly repetition?: { readonly send: Omit<FurtherSend, 'messages'>; readonly job: PendingJob };
+  readonly repetition?: { readonly send: Omit<FurtherSend, 'messages'>; readonly job: PendingSchedule };
 }
 
 /**
@@ -79,7 +79,7 @@ async function reachesQueue(messages: readonly PlannedMessage[], queue: string, 
   const collects = topicMatcher(topics);
   for (const { log, live } of messages) {
     if (live.destination === queue) return true;
-    if (!isJobQueue(live.destination)) continue;
+    if (!isScheduleQueue(live.destination)) continue;
     const record = (await log.read(live.position))!.command!;
     if (collects(inspectCommand(record)!.queue!)) return true;
   }
@@ -153,12 +153,14 @@ export class ImportPlan {
 
   /** See `ReconciliationOrder.furtherSends`. */
   get furtherSends(): readonly FurtherSend[] {
-    const ofJobs = this.messages.flatMap(({ send, sentTo }, number) =>
+    const ofSchedules = this.messages.flatMap(({ send, sentTo }, number) =>
       send?.isOfJob === true && sentTo !== null
         ? [{ destination: sentTo, id: send.id, timestampMs: send.timestampMs, messages: [number] }]
         : [],
     );
-    return takeFitting([...ofJobs, ...this.#displaced].toSorted((one, other) => other.timestampMs - one.timestampMs));
+    return takeFitting(
+      [...ofSchedules, ...this.#displaced].toSorted((one, other) => other.timestampMs - one.timestampMs),
+    );
   }
 
   get delayedSends(): readonly DelayedSend[] {
@@ -233,7 +235,7 @@ export class ImportPlan {
       [...resent].flatMap(([message, ms]) => ((boundMs.get(message.live.destination) ?? -1) >= ms ? [message] : [])),
     );
     const delayed = [...missed].filter(({ send }) => send!.isOfJob);
-    const found = await this.#broker.findResentJobs(shared, delayed.map(sendOf));
+    const found = await this.#broker.findResentSchedules(shared, delayed.map(sendOf));
     const jobs = new Map(delayed.map((message, i) => [message, found[i]]));
     return planned.flatMap((message) => {
       if (!resent.has(message)) return [message];

@@ -23,7 +23,7 @@ export function isDescendant(log: OldLog, broker: BrokerView): boolean {
  * original's, so a comparison would take its test messages for lost ones. A log with another broker id therefore counts
  * only if the running broker was restored from that broker. Returns the reason for refusing the log, or null.
  */
-export function objectToCopy(log: OldLog, broker: BrokerView): string | null {
+export function refuseCopy(log: OldLog, broker: BrokerView): string | null {
   const { head } = log;
   const lineage = lineageOfLog(log);
   if (head.broker === broker.basis.broker || descendsFrom(broker.lineage, lineage)) return null;

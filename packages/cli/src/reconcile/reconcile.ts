@@ -16,7 +16,7 @@ import { byLatestEnd } from './compare-logs.ts';
 import { MissingMessages } from './find-missing.ts';
 import type { LogDifference } from './find-missing.ts';
 import { ImportPlan } from './import-plan.ts';
-import { objectToCopy } from './kinship.ts';
+import { refuseCopy } from './kinship.ts';
 import { hasLogOrState, openLogFile } from './log-file.ts';
 import { OldLog } from './old-log.ts';
 import { describeReport, makeReport } from './report.ts';
@@ -147,8 +147,8 @@ export function reconcileWith(
       await log.loadBase();
       // `import` and `--from-entry` are the operator's word that these messages belong here.
       const isOrdered = options.isForSuccessors === true || options.fromEntry !== null;
-      const objection = isOrdered ? null : objectToCopy(log, broker);
-      if (objection !== null) return objection;
+      const refusal = isOrdered ? null : refuseCopy(log, broker);
+      if (refusal !== null) return refusal;
       // A file of `rejoin` names the first entry that the cluster which took over lacks. If the running broker is the
       // file's own cluster, and not the one that took over, that entry says nothing about what it lacks.
       const isTrusted = !isOwn && options.isForSuccessors !== true;

@@ -1,7 +1,7 @@
 import {
   defaultHost,
   hostOf,
-  isJobQueue,
+  isScheduleQueue,
   isNamedTopic,
   isRetainedQueue,
   plainName,
@@ -116,7 +116,7 @@ export function makeReport(
 function describeQueue({ host, queue }: ReconcileReport['declared'][number]): string {
   const name = isRetainedQueue(queue)
     ? `${topicOfRetained(queue)}, retained`
-    : isJobQueue(queue)
+    : isScheduleQueue(queue)
       ? 'schedules'
       : isNamedTopic(queue)
         ? `${queue}, for linked brokers`

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 
 import type { ImportedMessage, LiveMessage } from '@lockstep/core';
-import { inHostOf, isForwardQueue, isJobQueue, jobQueue } from '@lockstep/kernel';
+import { inHostOf, isForwardQueue, isScheduleQueue, scheduleQueue } from '@lockstep/kernel';
 import { ExportFileError, ExportFileReader, exportMessage, readLines, selectForQueue } from '@lockstep/node';
 import { CommandError, exitCodes, jsonText } from '@lockstep/platform/program';
 
@@ -15,7 +15,7 @@ import type { BrokerView } from '../reconcile/broker-view.ts';
 import { sharedEnd } from '../reconcile/compare-logs.ts';
 import type { LogDifference, MissingMessage } from '../reconcile/find-missing.ts';
 import { ImportPlan } from '../reconcile/import-plan.ts';
-import { lineageOfLog, objectToCopy } from '../reconcile/kinship.ts';
+import { lineageOfLog, refuseCopy } from '../reconcile/kinship.ts';
 import { OldLog } from '../reconcile/old-log.ts';
 import { describeStranger, importPlan, reconcileWith, requireBroker, withSources } from '../reconcile/reconcile.ts';
 import type { ReconcileFlags } from '../reconcile/reconcile.ts';
@@ -67,8 +67,8 @@ function restoreQueue(
     for (const head of logs) {
       const log = new OldLog(head, logs);
       await log.loadBase();
-      const objection = flags.fromEntry === undefined ? objectToCopy(log, broker) : null;
-      if (objection !== null) return objection;
+      const refusal = flags.fromEntry === undefined ? refuseCopy(log, broker) : null;
+      if (refusal !== null) return refusal;
       const shared = sharedEnd(lineageOfLog(log), broker.lineage);
       if (shared === null) return describeStranger(head, broker);
       await log.replay(broker, Math.min(shared.position, head.lastIndex), () => {});
@@ -91,12 +91,12 @@ function restoreQueue(
  */
 function fingerprintOf(
   { queue, forLinks, timestampMs, headerBlock, body, attributes }: ImportedMessage,
-  isJob: boolean,
+  isScheduleMessage: boolean,
 ): string {
-  const { periodMs = 0, cron = '' } = (isJob ? attributes?.schedule : null) ?? {};
+  const { periodMs = 0, cron = '' } = (isScheduleMessage ? attributes?.schedule : null) ?? {};
   const time = periodMs > 0 || cron !== '' ? 0 : timestampMs;
   const hash = createHash('sha256').update(
-    `${isJob || forLinks !== undefined ? queue : ''}\n${time} ${headerBlock.length} `,
+    `${isScheduleMessage || forLinks !== undefined ? queue : ''}\n${time} ${headerBlock.length} `,
   );
   return hash.update(headerBlock).update(body).digest().toString('latin1', 0, 16);
 }
@@ -108,7 +108,7 @@ async function countPresent(
 ): Promise<Map<string, number>> {
   const counts = new Map<string, number>();
   try {
-    for (const name of new Set([inHostOf(queue, jobQueue), queue])) {
+    for (const name of new Set([inHostOf(queue, scheduleQueue), queue])) {
       // A node of version 0.6 lists the messages of a forward queue only in a backup of all queues.
       const query = isForwardQueue(name) ? '' : `?queue=${encodeURIComponent(name)}`;
       const { body } = await readAdmin(adminUrlOf(flags), `/api/v1/backup${query}`);
@@ -117,7 +117,7 @@ async function countPresent(
         const item = reader.parseLine(line);
         if (item === null || !('body' in item)) continue;
         if (isForwardQueue(name) && selectForQueue(name, item.queue, item) === null) continue;
-        const key = fingerprintOf(item, isJobQueue(name));
+        const key = fingerprintOf(item, isScheduleQueue(name));
         counts.set(key, (counts.get(key) ?? 0) + 1);
       }
       reader.finish();
@@ -133,7 +133,7 @@ async function countPresent(
 /** Whether a message has expired, or the last run of a schedule is past. */
 function isOver({ attributes, deadLetter }: ImportedMessage, live: LiveMessage, nowMs: number): boolean {
   const { expiresAtMs = 0, schedule = null } = attributes ?? {};
-  if (!isJobQueue(live.destination) || schedule === null)
+  if (!isScheduleQueue(live.destination) || schedule === null)
     return deadLetter === null && expiresAtMs > 0 && expiresAtMs <= nowMs;
   const isEndless = schedule.cron !== '' || (schedule.named !== undefined && schedule.periodMs > 0);
   return !isEndless && live.notBeforeMs + schedule.periodMs * schedule.repeat <= nowMs;
@@ -150,7 +150,7 @@ async function findLacking(
   plan: ImportPlan,
 ): Promise<LogDifference | null> {
   const [messages, seen]: [MissingMessage[], Map<string, number>] = [[], new Map()];
-  const [jobs, nowMs] = [inHostOf(queue, jobQueue), systemPorts().clock.wallMs()];
+  const [jobs, nowMs] = [inHostOf(queue, scheduleQueue), systemPorts().clock.wallMs()];
   let unreadable = 0;
   for (const listed of isForwardQueue(queue) ? log.replica.linkRecovery.topicMessages() : log.replica.messages()) {
     const destination = listed.destination === jobs ? jobs : queue;

@@ -2,7 +2,7 @@ import { existsSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 
 import type { SettingsDocument } from '@lockstep/config';
-import { isJobQueue, isText, silentLogger } from '@lockstep/kernel';
+import { isScheduleQueue, isText, silentLogger } from '@lockstep/kernel';
 import type { Disk } from '@lockstep/kernel';
 import { formatList, writeSettingsFile } from '@lockstep/node';
 import { NodeDisk } from '@lockstep/platform';
@@ -256,16 +256,16 @@ function describeRenaming(original: string, { broker }: DataOwner): readonly str
 
 function describeState(log: OldLog, index: number): readonly string[] {
   const { replica, head } = log;
-  let [messages, jobs, lacking] = [0, 0, 0];
+  let [messages, schedules, lacking] = [0, 0, 0];
   for (const { position, destination } of replica.messages()) {
     if (!log.has(position)) lacking++;
-    else if (isJobQueue(destination)) jobs++;
+    else if (isScheduleQueue(destination)) schedules++;
     else messages++;
   }
   const revision = replica.settings.at(-1)?.revision;
   const kept = [
     formatCount(messages, 'message'),
-    ...(jobs === 0 ? [] : [formatCount(jobs, 'schedule')]),
+    ...(schedules === 0 ? [] : [formatCount(schedules, 'schedule')]),
     ...(revision === undefined ? [] : [`revision ${revision} of the settings`]),
   ];
   return [

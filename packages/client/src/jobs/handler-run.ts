@@ -178,8 +178,8 @@ export class RecordedRun extends HandlerRun {
     try {
       const record = this.#record({ state: 'done', result });
       const body = record.length > BATCH_CHARACTERS_MAX ? encodeUtf8(`[${record}]`) : undefined;
-      const excess = this.states.stream.client.broker.findExcess({ command: 'SEND', headers: [], body });
-      if (excess !== null) throw excess;
+      const sizeRefusal = this.states.stream.client.broker.findSizeRefusal({ command: 'SEND', headers: [], body });
+      if (sizeRefusal !== null) throw sizeRefusal;
       return this.#settle(record, 'done');
     } catch (cause) {
       // The result cannot be stored. The job fails for good, because another attempt would do the work again and fail

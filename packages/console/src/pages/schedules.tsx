@@ -1,6 +1,6 @@
 import type { JSX } from 'preact';
 
-import type { JobView } from '@lockstep/admin/types';
+import type { ScheduleView } from '@lockstep/admin/types';
 
 import { ask } from '../api/ask.ts';
 import { useResource } from '../api/polled-resource.ts';
@@ -13,11 +13,11 @@ import { Table } from '../parts/table.tsx';
 import type { Column } from '../parts/table.tsx';
 import { destinationHref } from '../route.ts';
 
-function nameOf({ name, id }: JobView): string {
+function nameOf({ name, id }: ScheduleView): string {
   return name || `no. ${id}`;
 }
 
-function remove(schedule: JobView): void {
+function remove(schedule: ScheduleView): void {
   const again = schedule.name === '' ? '' : ' A program that defines it at each start will create it again.';
   openDialog({
     title: `Remove the schedule ${nameOf(schedule)}`,
@@ -39,14 +39,14 @@ const units = [
 ] as const;
 
 /** `0 9 * * *`, `every 90 min`, `once`. A period is not rounded. */
-function timesText({ cron, periodMs, repeat }: JobView): string {
+function timesText({ cron, periodMs, repeat }: ScheduleView): string {
   const [unit, unitMs] = units.find(([, ms]) => periodMs % ms === 0) ?? ['ms', 1];
   const times = repeat === null ? '' : `, ${countText(repeat + 1, 'time')}`;
   const period = repeat === 0 ? '' : `every ${numberText(periodMs / unitMs)} ${unit}${times}`;
   return [cron, period].filter(Boolean).join(', ') || 'once';
 }
 
-const columns: readonly Column<JobView>[] = [
+const columns: readonly Column<ScheduleView>[] = [
   {
     key: 'name',
     title: 'Name',
@@ -90,7 +90,7 @@ const columns: readonly Column<JobView>[] = [
 
 /** Shows the schedules of the virtual host. */
 export function SchedulesPage(): JSX.Element {
-  const resource = useResource<readonly JobView[]>('api/v1/jobs', 5000);
+  const resource = useResource<readonly ScheduleView[]>('api/v1/jobs', 5000);
   const { value } = resource;
   return (
     <>

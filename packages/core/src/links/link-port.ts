@@ -10,7 +10,7 @@ import type { TransferRefusal, SeriesProgress } from './received-series.ts';
 import type { RemoteInterest } from './remote-interests.ts';
 import type { LinkedBroker } from './series-id.ts';
 import type { LinkEntry } from '../model/commands/links.ts';
-import type { LinkExit, LinkRoute, LinkRoutes } from './network-links.ts';
+import type { LinkExit, LinkList, NetworkLinks } from './network-links.ts';
 
 /** The combined demand of this broker's clients for a destination. */
 export interface LocalDemand {
@@ -205,10 +205,10 @@ export interface ForwardPort {
   takeLate(): LinkChanges['late'];
   /** True if filters stop the message on every way to the broker. See `ReplicatedLinkState.isExcluded`. */
   isExcluded(message: WaitingForward, broker: string): boolean;
-  /** The links of all brokers with their filters, including the changes from `noteRoute` that the log lacks yet. */
-  readonly routes: LinkRoutes;
+  /** The links of all brokers with their filters, including the changes from `noteLinkList` that the log lacks yet. */
+  readonly routes: NetworkLinks;
   /** Updates an entry of `routes`. If that changes anything, the change is proposed as soon as the log accepts it. */
-  noteRoute(route: LinkRoute): void;
+  noteLinkList(route: LinkList): void;
   /** This broker's own links in that virtual host; null: `routes` lacks one of this broker's links. */
   exitsIn(host: string): readonly LinkExit[] | null;
   /**

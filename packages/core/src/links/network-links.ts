@@ -11,24 +11,24 @@ export interface LinkExit {
   readonly ttl: number;
 }
 
-export const linkRouteKinds = ['own', 'announced', 'inferred'] as const;
+export const linkListKinds = ['own', 'announced', 'inferred'] as const;
 
 /** A list of links: either one link of this broker, or all links of another broker in one virtual host. */
-export interface LinkRoute {
+export interface LinkList {
   /**
    * - `own`: `name` is a link of this broker, and `exits` describes it. Empty `exits` delete the link.
    * - `announced`: `name` is another broker, which has announced its links.
    * - `inferred`: `name` is another broker, which does not announce its links. They are inferred from the paths of the
    *   routes that pass it, so their filters are unknown.
    */
-  readonly kind: (typeof linkRouteKinds)[number];
+  readonly kind: (typeof linkListKinds)[number];
   readonly name: string;
   readonly host: string;
   readonly exits: readonly LinkExit[];
 }
 
 interface Edge {
-  readonly from: LinkRoute;
+  readonly from: LinkList;
   readonly filter: LinkFilter;
   /** The number of hops of the longest way that may begin with this link. */
   readonly hopsMax: number;
@@ -45,44 +45,44 @@ interface Graph {
   hasFilters: boolean;
 }
 
-export const routeKeyOf = ({ kind, name, host }: Omit<LinkRoute, 'exits'>): string =>
+export const linkListKeyOf = ({ kind, name, host }: Omit<LinkList, 'exits'>): string =>
   JSON.stringify(kind === 'own' ? name : [host, name]);
 
 /**
  * The links of all brokers in the network, with their filters. A link stays while it is down, so that a failure does not
  * look like a filter.
  */
-export class LinkRoutes {
+export class NetworkLinks {
   /** Rises with each change. */
   version = 0;
-  readonly #routes = new Map<string, LinkRoute>();
+  readonly #routes = new Map<string, LinkList>();
   /** By host, until the next change. */
   readonly #graphs = new Map<string, Graph>();
 
-  get all(): ReadonlyMap<string, LinkRoute> {
+  get all(): ReadonlyMap<string, LinkList> {
     return this.#routes;
   }
 
-  get own(): readonly LinkRoute[] {
+  get own(): readonly LinkList[] {
     return [...this.#routes.values()].filter(({ kind }) => kind === 'own');
   }
 
-  ofLink(name: string): LinkRoute | undefined {
-    return this.#routes.get(routeKeyOf({ kind: 'own', name, host: '' }));
+  ofLink(name: string): LinkList | undefined {
+    return this.#routes.get(linkListKeyOf({ kind: 'own', name, host: '' }));
   }
 
-  ofBroker(name: string, host: string): LinkRoute | undefined {
-    return this.#routes.get(routeKeyOf({ kind: 'announced', name, host }));
+  ofBroker(name: string, host: string): LinkList | undefined {
+    return this.#routes.get(linkListKeyOf({ kind: 'announced', name, host }));
   }
 
   /** Returns false if nothing has changed. */
-  set(route: LinkRoute): boolean {
-    const known = this.#routes.get(routeKeyOf(route));
+  set(route: LinkList): boolean {
+    const known = this.#routes.get(linkListKeyOf(route));
     const isGone = route.kind === 'own' && route.exits.length === 0;
     if (isGone ? known === undefined : JSON.stringify(known) === JSON.stringify(route)) return false;
     this.version++;
     this.#graphs.clear();
-    this.#routes.set(routeKeyOf(route), route);
+    this.#routes.set(linkListKeyOf(route), route);
     if (!isGone) return true;
     const reached = new Set(this.own.filter(({ exits }) => exits.length > 0));
     for (const { host, exits } of reached)
@@ -92,8 +92,8 @@ export class LinkRoutes {
   }
 
   /** Returns a copy in which these links of this broker have other filters. */
-  withFilters(filters: ReadonlyMap<string, LinkFilter>): LinkRoutes {
-    const copy = new LinkRoutes();
+  withFilters(filters: ReadonlyMap<string, LinkFilter>): NetworkLinks {
+    const copy = new NetworkLinks();
     for (const route of this.#routes.values()) {
       const filter = route.kind === 'own' ? filters.get(route.name) : undefined;
       if (filter?.host !== route.host) copy.set(route);

@@ -276,7 +276,7 @@ export class Mastership {
       dispatcher.noteTime(now());
       dispatcher.dispatch();
       if (bounds.hasRequests) bounds.flush();
-      this.timekeeping.schedules.runDueJobs();
+      this.timekeeping.schedules.runDueSchedules();
     }
     this.#links?.afterDispatch();
     this.#overflow.flush();

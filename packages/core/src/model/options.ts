@@ -78,8 +78,8 @@ export interface BrokerOptions {
    * headers.
    */
   readonly filterOf: (selector: string) => MessageFilter;
-  /** Positions of the schedules that a message to `jobCommandTopic` deletes; null: it is an ordinary message. */
-  readonly jobsEndedBy: (message: NewMessage) => readonly number[] | 'all' | null;
+  /** Positions of the schedules that a message to `scheduleCommandTopic` deletes; null: it is an ordinary message. */
+  readonly schedulesEndedBy: (message: NewMessage) => readonly number[] | 'all' | null;
   /** A queue has destroyed its first message for that reason. Not called while the node replays its log. */
   readonly onFirstDestroyed: (queue: string, reason: LeaveReason) => void;
   /** Builds the message for an advisory. */
@@ -162,7 +162,7 @@ export const defaultBrokerOptions: BrokerOptions = {
   arePoliciesInForce: () => true,
   deletesIdleQueues: () => false,
   filterOf: () => ({ matches: () => true }),
-  jobsEndedBy: () => null,
+  schedulesEndedBy: () => null,
   onFirstDestroyed: () => {},
   advisoryOf: (advisory) => ({
     envelope: 0,

@@ -3,7 +3,7 @@ import {
   ByteReader,
   decodeText,
   isForwardQueue,
-  isJobQueue,
+  isScheduleQueue,
   isNamedQueue,
   isNamedTopic,
   isTopicBacklog,
@@ -16,7 +16,7 @@ import { readAttributes } from './commands/attributes.ts';
 import { readDeliveryHistory, readReceivedMessageHead } from './commands/link-heads.ts';
 import type { ReceivedMessageHead } from './commands/link-heads.ts';
 import { commandType, commandVersion, isTakeOver } from './commands/format.ts';
-import { innerType, jobOf } from './commands/sequenced.ts';
+import { innerType, schedulePositionOf } from './commands/sequenced.ts';
 import type { DeadLetter, Effect, Message, MessageReference, StoredDelivery } from './effects.ts';
 import type { LogPosition } from '@lockstep/kernel';
 import { withoutBroker } from './destinations/remote-queue.ts';
@@ -62,7 +62,7 @@ class StoredMessage implements Message {
     this.timestampMs = input.number();
     const attributes = readAttributes(input);
     // A schedule keeps the key for its runs.
-    const isAsSent = attributes?.key === undefined || isJobQueue(destination);
+    const isAsSent = attributes?.key === undefined || isScheduleQueue(destination);
     this.attributes = isAsSent ? attributes : withStoredKey(attributes, key);
     const routeLength = input.number();
     const routeFrom = input.skip(routeLength);
@@ -100,7 +100,7 @@ class StoredMessage implements Message {
   }
 
   get job(): number {
-    return jobOf(this.#record);
+    return schedulePositionOf(this.#record);
   }
 
   /** The destination for which the record was written. */

@@ -146,7 +146,7 @@ export interface FurtherSend {
 }
 
 /** A schedule before its first run. */
-export interface PendingJob {
+export interface PendingSchedule {
   readonly position: number;
   readonly dueMs: number;
 }
@@ -155,7 +155,7 @@ export interface PendingJob {
 export interface DelayedSend {
   readonly send: FurtherSend;
   /** The schedule that the repeated SEND has made at the broker. */
-  readonly job: PendingJob;
+  readonly job: PendingSchedule;
 }
 
 /**
@@ -164,7 +164,7 @@ export interface DelayedSend {
  */
 export function finalOrder(
   { delayedSends = [], ...order }: ReconciliationOrder,
-  isWaiting: (job: PendingJob) => boolean,
+  isWaiting: (job: PendingSchedule) => boolean,
 ): ReconciliationOrder {
   const coming = delayedSends.filter(({ job }) => isWaiting(job)).map(({ send }) => send);
   return { ...order, furtherSends: [...order.furtherSends, ...coming] };
@@ -192,7 +192,7 @@ const isFurtherSend = withFields<FurtherSend>({
   messages: arrayOf(isCount),
 });
 
-const isPendingJob = withFields<PendingJob>({ position: isCount, dueMs: isCount });
+const isPendingSchedule = withFields<PendingSchedule>({ position: isCount, dueMs: isCount });
 
 export const isReconciliationOrder: JsonCheck<ReconciliationOrder> = withFields<ReconciliationOrder>({
   clusterId: isText,
@@ -212,5 +212,5 @@ export const isReconciliationOrder: JsonCheck<ReconciliationOrder> = withFields<
   identified: arrayOf(pairOf(isText, isCountPairs)),
   rooms: arrayOf(withFields<ImportRoom>({ queue: isText, spare: isCount, messages: isCountPairs })),
   furtherSends: arrayOf(isFurtherSend),
-  delayedSends: orAbsent(arrayOf(withFields<DelayedSend>({ send: isFurtherSend, job: isPendingJob }))),
+  delayedSends: orAbsent(arrayOf(withFields<DelayedSend>({ send: isFurtherSend, job: isPendingSchedule }))),
 });

@@ -63,7 +63,7 @@ export interface SessionEndpoint {
   recheckAccess(): void;
   readonly access: Access;
   /** Returns the ERROR with which `recheckAccess` would end the session if it had these permissions; null: none. */
-  findObjection(access: Access): string | null;
+  findAccessRefusal(access: Access): string | null;
   /** Whether the session's user may read the queue. */
   mayRead(queue: string): boolean;
 }

@@ -29,7 +29,7 @@ export function toTopicDelivery(
  * Reads a record that the log itself publishes to a topic. Null: the record is a job that was rescheduled, and sends
  * nothing yet.
  */
-export function readJobMessage(position: LogPosition, record: Uint8Array, destination: string): Message | null {
+export function readRunMessage(position: LogPosition, record: Uint8Array, destination: string): Message | null {
   const stored = readMessage(record, { position, destination, deadLetter: null });
   const { attributes, timestampMs, job = 0 } = stored;
   if (attributes !== null && attributes.schedule !== null) return null;

@@ -1,18 +1,18 @@
-import { inHostOf, isTopic, jobQueue } from '@lockstep/kernel';
+import { inHostOf, isTopic, scheduleQueue } from '@lockstep/kernel';
 import type { MessageAttributes, MessageSchedule } from '../model/attributes.ts';
 import { defaultPriority } from '../model/attributes.ts';
 import { splitComposite } from '../model/destinations/composite.ts';
 import { noTraits } from '../state/messages/message-traits.ts';
 import type { MessageStore } from '../state/messages/message-store.ts';
 import { scheduleKeyOf } from '../state/messages/schedule-names.ts';
-import type { NamedJob } from '../state/messages/schedule-names.ts';
+import type { NamedSchedule } from '../state/messages/schedule-names.ts';
 import { followsClock } from './turns.ts';
 
 /**
  * True if the message is a schedule: it is not delivered itself, but a copy is sent whenever it is due. A message that
  * is only delayed, and goes to queues alone, is no schedule and waits in its queues.
  */
-export function isJob(destination: string, attributes: MessageAttributes | null): boolean {
+export function isScheduleMessage(destination: string, attributes: MessageAttributes | null): boolean {
   if (attributes === null || attributes.schedule === null) return false;
   const { schedule } = attributes;
   return schedule.repeat > 0 || followsClock(schedule) || splitComposite(destination).some(isTopic);
@@ -28,7 +28,7 @@ export function findNamesake(
   messages: MessageStore,
   destination: string,
   attributes: MessageAttributes | null,
-): NamedJob | undefined {
+): NamedSchedule | undefined {
   const named = attributes?.schedule?.named;
   return named && messages.scheduleNames.get(scheduleKeyOf(destination, named.name));
 }
@@ -37,7 +37,7 @@ export function findNamesake(
  * Adds a schedule that was sent at that time. One that `followsClock` is due at once, so that the master can calculate
  * its first time. False: it is not kept, because it only removes the schedule of its name, or equals that schedule.
  */
-export function addJob(
+export function addSchedule(
   messages: MessageStore,
   destination: string,
   position: number,
@@ -53,7 +53,7 @@ export function addJob(
     let sinceMs = timestampMs;
     if (old !== undefined) {
       if (old.digest === digest && !isScheduleRemoval(schedule)) return false;
-      const queue = messages.directory.findJob(old.position)!;
+      const queue = messages.directory.findScheduleQueue(old.position)!;
       // A run of the old schedule that is in flight will have no effect, so the new schedule takes over what is due.
       const dueMs = queue.list.notBeforeMs;
       if (dueMs === 0) sinceMs = Math.min(old.sinceMs, timestampMs);
@@ -70,13 +70,13 @@ export function addJob(
     });
   }
   const traits = notBeforeMs === 0 ? null : { ...noTraits, notBeforeMs };
-  messages.add(messages.queue(inHostOf(destination, jobQueue)), defaultPriority, position, size, 0, traits);
+  messages.add(messages.queue(inHostOf(destination, scheduleQueue)), defaultPriority, position, size, 0, traits);
   return true;
 }
 
 /** Sets the next due time of a schedule; 0: the schedule ends. False: the schedule does not exist any more. */
-export function advanceJob(messages: MessageStore, position: number, nextMs: number, hasRun: boolean): boolean {
-  const queue = messages.directory.findJob(position);
+export function advanceSchedule(messages: MessageStore, position: number, nextMs: number, hasRun: boolean): boolean {
+  const queue = messages.directory.findScheduleQueue(position);
   if (queue === undefined) return false;
   const named = messages.scheduleNames.at(position);
   if (named !== undefined) {

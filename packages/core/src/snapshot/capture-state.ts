@@ -2,7 +2,7 @@ import type { Stored } from '../state/declarations/declarations.ts';
 import type { DuplicateLimits } from '../state/messages/duplicate-ids.ts';
 import type { CapturedDuplicateIds } from '../state/messages/id-history.ts';
 import type { PendingCopy } from '../state/messages/pending-copies.ts';
-import type { NamedJob } from '../state/messages/schedule-names.ts';
+import type { NamedSchedule } from '../state/messages/schedule-names.ts';
 import type { RecoveryHistory } from '../model/recovery.ts';
 import type { SettingsRevision } from '../state/settings-history.ts';
 import type { TransactionPart, ProposalSequenceView } from '../state/nodes/proposal-sequence-state.ts';
@@ -33,7 +33,7 @@ export interface CapturedState {
   readonly accounts: Iterable<CapturedAccount>;
   readonly streamStore: Iterable<StreamItem>;
   readonly hostRemovals: readonly (readonly [host: string, position: number])[];
-  readonly scheduleNames: readonly NamedJob[];
+  readonly scheduleNames: readonly NamedSchedule[];
   readonly doubtfulKeysBelow: number;
   readonly boundedMessages: number;
   readonly parts: readonly TransactionPart[];

@@ -18,10 +18,10 @@ import {
 import {
   readFounding,
   readInterest,
-  readLinkRoute,
+  readLinkList,
   writeFounding,
   writeInterest,
-  writeLinkRoute,
+  writeLinkList,
 } from '../model/commands/links.ts';
 import { BoundSeries } from '../links/bound-series.ts';
 import { ReceivedSeries } from '../links/received-series.ts';
@@ -34,7 +34,7 @@ import type { BoundCopy, BoundLink, QueuePlace } from '../state/links/replicated
 import type { Forward, ForwardWay, TopicCopy } from '../links/forwarded-message.ts';
 import { setFounding } from '../links/founding.ts';
 import type { Founding } from '../links/founding.ts';
-import type { LinkRoute } from '../links/network-links.ts';
+import type { LinkList } from '../links/network-links.ts';
 import { captureListedForwards, restoreListedForward } from '../upgrade/forward-snapshots.ts';
 import type { MessageTraits } from '../state/messages/message-traits.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
@@ -57,7 +57,7 @@ const kind = {
   route: 10,
   /** This kind and the next are written from feature level 7 on. */
   hasQueues: 115,
-  linkRoute: 116,
+  linkList: 116,
   /** From feature level 8. */
   founding: 135,
 } as const;
@@ -73,7 +73,7 @@ type Item =
   | { readonly kind: typeof kind.ended; readonly topic: string }
   | { readonly kind: typeof kind.doubtful; readonly through: number }
   | { readonly kind: typeof kind.hasQueues; readonly since: number }
-  | { readonly kind: typeof kind.linkRoute; readonly route: LinkRoute }
+  | { readonly kind: typeof kind.linkList; readonly route: LinkList }
   | { readonly kind: typeof kind.founding; readonly founding: Founding }
   | { readonly kind: typeof kind.forward; readonly forward: TopicCopy }
   | {
@@ -104,7 +104,7 @@ export function captureLinkState(state: ReplicatedState): readonly Item[] {
   for (const topic of links.endedTopics) items.push({ kind: kind.ended, topic });
   if (links.doubtfulThrough > 0) items.push({ kind: kind.doubtful, through: links.doubtfulThrough });
   if (links.hasQueues) items.push({ kind: kind.hasQueues, since: links.queuesSince });
-  for (const [, route] of sortByKey(links.routes.all)) items.push({ kind: kind.linkRoute, route });
+  for (const [, route] of sortByKey(links.routes.all)) items.push({ kind: kind.linkList, route });
   for (const [, founding] of sortByKey(links.foundings)) items.push({ kind: kind.founding, founding });
   for (const forward of captureListedForwards(state)) items.push({ kind: kind.forward, forward });
   for (const [, { series, reroutedUpTo }] of sortByKey(links.bound)) {
@@ -163,8 +163,8 @@ export function writeLinkItem(out: ByteWriter, item: Item): void {
     case kind.hasQueues:
       out.number(item.since);
       break;
-    case kind.linkRoute:
-      writeLinkRoute(out, item.route);
+    case kind.linkList:
+      writeLinkList(out, item.route);
       break;
     case kind.founding:
       writeFounding(out, item.founding);
@@ -285,8 +285,8 @@ export class LinkItemReader {
       case kind.hasQueues:
         links.queuesSince = input.number();
         break;
-      case kind.linkRoute:
-        links.routes.set(readLinkRoute(input));
+      case kind.linkList:
+        links.routes.set(readLinkList(input));
         break;
       case kind.founding:
         setFounding(links.foundings, readFounding(input));

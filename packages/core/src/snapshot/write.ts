@@ -92,9 +92,9 @@ export class StateSnapshot implements Iterable<Uint8Array> {
       this.#section.prefixed(encodeText(host));
       this.#section.number(position);
     });
-    yield* this.#runs(sectionType.scheduleNames, this.#capture.scheduleNames, (job) => {
-      for (const text of [job.key, job.digest]) this.#section.text(text);
-      for (const number of [job.position, job.sinceMs, job.ranMs]) this.#section.number(number);
+    yield* this.#runs(sectionType.scheduleNames, this.#capture.scheduleNames, (schedule) => {
+      for (const text of [schedule.key, schedule.digest]) this.#section.text(text);
+      for (const number of [schedule.position, schedule.sinceMs, schedule.ranMs]) this.#section.number(number);
     });
     const { doubtfulKeysBelow } = this.#capture;
     if (doubtfulKeysBelow > 0)

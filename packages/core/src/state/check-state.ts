@@ -157,19 +157,19 @@ function checkCosts(state: ReplicatedState, recount: Recount, parts: readonly Tr
   const { costs } = state;
   const expected = new CostAccount();
   const hosts = new Set<string>();
-  for (const { name, list, bytes, overheadBytes, isStream, isOfJobs } of state.queues.values()) {
+  for (const { name, list, bytes, overheadBytes, isStream, isOfSchedules } of state.queues.values()) {
     const host = hostOf(name);
     hosts.add(host);
     if (list.length === 0) continue;
     expected.all.addMessages(list.length, 0, overheadBytes, 1, name);
     expected.ofHost(host).addMessages(list.length, bytes, overheadBytes, 1, name);
-    if (isOfJobs) for (const cost of [expected.all, expected.ofHost(host)]) cost.addJobs(list.length);
+    if (isOfSchedules) for (const cost of [expected.all, expected.ofHost(host)]) cost.addSchedules(list.length);
     for (let from = 0; list.findFrom(from); from = list.position + 1)
       expected.all.heapBytes += deadLetterBytesOf(list.deadLetter?.reason ?? '');
     if (isStream) expected.streams.addMessages(list.length, bytes, overheadBytes, 1, name);
   }
   for (const { key, position } of state.messages.scheduleNames.all()) {
-    assert(state.messages.directory.findJob(position) !== undefined, 'a name has outlived its job');
+    assert(state.messages.directory.findScheduleQueue(position) !== undefined, 'a name has outlived its job');
     for (const cost of [expected.all, expected.ofHost(hostOf(key))]) cost.heapBytes += scheduleNameBytesOf(key);
   }
   recountForwards(state, expected);

@@ -4,7 +4,7 @@ import type { LogPosition } from '@lockstep/kernel';
 import type { DestinationNames } from '../model/commands/destination-names.ts';
 import { commandType, commandVersion } from '../model/commands/format.ts';
 import type { LiveRecords } from '../model/live-records.ts';
-import { advanceJob } from '../schedule/schedule.ts';
+import { advanceSchedule } from '../schedule/schedule.ts';
 import type { SequenceListener } from '../protocol/sequence-listener.ts';
 import { LinkCommands } from './links/link-commands.ts';
 import type { LinkRecovery } from './links/link-recovery.ts';
@@ -82,7 +82,7 @@ export class StateCommands {
         this.#messages.enqueue(position, input);
         return true;
       case commandType.fire:
-        if (!advanceJob(state.messages, input.number(), input.number(), true)) return false;
+        if (!advanceSchedule(state.messages, input.number(), input.number(), true)) return false;
         input.skip(1);
         this.#messages.enqueue(position, input);
         return true;
@@ -199,7 +199,7 @@ export class StateCommands {
       case commandType.unbind:
         return applyUnbind(this.#state, this.#names, input);
       case commandType.postpone:
-        advanceJob(this.#state.messages, input.number(), input.number(), false);
+        advanceSchedule(this.#state.messages, input.number(), input.number(), false);
         return;
       case commandType.link:
         this.#links.apply(position, input);

@@ -44,7 +44,7 @@ class Race {
     const { replica } = bench.broker;
     const depth = (): number => replica.state.queues.get('/queue/q')?.list.length ?? 0;
     for (const { position, bytes } of bench.log.commands.slice(bench.applied, bench.applied + count)) {
-      const [[job], before] = [replica.scheduledJobs(), depth()];
+      const [[job], before] = [replica.listSchedules(), depth()];
       bench.broker.apply(position as LogPosition, bytes, bench.records, []);
       this.#copy?.apply(position as LogPosition, bytes, noRecords, []);
       bench.applied++;
@@ -122,7 +122,7 @@ for (const periods of [[100], [100, 200, 400]]) {
       );
       const count = Math.floor(bench.now / sharedMs) - Math.floor(startMs / sharedMs);
       deepStrictEqual(runs.filter((dueMs) => dueMs % sharedMs === 0).length, count, runs.join());
-      deepStrictEqual(bench.broker.replica.scheduledJobs().length, 1);
+      deepStrictEqual(bench.broker.replica.listSchedules().length, 1);
     });
     fc.assert(property, { numRuns: isShortRun ? 100 : 1000 });
   });

@@ -16,7 +16,7 @@ import {
 import type { UnsentRequest } from '../support/test-bench.ts';
 
 const q = '/queue/q';
-const nextRuns = ({ broker }: Bench): number[] => broker.replica.scheduledJobs().map(({ nextMs }) => nextMs);
+const nextRuns = ({ broker }: Bench): number[] => broker.replica.listSchedules().map(({ nextMs }) => nextMs);
 
 function commit(...requests: UnsentRequest[]): UnsentRequest {
   const sends = requests.flatMap((one) => (one.type === 'send' ? [one] : []));
@@ -26,11 +26,11 @@ function commit(...requests: UnsentRequest[]): UnsentRequest {
 t.test('the same definition changes nothing, and another one replaces it without a new phase', async (t) => {
   const bench = new Bench();
   bench.do(subscribe('c', 1, q), defineSchedule({ periodMs: 300 }));
-  const jobs = bench.broker.replica.scheduledJobs();
+  const jobs = bench.broker.replica.listSchedules();
   t.match(jobs, [{ nextMs: 1200 }]);
   bench.pass(150);
   t.same(replies(bench.do(defineSchedule({ periodMs: 300 }))), ['p']);
-  t.same(bench.broker.replica.scheduledJobs(), jobs);
+  t.same(bench.broker.replica.listSchedules(), jobs);
   bench.do(defineSchedule({ periodMs: 300, body: 'new' }));
   t.same(nextRuns(bench), [1200]);
   t.equal(bench.records.positions.size, 1);
@@ -48,7 +48,7 @@ t.test('a name belongs to its destination, and a removal frees everything', asyn
   t.same(replies(bench.do(defineSchedule({}), defineSchedule({}))), ['p', 'p']);
   t.equal(nextRuns(bench).length, 3);
   bench.do(defineSchedule({ name: 'other' }));
-  bench.broker.master!.queueAdmin!.removeJobs('all').advance();
+  bench.broker.master!.queueAdmin!.removeSchedules('all').advance();
   bench.pass(10_000);
   t.same([bench.records.positions.size, costs.all.heapBytes, costs.all.bytes], [0, 0, 0]);
   bench.do(defineSchedule({ destination: '/queue/r', periodMs: 5000 }));

@@ -1,5 +1,5 @@
 import t from 'tap';
-import { jobCommandTopic, jobQueue } from '@lockstep/kernel';
+import { scheduleCommandTopic, scheduleQueue } from '@lockstep/kernel';
 import { endlessRepeat } from '../../src/index.ts';
 import type { BrokerOptions, MessageSchedule } from '../../src/index.ts';
 import { Bench, deliveries, send, session, subscribe } from '../support/test-bench.ts';
@@ -91,13 +91,13 @@ t.test('jobs can be listed and removed', async (t) => {
   const bench = benchOf();
   bench.do(subscribe('c', 1, q), send('p', q, 'm', schedule({ delayMs: 100, periodMs: 100, repeat: endlessRepeat })));
   timedDeliveries(bench, 250);
-  const [job] = bench.broker.replica.scheduledJobs();
+  const [job] = bench.broker.replica.listSchedules();
   t.match(job, { nextMs: 1300 });
-  t.notOk(bench.broker.status.queues().some(({ name }) => name === jobQueue));
-  const removal = bench.broker.master!.queueAdmin!.removeJobs([job!.position]);
+  t.notOk(bench.broker.status.queues().some(({ name }) => name === scheduleQueue));
+  const removal = bench.broker.master!.queueAdmin!.removeSchedules([job!.position]);
   t.notOk(removal.advance(), 'the removal is proposed, but not applied yet');
   t.same(timedDeliveries(bench, 1000), []);
-  t.same(bench.broker.replica.scheduledJobs(), []);
+  t.same(bench.broker.replica.listSchedules(), []);
   t.ok(removal.advance());
 });
 
@@ -142,24 +142,24 @@ t.test('a delayed message to a queue and a topic reaches both when it is due', a
 
 t.test('a message to the scheduler’s topic ends jobs, even those that are due', async (t) => {
   const ended: Record<string, readonly number[] | 'all'> = { none: [99], all: 'all' };
-  const bench = benchOf({ jobsEndedBy: ({ body }) => ended[Buffer.from(body).toString()] ?? null });
+  const bench = benchOf({ schedulesEndedBy: ({ body }) => ended[Buffer.from(body).toString()] ?? null });
   const endless = schedule({ delayMs: 100, periodMs: 100, repeat: endlessRepeat });
   bench.do(
     subscribe('c', 1, q),
-    subscribe('d', 1, jobCommandTopic),
+    subscribe('d', 1, scheduleCommandTopic),
     send('p', q, 'm', endless),
     send('p', q, 'n', endless),
   );
-  t.same(deliveries(bench.do(send('p', jobCommandTopic, 'none'))), []);
-  t.same(deliveries(bench.do(send('p', jobCommandTopic, 'other'))), ['d/1 other']);
+  t.same(deliveries(bench.do(send('p', scheduleCommandTopic, 'none'))), []);
+  t.same(deliveries(bench.do(send('p', scheduleCommandTopic, 'other'))), ['d/1 other']);
   t.equal(timedDeliveries(bench, 100).length, 2);
   bench.now += 100;
   const proposed = bench.ask();
   t.same(proposed, [], 'both messages are due and proposed');
-  const effects = bench.ask(send('p', jobCommandTopic, 'all'));
+  const effects = bench.ask(send('p', scheduleCommandTopic, 'all'));
   t.same(effects, [], 'there is no reply before the jobs have ended');
   const rest = bench.rest();
   t.equal(deliveries(rest).length, 2);
   t.equal(rest.filter(({ type }) => type === 'reply').length, 1);
-  t.same([bench.broker.replica.scheduledJobs(), timedDeliveries(bench, 1000)], [[], []]);
+  t.same([bench.broker.replica.listSchedules(), timedDeliveries(bench, 1000)], [[], []]);
 });

@@ -5,7 +5,7 @@ import { completesDemand, isCollecting, isPresence } from '../demand/demand-rout
 import type { DemandAnnouncement } from '../demand/demand-route.ts';
 import { isTopicDemand } from '../demand/network-demand.ts';
 import type { LinkMessage } from '../link/messages.ts';
-import { noteRoutes } from '../routing/announced-links.ts';
+import { noteAnnouncedLinks } from '../routing/announced-links.ts';
 import type { BrokerLink } from './broker-links.ts';
 import type { ForwardReader } from './forward-reader.ts';
 import type { LinkContext } from './link-context.ts';
@@ -90,7 +90,7 @@ export class DemandExchange {
 
   #handleAnnouncement(link: string, announcement: DemandAnnouncement): void {
     const { port, demand, links } = this.#context;
-    const hasGeneralRoutes = noteRoutes(port.forwards, demand, links.get(link)!, announcement);
+    const hasGeneralRoutes = noteAnnouncedLinks(port.forwards, demand, links.get(link)!, announcement);
     if (hasGeneralRoutes) this.announceLinks();
     // The announcement is applied now, and not at the end of the turn, for three reasons:
     //

@@ -69,10 +69,10 @@ export class ForwardReader {
   #cursors = new Map<string, Map<AnyLink, ForwardCursor>>();
   readonly #turns = new WeakMap<AnyLink, Turns>();
   /**
-   * The sending links and the version of `LinkRoutes`, as of the last turn in which a queue had messages. If either
+   * The sending links and the version of `NetworkLinks`, as of the last turn in which a queue had messages. If either
    * changes, every topic may take another route.
    */
-  #network = { sending: [] as readonly AnyLink[], routesVersion: 0 };
+  #network = { sending: [] as readonly AnyLink[], networkLinksVersion: 0 };
   #queues: readonly ForwardQueue[] = [];
   #nowMs = 0;
   #dueMs = Infinity;
@@ -230,10 +230,10 @@ export class ForwardReader {
 
     const before = this.#network;
     const sending = [...links.values()].filter((link) => link.isSending);
-    const routesVersion = this.#port.routes.version;
+    const networkLinksVersion = this.#port.routes.version;
     const hasSameLinks = sending.length === before.sending.length && sending.every((l, i) => l === before.sending[i]);
-    if (hasSameLinks && routesVersion === before.routesVersion) return;
-    this.#network = { sending, routesVersion };
+    if (hasSameLinks && networkLinksVersion === before.networkLinksVersion) return;
+    this.#network = { sending, networkLinksVersion };
     for (const byLink of this.#cursors.values())
       for (const [link, cursor] of byLink) {
         if (links.get(link.name) === link) cursor.noteChange(null);

@@ -8,7 +8,7 @@ import { affectsFilters, isIncomingLink, isStillNeeded, linkOfReceived } from '.
 const removedCheckMs = 1000;
 
 /**
- * Deletes what the log keeps about a link: its series, and its entry in `LinkRoutes`, which records its peer and its
+ * Deletes what the log keeps about a link: its series, and its entry in `NetworkLinks`, which records its peer and its
  * filter. Both outlast the link's connection and its entry in the settings, because the link may return. An operator
  * can release a link at any time. The master releases a removed link of its own once nothing depends on it.
  */
@@ -56,9 +56,9 @@ export class LinkReleases {
       releasedSeries.add(series);
     }
 
-    // An entry without exits deletes the link from `LinkRoutes`.
-    if (!this.#keepsRoute(link, series !== null))
-      port.forwards.noteRoute({ kind: 'own', name: link, host: defaultHost, exits: [] });
+    // An entry without exits deletes the link from `NetworkLinks`.
+    if (!this.#staysKnown(link, series !== null))
+      port.forwards.noteLinkList({ kind: 'own', name: link, host: defaultHost, exits: [] });
     this.#exchange.announceLinks();
     // The link may have been the last way that admitted an interest.
     interests.recheck();
@@ -67,11 +67,11 @@ export class LinkReleases {
     return true;
   }
 
-  #keepsRoute(link: string, hadSeries: boolean): boolean {
+  #staysKnown(link: string, hadSeries: boolean): boolean {
     const { port, links } = this.#context;
-    // A link of this broker stays in `LinkRoutes` as long as the settings have it.
+    // A link of this broker stays in `NetworkLinks` as long as the settings have it.
     if (!isIncomingLink(link)) return links.has(link);
-    // The link of another broker may return, and be the only way around a filter. So it stays in `LinkRoutes` until an
+    // The link of another broker may return, and be the only way around a filter. So it stays in `NetworkLinks` until an
     // operator releases it a second time.
     return hadSeries && affectsFilters(port, link);
   }

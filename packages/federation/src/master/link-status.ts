@@ -1,5 +1,5 @@
 import { idInHost, isHostedId, seriesInHost, seriesWithoutHost } from '@lockstep/core';
-import type { ForwardedMessage, LinkedBroker, LinkPort, LinkRoute, LinkRoutes, SeriesId } from '@lockstep/core';
+import type { ForwardedMessage, LinkedBroker, LinkPort, LinkList, NetworkLinks, SeriesId } from '@lockstep/core';
 import { bareName, defaultHost, hostMarkOf, hostOf, isForwardQueue } from '@lockstep/kernel';
 
 import { isCollecting, isTaking } from '../demand/demand-route.ts';
@@ -45,7 +45,7 @@ function incomingSeries(port: LinkPort): readonly SeriesId[] {
  * Whether the link can be a way around a filter. It cannot if it is the only link of its virtual host, or if it leads
  * to another product.
  */
-function canBeDetour(port: LinkPort, { name, host, exits }: LinkRoute): boolean {
+function canBeDetour(port: LinkPort, { name, host, exits }: LinkList): boolean {
   const { peer } = exits[0]!;
   if (isOtherProduct(peer)) return false;
   return (
@@ -62,10 +62,10 @@ export function affectsFilters(port: LinkPort, link: string): boolean {
 
 /**
  * Whether the release of a removed link could lose or repeat a message if the link returns. A release deletes the link
- * from `LinkRoutes`. The filter of a later link would then drop the messages that wait for the removed link. And the
+ * from `NetworkLinks`. The filter of a later link would then drop the messages that wait for the removed link. And the
  * messages that the removed link's own filter stops would fill the forward queues.
  */
-export function isStillNeeded(port: LinkPort, route: LinkRoute): boolean {
+export function isStillNeeded(port: LinkPort, route: LinkList): boolean {
   if (canBeDetour(port, route) || (port.state.bound(route.name)?.size ?? 0) > 0 || port.isSeriesChanging(route.name))
     return true;
   const isBehind = (broker: string, host: string): boolean =>
@@ -81,7 +81,7 @@ export function isStillNeeded(port: LinkPort, route: LinkRoute): boolean {
 /**
  * Lists the links that the log knows, but that have not been added in this mastership. These are the links of other
  * brokers that have not connected yet, and removed links. A removed link is listed only if messages are bound to it, or
- * if it is still in `LinkRoutes` and its virtual host has filters. `sinceMs`: when the mastership began.
+ * if it is still in `NetworkLinks` and its virtual host has filters. `sinceMs`: when the mastership began.
  */
 export function absentLinks(
   port: LinkPort,
@@ -116,7 +116,7 @@ export function absentLinks(
  * Returns the links between other brokers, as these have last announced them. Each is listed once, under the name of the
  * own link that begins the shortest way to it.
  */
-export function findFurtherLinks(routes: LinkRoutes): ReadonlyMap<string, readonly FurtherLink[]> {
+export function findFurtherLinks(routes: NetworkLinks): ReadonlyMap<string, readonly FurtherLink[]> {
   const found = new Map(routes.own.map(({ name }): [string, FurtherLink[]] => [name, []]));
   for (const host of new Set(routes.own.map((one) => one.host))) {
     // The own link towards each broker, the nearest brokers first.

@@ -7,11 +7,11 @@ import type { DemandAnnouncement } from '../demand/demand-route.ts';
 import type { NetworkDemand } from '../demand/network-demand.ts';
 
 /**
- * Updates `LinkRoutes` from an announcement that has arrived over a link. It notes that link, and the links of each
+ * Updates `NetworkLinks` from an announcement that has arrived over a link. It notes that link, and the links of each
  * broker whose general route is in the announcement. False: the announcement has no general route, and nothing was
  * noted.
  */
-export function noteRoutes(
+export function noteAnnouncedLinks(
   forwards: ForwardPort,
   demand: NetworkDemand,
   { name: link, peer, filter }: { readonly name: string; readonly peer: string; readonly filter: LinkFilter },
@@ -23,7 +23,7 @@ export function noteRoutes(
   const infer = (name: string, ...more: readonly string[]): void => {
     const peers = new Set([...(forwards.routes.ofBroker(name, host)?.exits.map((one) => one.peer) ?? []), ...more]);
     const exits = [...peers].map((one) => ({ peer: one, filter: passAll.options, ttl }));
-    forwards.noteRoute({ kind: 'inferred', name, host, exits });
+    forwards.noteLinkList({ kind: 'inferred', name, host, exits });
   };
   const paths = brokers.flatMap(({ broker, set }) => {
     const general = set.find(({ destination }) => destination === presence);
@@ -34,13 +34,13 @@ export function noteRoutes(
     // later.
     const exits = demand.findRoute(presence, name)?.route.want?.links?.filter((one) => one.peer !== self);
     if (exits === undefined) infer(name);
-    else forwards.noteRoute({ kind: 'announced', name, host, exits });
+    else forwards.noteLinkList({ kind: 'announced', name, host, exits });
   }
   for (const path of paths)
     for (const [i, name] of path.slice(0, -1).entries())
       if (forwards.routes.ofBroker(name, host)?.kind !== 'announced') infer(name, path[i + 1]!);
   if (paths.length > 0)
-    forwards.noteRoute({ kind: 'own', name: link, host, exits: [{ peer, filter: filter.options, ttl }] });
+    forwards.noteLinkList({ kind: 'own', name: link, host, exits: [{ peer, filter: filter.options, ttl }] });
   return paths.length > 0;
 }
 

@@ -1,4 +1,4 @@
-import type { ChosenLinkCredit, LinkDropCause, LinkFilter, LinkRoutes, OfferedMessage } from '@lockstep/core';
+import type { ChosenLinkCredit, LinkDropCause, LinkFilter, NetworkLinks, OfferedMessage } from '@lockstep/core';
 import { hostOf, inHost, temporaryDestinationDemand } from '@lockstep/kernel';
 
 import { isPresence, isTaking } from '../demand/demand-route.ts';
@@ -47,14 +47,14 @@ export class MessageRouter {
   readonly #demand: NetworkDemand;
   readonly #links: ReadonlyMap<string, LinkCapacity>;
   readonly #replayDelay: ReplayDelay;
-  readonly #routes: LinkRoutes;
+  readonly #routes: NetworkLinks;
 
   /** `links`: the links that can take messages; the map may change at any time. */
   constructor(
     demand: NetworkDemand,
     links: ReadonlyMap<string, LinkCapacity>,
     replayDelay: ReplayDelay,
-    routes: LinkRoutes,
+    routes: NetworkLinks,
   ) {
     this.#routes = routes;
     this.#demand = demand;

@@ -12,19 +12,19 @@ export const allTopics = '/topic/>';
 export const temporaryDestinationDemand = '/remote-temp-topic/>';
 
 /** The queue that contains schedules until they are due. No client can use its name. */
-export const jobQueue = '/scheduled/jobs';
+export const scheduleQueue = '/scheduled/jobs';
 
-/** Messages to this topic may delete schedules: see `BrokerOptions.jobsEndedBy`. */
-export const jobCommandTopic = '/topic/ActiveMQ.Scheduler.Management';
+/** Messages to this topic may delete schedules: see `BrokerOptions.schedulesEndedBy`. */
+export const scheduleCommandTopic = '/topic/ActiveMQ.Scheduler.Management';
 
 /** True for the queue of schedules of any virtual host. */
-export function isJobQueue(name: string): boolean {
-  return isOfKind('scheduled', name) && plainName(name) === jobQueue;
+export function isScheduleQueue(name: string): boolean {
+  return isOfKind('scheduled', name) && plainName(name) === scheduleQueue;
 }
 
-/** True for the `jobCommandTopic` of any virtual host. */
-export function isJobCommandTopic(name: string): boolean {
-  return name.endsWith('.Scheduler.Management') && plainName(name) === jobCommandTopic;
+/** True for the `scheduleCommandTopic` of any virtual host. */
+export function isScheduleCommandTopic(name: string): boolean {
+  return name.endsWith('.Scheduler.Management') && plainName(name) === scheduleCommandTopic;
 }
 
 /** Returns the queue of a durable subscription to these topics, which is in their virtual host. */

@@ -5,7 +5,7 @@ import type { ReplicatedLog } from '@lockstep/raft-log';
 
 import type { NodeRequests } from '../requests/node-requests.ts';
 import type { ComparisonOutcome } from './comparison-types.ts';
-import { findResentJobs } from './resent-schedules.ts';
+import { findResentSchedules } from './resent-schedules.ts';
 
 /** The longest list of a query, so that its answer takes one short turn. */
 export const comparedAtOnceMax = 500;
@@ -61,7 +61,7 @@ export class ComparisonService {
       const host = hostOf(destination);
       return { ...facts, hasHost: host === defaultHost || hasHost(host), lastSentMs: last?.timestampMs ?? null };
     });
-    const resentJobs = await findResentJobs(broker.replica.state, log, query);
+    const resentJobs = await findResentSchedules(broker.replica.state, log, query);
     return { done: true, basis: null, answers: { ...answers, queues, resentJobs } };
   }
 }

@@ -1,4 +1,4 @@
-import type { ComparisonAnswers, ComparisonBasis, PendingJob, QueueFacts } from '@lockstep/core';
+import type { ComparisonAnswers, ComparisonBasis, PendingSchedule, QueueFacts } from '@lockstep/core';
 import type { History } from '@lockstep/raft-log';
 
 export interface BrokerBasis extends ComparisonBasis {
@@ -23,7 +23,7 @@ export interface BrokerAnswers extends ComparisonAnswers {
    * that id. If the repeated SEND is a delayed topic message that is not due yet, the item is its schedule; null: no
    * such schedule was found. Versions before 0.7 send no list.
    */
-  readonly resentJobs?: readonly (PendingJob | null)[];
+  readonly resentJobs?: readonly (PendingSchedule | null)[];
 }
 
 /** Without a query, `basis` is set, unless the broker's feature level is too low for a reconciliation. */

@@ -12,7 +12,7 @@ import { ComparisonService } from './comparison-service.ts';
 import { EffectService } from './effect-service.ts';
 import { HostRemovals } from './host-removals.ts';
 import { ImportService } from './import-service.ts';
-import { JobService } from './schedule-service.ts';
+import { ScheduleService } from './schedule-service.ts';
 import { Pager } from './paging.ts';
 import { QueueService } from './queue-service.ts';
 import { QueueWork } from './queue-work.ts';
@@ -26,7 +26,7 @@ export interface AdminServices {
   readonly clients: ClientService;
   readonly backups: BackupService;
   readonly clocks: ClockService;
-  readonly jobs: JobService;
+  readonly schedules: ScheduleService;
   readonly effects: EffectService;
   readonly hostRemovals: HostRemovals;
   readonly imports: ImportService;
@@ -72,9 +72,9 @@ export function createAdminServices(parts: NodeParts, linking: NodeLinking): Adm
   const backups = new BackupService({ ...common, id: options.broker, isWitness: options.cluster.witness === true });
   const storeBytesMax = options.journal.hardLimitBytes ?? Infinity;
   const queueAdmin = new QueueService(common);
-  const jobs = new JobService(common);
+  const schedules = new ScheduleService(common);
   const ofHosts = { ...common, ...linking, log: options.log };
-  const hostRemovals = new HostRemovals({ ...ofHosts, queueAdmin, jobs, clients });
+  const hostRemovals = new HostRemovals({ ...ofHosts, queueAdmin, schedules, clients });
   const settings = new SettingsService({
     ...common,
     applied,
@@ -92,7 +92,7 @@ export function createAdminServices(parts: NodeParts, linking: NodeLinking): Adm
     clocks: new ClockService(common),
     effects: new EffectService(parts, linking),
     hostRemovals,
-    jobs,
+    schedules,
     settings,
     topicDrops: serveTopicDrops(parts),
     close() {

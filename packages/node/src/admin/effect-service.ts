@@ -6,7 +6,7 @@ import type { NodeId, SessionId, Steps } from '@lockstep/kernel';
 import { createDestinationDirectory } from '../clients/destination-directory.ts';
 import { DestinationPolicies } from '../settings/destination-policies.ts';
 import { formatByteCount, formatQuantity } from '../explain/wording.ts';
-import { findLinkObjection } from '../links/link-listener.ts';
+import { findLinkRefusal } from '../links/link-listener.ts';
 import type { NodeLinking } from '../links/links-of.ts';
 import type { NodeParts } from '../assembly/node-parts.ts';
 import type { AccessEffect, AccessPreview, NodeEffects, ProposedSettings } from './effect-types.ts';
@@ -167,7 +167,7 @@ export class EffectService {
     const counts = { clients: 0, disconnected: 0 };
     for (const { session, endpoint, traffic } of [...runner.sessions.outboxes.values()]) {
       const { access, user } = endpoint;
-      const reason = endpoint.findObjection(preview.accessAfter(access)) ?? ended.get(session) ?? null;
+      const reason = endpoint.findAccessRefusal(preview.accessAfter(access)) ?? ended.get(session) ?? null;
       if (reason !== null) list.add({ kind: 'disconnected', ...nobody, user, reason });
       const sendsTo = traffic.destinations;
       if (noteNextConnect(access) || reason !== null || (yield* preview.losesPermission(access, names, sendsTo)))
@@ -181,7 +181,7 @@ export class EffectService {
   #findLinks({ links }: ProposedSettings, preview: AccessPreview): readonly AccessEffect[] {
     const { linkListener, nodeLinks } = this.#linking;
     const incoming = linkListener.incoming.flatMap(({ link, access }) => {
-      const reason = findLinkObjection(preview.accessAfter(access));
+      const reason = findLinkRefusal(preview.accessAfter(access));
       return reason === null ? [] : [{ kind: 'link', ...nobody, user: access.user, link, reason } as const];
     });
     return [...incoming, ...nodeLinks.endedBy(links).map((one) => ({ kind: 'link', ...nobody, ...one }) as const)];

@@ -6,7 +6,7 @@ import type { Clock, Logger, Timer } from '@lockstep/kernel';
 import type { LinkService } from '../links/link-service.ts';
 import type { NodeLinks } from '../links/node-links.ts';
 import type { ClientService } from './client-service.ts';
-import type { JobService } from './schedule-service.ts';
+import type { ScheduleService } from './schedule-service.ts';
 import { queuePages } from './queue-pages.ts';
 import type { QueueService } from './queue-service.ts';
 import type { QueueWork } from './queue-work.ts';
@@ -21,7 +21,7 @@ export interface HostRemovalPorts {
   readonly hasHost: (host: string) => boolean;
   readonly work: Pick<QueueWork, 'proposeAndWait'>;
   readonly queueAdmin: Pick<QueueService, 'carryOut' | 'list' | 'localAccounts'>;
-  readonly jobs: Pick<JobService, 'list' | 'remove'>;
+  readonly schedules: Pick<ScheduleService, 'list' | 'remove'>;
   readonly clients: Pick<ClientService, 'all'>;
   readonly links: Pick<LinkService, 'execute'>;
   readonly nodeLinks: Pick<NodeLinks, 'discardHost'>;
@@ -67,7 +67,7 @@ export class HostRemovals {
   /** Counts the messages and schedules that are stored for a virtual host, whether it exists or not. */
   async countMessages(host: string): Promise<number> {
     const { broker, queueAdmin } = this.#ports;
-    let messages = broker.replica.scheduledJobs(host).length;
+    let messages = broker.replica.listSchedules(host).length;
     for await (const page of queuePages(queueAdmin, { hosts: [host] })) for (const { depth } of page) messages += depth;
     return messages;
   }
@@ -92,7 +92,7 @@ export class HostRemovals {
     host: string,
     { keepsMessages = false, isWanted = () => true }: { keepsMessages?: boolean; isWanted?: () => boolean } = {},
   ): Promise<boolean> {
-    const { queueAdmin, jobs, clients } = this.#ports;
+    const { queueAdmin, schedules, clients } = this.#ports;
     const goesOn = (): boolean => !this.#isClosed && !this.#ports.hasHost(host) && isWanted();
     for (let i = 0; i < closingChecksMax && (await clients.all('connections', '', [host])).items.length > 0; i++)
       await this.#pause(closingCheckMs);
@@ -100,9 +100,9 @@ export class HostRemovals {
       // This command is committed behind the messages in flight, so the lists below include those messages.
       const { done } = await queueAdmin.carryOut({ ...deletion, queue: wholeHostName(host) });
       if (!done) return false;
-      const scheduled = await jobs.list(host);
+      const scheduled = await schedules.list(host);
       if (keepsMessages && scheduled.length > 0) return false;
-      await inBatches(scheduled, goesOn, ({ id }) => jobs.remove(id, host));
+      await inBatches(scheduled, goesOn, ({ id }) => schedules.remove(id, host));
       const queues = await this.#findQueues(host, round === 0);
       if (keepsMessages && (await this.countMessages(host)) > 0) return false;
       const hadBacklog = goesOn() && (await this.#discardBacklog(host));

@@ -7,16 +7,16 @@ import type {
   Replica,
   StatusReader,
 } from '@lockstep/core';
-import { inspectCommand, isJob, readMessage } from '@lockstep/core';
+import { inspectCommand, isScheduleMessage, readMessage } from '@lockstep/core';
 import {
   compareNames,
   defaultHost,
   hostOf,
   inHostOf,
   isForwardQueue,
-  isJobQueue,
+  isScheduleQueue,
   isWholeHostName,
-  jobQueue,
+  scheduleQueue,
   runInTurns,
   sleep,
   sortInSteps,
@@ -202,15 +202,15 @@ export class QueueWork {
       return { done: false, why: 'busy', reason, messages: 0 };
     }
     // The delayed messages of a stream wait in the queue of schedules.
-    const hasJobs = order.type === 'delete' && broker.status.describeQueue(order.queue).stream !== undefined;
-    const queue = order.type === 'retry' ? '' : hasJobs ? inHostOf(order.queue, jobQueue) : order.queue;
+    const hasSchedules = order.type === 'delete' && broker.status.describeQueue(order.queue).stream !== undefined;
+    const queue = order.type === 'retry' ? '' : hasSchedules ? inHostOf(order.queue, scheduleQueue) : order.queue;
     const left = order.type === 'move' ? order.count : null;
     return { done: true, messages: 0, next: { queue, from: 0, through: broker.replica.applied, left } };
   }
 
   #refusal(order: QueueAdminRequest): Failure | null {
     // No list shows the queue of schedules, so nobody would see why the schedules have stopped.
-    if ((order.type === 'pause' || order.type === 'move') && isJobQueue(order.queue)) {
+    if ((order.type === 'pause' || order.type === 'move') && isScheduleQueue(order.queue)) {
       const reason = `${order.queue} holds the schedules, and is no queue to ${order.type}: \`lockstep jobs\` lists and deletes them`;
       return { done: false, why: 'refused', reason };
     }
@@ -294,7 +294,8 @@ export class QueueWork {
   #dropDelayed(stream: string, cursor: QueueAdminCursor): Promise<StepResult> {
     return this.#changePage(
       cursor,
-      (one, record) => inspectCommand(record)?.queue === stream && !isJob(stream, readMessage(record, one).attributes),
+      (one, record) =>
+        inspectCommand(record)?.queue === stream && !isScheduleMessage(stream, readMessage(record, one).attributes),
       (queueAdmin, positions) => queueAdmin.drop(cursor.queue, positions, true, 'deleted'),
     );
   }

@@ -1,6 +1,6 @@
 import { duplicateKey, followsClock, inspectCommand, readMessage } from '@lockstep/core';
-import type { ComparisonQuery, PendingJob, Replica } from '@lockstep/core';
-import { inHostOf, isTopic, jobQueue } from '@lockstep/kernel';
+import type { ComparisonQuery, PendingSchedule, Replica } from '@lockstep/core';
+import { inHostOf, isTopic, scheduleQueue } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
 import type { ReplicatedLog } from '@lockstep/raft-log';
 
@@ -14,18 +14,18 @@ const examinedBytesMax = 16 * 1024 * 1024;
 type State = Replica['state'];
 type Send = ComparisonQuery['ids'][number];
 
-function listFirstJobs({ queues }: State, names: Iterable<string>, after: number): readonly PendingJob[] {
-  const jobs: PendingJob[] = [];
+function listFirstSchedules({ queues }: State, names: Iterable<string>, after: number): readonly PendingSchedule[] {
+  const pendingSchedules: PendingSchedule[] = [];
   let bytes = 0;
   for (const name of names) {
     const list = queues.get(name)?.list;
     for (let from = after + 1; list?.findFrom(from) === true; from = list.position + 1) {
-      if (jobs.length >= examinedMax || bytes >= examinedBytesMax) return jobs;
-      jobs.push({ position: list.position, dueMs: list.notBeforeMs });
+      if (pendingSchedules.length >= examinedMax || bytes >= examinedBytesMax) return pendingSchedules;
+      pendingSchedules.push({ position: list.position, dueMs: list.notBeforeMs });
       bytes += list.size;
     }
   }
-  return jobs;
+  return pendingSchedules;
 }
 
 function keyOf(send: Send): string {
@@ -33,32 +33,35 @@ function keyOf(send: Send): string {
 }
 
 /** Returns the SEND that created a schedule; null: the schedule may have had a run. */
-function readWaitingSend(record: Uint8Array, job: PendingJob): Send | null {
-  const position = job.position as LogPosition;
-  const { attributes, timestampMs } = readMessage(record, { position, destination: jobQueue, deadLetter: null });
+function readWaitingSend(record: Uint8Array, pending: PendingSchedule): Send | null {
+  const position = pending.position as LogPosition;
+  const { attributes, timestampMs } = readMessage(record, { position, destination: scheduleQueue, deadLetter: null });
   const schedule = attributes?.schedule ?? null;
-  if (schedule === null || followsClock(schedule) || job.dueMs !== timestampMs + schedule.delayMs) return null;
+  if (schedule === null || followsClock(schedule) || pending.dueMs !== timestampMs + schedule.delayMs) return null;
   return { destination: inspectCommand(record)!.queue!, id: attributes!.duplicateId, timestampMs };
 }
 
 /** See `BrokerAnswers.resentJobs`. */
-export async function findResentJobs(
+export async function findResentSchedules(
   state: State,
   log: Pick<ReplicatedLog, 'readPayloads'>,
   { shared, ids }: ComparisonQuery,
-): Promise<readonly (PendingJob | null)[]> {
+): Promise<readonly (PendingSchedule | null)[]> {
   const resent = ids.map((first) => {
     const timestampMs = isTopic(first.destination) ? state.duplicateIds.findResent(first) : null;
     return timestampMs === null ? null : { ...first, timestampMs };
   });
-  const queues = new Set(resent.flatMap((send) => (send === null ? [] : [inHostOf(send.destination, jobQueue)])));
-  const jobs = listFirstJobs(state, queues, shared);
-  const records = jobs.length === 0 ? [] : await log.readPayloads(jobs.map(({ position }) => position as LogPosition));
-  const bySend = new Map<string, PendingJob>();
-  for (const [i, job] of jobs.entries()) {
+  const queues = new Set(resent.flatMap((send) => (send === null ? [] : [inHostOf(send.destination, scheduleQueue)])));
+  const pendingSchedules = listFirstSchedules(state, queues, shared);
+  const records =
+    pendingSchedules.length === 0
+      ? []
+      : await log.readPayloads(pendingSchedules.map(({ position }) => position as LogPosition));
+  const bySend = new Map<string, PendingSchedule>();
+  for (const [i, pending] of pendingSchedules.entries()) {
     const record = records[i];
-    const send = record instanceof Uint8Array ? readWaitingSend(record, job) : null;
-    if (send !== null) bySend.set(keyOf(send), job);
+    const send = record instanceof Uint8Array ? readWaitingSend(record, pending) : null;
+    if (send !== null) bySend.set(keyOf(send), pending);
   }
   return resent.map((send) => send && (bySend.get(keyOf(send)) ?? null));
 }

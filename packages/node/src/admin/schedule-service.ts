@@ -1,14 +1,14 @@
 import { endlessRepeat, inspectCommand, readMessage } from '@lockstep/core';
-import type { Mastership, Replica, ScheduledJob } from '@lockstep/core';
-import { defaultHost, hostOption, jobQueue } from '@lockstep/kernel';
+import type { Mastership, Replica, StoredSchedule } from '@lockstep/core';
+import { defaultHost, hostOption, scheduleQueue } from '@lockstep/kernel';
 import type { Clock } from '@lockstep/kernel';
 
 import type { DeliveryRecordSource } from '../runner/effect-delivery.ts';
 import type { NodeRequests } from '../requests/node-requests.ts';
-import type { JobOutcome } from './types.ts';
+import type { ScheduleOutcome } from './types.ts';
 
 /** A schedule, as an item of `GET /api/v1/jobs`. */
-export interface JobView {
+export interface ScheduleView {
   readonly id: string;
   /** Empty: it has none. */
   readonly name: string;
@@ -28,12 +28,12 @@ export interface JobView {
   readonly timeZone: string;
 }
 
-export interface JobServicePorts {
+export interface ScheduleServicePorts {
   readonly clock: Clock;
   readonly broker: {
     readonly master: Pick<Mastership, 'queueAdmin'> | null;
     readonly mastershipNumber: number;
-    readonly replica: Pick<Replica, 'scheduledJobs'>;
+    readonly replica: Pick<Replica, 'listSchedules'>;
   };
   readonly records: Pick<DeliveryRecordSource, 'readPayloads'>;
   readonly requests: NodeRequests;
@@ -42,42 +42,42 @@ export interface JobServicePorts {
 }
 
 /** Maximum number of listed schedules. */
-const jobsMax = 10_000;
+const schedulesMax = 10_000;
 const removalTimeoutMs = 3000;
 const pollMs = 20;
 
-const notMaster: JobOutcome = {
+const notMaster: ScheduleOutcome = {
   done: false,
   why: 'no-leader',
   reason: 'no master that can delete schedules has answered: check the master and its version with `lockstep status`',
 };
 
 /** Lists the schedules as this node knows them, and lets the master delete schedules. */
-export class JobService {
-  readonly #ports: JobServicePorts;
+export class ScheduleService {
+  readonly #ports: ScheduleServicePorts;
 
-  constructor(ports: JobServicePorts) {
+  constructor(ports: ScheduleServicePorts) {
     this.#ports = ports;
     ports.requests.removeJob.serve((id) => this.#remove(id));
   }
 
   /** The schedules of one virtual host, or of all hosts, sorted by their next run. */
-  async list(host?: string): Promise<readonly JobView[]> {
+  async list(host?: string): Promise<readonly ScheduleView[]> {
     const { broker, records } = this.#ports;
-    const jobs = broker.replica
-      .scheduledJobs(host)
+    const schedules = broker.replica
+      .listSchedules(host)
       .toSorted((one, other) => one.nextMs - other.nextMs)
-      .slice(0, jobsMax);
-    const read = await records.readPayloads(jobs.map(({ position }) => position));
-    return jobs.flatMap((job, i) => {
+      .slice(0, schedulesMax);
+    const read = await records.readPayloads(schedules.map(({ position }) => position));
+    return schedules.flatMap((stored, i) => {
       const record = read[i];
-      return record instanceof Uint8Array ? [jobView(job, record)] : [];
+      return record instanceof Uint8Array ? [scheduleView(stored, record)] : [];
     });
   }
 
   /** A schedule of another virtual host counts as unknown. */
-  async remove(id: string, host: string = defaultHost): Promise<JobOutcome> {
-    if (!/^\d+$/.test(id)) return unknownJob(id, host);
+  async remove(id: string, host: string = defaultHost): Promise<ScheduleOutcome> {
+    if (!/^\d+$/.test(id)) return unknownSchedule(id, host);
     return (await this.#ports.requests.removeJob.ask(host === defaultHost ? id : `${id} ${host}`)).reply ?? notMaster;
   }
 
@@ -85,15 +85,16 @@ export class JobService {
    * Runs on the master. `request` is the schedule's id, such as `17`. Outside the default host, a blank and the virtual
    * host follow: `17 shop`.
    */
-  async #remove(request: string): Promise<JobOutcome> {
+  async #remove(request: string): Promise<ScheduleOutcome> {
     const [, id = '', host = defaultHost] = /^([^ ]*)(?: (.*))?$/s.exec(request)!;
-    const job = Number(id);
+    const stored = Number(id);
     const { broker, clock, wake } = this.#ports;
     const { mastershipNumber: mastership } = broker;
     const queueAdmin = broker.master?.queueAdmin ?? null;
     if (queueAdmin === null) return notMaster;
-    if (!broker.replica.scheduledJobs(host).some(({ position }) => position === job)) return unknownJob(id, host);
-    const removal = queueAdmin.removeJobs([job], host);
+    if (!broker.replica.listSchedules(host).some(({ position }) => position === stored))
+      return unknownSchedule(id, host);
+    const removal = queueAdmin.removeSchedules([stored], host);
     for (const endMs = clock.monotonicMs() + removalTimeoutMs; clock.monotonicMs() < endMs;) {
       if (removal.advance()) return { done: true };
       wake();
@@ -104,12 +105,12 @@ export class JobService {
   }
 }
 
-function notCommitted(host: string): JobOutcome {
+function notCommitted(host: string): ScheduleOutcome {
   const reason = `the change was not committed in time: check with \`lockstep jobs${hostOption(host)}\` whether the schedule still exists, and try again`;
   return { done: false, why: 'busy', reason };
 }
 
-function unknownJob(id: string, host: string): JobOutcome {
+function unknownSchedule(id: string, host: string): ScheduleOutcome {
   return {
     done: false,
     why: 'not-found',
@@ -117,8 +118,8 @@ function unknownJob(id: string, host: string): JobOutcome {
   };
 }
 
-function jobView({ position, nextMs }: ScheduledJob, record: Uint8Array): JobView {
-  const { attributes } = readMessage(record, { position, destination: jobQueue, deadLetter: null });
+function scheduleView({ position, nextMs }: StoredSchedule, record: Uint8Array): ScheduleView {
+  const { attributes } = readMessage(record, { position, destination: scheduleQueue, deadLetter: null });
   const { delayMs = 0, periodMs = 0, repeat = 0, cron = '', named } = attributes?.schedule ?? {};
   return {
     id: String(position),

@@ -267,7 +267,7 @@ export type ImportOutcome =
       readonly reason: string;
     };
 
-export type JobOutcome =
+export type ScheduleOutcome =
   | { readonly done: true }
   | { readonly done: false; readonly why: 'not-found' | 'busy' | 'no-leader'; readonly reason: string };
 

@@ -1,7 +1,7 @@
 import { Broker, defaultBrokerOptions, defaultPolicyOf, retainsMessages } from '@lockstep/core';
 import type { SettingsRevision, TopicDropListener } from '@lockstep/core';
 import type { ReplicatedLog } from '@lockstep/raft-log';
-import { advisoryMessage, isSentToDeclaredQueue, jobsDeletedBy, messageFilter } from '@lockstep/stomp-server';
+import { advisoryMessage, isSentToDeclaredQueue, schedulesDeletedBy, messageFilter } from '@lockstep/stomp-server';
 
 import { storeWarningShare } from '../alarms/limit-alarms.ts';
 import type { AppliedSettings } from '../settings/applied-settings.ts';
@@ -66,7 +66,7 @@ export function createNodeBroker(options: BrokerNodeOptions, ports: NodeBrokerPo
     boundedMessages: options.boundedMessages ?? defaultBrokerOptions.boundedMessages,
     syncsEveryWrite: options.journal.fsync === 'always',
     filterOf: messageFilter,
-    jobsEndedBy: jobsDeletedBy,
+    schedulesEndedBy: schedulesDeletedBy,
     onFirstDestroyed: createDestructionLog(clock, options.log),
     advisoryOf: (advisory) => advisoryMessage(advisory, options.broker),
     records: {

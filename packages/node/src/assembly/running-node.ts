@@ -9,7 +9,7 @@ import type { ComparisonService } from '../admin/comparison-service.ts';
 import type { EffectService } from '../admin/effect-service.ts';
 import type { HostRemovals } from '../admin/host-removals.ts';
 import type { ImportService } from '../admin/import-service.ts';
-import type { JobService } from '../admin/schedule-service.ts';
+import type { ScheduleService } from '../admin/schedule-service.ts';
 import type { QueueService } from '../admin/queue-service.ts';
 import type { SettingsService } from '../admin/settings-service.ts';
 import type { AppliedSettings } from '../settings/applied-settings.ts';
@@ -95,7 +95,7 @@ export interface OperatorServices {
   /** The clocks of all nodes and the broker's time. */
   readonly clocks: Pick<ClockService, 'list' | 'set'>;
   /** Messages that are sent repeatedly. */
-  readonly jobs: Pick<JobService, 'list' | 'remove'>;
+  readonly schedules: Pick<ScheduleService, 'list' | 'remove'>;
   /** The settings of the broker. */
   readonly settings: Pick<SettingsService, 'read' | 'history' | 'readForChange' | 'check' | 'checkWitnesses' | 'add'>;
   /** What a change of the settings would do. */

@@ -27,21 +27,25 @@ export function messageDelay({ notBeforeMs, count }: MessageDetails, { nowMs }: 
 }
 
 /** Reads where a schedule sends its message. */
-export interface JobPorts {
-  readonly broker: { readonly replica: Pick<Replica, 'scheduledJobs'> };
+export interface SchedulePorts {
+  readonly broker: { readonly replica: Pick<Replica, 'listSchedules'> };
   readonly readRecords: (positions: readonly LogPosition[]) => Promise<readonly PayloadRead[]>;
 }
 
 /** Maximum number of schedules checked for one question, in the order of their next run. */
-const jobsMax = 1000;
+const schedulesMax = 1000;
 
 /** Messages that are sent to the destination repeatedly or at a later time, and are in no queue until then. */
-export async function scheduledReason(destination: string, ports: JobPorts, nowMs: number): Promise<readonly Reason[]> {
-  const jobs = ports.broker.replica.scheduledJobs(hostOf(destination));
-  if (jobs.length === 0) return [];
-  const nextJobs = jobs.toSorted((one, other) => one.nextMs - other.nextMs).slice(0, jobsMax);
-  const records = await ports.readRecords(nextJobs.map(({ position }) => position));
-  const times = nextJobs.flatMap(({ nextMs }, i) => {
+export async function scheduledReason(
+  destination: string,
+  ports: SchedulePorts,
+  nowMs: number,
+): Promise<readonly Reason[]> {
+  const schedules = ports.broker.replica.listSchedules(hostOf(destination));
+  if (schedules.length === 0) return [];
+  const nextSchedules = schedules.toSorted((one, other) => one.nextMs - other.nextMs).slice(0, schedulesMax);
+  const records = await ports.readRecords(nextSchedules.map(({ position }) => position));
+  const times = nextSchedules.flatMap(({ nextMs }, i) => {
     const record = records[i];
     const sentTo = record instanceof Uint8Array ? (inspectCommand(record)?.queue ?? '') : '';
     return splitComposite(sentTo).includes(destination) ? [nextMs] : [];

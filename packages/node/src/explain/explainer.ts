@@ -7,7 +7,7 @@ import type {
   StatusReader,
   SubscriptionDetails,
 } from '@lockstep/core';
-import { isJobQueue, isNamedTopic, retainedQueueName } from '@lockstep/kernel';
+import { isScheduleQueue, isNamedTopic, retainedQueueName } from '@lockstep/kernel';
 import type { Clock, NodeId, SessionId } from '@lockstep/kernel';
 
 import type { ClientFacts } from '../clients/client-sessions.ts';
@@ -40,7 +40,7 @@ import type { AskableLinks, ExplainInput, IntakeUsage, QueueWithTrend } from './
 import { queueLimitReasons, intakeReasons, refusingQueueReasons } from './intake-reasons.ts';
 import { withOutputReasons } from './output-reasons.ts';
 import { scheduledReason } from './delay-reasons.ts';
-import type { JobPorts } from './delay-reasons.ts';
+import type { SchedulePorts } from './delay-reasons.ts';
 import { readerReasons, streamReasons, summarizeStream } from './stream-reasons.ts';
 import { parseSubject } from './subject.ts';
 import type { Subject } from './subject.ts';
@@ -68,7 +68,7 @@ export interface ExplainerPorts {
   readonly broker: {
     readonly replica: Pick<
       Replica,
-      'applied' | 'collectorsOf' | 'hasRemoteDemand' | 'queuesOf' | 'scheduledJobs' | 'transfersOf'
+      'applied' | 'collectorsOf' | 'hasRemoteDemand' | 'queuesOf' | 'listSchedules' | 'transfersOf'
     >;
     readonly edge: Pick<Edge, 'subscriptions' | 'waitsForApply' | 'isAccepting' | 'blockedReason'>;
     readonly status: Pick<
@@ -76,7 +76,7 @@ export interface ExplainerPorts {
       'describeQueue' | 'describeMessage' | 'deadLetters' | 'queueNames' | 'queueStatuses'
     >;
   };
-  readonly readRecords: JobPorts['readRecords'];
+  readonly readRecords: SchedulePorts['readRecords'];
   readonly requests: NodeRequests;
   /** The node that this node considers to be the master; null if there is none. */
   readonly master: () => NodeId | null;
@@ -265,7 +265,7 @@ export class Explainer {
       if (left.length === 0) return { subject: name, kind, summary: 'not there', reasons: [unknown] };
       return { subject: name, kind, summary: 'gone to another broker', reasons: left };
     }
-    if (isJobQueue(message.destination)) {
+    if (isScheduleQueue(message.destination)) {
       const summary = `a schedule: ${formatCommand('jobs', message.destination, '')} shows its destination`;
       return { subject: name, kind, summary, reasons: [...messageReasons(message, null, input), ...nodeProblems] };
     }

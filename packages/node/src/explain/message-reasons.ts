@@ -7,7 +7,7 @@ import { retryObstacleText } from './retry-obstacles.ts';
 import type { Reason, MessageTrace } from './types.ts';
 import { formatByteCount, formatCommand, formatDuration, formatQuantity } from './wording.ts';
 import { readMessage, readMessageOrigin, splitDeadLetterReason } from '@lockstep/core';
-import type { JobPorts } from './delay-reasons.ts';
+import type { SchedulePorts } from './delay-reasons.ts';
 
 const deadLetterCauses: Readonly<Record<string, string>> = {
   'max-deliveries': 'it was returned as often as maxDeliveries allows',
@@ -181,7 +181,7 @@ function describeAwayNode(node: string, input: ExplainInput): string {
  */
 export async function readMessageTrace(
   message: MessageDetails,
-  readRecords: JobPorts['readRecords'],
+  readRecords: SchedulePorts['readRecords'],
 ): Promise<MessageTrace | null> {
   const [record] = await readRecords([message.position]);
   if (!(record instanceof Uint8Array)) return null;

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 
 import { inspectCommand, joinComposite, readMessage, splitComposite } from '@lockstep/core';
 import type { ImportedMessage, LiveMessage, Replica } from '@lockstep/core';
-import { bareName, isJobQueue, isTemporary, isTopicBacklog, prefixOf } from '@lockstep/kernel';
+import { bareName, isScheduleQueue, isTemporary, isTopicBacklog, prefixOf } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
 
 import {
@@ -176,7 +176,7 @@ function toImportedMessage(
   if (forLinks !== undefined)
     return { ...message, forLinks, attributes: attributes && { ...attributes, schedule: null } };
   const schedule = attributes?.schedule ?? null;
-  if (!isJobQueue(queue) || schedule === null)
+  if (!isScheduleQueue(queue) || schedule === null)
     return { ...message, ...originalTopicOf(live, record, stored.topic ?? null) };
   // The exported schedule continues from its current state: its next run becomes its first run.
   const { delayMs, periodMs, repeat } = schedule;

@@ -249,7 +249,7 @@ function parseMessage(fields: Fields, soleTopics: ReadonlyMap<string, string>): 
   // Versions before 0.3.0 do not write `originalTopic`.
   const { originalTopic = soleTopics.get(deadLetter?.originalDestination ?? '') } = fields;
   if (originalTopic !== undefined && !isSingleTopic(originalTopic)) return '`originalTopic` must be /topic/NAME';
-  const isJob = schedule !== null && (schedule.repeat > 0 || schedule.cron !== '' || isNamedTopic(queue));
+  const isScheduleMessage = schedule !== null && (schedule.repeat > 0 || schedule.cron !== '' || isNamedTopic(queue));
   const headerBlock = decodeField(fields, 'headers');
   const body = decodeField(fields, 'body');
   if (headerBlock === null) return '`headers` or `headersBase64` is missing';
@@ -261,7 +261,7 @@ function parseMessage(fields: Fields, soleTopics: ReadonlyMap<string, string>): 
     queue,
     topic: sentTo,
     ...(isForLinks && { forLinks: [...new Set(forLinks)] }),
-    ...(originalTopic === undefined || isJob || isForLinks || queue.includes(',') ? {} : { originalTopic }),
+    ...(originalTopic === undefined || isScheduleMessage || isForLinks || queue.includes(',') ? {} : { originalTopic }),
     timestampMs: timestamp,
     count: deliveries,
     deadLetter,

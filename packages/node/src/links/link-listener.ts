@@ -22,7 +22,7 @@ export interface LinkedNode {
 }
 
 /** Returns why a link that another broker has opened cannot go on with these permissions; null: it can. */
-export function findLinkObjection({ revoked, mayLink }: Access): string | null {
+export function findLinkRefusal({ revoked, mayLink }: Access): string | null {
   return revoked ?? (mayLink ? null : 'its user may no longer act as a link');
 }
 
@@ -69,7 +69,7 @@ export class LinkListener {
   /** Disconnects links whose users have lost the permission to act as a link. */
   #recheckAccess(): void {
     for (const incoming of this.#incoming) {
-      const reason = findLinkObjection(incoming.access);
+      const reason = findLinkRefusal(incoming.access);
       if (reason === null) continue;
       this.#incoming.delete(incoming);
       this.#node.options.log.info(`link ${incoming.link}: disconnected, because its user may no longer act as a link`, {

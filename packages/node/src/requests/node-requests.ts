@@ -73,9 +73,9 @@ export class NodeRequests extends RequestRouter {
     valueAt('readers', arrayOf(isText)),
     arrayOf(check.isStreamReading),
   );
-  readonly removeJob: MasterRequest<[id: string], admin.JobOutcome> = this.toMaster(
+  readonly removeJob: MasterRequest<[id: string], admin.ScheduleOutcome> = this.toMaster(
     valueAt('removeJob', isText),
-    check.isJobOutcome,
+    check.isScheduleOutcome,
   );
 
   // Clients

@@ -166,7 +166,7 @@ export const isQueueView: JsonCheck<admin.QueueAdminView> = withSomeFields<admin
   topic: orNull(isText),
 });
 export const isStreamReading: JsonCheck<StreamReading> = withFields({ readers: isCount, lag: isCount });
-export const isJobOutcome: JsonCheck<admin.JobOutcome> = outcomeWith();
+export const isScheduleOutcome: JsonCheck<admin.ScheduleOutcome> = outcomeWith();
 
 // Clients
 

@@ -1,12 +1,12 @@
-import type { JobRemoval, Mastership, ScheduledJob } from '@lockstep/core';
+import type { ScheduleRemoval, Mastership, StoredSchedule } from '@lockstep/core';
 import type { Clock } from '@lockstep/kernel';
 import t from 'tap';
 
-import { JobService } from '../../src/admin/schedule-service.ts';
+import { ScheduleService } from '../../src/admin/schedule-service.ts';
 import { RequestNetwork } from '../requests/request-network.ts';
 
 /** The service of a master with schedule 17, whose removal takes `turns` turns. Infinity: it never finishes. */
-function serviceOf(turns: number): JobService {
+function serviceOf(turns: number): ScheduleService {
   let nowMs = 0;
   const clock = {
     monotonicMs: () => nowMs,
@@ -16,13 +16,13 @@ function serviceOf(turns: number): JobService {
       return { cancel: () => {} };
     },
   } as unknown as Clock;
-  const removal = { advance: () => turns-- <= 0 } as unknown as JobRemoval;
+  const removal = { advance: () => turns-- <= 0 } as unknown as ScheduleRemoval;
   const broker = {
     mastershipNumber: 1,
-    master: { queueAdmin: { removeJobs: () => removal } as unknown as Mastership['queueAdmin'] },
-    replica: { scheduledJobs: () => [{ position: 17, size: 1, nextMs: 5 }] as unknown as readonly ScheduledJob[] },
+    master: { queueAdmin: { removeSchedules: () => removal } as unknown as Mastership['queueAdmin'] },
+    replica: { listSchedules: () => [{ position: 17, size: 1, nextMs: 5 }] as unknown as readonly StoredSchedule[] },
   };
-  return new JobService({
+  return new ScheduleService({
     clock,
     broker,
     records: { readPayloads: async () => [] },
@@ -40,7 +40,7 @@ t.test('the master removes a job and answers when the removal is complete', asyn
 t.test('a job cannot be removed without a master, and a job with an unreadable record is not listed', async (t) => {
   const network = new RequestNetwork();
   network.master = null;
-  const without = new JobService({
+  const without = new ScheduleService({
     clock: {} as Clock,
     broker: { master: { queueAdmin: null } } as never,
     records: { readPayloads: async () => [] },

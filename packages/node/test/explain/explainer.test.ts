@@ -133,7 +133,7 @@ t.test('scheduled messages are reported for each destination that they will be s
     });
   }
   await bench.commitAll();
-  const job = await explainer.explain(String(bench.broker.replica.scheduledJobs()[0]!.position));
+  const job = await explainer.explain(String(bench.broker.replica.listSchedules()[0]!.position));
   t.notMatch([job!.summary, ...job!.reasons.map(({ text }) => text)].join(), '/scheduled/', 'a job is in no queue');
   t.match(await explainer.explain('q'), { reasons: { length: 1, 0: { code: 'scheduled', count: 2 } } });
   t.match(await explainer.explain('/topic/t'), {

@@ -129,9 +129,9 @@ export async function requireConnectable(
   // During a change of authorities, an operator may reload a certificate that `cluster.tls.ca` does not trust yet, or
   // the reverse. That is allowed, and raises an alarm.
   if (missingRoot === null && peerCertificateAlarms(files).length > 0) return;
-  const objection = missingRoot ?? (await tryPeerHandshake(files));
-  if (objection === null || (await tryPeerHandshake(inForce)) !== null) return;
-  throw new CommandError(exitCodes.usage, `cluster.tls: members could not connect with these files: ${objection}`);
+  const refusal = missingRoot ?? (await tryPeerHandshake(files));
+  if (refusal === null || (await tryPeerHandshake(inForce)) !== null) return;
+  throw new CommandError(exitCodes.usage, `cluster.tls: members could not connect with these files: ${refusal}`);
 }
 
 interface Paths {

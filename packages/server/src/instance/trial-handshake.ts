@@ -20,7 +20,7 @@ export async function tryPeerHandshake(files: readonly CertificateFile[]): Promi
   } as const;
   const clientSide: Duplex = createPipeEnd(() => serverSide);
   const serverSide: Duplex = createPipeEnd(() => clientSide);
-  const objection = await new Promise<string | null>((resolve) => {
+  const refusal = await new Promise<string | null>((resolve) => {
     const fail = (error: Error): void => resolve(error.message);
     const server = createServer({ ...options, requestCert: true, rejectUnauthorized: false }, (socket) => {
       socket.on('error', fail);
@@ -31,7 +31,7 @@ export async function tryPeerHandshake(files: readonly CertificateFile[]): Promi
   });
   clientSide.destroy();
   serverSide.destroy();
-  return objection;
+  return refusal;
 }
 
 /** Node.js 22 has `duplexPair` only from 22.6 on. */

@@ -1,4 +1,4 @@
-import { findSessionObjection } from '../session/subscribe/subscribe-plan.ts';
+import { findSessionRefusal } from '../session/subscribe/subscribe-plan.ts';
 import type { Clock, Connection } from '@lockstep/kernel';
 import type { Session } from '../session/session.ts';
 import type { OutputQueue } from './output-queue.ts';
@@ -55,7 +55,7 @@ export class ReadingWatch {
     const { connection, output, session, clock, flow, expectsHeartBeats } = this.#client;
     const { context } = session;
     if (output.isClosed) return false;
-    const isAtStake = context.deliveries.unrepeatable > 0 && findSessionObjection(context, context.access) === null;
+    const isAtStake = context.deliveries.unrepeatable > 0 && findSessionRefusal(context, context.access) === null;
     if (isAtStake && this.inputs + connection.sentBytes > this.#signs) this.restart();
     // A client can promise heart-beats at any interval, so a promise alone must not keep the connection for ever.
     const neededMs = isAtStake && expectsHeartBeats() ? Infinity : output.totalBytes / READ_BYTES_PER_MS;

@@ -303,8 +303,8 @@ export class StompConnection implements SessionEndpoint {
     return this.#session.context.access;
   }
 
-  findObjection(access: Access): string | null {
-    return this.#session.findObjection(access)?.message ?? null;
+  findAccessRefusal(access: Access): string | null {
+    return this.#session.findAccessRefusal(access)?.message ?? null;
   }
 
   readonly mayRead = (queue: string): boolean => mayRead(this.#session.context.access, queue);

@@ -91,7 +91,7 @@ const argumentUses: Readonly<Record<EffectiveArgumentName, readonly ArgumentUse[
       isAsked: withoutDeclaration,
       needsPolicy: true,
       onSubscribe: { ...forSubscriptions(needsStream), ...forReaders(obeyed), browser: declaresNothing },
-      onSend: { ...forMessages(needsStream), stream: obeyed, request: notStored, jobCommand: needsStream },
+      onSend: { ...forMessages(needsStream), stream: obeyed, request: notStored, scheduleCommand: needsStream },
     },
   ],
   'x-expires': [

@@ -34,7 +34,7 @@ export function refuseKeyHeaders(frame: HeaderSource, destination: string, broke
 export function refuseRequestHeaders(
   frame: HeaderSource,
   destination: string,
-  kind: 'request' | 'jobCommand' = 'request',
+  kind: 'request' | 'scheduleCommand' = 'request',
 ): FrameError | null {
   return headerMatrices.SEND.findRefusal(frame, [{ destination, kind }]);
 }

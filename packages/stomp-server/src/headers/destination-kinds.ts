@@ -48,7 +48,7 @@ export type SendKind =
   | 'listedTopic'
   | 'temporaryTopic'
   | 'request'
-  | 'jobCommand';
+  | 'scheduleCommand';
 
 export interface KindDescription {
   /** For the reference. */
@@ -125,7 +125,7 @@ export const sendKinds: Readonly<Record<SendKind, KindDescription>> = {
     'is a request to the broker',
     'a request for [statistics](../clients/request-reply.md#ask-for-the-size-of-a-queue), or a new token',
   ),
-  jobCommand: describeCommand(
+  scheduleCommand: describeCommand(
     'scheduler command',
     'gets a command',
     '`/topic/ActiveMQ.Scheduler.Management` with `AMQ_SCHEDULER_ACTION`',

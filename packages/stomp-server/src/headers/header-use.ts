@@ -99,5 +99,5 @@ const isCommand = noEffect('The command takes effect at once.');
  */
 export function forMessages(all: Treatment): Record<Exclude<SendKind, 'request'>, Treatment> {
   const topics = { topic: all, storedTopic: all, listedTopic: all, temporaryTopic: all };
-  return { queue: all, temporaryQueue: all, stream: all, ...topics, jobCommand: isCommand };
+  return { queue: all, temporaryQueue: all, stream: all, ...topics, scheduleCommand: isCommand };
 }

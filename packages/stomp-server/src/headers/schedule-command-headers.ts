@@ -2,13 +2,13 @@ import { optionalHeader } from './header-rule.ts';
 import { choiceType, textType } from './header-type.ts';
 import type { HeaderTable } from './header-rule.ts';
 
-export interface JobHeaders {
+export interface ScheduleCommandHeaders {
   readonly action: 'REMOVE' | 'REMOVEALL' | null;
   readonly job: string | null;
 }
 
 /** Headers of a SEND to `/topic/ActiveMQ.Scheduler.Management`. */
-export const jobHeaders: HeaderTable<JobHeaders> = {
+export const scheduleCommandHeaders: HeaderTable<ScheduleCommandHeaders> = {
   action: optionalHeader(
     'AMQ_SCHEDULER_ACTION',
     choiceType(['REMOVE', 'REMOVEALL']),

@@ -5,7 +5,7 @@ import type { SendKind } from './destination-kinds.ts';
 import { envelopeHeaders, transactionHeaders } from './frame-headers.ts';
 import { forMessages, noEffect, obeyed, refusedWith, rowsOf } from './header-use.ts';
 import type { HeaderRow, HeaderUses, Treatment } from './header-use.ts';
-import { jobHeaders } from './schedule-command-headers.ts';
+import { scheduleCommandHeaders } from './schedule-command-headers.ts';
 import { groupHeaders, routingHeaders, sendHeaders } from './send-headers.ts';
 import { streamLimitHeaders } from './stream-headers.ts';
 import { subscribeHeaders } from './subscribe-headers.ts';
@@ -29,7 +29,7 @@ const schedule: Treatments = {
   ...forMessages(obeyed),
   listedTopic: refusedWith('Send a scheduled message to each destination separately.'),
   request: refusedWith('Send the request when you need the answer.'),
-  jobCommand: refusedWith('Send the command when it is due.'),
+  scheduleCommand: refusedWith('Send the command when it is due.'),
 };
 
 const notTemporary = refusedWith('A named schedule would outlive it. Use a queue or a topic.');
@@ -78,9 +78,9 @@ const streamDeclaration: Treatments = {
 
 const declaration = { 'x-queue-type': 'stream' };
 
-const jobCommand: Treatments = {
+const scheduleCommand: Treatments = {
   ...forMessages(noEffect("The header is forwarded, like the application's own headers.")),
-  jobCommand: obeyed,
+  scheduleCommand: obeyed,
   request: notStored,
 };
 
@@ -90,7 +90,7 @@ const keyed: Treatments = {
   queue: obeyed,
   temporaryQueue: obeyed,
   request: onlyQueues,
-  jobCommand: onlyQueues,
+  scheduleCommand: onlyQueues,
 };
 
 export const keyRows: readonly HeaderRow<SendKind>[] = rowsOf<typeof keyHeaders, SendKind>(keyHeaders, {
@@ -111,16 +111,16 @@ export const sendRows: readonly HeaderRow<SendKind>[] = [
   ...rowsOf<typeof transactionHeaders, SendKind>(transactionHeaders, {
     transaction: {
       example: 't',
-      treatments: { ...everyMessage, jobCommand: refusedWith('Send the command outside transactions.') },
+      treatments: { ...everyMessage, scheduleCommand: refusedWith('Send the command outside transactions.') },
     },
   }),
   ...rowsOf(sendHeaders, sendUses),
   ...rowsOf<typeof groupHeaders, SendKind>(groupHeaders, {
     groupSequence: { example: '-1', others: { JMSXGroupID: 'g' }, treatments: grouping },
   }),
-  ...rowsOf<typeof jobHeaders, SendKind>(jobHeaders, {
-    action: { example: 'REMOVEALL', treatments: jobCommand },
-    job: { example: '1', others: { AMQ_SCHEDULER_ACTION: 'REMOVE' }, treatments: jobCommand },
+  ...rowsOf<typeof scheduleCommandHeaders, SendKind>(scheduleCommandHeaders, {
+    action: { example: 'REMOVEALL', treatments: scheduleCommand },
+    job: { example: '1', others: { AMQ_SCHEDULER_ACTION: 'REMOVE' }, treatments: scheduleCommand },
   }),
   ...rowsOf<typeof routingHeaders, SendKind>(routingHeaders, {
     routing: {

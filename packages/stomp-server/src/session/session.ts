@@ -13,7 +13,7 @@ import { SessionContext } from './session-context.ts';
 import { SettleHandler } from './deliveries/settle-handler.ts';
 import { StatisticsHandler } from './monitoring/statistics-handler.ts';
 import { SubscribeHandler } from './subscribe/subscribe-handler.ts';
-import { findSessionObjection } from './subscribe/subscribe-plan.ts';
+import { findSessionRefusal } from './subscribe/subscribe-plan.ts';
 import { TransactionHandler } from './transactions/transaction-handler.ts';
 
 import type { Access, Admission, Effect, KeyResult, Refusal } from '@lockstep/core';
@@ -266,7 +266,7 @@ export class Session {
    */
   recheckAccess(): void {
     this.#checkedGeneration = this.context.access.generation;
-    const refusal = this.findObjection(this.context.access);
+    const refusal = this.findAccessRefusal(this.context.access);
     if (refusal !== null) this.finish(refusal);
   }
 
@@ -279,8 +279,8 @@ export class Session {
   }
 
   /** Returns why the session cannot go on with these permissions; null: it can. */
-  findObjection(access: Access): FrameError | null {
-    return this.#phase === OPEN ? findSessionObjection(this.context, access) : null;
+  findAccessRefusal(access: Access): FrameError | null {
+    return this.#phase === OPEN ? findSessionRefusal(this.context, access) : null;
   }
 
   /** The stream can't be parsed any further. */
@@ -523,7 +523,7 @@ export class Session {
     assert(this.#phase === ADMITTING, 'a client is accepted once, and before its session ends');
     const { context } = this;
     // `recheckAccess` skips a session that waits for its client-id.
-    const refusal = findSessionObjection(context, context.access);
+    const refusal = findSessionRefusal(context, context.access);
     if (refusal !== null) return this.finish(refusal, request.receipt);
     this.#phase = OPEN;
     this.#checkedGeneration = context.access.generation;

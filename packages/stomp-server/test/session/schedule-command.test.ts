@@ -1,5 +1,5 @@
 import t from 'tap';
-import { jobsDeletedBy } from '../../src/session/schedules/schedule-command.ts';
+import { schedulesDeletedBy } from '../../src/session/schedules/schedule-command.ts';
 import { errorOf, SessionBench } from './support.ts';
 import type { Headers } from './support.ts';
 
@@ -12,7 +12,7 @@ function bench(headers: Headers, version: '1.0' | '1.2' = '1.2'): SessionBench {
 t.test('a SEND to the scheduler topic deletes one scheduled job or all', async (t) => {
   const ended = (headers: Headers, version?: '1.0'): unknown => {
     const request = bench(headers, version).requests()[0]!;
-    return request.type === 'send' ? jobsDeletedBy(request.message) : request;
+    return request.type === 'send' ? schedulesDeletedBy(request.message) : request;
   };
   t.equal(ended({ AMQ_SCHEDULER_ACTION: 'REMOVEALL' }), 'all');
   t.same(ended({ AMQ_SCHEDULER_ACTION: 'REMOVE', scheduledJobId: '17' }), [17]);

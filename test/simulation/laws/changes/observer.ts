@@ -1,4 +1,4 @@
-import { aliasTargetOf, hostOf, isJobQueue, isTemporary } from '@lockstep/kernel';
+import { aliasTargetOf, hostOf, isScheduleQueue, isTemporary } from '@lockstep/kernel';
 import type { BrokerNode } from '@lockstep/node';
 
 import { askAdminPort } from '../admin-port.ts';
@@ -85,7 +85,7 @@ export class Observer {
         taken: acknowledged + autoAcknowledged + forwarded + outdated + (aliasTargetOf(name) === null ? 0 : moved),
         purged,
         consumers,
-        followsClients: endsWithClient || isJobQueue(name) || (topic ?? '').includes('ActiveMQ.'),
+        followsClients: endsWithClient || isScheduleQueue(name) || (topic ?? '').includes('ActiveMQ.'),
       };
       return [name, contents] as const;
     });

@@ -6,8 +6,8 @@ import {
   exchangeAddress,
   individualDeadLetterQueue,
   inHost,
-  jobCommandTopic,
-  jobQueue,
+  scheduleCommandTopic,
+  scheduleQueue,
   queueNamed,
   replyQueueAddress,
   sharedDeadLetterQueue,
@@ -55,7 +55,7 @@ const kinds: Readonly<Record<DestinationKind, NameForm>> = {
   retained: { send: ['/retained/$A', '{queue $I}'] },
   forward: { send: ['/forward/rome', '/forward/paris'] },
   client: { send: ['/client/one'] },
-  scheduled: { send: [jobQueue, jobCommandTopic], headers: ['AMQ_SCHEDULER_ACTION', 'AMQ_SCHEDULED_REPEAT'] },
+  scheduled: { send: [scheduleQueue, scheduleCommandTopic], headers: ['AMQ_SCHEDULER_ACTION', 'AMQ_SCHEDULED_REPEAT'] },
 };
 
 const named = { send: [topicNamed('$A'), declaredQueueAddress(queueNamed('$A'))], subscribe: [topicNamed('$A')] };

@@ -1,4 +1,4 @@
-import { isJobQueue } from '@lockstep/kernel';
+import { isScheduleQueue } from '@lockstep/kernel';
 import type { BrokerEffect } from '../../model/effects.ts';
 import { hasFeature } from '../../model/features.ts';
 import { predecessorRefused } from '../../model/refusals.ts';
@@ -107,7 +107,7 @@ export class DelayCancellations {
     for (const destination of this.#context.state.queues.keys()) {
       // The queue may be replaced between two steps.
       const messages = (): QueueMessages | undefined => this.#context.state.queues.get(destination)?.list;
-      for (const priority of isJobQueue(destination) ? [] : (messages()?.priorities ?? [])) {
+      for (const priority of isScheduleQueue(destination) ? [] : (messages()?.priorities ?? [])) {
         for (let from = 0; from <= through;) {
           const found: number[] = [];
           from = messages()?.list(priority)?.findDelayed(options.wallMs(), from, found) ?? Infinity;

@@ -8,7 +8,7 @@ import type { Refusal, Request } from '../../model/requests.ts';
 import type { TransactionPart } from '../../state/nodes/proposal-sequence-state.ts';
 import { ownerEntry } from '../../state/declarations/temporary-queues.ts';
 import { isComposite } from '../../model/destinations/composite.ts';
-import { isJob } from '../../schedule/schedule.ts';
+import { isScheduleMessage } from '../../schedule/schedule.ts';
 import type { EdgeParts } from '../edge-parts.ts';
 import type { Proposal, ProposalSequence } from '../nodes/proposal-sequence.ts';
 import type { PendingSettlements, QueueSubscription } from '../queues/queue-subscription.ts';
@@ -316,7 +316,7 @@ export class EdgeSessions {
       this.#refuse(session, token, refusal, effects);
     } else if (kind === 'composite' || (kind === 'topic' && this.#mustFollowThroughLog(session, request))) {
       this.#carryOut(session, token, [{ destination, message }], [], effects);
-    } else if (kind === 'topic' && !isJob(destination, message.attributes)) {
+    } else if (kind === 'topic' && !isScheduleMessage(destination, message.attributes)) {
       this.#publishSteps(session, token, [{ destination, message, part: null }], effects);
     } else {
       if (session.hasBatchedSettlements) this.#parts.settlements.flush();

@@ -1,9 +1,9 @@
-import { isJobCommandTopic, isTopic } from '@lockstep/kernel';
+import { isScheduleCommandTopic, isTopic } from '@lockstep/kernel';
 
 import { retainsMessages } from '../../model/destination-policy.ts';
 import { hasFeature } from '../../model/features.ts';
 import type { NewMessage } from '../../model/requests.ts';
-import { isJob } from '../../schedule/schedule.ts';
+import { isScheduleMessage } from '../../schedule/schedule.ts';
 import { joinComposite, splitComposite } from '../../model/destinations/composite.ts';
 import type { ReplicatedState } from '../../state/replicated-state.ts';
 import type { EdgeContext } from '../edge-context.ts';
@@ -32,7 +32,7 @@ export function isStoredTopic({ state, options }: RoutingContext, topic: string,
     // The master makes the topic's stream when the message arrives.
     (options.retainedTopics().length > 0 && retainsMessages(options.policyOf(topic)) && hasFeature(options, 'streams'));
   // The master must see such a message first, because it may be a command.
-  return isStored && !isJobCommandTopic(topic);
+  return isStored && !isScheduleCommandTopic(topic);
 }
 
 /** Changes whenever `isStoredTopic` may have become true for a message. */
@@ -67,12 +67,12 @@ export function splitSends(
     for (const destination of parts) {
       if (!isTopic(destination)) continue;
       // A scheduled message is sent when it is due, so each topic gets its own schedule.
-      if (isJob(destination, message.attributes)) {
+      if (isScheduleMessage(destination, message.attributes)) {
         toLog.push({ destination, message });
         continue;
       }
       const stored =
-        isStoredTopic(context, destination, message) || (i < lastForwardable && !isJobCommandTopic(destination));
+        isStoredTopic(context, destination, message) || (i < lastForwardable && !isScheduleCommandTopic(destination));
       toTopics.push({ destination, message, part: stored ? toLog.length : null });
       if (stored) toLog.push({ destination, message });
     }

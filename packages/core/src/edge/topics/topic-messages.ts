@@ -9,7 +9,7 @@ import { readMessage } from '../../model/read-message.ts';
 import { RecentSet } from '../../model/recent-set.ts';
 import { committedTopicIdsMax, duplicateKey, unknownOriginal } from '../../state/messages/duplicate-ids.ts';
 import type { Publication } from '../../protocol/messages.ts';
-import { readJobMessage, toTopicDelivery } from '../../protocol/to-topic-delivery.ts';
+import { readRunMessage, toTopicDelivery } from '../../protocol/to-topic-delivery.ts';
 import type { EdgeContext } from '../edge-context.ts';
 import type { ProposalSequence } from '../nodes/proposal-sequence.ts';
 import type { TopicFanOut } from './topic-fan-out.ts';
@@ -42,15 +42,15 @@ export class TopicMessages {
 
   /** Handles an applied command whose message each node delivers to its own subscribers, if it is for a topic. */
   publishLogged(position: LogPosition, command: Uint8Array): void {
-    const isOfJobOrLink = command[1] === commandType.fire || isTakeOver(command[1]);
-    const head = isOfJobOrLink ? null : readPublicationHead(position, command);
+    const isOfScheduleOrLink = command[1] === commandType.fire || isTakeOver(command[1]);
+    const head = isOfScheduleOrLink ? null : readPublicationHead(position, command);
     // The entries before this node's sequence are older than all its subscriptions.
     if ((head !== null && !this.#isNew(head)) || this.#sequence.epoch === 0 || this.#topics.isEmpty) return;
     const record = head?.record ?? command;
     const destination = readRouteTopic(inspectCommand(record)?.queue ?? '');
     if (!isTopic(destination) || !this.#topics.has(destination)) return;
     if (head === null) {
-      const message = readJobMessage(position, command, destination);
+      const message = readRunMessage(position, command, destination);
       if (message !== null) this.#topics.publish(message, Infinity, 0);
       return;
     }

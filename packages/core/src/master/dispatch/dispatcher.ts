@@ -1,4 +1,4 @@
-import { assert, isJobQueue, isTemporaryQueue, TurnBudget } from '@lockstep/kernel';
+import { assert, isScheduleQueue, isTemporaryQueue, TurnBudget } from '@lockstep/kernel';
 
 import { splitDeadLetterReason } from '../../model/dead-letter-reason.ts';
 import type { MessageFilter } from '../../model/message-filter.ts';
@@ -135,7 +135,7 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
 
   hasStrictGroups(queue: string): boolean {
     // A schedule stays in its queue between its runs.
-    return !isJobQueue(queue) && this.#options.policyOf(queue).hasStrictGroups;
+    return !isScheduleQueue(queue) && this.#options.policyOf(queue).hasStrictGroups;
   }
 
   handlePolicyChange(): void {
@@ -148,7 +148,7 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
   renewLimit(queue: QueueDispatch): void {
     const { name } = queue.queue;
     // The queue of schedules has no limit. A run is limited by the policy of the queue to which it is sent.
-    if (isJobQueue(name)) return;
+    if (isScheduleQueue(name)) return;
     const policy = this.#options.policyOf(policyDestinationOf(name, this.#state.declarations.topicOf(name)));
     if (queue.limit !== null) this.wake(queue);
     queue.limit = this.#limits.renew(name, queue.limit, policy);

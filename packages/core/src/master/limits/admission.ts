@@ -76,7 +76,7 @@ export class CostAdmission {
   readonly #pricing: PricingPorts;
   readonly #reader: SequencedMessageReader;
   readonly #ofExchanges: Credit;
-  readonly #ofJobs: Credit;
+  readonly #ofSchedules: Credit;
   readonly #refused: ReachedBounds;
   /** The bytes that exchanges and links have written to a full disk since the measurement `room`. */
   #spent: { readonly room: DiskRoom | null; readonly bytes: number } = { room: null, bytes: 0 };
@@ -93,7 +93,7 @@ export class CostAdmission {
     this.closedHosts = new ClosedHosts(state);
     this.#pricing = { state, options, opening: this.reservations.opening, isDeclaring, closedHosts: this.closedHosts };
     this.#ofExchanges = new Credit(this.#pricing);
-    this.#ofJobs = new Credit(this.#pricing);
+    this.#ofSchedules = new Credit(this.#pricing);
     this.#refused = new ReachedBounds(options.monotonicMs);
     this.#reader = new SequencedMessageReader(names);
     this.queues = new QueueLimits(state, options, consumers, this.reservations.queues);
@@ -140,28 +140,28 @@ export class CostAdmission {
   }
 
   /**
-   * Like `admit`, for the run of a schedule. `jobs`: the queue of schedules. `ended`: the schedule's position if this
+   * Like `admit`, for the run of a schedule. `queueOfSchedules`: the queue of schedules. `ended`: the schedule's position if this
    * is its last run, else empty.
    *
    * The sender of the schedule has its RECEIPT, but the room for a run may never come: the topic can have gained any
    * number of queues, and a repeating schedule frees nothing. So in each host, one run at a time may put its message
    * into empty queues beyond the limits.
    */
-  admitRun(command: Uint8Array, jobs: string, ended: readonly number[]): Refusal | null {
+  admitRun(command: Uint8Array, queueOfSchedules: string, ended: readonly number[]): Refusal | null {
     const cost = this.costOf([command]);
     if (!(cost instanceof NetCost)) return cost;
-    const refusal = this.#refusalOf(cost.addRemovals(jobs, ended), 'request');
-    const host = hostOf(jobs);
+    const refusal = this.#refusalOf(cost.addRemovals(queueOfSchedules, ended), 'request');
+    const host = hostOf(queueOfSchedules);
     if (refusal === null) {
       this.#noteRoom(cost);
       return this.#accept(cost, Infinity);
     }
-    if (this.#ofJobs.exceeds(host, 0))
+    if (this.#ofSchedules.exceeds(host, 0))
       return cost.isExchange && this.#passesOnCredit(cost) ? this.#accept(cost, Infinity) : refusal;
     const [opened, { size = 0 }] = [this.#openedQueuesOf(cost), this.#reader.read(command) ?? {}];
     for (const queue of opened) cost.waiveOpening(queue, size);
     if (this.#refusalOf(cost, 'request') !== null) return refusal;
-    this.#ofJobs.add(host, opened);
+    this.#ofSchedules.add(host, opened);
     return this.#accept(cost, Infinity);
   }
 
@@ -173,7 +173,7 @@ export class CostAdmission {
   isPaidFor({ kind, queue }: Declaration): boolean {
     const isOfWorker = kind === 'expiry' || (kind === 'binding' && isNamedQueue(queue));
     if (!isOfWorker || (this.#state.queues.get(queue)?.list.length ?? 0) === 0) return false;
-    return !this.#ofExchanges.has(queue) && !this.#ofJobs.has(queue);
+    return !this.#ofExchanges.has(queue) && !this.#ofSchedules.has(queue);
   }
 
   /** Like `admit`, but without credit, and it reserves nothing. */
@@ -426,7 +426,8 @@ export class CostAdmission {
    */
   #noteRoom({ all, opened, isExchange }: NetCost): void {
     if (opened === null || isExchange || all.bytes === 0) return;
-    for (const queue of opened) for (const credit of [this.#ofExchanges, this.#ofJobs]) credit.forget(hostOf(queue));
+    for (const queue of opened)
+      for (const credit of [this.#ofExchanges, this.#ofSchedules]) credit.forget(hostOf(queue));
   }
 }
 

@@ -6,7 +6,7 @@ import {
   isRetainedQueue,
   isTemporaryQueue,
   isTopic,
-  jobQueue,
+  scheduleQueue,
   topicOfRetained,
   virtualTopicOf,
 } from '@lockstep/kernel';
@@ -18,7 +18,7 @@ import type { QueueAmounts } from '../../model/destinations/queue-amounts.ts';
 import { readRouteTopic } from '../../model/destinations/topic-route.ts';
 import type { BrokerOptions } from '../../model/options.ts';
 import { isStreamByPolicy, policyStream, retainedBinding } from '../../model/stream-rules.ts';
-import { findNamesake, isJob, isScheduleRemoval } from '../../schedule/schedule.ts';
+import { findNamesake, isScheduleMessage, isScheduleRemoval } from '../../schedule/schedule.ts';
 import { Cost } from '../../state/limits/cost-account.ts';
 import {
   declarationBytesOf,
@@ -113,7 +113,8 @@ export class NetCost {
     if (!isPassing) receivers = known === undefined ? receiversOf(state, options, destination) : [destination];
     const waits =
       Boolean(attributes?.schedule) &&
-      (isJob(destination, attributes) || receivers.some((queue) => state.messages.streams.isDeclared(queue)));
+      (isScheduleMessage(destination, attributes) ||
+        receivers.some((queue) => state.messages.streams.isDeclared(queue)));
     const isHosted = known?.isHosted ?? hasHostMark(destination);
     if (isHosted && closedHosts.has(hostOf(destination))) this.closedHost = hostOf(destination);
     const host = isHosted ? this.#hostOf(destination) : null;
@@ -132,7 +133,8 @@ export class NetCost {
       this.isExchange ||= old !== undefined;
       // A schedule that replaces another pays only for its growth. A smaller one frees nothing here, because several
       // commands in flight can replace the same schedule.
-      const addedBytes = old && !isRemoval ? size - state.messages.directory.findJob(old.position)!.list.size : 0;
+      const addedBytes =
+        old && !isRemoval ? size - state.messages.directory.findScheduleQueue(old.position)!.list.size : 0;
       for (const cost of [this.all, host]) cost?.addMessages(0, Math.max(0, addedBytes), 0, 0);
       if (old !== undefined || isRemoval) return this;
       const nameBytes = scheduleNameBytesOf(scheduleKeyOf(destination, attributes.schedule.named.name));
@@ -147,8 +149,8 @@ export class NetCost {
         this.#addToLimit(queue, count, size, isOfTopic);
     }
     if (waits) {
-      recordBytes = this.#addToQueue(inHostOf(destination, jobQueue), count, size, this.all, host);
-      for (const cost of [this.all, host]) cost?.addJobs(count);
+      recordBytes = this.#addToQueue(inHostOf(destination, scheduleQueue), count, size, this.all, host);
+      for (const cost of [this.all, host]) cost?.addSchedules(count);
     } else if (brokers.length > 0) {
       this.#addForwards(destination, brokers, count, size, host);
       recordBytes = size;
@@ -179,7 +181,7 @@ export class NetCost {
     this.all.addMessages(-messages, -recordBytes, queue.overheadBytes, 0);
     this.#hostOf(name)?.addMessages(-messages, -bytes, queue.overheadBytes, 0);
     if (keyBytes > 0) for (const cost of [this.all, this.#hostOf(name)]) if (cost !== null) cost.heapBytes -= keyBytes;
-    if (queue.isOfJobs) for (const cost of [this.all, this.#hostOf(name)]) cost?.addJobs(-messages);
+    if (queue.isOfSchedules) for (const cost of [this.all, this.#hostOf(name)]) cost?.addSchedules(-messages);
     if (this.queues?.has(name) === true && options.policyOf(name).countsUnacknowledged)
       addAmount(this.queues, name, -messages, -bytes);
     return this;

@@ -4,8 +4,8 @@ import { ownFounding, setFounding } from '../../links/founding.ts';
 import type { Founding } from '../../links/founding.ts';
 import type { TopicBinding } from '../../links/link-command.ts';
 import type { ForwardPort, ForwardQueue, WaitingForward } from '../../links/link-port.ts';
-import { LinkRoutes, routeKeyOf } from '../../links/network-links.ts';
-import type { LinkExit, LinkRoute } from '../../links/network-links.ts';
+import { NetworkLinks, linkListKeyOf } from '../../links/network-links.ts';
+import type { LinkExit, LinkList } from '../../links/network-links.ts';
 import { hasFeature } from '../../model/features.ts';
 import { findForward } from '../../state/links/forward-queues.ts';
 import type { LinkChanges } from '../../state/links/replicated-link-state.ts';
@@ -24,9 +24,9 @@ export class MasterForwardPort implements ForwardPort {
   /** Null until the entry `beginForwardQueues` is applied. */
   converted: ConvertedExpiry | null = null;
   #hasProposedBegin = false;
-  readonly routes: LinkRoutes = new LinkRoutes();
+  readonly routes: NetworkLinks = new NetworkLinks();
   /** The changes of `routes` that the log has not accepted yet: the last one of each name, in their order. */
-  readonly #newRoutes = new Map<string, LinkRoute>();
+  readonly #newLinkLists = new Map<string, LinkList>();
   readonly kept: Map<string, Founding>;
   /** The foundings that the log has not accepted yet, by name. */
   readonly #newFoundings = new Map<string, Founding>();
@@ -87,11 +87,11 @@ export class MasterForwardPort implements ForwardPort {
     return this.mayRemove && this.#context.state.links.isExcluded(destination, broker, path);
   }
 
-  noteRoute(route: LinkRoute): void {
+  noteLinkList(route: LinkList): void {
     if (!this.routes.set(route)) return;
-    this.#newRoutes.delete(routeKeyOf(route));
-    this.#newRoutes.set(routeKeyOf(route), route);
-    this.#proposeRoutes();
+    this.#newLinkLists.delete(linkListKeyOf(route));
+    this.#newLinkLists.set(linkListKeyOf(route), route);
+    this.#proposeLinkLists();
   }
 
   exitsIn(host: string): readonly LinkExit[] | null {
@@ -140,7 +140,7 @@ export class MasterForwardPort implements ForwardPort {
 
   /** Proposes what has waited for the log or for the feature level. Call it in each turn. */
   flush(): void {
-    if (this.#newRoutes.size > 0 || !this.mayRemove) this.#proposeRoutes();
+    if (this.#newLinkLists.size > 0 || !this.mayRemove) this.#proposeLinkLists();
     if (this.#newFoundings.size > 0) this.#proposeFoundings();
     if (this.mayRemove) this.converted ??= new ConvertedExpiry(this.#context);
     for (const [queue, purge] of this.#purges) {
@@ -166,14 +166,14 @@ export class MasterForwardPort implements ForwardPort {
     }
   }
 
-  #proposeRoutes(): void {
+  #proposeLinkLists(): void {
     const { state, options } = this.#context;
     if (!state.links.hasLinked || !hasFeature(options, 'forwardQueues')) return;
     this.#hasProposedBegin ||= this.mayRemove || this.#proposer.propose({ type: 'beginForwardQueues' });
     if (!this.#hasProposedBegin) return;
-    for (const [key, route] of this.#newRoutes) {
+    for (const [key, route] of this.#newLinkLists) {
       if (!this.#proposer.propose({ type: 'route', route })) return;
-      this.#newRoutes.delete(key);
+      this.#newLinkLists.delete(key);
     }
   }
 }

@@ -7,7 +7,7 @@ import { writeSettleHead } from '../../model/commands/encoder.ts';
 import { withoutBroker } from '../../model/destinations/remote-queue.ts';
 import { isOriginGone, isQueueGone } from '../../state/queues/dead-letter-origins.ts';
 import type { MessageReference } from '../../model/effects.ts';
-import { JobRemoval } from '../schedules/schedule-removal.ts';
+import { ScheduleRemoval } from '../schedules/schedule-removal.ts';
 import type { ReconciliationOrder } from '../../model/recovery.ts';
 import { answerComparison, describeBasis } from '../recovery/describe-for-comparison.ts';
 import type { ComparisonAnswers, ComparisonBasis, ComparisonQuery } from '../recovery/describe-for-comparison.ts';
@@ -151,9 +151,9 @@ export class QueueAdmin {
     return this.#propose(queue, settling, [out]);
   }
 
-  /** Removes schedules (`Replica.scheduledJobs`). The caller has to call `advance` until it is finished. */
-  removeJobs(jobs: readonly number[] | 'all', host: string = defaultHost): JobRemoval {
-    return new JobRemoval(host, jobs, this.#context);
+  /** Removes schedules (`Replica.listSchedules`). The caller has to call `advance` until it is finished. */
+  removeSchedules(schedules: readonly number[] | 'all', host: string = defaultHost): ScheduleRemoval {
+    return new ScheduleRemoval(host, schedules, this.#context);
   }
 
   /** Begins an import and voids an unfinished earlier one. Returns null if the log accepts nothing now. */

@@ -1,4 +1,4 @@
-import { isJobQueue, isRetainedQueue } from '@lockstep/kernel';
+import { isScheduleQueue, isRetainedQueue } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
 
 import { ImportWriter } from '../../model/commands/import-writer.ts';
@@ -9,13 +9,13 @@ import type { Binding, Declaration } from '../../model/declarations.ts';
 import { isSameDeclaration, streamKey } from '../../model/declaration-encoding.ts';
 import { featureLevels } from '../../model/features.ts';
 import { finalOrder, toRanges } from '../../model/recovery.ts';
-import type { ImportOmissions, PendingJob, ReconciliationOrder } from '../../model/recovery.ts';
+import type { ImportOmissions, PendingSchedule, ReconciliationOrder } from '../../model/recovery.ts';
 import { streamsUnavailable } from '../../model/refusals.ts';
 import { isStreamByPolicy } from '../../model/stream-rules.ts';
 import {
   declarationBytesOf,
   importedHeapBytesOf,
-  jobHeapBytes,
+  scheduleHeapBytes,
   queueHeapBytesOf,
   scheduleNameBytesOf,
   unqueuedHeapBytes,
@@ -178,7 +178,7 @@ export class MessageImport {
 
   #countHeap({ queue, forLinks, attributes, deadLetter }: ImportedMessage): void {
     this.#heapBytes += importedHeapBytesOf(attributes) + deadLetterBytesOf(deadLetter?.reason ?? '');
-    if (isJobQueue(queue)) this.#heapBytes += jobHeapBytes;
+    if (isScheduleQueue(queue)) this.#heapBytes += scheduleHeapBytes;
     if (attributes?.schedule?.named) this.#heapBytes += scheduleNameBytesOf(queue + attributes.schedule.named.name);
     if (forLinks !== undefined) this.#heapBytes += unqueuedHeapBytes;
     else if (!this.#opened.has(queue) && (this.#target.state.queues.get(queue)?.list.length ?? 0) === 0) {
@@ -302,7 +302,7 @@ export class MessageImport {
     // being forwarded to linked brokers like a new message of that topic.
     const isLocal = state.links.hasLinked && level() >= featureLevels.reconciliations;
     const omissions: ImportOmissions | null = this.omitted > 0 ? { omitted: toRanges(this.#omitted) } : null;
-    const order = this.order === null ? omissions : finalOrder(this.order, (job) => this.#isWaiting(job));
+    const order = this.order === null ? omissions : finalOrder(this.order, (schedule) => this.#isWaiting(schedule));
     const command = this.#writer.end(order === null ? (isLocal ? '' : null) : JSON.stringify(order));
     if (command.length > this.#commandBytesMax) return 'too-large';
     const obstacle = this.#declareWanted(this.#wanted);
@@ -315,9 +315,9 @@ export class MessageImport {
    * Whether a schedule still waits, and so reaches the subscriptions that this import makes. If the schedule is due,
    * its run may be on its way already.
    */
-  #isWaiting({ position, dueMs }: PendingJob): boolean {
+  #isWaiting({ position, dueMs }: PendingSchedule): boolean {
     const { state, now } = this.#target;
-    return dueMs > now() && state.messages.directory.findJob(position)?.list.notBeforeMs === dueMs;
+    return dueMs > now() && state.messages.directory.findScheduleQueue(position)?.list.notBeforeMs === dueMs;
   }
 
   /**

@@ -1,9 +1,9 @@
-import { jobQueue } from '@lockstep/kernel';
+import { scheduleQueue } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
 import type { MessageAttributes, MessageSchedule } from '../../model/attributes.ts';
 import { ByteWriter } from '../../model/commands/byte-writer.ts';
 import { inspectCommand } from '../../model/commands/inspect.ts';
-import { writeJobRun, writeJobPostponement } from '../../model/commands/schedule.ts';
+import { writeScheduleRun, writeSchedulePostponement } from '../../model/commands/schedule.ts';
 import type { Message } from '../../model/effects.ts';
 import { readMessage } from '../../model/read-message.ts';
 import { isTimeZone } from '../../schedule/time-zone.ts';
@@ -42,7 +42,7 @@ export interface HeldMessage {
 export type CorrectionSteps = Generator<'on' | 'soon' | 'later', void, undefined>;
 
 /** Limits of one read of records: the number of schedules, and their size. */
-const jobsPerRead = 256;
+const schedulesPerRead = 256;
 const bytesPerRead = 8 * 1024 * 1024;
 
 /**
@@ -52,7 +52,7 @@ const bytesPerRead = 8 * 1024 * 1024;
  * The number of past runs is not stored, but follows from a schedule's times. A repeating schedule is therefore
  * replaced by a new one with the remaining repetitions.
  */
-export class JobCorrection {
+export class ScheduleCorrection {
   readonly #context: MasterContext;
   readonly #records: MasterRecordReader;
 
@@ -69,76 +69,82 @@ export class JobCorrection {
   /** Adds the schedules that are running to `held`. */
   *steps(queue: string, step: TimeStep, held: HeldMessage[]): CorrectionSteps {
     for (let from = step.first; ;) {
-      const jobs = this.#find(queue, from, step);
-      if (jobs.length === 0) return;
-      this.#records.request(jobs);
-      for (const job of jobs) {
-        while (!this.correct(queue, job, step, held)) yield 'later';
+      const schedulePositions = this.#find(queue, from, step);
+      if (schedulePositions.length === 0) return;
+      this.#records.request(schedulePositions);
+      for (const schedulePosition of schedulePositions) {
+        while (!this.correct(queue, schedulePosition, step, held)) yield 'later';
         yield 'on';
       }
-      from = jobs.at(-1)! + 1;
+      from = schedulePositions.at(-1)! + 1;
     }
   }
 
   #find(queue: string, from: number, step: TimeStep): readonly LogPosition[] {
     const list = this.#context.state.queues.get(queue)?.list;
-    const jobs: LogPosition[] = [];
+    const schedulePositions: LogPosition[] = [];
     let bytes = 0;
-    for (let next = from; jobs.length < jobsPerRead && list?.findFrom(next) === true; next = list.position + 1) {
+    for (
+      let next = from;
+      schedulePositions.length < schedulesPerRead && list?.findFrom(next) === true;
+      next = list.position + 1
+    ) {
       if (list.position > step.through || bytes >= bytesPerRead) break;
       if (!waitsByOldTime(step, list.position, list.notBeforeMs)) continue;
-      jobs.push(list.position);
+      schedulePositions.push(list.position);
       bytes += list.size;
     }
-    return jobs;
+    return schedulePositions;
   }
 
   /** False: its record must be read first, or the log does not accept commands at present. */
-  correct(queue: string, job: LogPosition, change: TimeChange, held: HeldMessage[]): boolean {
+  correct(queue: string, schedulePosition: LogPosition, change: TimeChange, held: HeldMessage[]): boolean {
     const { state, dispatcher, proposer } = this.#context;
     const list = state.queues.get(queue)?.list;
-    if (list?.find(job) !== true) return true;
+    if (list?.find(schedulePosition) !== true) return true;
     const dueMs = list.notBeforeMs;
     if (list.holder !== 0) {
-      held.push({ queue, position: job, notBeforeMs: dueMs });
+      held.push({ queue, position: schedulePosition, notBeforeMs: dueMs });
       return true;
     }
-    const record = this.#records.take(job);
+    const record = this.#records.take(schedulePosition);
     if (record === null) {
-      this.#records.request([job]);
+      this.#records.request([schedulePosition]);
       return false;
     }
     const command =
-      record === undefined ? postponed(job, dueMs + change.byMs) : this.#command(job, record, dueMs, change);
-    if (!dispatcher.startSettlement(null, queue, job)) return true;
+      record === undefined
+        ? postponed(schedulePosition, dueMs + change.byMs)
+        : this.#command(schedulePosition, record, dueMs, change);
+    if (!dispatcher.startSettlement(null, queue, schedulePosition)) return true;
     const position = proposer.propose([command]);
-    if (position === null) dispatcher.cancelSettlement(queue, job);
+    if (position === null) dispatcher.cancelSettlement(queue, schedulePosition);
     else change.created.add(position);
     return position !== null;
   }
 
-  #command(job: LogPosition, record: Uint8Array, dueMs: number, { fromMs, byMs }: TimeChange): Uint8Array {
+  #command(schedulePosition: LogPosition, record: Uint8Array, dueMs: number, { fromMs, byMs }: TimeChange): Uint8Array {
     const nowMs = this.#context.now();
-    const message = readMessage(record, { position: job, destination: jobQueue, deadLetter: null });
+    const message = readMessage(record, { position: schedulePosition, destination: scheduleQueue, deadLetter: null });
     const schedule = message.attributes?.schedule ?? null;
-    if (schedule === null || !isTimeZone(schedule.named?.zone ?? '')) return postponed(job, dueMs + byMs);
+    if (schedule === null || !isTimeZone(schedule.named?.zone ?? '')) return postponed(schedulePosition, dueMs + byMs);
     const { cron, delayMs, periodMs, repeat } = schedule;
-    if (followsClock(schedule)) return postponed(job, firstRun(schedule, nowMs));
-    if (periodMs === 0 || repeat === 0) return postponed(job, dueMs + byMs);
+    if (followsClock(schedule)) return postponed(schedulePosition, firstRun(schedule, nowMs));
+    if (periodMs === 0 || repeat === 0) return postponed(schedulePosition, dueMs + byMs);
     const done = Math.round((dueMs - message.timestampMs - delayMs) / periodMs);
     const remaining = repeat === repeatForever ? repeatForever : Math.max(0, repeat - done);
     const leftMs = Math.max(0, dueMs - fromMs);
     const attributes = withSchedule(message, { cron, delayMs: leftMs, periodMs, repeat: remaining }, nowMs);
     const out = new ByteWriter(0);
     const destination = this.#context.names.bytesOf(inspectCommand(record)?.queue ?? '');
-    writeJobRun(out, { job, nextMs: 0 }, destination, nowMs, message, attributes);
+    writeScheduleRun(out, { schedulePosition, nextMs: 0 }, destination, nowMs, message, attributes);
     return out.view(0, out.length);
   }
 }
 
-function postponed(job: number, nextMs: number): Uint8Array {
+function postponed(schedulePosition: number, nextMs: number): Uint8Array {
   const out = new ByteWriter(0);
-  writeJobPostponement(out, { job, nextMs });
+  writeSchedulePostponement(out, { schedulePosition, nextMs });
   return out.view(0, out.length);
 }
 

@@ -1,4 +1,4 @@
-import { inHost, jobQueue } from '@lockstep/kernel';
+import { inHost, scheduleQueue } from '@lockstep/kernel';
 import { ByteWriter } from '../../model/commands/byte-writer.ts';
 import { writeSettleHead, writeSettlementGroup } from '../../model/commands/encoder.ts';
 import { outcomeCode } from '../../model/commands/format.ts';
@@ -6,22 +6,22 @@ import type { ReplicatedState } from '../../state/replicated-state.ts';
 import type { MasterContext } from '../master-context.ts';
 
 /** Schedules removed by one command. */
-const jobsMax = 5000;
+const schedulesMax = 5000;
 
 /**
  * Removes schedules permanently, over as many turns as necessary: a schedule that is running must return to its queue
  * first.
  */
-export class JobRemoval {
+export class ScheduleRemoval {
   readonly #context: MasterContext;
   readonly #queue: string;
   readonly #remaining: Set<number>;
 
-  /** `jobs`: their positions; `all`: all schedules of the virtual host. Those of other hosts stay. */
-  constructor(host: string, jobs: readonly number[] | 'all', context: MasterContext) {
+  /** `schedules`: their positions; `all`: all schedules of the virtual host. Those of other hosts stay. */
+  constructor(host: string, schedules: readonly number[] | 'all', context: MasterContext) {
     this.#context = context;
-    this.#queue = inHost(host, jobQueue);
-    this.#remaining = new Set(jobs === 'all' ? positionsOf(context.state, this.#queue) : jobs);
+    this.#queue = inHost(host, scheduleQueue);
+    this.#remaining = new Set(schedules === 'all' ? positionsOf(context.state, this.#queue) : schedules);
   }
 
   /** Removes the next schedules. Returns true once none of them is left; otherwise call it again in a later turn. */
@@ -29,22 +29,22 @@ export class JobRemoval {
     const { state, dispatcher, names, proposer } = this.#context;
     const list = state.queues.get(this.#queue)?.list;
     const settling: number[] = [];
-    for (const job of this.#remaining) {
-      if (settling.length === jobsMax) break;
-      if (list?.find(job) !== true) {
-        this.#remaining.delete(job);
+    for (const schedule of this.#remaining) {
+      if (settling.length === schedulesMax) break;
+      if (list?.find(schedule) !== true) {
+        this.#remaining.delete(schedule);
         continue;
       }
       const holder = dispatcher.findHolder(list);
-      if (holder.state !== 'settling' && dispatcher.startSettlement(holder.consumer, this.#queue, job))
-        settling.push(job);
+      if (holder.state !== 'settling' && dispatcher.startSettlement(holder.consumer, this.#queue, schedule))
+        settling.push(schedule);
     }
     if (settling.length === 0) return this.#remaining.size === 0;
     const out = new ByteWriter(0);
     writeSettleHead(out);
     writeSettlementGroup(out, names.bytesOf(this.#queue), outcomeCode.discard, settling, 0, settling.length);
     if (proposer.propose([out.view(0, out.length)]) === null)
-      for (const job of settling) dispatcher.cancelSettlement(this.#queue, job);
+      for (const schedule of settling) dispatcher.cancelSettlement(this.#queue, schedule);
     return false;
   }
 }

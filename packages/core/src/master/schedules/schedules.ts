@@ -1,10 +1,10 @@
-import { isTopic, jobQueue } from '@lockstep/kernel';
+import { isTopic, scheduleQueue } from '@lockstep/kernel';
 import type { LogPosition } from '@lockstep/kernel';
 import { persistentAttributes, withTimestamp } from '../../model/attributes.ts';
 import type { MessageAttributes } from '../../model/attributes.ts';
 import { ByteWriter } from '../../model/commands/byte-writer.ts';
 import { inspectCommand } from '../../model/commands/inspect.ts';
-import { writeJobRun, writeJobPostponement } from '../../model/commands/schedule.ts';
+import { writeScheduleRun, writeSchedulePostponement } from '../../model/commands/schedule.ts';
 import { splitComposite } from '../../model/destinations/composite.ts';
 import { encodeEmptyRoute, readRouteTopic } from '../../model/destinations/topic-route.ts';
 import type { ConsumerNode } from '../dispatch/consumer.ts';
@@ -14,22 +14,22 @@ import { readMessage } from '../../model/read-message.ts';
 import { RecordCache } from '../messages/record-cache.ts';
 import { isTimeZone } from '../../schedule/time-zone.ts';
 import { firstRun, followsClock, nextRun } from '../../schedule/turns.ts';
-import { WaitingJobs } from './waiting-schedules.ts';
+import { WaitingSchedules } from './waiting-schedules.ts';
 import type { MasterContext } from '../master-context.ts';
 
 /** Limits of the schedules that run at a time. */
-const runningJobsMax = 256;
+const runningSchedulesMax = 256;
 const runningBytesMax = 16 * 1024 * 1024;
 /** Retry delay when the log does not accept commands or has no capacity. */
 const retryMs = 200;
 
-interface JobRun {
+interface ScheduleRun {
   /** Null: this node does not know the schedule's time zone, so the schedule waits for another master. */
   readonly command: Uint8Array | null;
   /** The schedule ends with this run, and its room is free then. */
   readonly isLast: boolean;
   /**
-   * The line of `WaitingJobs` in which the run waits if it is refused. It begins with the destination; empty: the
+   * The line of `WaitingSchedules` in which the run waits if it is refused. It begins with the destination; empty: the
    * command sends no message.
    */
   readonly line: string;
@@ -49,7 +49,7 @@ export class Schedules implements ConsumerNode {
    */
   readonly #consumers = new Map<string, DispatchConsumer>();
   #due: number[] = [];
-  readonly #waiting = new WaitingJobs();
+  readonly #waiting = new WaitingSchedules();
   #isRetrySet = false;
   #isRetryDue = false;
   /** Waiting schedules have run in the last round, so the next one begins as soon as it has its records. */
@@ -71,7 +71,7 @@ export class Schedules implements ConsumerNode {
     return (
       this.#due.length > 0 ||
       this.#isRetryDue ||
-      this.#consumers.size < this.#context.state.messages.directory.jobQueues.size
+      this.#consumers.size < this.#context.state.messages.directory.scheduleQueues.size
     );
   }
 
@@ -79,16 +79,16 @@ export class Schedules implements ConsumerNode {
     if (!mayDispatch) return;
     this.#subscribe();
     if (this.#isRetryDue) this.#retry();
-    this.runDueJobs();
+    this.runDueSchedules();
   }
 
   #subscribe(): void {
     const { state, dispatcher } = this.#context;
-    const { jobQueues } = state.messages.directory;
-    if (this.#consumers.size === jobQueues.size) return;
-    for (const { name: destination } of jobQueues) {
+    const { scheduleQueues } = state.messages.directory;
+    if (this.#consumers.size === scheduleQueues.size) return;
+    for (const { name: destination } of scheduleQueues) {
       if (this.#consumers.has(destination)) continue;
-      const limits = { prefetchMessages: runningJobsMax, prefetchBytes: runningBytesMax };
+      const limits = { prefetchMessages: runningSchedulesMax, prefetchBytes: runningBytesMax };
       const request = { consumer: this.#consumers.size, destination, ...limits };
       const consumer = dispatcher.subscribe(this, { ...request, window: 0, attributes: null, binding: null });
       consumer.queue.setServed(consumer, true);
@@ -97,10 +97,10 @@ export class Schedules implements ConsumerNode {
   }
 
   /** Call after messages were dispatched. */
-  runDueJobs(): void {
+  runDueSchedules(): void {
     if (this.#due.length === 0) return;
     const due = this.#due;
-    this.#due = due.filter((position) => !this.#runJob(position as LogPosition, false));
+    this.#due = due.filter((position) => !this.#runSchedule(position as LogPosition, false));
     this.#retryLater(retryMs);
     if (this.#due.some((position) => !this.#requested.has(position))) this.#context.timers.after(retryMs, () => {});
   }
@@ -129,16 +129,16 @@ export class Schedules implements ConsumerNode {
 
   #retry(): void {
     this.#isRetryDue = false;
-    const run = (position: number): boolean => this.#runJob(position as LogPosition, true);
+    const run = (position: number): boolean => this.#runSchedule(position as LogPosition, true);
     this.#isMoving = this.#waiting.retry(run, (position) => this.#requested.has(position)) > 0;
     this.#retryLater(this.#isMoving && this.#requested.size === 0 ? 1 : retryMs);
   }
 
-  /** False: the schedule must be tried again. `isWaiting`: it is the first of its line in `WaitingJobs`. */
-  #runJob(position: LogPosition, isWaiting: boolean): boolean {
+  /** False: the schedule must be tried again. `isWaiting`: it is the first of its line in `WaitingSchedules`. */
+  #runSchedule(position: LogPosition, isWaiting: boolean): boolean {
     const { state, options, limits } = this.#context;
     const { records } = options;
-    const queue = state.messages.directory.findJob(position);
+    const queue = state.messages.directory.findScheduleQueue(position);
     if (queue === undefined) {
       // The schedule was removed.
       this.#cache.delete(position);
@@ -167,21 +167,21 @@ export class Schedules implements ConsumerNode {
   }
 
   /** Null: the queues of its topic are not known in this turn. */
-  #runOf(job: LogPosition, record: Uint8Array, dueMs: number): JobRun | null {
+  #runOf(schedulePosition: LogPosition, record: Uint8Array, dueMs: number): ScheduleRun | null {
     const { state, now, names, router } = this.#context;
-    const message = readMessage(record, { position: job, destination: jobQueue, deadLetter: null });
+    const message = readMessage(record, { position: schedulePosition, destination: scheduleQueue, deadLetter: null });
     const schedule = message.attributes?.schedule ?? null;
     const out = new ByteWriter(0);
     if (schedule === null) {
       // The message is not a schedule: it is removed.
-      writeJobPostponement(out, { job, nextMs: 0 });
+      writeSchedulePostponement(out, { schedulePosition, nextMs: 0 });
       return { command: out.view(0, out.length), isLast: false, line: '' };
     }
     const zone = schedule.named?.zone ?? '';
     if (!isTimeZone(zone)) return { command: null, isLast: false, line: zone };
     if (followsClock(schedule) && dueMs === 0) {
-      const { sinceMs = message.timestampMs, ranMs = 0 } = state.messages.scheduleNames.at(job) ?? {};
-      writeJobPostponement(out, { job, nextMs: firstRun(schedule, Math.max(sinceMs, ranMs)) });
+      const { sinceMs = message.timestampMs, ranMs = 0 } = state.messages.scheduleNames.at(schedulePosition) ?? {};
+      writeSchedulePostponement(out, { schedulePosition, nextMs: firstRun(schedule, Math.max(sinceMs, ranMs)) });
       return { command: out.view(0, out.length), isLast: false, line: '' };
     }
     const sentTo = inspectCommand(record)?.queue ?? '';
@@ -191,7 +191,7 @@ export class Schedules implements ConsumerNode {
     const attributes = this.#attributesOf(message, topic ?? sentTo, nowMs);
     const destination = topic === null ? sentTo : (router.route(topic, message, '', false) ?? encodeEmptyRoute(topic));
     const nextMs = nextRun(schedule, message.timestampMs, dueMs, nowMs);
-    writeJobRun(out, { job, nextMs }, names.bytesOf(destination), nowMs, message, attributes);
+    writeScheduleRun(out, { schedulePosition, nextMs }, names.bytesOf(destination), nowMs, message, attributes);
     const isLast = nextMs === 0;
     // A last run frees its schedule and so needs less room. It has a line of its own, and does not wait behind other
     // runs.

@@ -1,7 +1,7 @@
 import { Fifo } from '../../model/fifo.ts';
 import type { DispatchConsumer } from '../dispatch/queue-dispatch.ts';
 
-interface WaitingJob {
+interface WaitingSchedule {
   readonly position: number;
   readonly size: number;
   readonly consumer: DispatchConsumer;
@@ -19,9 +19,9 @@ const triedBytesMax = 8 * 1024 * 1024;
  * Due schedules that the limits have refused, in a line for each destination. They take no place in the window of their
  * consumer, so that schedules for other destinations still come.
  */
-export class WaitingJobs {
+export class WaitingSchedules {
   /** The line that was tried last comes last. */
-  readonly #lines = new Map<string, Fifo<WaitingJob>>();
+  readonly #lines = new Map<string, Fifo<WaitingSchedule>>();
   #size = 0;
   /** The size at which deleted schedules are looked for. */
   #checkAt = triedMax;
@@ -34,10 +34,10 @@ export class WaitingJobs {
     return this.#lines.has(line);
   }
 
-  add(line: string, job: WaitingJob): void {
+  add(line: string, schedule: WaitingSchedule): void {
     if (!this.#lines.has(line)) this.#lines.set(line, new Fifo());
-    this.#lines.get(line)!.push(job);
-    this.#count(job, 1);
+    this.#lines.get(line)!.push(schedule);
+    this.#count(schedule, 1);
     if (this.#size >= this.#checkAt) this.#dropDeleted();
   }
 
@@ -47,13 +47,14 @@ export class WaitingJobs {
    */
   retry(run: (position: number) => boolean, isReading: (position: number) => boolean): number {
     let [lines, done, bytes] = [Math.min(triedMax, this.#lines.size), 0, 0];
-    const mayTry = ({ size }: WaitingJob): boolean => done < triedMax && (bytes === 0 || bytes + size <= triedBytesMax);
+    const mayTry = ({ size }: WaitingSchedule): boolean =>
+      done < triedMax && (bytes === 0 || bytes + size <= triedBytesMax);
     for (const [name, line] of this.#lines) {
       if (lines-- === 0 || !mayTry(line.peek()!)) break;
       const first = line.peek()!;
-      for (let job = line.peek(); job !== undefined && mayTry(job); job = line.peek(), done++) {
-        bytes += job.size;
-        if (!run(job.position)) break;
+      for (let schedule = line.peek(); schedule !== undefined && mayTry(schedule); schedule = line.peek(), done++) {
+        bytes += schedule.size;
+        if (!run(schedule.position)) break;
         this.#count(line.shift()!, -1);
       }
       // A line whose first record is being read keeps its place. If it waited for all other lines, the cache could drop
@@ -71,16 +72,16 @@ export class WaitingJobs {
   #dropDeleted(): void {
     for (const [name, line] of this.#lines) {
       for (let left = line.size; left > 0; left--) {
-        const job = line.shift()!;
-        if (job.consumer.queue.queue.list.find(job.position)) line.push(job);
-        else this.#count(job, -1);
+        const schedule = line.shift()!;
+        if (schedule.consumer.queue.queue.list.find(schedule.position)) line.push(schedule);
+        else this.#count(schedule, -1);
       }
       if (line.size === 0) this.#lines.delete(name);
     }
     this.#checkAt = Math.max(triedMax, 2 * this.#size);
   }
 
-  #count({ size, consumer }: WaitingJob, sign: 1 | -1): void {
+  #count({ size, consumer }: WaitingSchedule, sign: 1 | -1): void {
     this.#size += sign;
     consumer.window.widen(sign, sign * size);
     consumer.queue.setServed(consumer, true);

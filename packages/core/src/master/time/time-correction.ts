@@ -1,11 +1,11 @@
-import { isJobQueue } from '@lockstep/kernel';
+import { isScheduleQueue } from '@lockstep/kernel';
 import { ByteWriter } from '../../model/commands/byte-writer.ts';
 import { writeDelays, writeSettleHead } from '../../model/commands/encoder.ts';
 import { priorityMax } from '../../model/attributes.ts';
 import type { Queue } from '../../state/queues/queue.ts';
 import { waitsByOldTime } from '../schedules/schedule-correction.ts';
 import type {
-  JobCorrection,
+  ScheduleCorrection,
   CorrectionSteps,
   HeldMessage,
   TimeChange,
@@ -30,11 +30,11 @@ const clockUpdateMs = 1000;
  */
 export class TimeCorrection {
   readonly #context: MasterContext;
-  readonly #jobs: JobCorrection;
+  readonly #scheduleCorrection: ScheduleCorrection;
   #isRunning = false;
 
-  constructor(context: MasterContext, jobs: JobCorrection) {
-    this.#jobs = jobs;
+  constructor(context: MasterContext, scheduleCorrection: ScheduleCorrection) {
+    this.#scheduleCorrection = scheduleCorrection;
     this.#context = context;
   }
 
@@ -94,7 +94,7 @@ export class TimeCorrection {
     const { state, attachments } = this.#context;
     for (const queue of [...state.queues.values()]) {
       while (!attachments.canDispatch(queue.name)) yield 'later';
-      if (isJobQueue(queue.name)) yield* this.#jobs.steps(queue.name, step, held);
+      if (isScheduleQueue(queue.name)) yield* this.#scheduleCorrection.steps(queue.name, step, held);
       else
         for (let priority = priorityMax; priority >= 0; priority--)
           if (queue.list.has(priority)) yield* this.#stepsOf(queue, priority, step, held);
@@ -105,7 +105,8 @@ export class TimeCorrection {
   /** False: it must be tried again. A schedule that is still running is added to `held`. */
   #correctReleased({ queue, position, notBeforeMs }: HeldMessage, change: TimeChange, held: HeldMessage[]): boolean {
     const { state, now } = this.#context;
-    if (isJobQueue(queue)) return this.#jobs.correct(queue, position, { ...change, fromMs: now() - change.byMs }, held);
+    if (isScheduleQueue(queue))
+      return this.#scheduleCorrection.correct(queue, position, { ...change, fromMs: now() - change.byMs }, held);
     const list = state.queues.get(queue)?.list;
     // A message that its consumer has returned with a delay since is already dated by the new clock.
     if (list?.find(position) !== true || list.notBeforeMs !== notBeforeMs) return true;

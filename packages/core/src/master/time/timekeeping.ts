@@ -2,7 +2,7 @@ import type { LogPosition } from '@lockstep/kernel';
 import type { MastershipGap } from '../../time/broker-time.ts';
 import type { Cancel } from '../../time/timers.ts';
 import { Expiry } from '../queues/expiry.ts';
-import { JobCorrection } from '../schedules/schedule-correction.ts';
+import { ScheduleCorrection } from '../schedules/schedule-correction.ts';
 import { OutdatedIds } from '../messages/outdated-ids.ts';
 import { Schedules } from '../schedules/schedules.ts';
 import type { EdgeConnection } from '../nodes/edge-connection.ts';
@@ -18,7 +18,7 @@ export class Timekeeping {
   readonly expiry: Expiry;
   readonly schedules: Schedules;
   readonly #broadcast: TimeBroadcast;
-  readonly #jobs: JobCorrection;
+  readonly #scheduleCorrection: ScheduleCorrection;
   readonly #correction: TimeCorrection;
   readonly #outdatedIds: OutdatedIds;
   readonly #context: MasterContext;
@@ -36,8 +36,8 @@ export class Timekeeping {
     this.expiry = new Expiry(context);
     this.schedules = new Schedules(context);
     this.#broadcast = new TimeBroadcast(context);
-    this.#jobs = new JobCorrection(context);
-    this.#correction = new TimeCorrection(context, this.#jobs);
+    this.#scheduleCorrection = new ScheduleCorrection(context);
+    this.#correction = new TimeCorrection(context, this.#scheduleCorrection);
     this.#outdatedIds = new OutdatedIds(context, () => !this.isAdjusting);
     this.#outdatedIds.setTimer();
     this.#inheritDuplicateWindow(outageMs);
@@ -127,6 +127,6 @@ export class Timekeeping {
   /** See `Mastership.recordsRead`. */
   recordsRead(positions: readonly LogPosition[], records: readonly (Uint8Array | null)[]): void {
     this.schedules.recordsRead(positions, records);
-    this.#jobs.recordsRead(positions, records);
+    this.#scheduleCorrection.recordsRead(positions, records);
   }
 }

@@ -1,4 +1,4 @@
-import { isForwardQueue, isJobQueue, isTemporaryTopic, matchesAdvisories } from '@lockstep/kernel';
+import { isForwardQueue, isScheduleQueue, isTemporaryTopic, matchesAdvisories } from '@lockstep/kernel';
 import { advisoryTopic } from '../../model/advisories.ts';
 import type { AdvisoryEvent } from '../../model/advisories.ts';
 import { isClientDestination } from '../../model/destinations/client-id.ts';
@@ -131,6 +131,6 @@ export class Advisories {
 
 /** Excludes advisories about advisories, which would never end, and destinations that clients do not know. */
 function isPublic(destination: string): boolean {
-  if (matchesAdvisories(destination) || isJobQueue(destination) || isForwardQueue(destination)) return false;
+  if (matchesAdvisories(destination) || isScheduleQueue(destination) || isForwardQueue(destination)) return false;
   return !isClientDestination(destination) && !isAuxiliaryKey(destination);
 }

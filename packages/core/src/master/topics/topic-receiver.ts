@@ -1,4 +1,4 @@
-import { hostOf, isJobCommandTopic, isTopic } from '@lockstep/kernel';
+import { hostOf, isScheduleCommandTopic, isTopic } from '@lockstep/kernel';
 import { ByteWriter } from '../../model/commands/byte-writer.ts';
 import { enqueueCommand } from '../../model/commands/encoder.ts';
 import { writePublished } from '../../model/commands/topics.ts';
@@ -9,7 +9,7 @@ import { committedTopicIdsMax, duplicateKey, unknownOriginal } from '../../state
 import type { StoredDuplicateId } from '../../state/messages/duplicate-ids.ts';
 import type { NodeMessage, Publication, SessionKey } from '../../protocol/messages.ts';
 import type { AttachedNode } from '../nodes/attached-node.ts';
-import { JobRemoval } from '../schedules/schedule-removal.ts';
+import { ScheduleRemoval } from '../schedules/schedule-removal.ts';
 import { copyMessage } from '../../model/copy-bytes.ts';
 import { RecentSet } from '../../model/recent-set.ts';
 import { predecessorRefused } from '../../model/refusals.ts';
@@ -30,7 +30,7 @@ export class TopicReceiver {
   /** The positions in `committedTopicIds` that this master has published. */
   readonly #published = new RecentSet<number>(committedTopicIdsMax);
   /** For messages that delete schedules; null: the message deletes none. */
-  readonly #jobRemovals = new WeakMap<Publish, JobRemoval | null>();
+  readonly #scheduleRemovals = new WeakMap<Publish, ScheduleRemoval | null>();
   /** Nodes with waiting messages. */
   #waiting = new Set<AttachedNode>();
 
@@ -189,7 +189,7 @@ export class TopicReceiver {
       if (!distribution.isConfirmed) distribution.add(publication);
       return 'done';
     }
-    if (isJobCommandTopic(destination)) {
+    if (isScheduleCommandTopic(destination)) {
       const removal = this.#removalOf(publish);
       if (removal !== null) return removal.advance() ? 'done' : null;
     }
@@ -243,12 +243,12 @@ export class TopicReceiver {
     return position;
   }
 
-  #removalOf(publish: Publish): JobRemoval | null {
-    let removal = this.#jobRemovals.get(publish);
+  #removalOf(publish: Publish): ScheduleRemoval | null {
+    let removal = this.#scheduleRemovals.get(publish);
     if (removal !== undefined) return removal;
-    const jobs = this.#context.options.jobsEndedBy(publish.message);
-    removal = jobs === null ? null : new JobRemoval(hostOf(publish.destination), jobs, this.#context);
-    this.#jobRemovals.set(publish, removal);
+    const schedules = this.#context.options.schedulesEndedBy(publish.message);
+    removal = schedules === null ? null : new ScheduleRemoval(hostOf(publish.destination), schedules, this.#context);
+    this.#scheduleRemovals.set(publish, removal);
     return removal;
   }
 

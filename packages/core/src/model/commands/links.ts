@@ -22,8 +22,8 @@ import {
   writeReceivedMessageHead,
   writeText,
 } from './link-heads.ts';
-import { linkRouteKinds } from '../../links/network-links.ts';
-import type { LinkRoute } from '../../links/network-links.ts';
+import { linkListKinds } from '../../links/network-links.ts';
+import type { LinkList } from '../../links/network-links.ts';
 
 /** The kind of a `link` command, written after its type. These numbers are stored in logs. */
 const kind = {
@@ -62,7 +62,7 @@ export type LinkEntry =
   /** See `ReplicatedLinkState.hasQueues`. */
   | { readonly type: 'beginForwardQueues' }
   | { readonly type: 'founding'; readonly founding: Founding }
-  | { readonly type: 'route'; readonly route: LinkRoute }
+  | { readonly type: 'route'; readonly route: LinkList }
   | { readonly type: 'interests'; readonly changes: readonly InterestChange[] };
 
 /**
@@ -153,7 +153,7 @@ function writeEntry(out: ByteWriter, entry: LinkEntry): void {
       writeFounding(out, entry.founding);
       break;
     case 'route':
-      writeLinkRoute(out, entry.route);
+      writeLinkList(out, entry.route);
       break;
     case 'interests':
       writeList(out, entry.changes, (change) => writeInterest(out, change));
@@ -195,7 +195,7 @@ export function readLinkEntry(input: ByteReader): LinkEntry {
     case kind.founding:
       return { type: 'founding', founding: readFounding(input) };
     case kind.route:
-      return { type: 'route', route: readLinkRoute(input) };
+      return { type: 'route', route: readLinkList(input) };
     default:
       assert(code === kind.interests, `a command about links is of the unknown kind ${code}`);
       return { type: 'interests', changes: readList(input, () => readInterest(input)) };
@@ -267,8 +267,8 @@ export function readFounding(input: ByteReader): Founding {
   return { name: readText(input), incarnation: input.number(), through: input.number() };
 }
 
-export function writeLinkRoute(out: ByteWriter, route: LinkRoute): void {
-  out.byte(linkRouteKinds.indexOf(route.kind));
+export function writeLinkList(out: ByteWriter, route: LinkList): void {
+  out.byte(linkListKinds.indexOf(route.kind));
   for (const text of [route.name, route.host]) writeText(out, text);
   writeList(out, route.exits, ({ peer, filter, ttl }) => {
     writeText(out, peer);
@@ -277,10 +277,10 @@ export function writeLinkRoute(out: ByteWriter, route: LinkRoute): void {
   });
 }
 
-export function readLinkRoute(input: ByteReader): LinkRoute {
+export function readLinkList(input: ByteReader): LinkList {
   const readTexts = (): readonly string[] => readList(input, () => readText(input));
   return {
-    kind: linkRouteKinds[input.byte()]!,
+    kind: linkListKinds[input.byte()]!,
     name: readText(input),
     host: readText(input),
     exits: readList(input, () => ({

@@ -4,7 +4,7 @@ import { persistentAttributes } from '../attributes.ts';
 import { ByteWriter } from './byte-writer.ts';
 import { writeRuns, writeStoredMessage } from './encoder.ts';
 import { commandType, commandVersion } from './format.ts';
-import { innerType, jobOf } from './sequenced.ts';
+import { innerType, schedulePositionOf } from './sequenced.ts';
 
 /**
  * Moves messages to another queue, where they start with no counted deliveries and are not dead letters. Missing ones
@@ -69,7 +69,7 @@ export function writeRecordCopy(out: ByteWriter, position: number, record: Uint8
   innerType(input.byte(), input);
   out.byte(commandVersion);
   out.byte(commandType.copy);
-  out.number(jobOf(record));
+  out.number(schedulePositionOf(record));
   out.number(position);
   out.byte(commandType.enqueue);
   out.raw(record.subarray(input.at));

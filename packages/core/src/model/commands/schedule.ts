@@ -5,16 +5,16 @@ import { writeStoredMessage } from './encoder.ts';
 import { commandType, commandVersion } from './format.ts';
 
 /** A run of a schedule. The same entry stores the next due time; 0: the schedule has ended. */
-export interface JobRun {
+export interface ScheduleRun {
   /** Log position of the schedule. */
-  readonly job: number;
+  readonly schedulePosition: number;
   readonly nextMs: number;
 }
 
 /** Writes the message of a schedule's run. */
-export function writeJobRun(
+export function writeScheduleRun(
   out: ByteWriter,
-  { job, nextMs }: JobRun,
+  { schedulePosition, nextMs }: ScheduleRun,
   destination: Uint8Array,
   timestampMs: number,
   message: NewMessage,
@@ -22,16 +22,16 @@ export function writeJobRun(
 ): void {
   out.byte(commandVersion);
   out.byte(commandType.fire);
-  out.number(job);
+  out.number(schedulePosition);
   out.number(nextMs);
   out.byte(commandType.enqueue);
   writeStoredMessage(out, destination, timestampMs, message, attributes);
 }
 
 /** Writes the next due time of a schedule without sending its message. */
-export function writeJobPostponement(out: ByteWriter, { job, nextMs }: JobRun): void {
+export function writeSchedulePostponement(out: ByteWriter, { schedulePosition, nextMs }: ScheduleRun): void {
   out.byte(commandVersion);
   out.byte(commandType.postpone);
-  out.number(job);
+  out.number(schedulePosition);
   out.number(nextMs);
 }

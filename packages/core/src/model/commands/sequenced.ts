@@ -21,7 +21,7 @@ export function innerType(type: number, input: ByteReader): number {
 }
 
 /** Returns the position of the schedule that has sent the record's message; 0: a client has sent it. */
-export function jobOf(record: Uint8Array): number {
+export function schedulePositionOf(record: Uint8Array): number {
   if (record[1] !== commandType.fire && record[1] !== commandType.copy) return 0;
   const input = new ByteReader();
   input.start(record, 2);
@@ -36,8 +36,8 @@ export function sourcesOf(record: Uint8Array): readonly number[] {
   if (record[1] !== commandType.fire && record[1] !== commandType.copy) return [];
   const input = new ByteReader();
   input.start(record, 2);
-  const job = input.number();
-  return [record[1] === commandType.copy ? input.number() : 0, job].filter((position) => position > 0);
+  const schedule = input.number();
+  return [record[1] === commandType.copy ? input.number() : 0, schedule].filter((position) => position > 0);
 }
 
 /** For the message of a transaction, returns the epoch of its sequence; 0: it is one of an import; null: of neither. */

@@ -7,7 +7,7 @@ import {
   forwardRecordHeapBytes,
   forwardWayHeapBytes,
   indexBytesOf,
-  jobHeapBytes,
+  scheduleHeapBytes,
   queueHeapBytesOf,
   recordOverheadBytes,
   unqueuedHeapBytes,
@@ -45,8 +45,8 @@ export class Cost {
   }
 
   /** Adds what schedules cost besides `addMessages`. */
-  addJobs(jobs: number): void {
-    this.heapBytes += jobs * jobHeapBytes;
+  addSchedules(schedules: number): void {
+    this.heapBytes += schedules * scheduleHeapBytes;
   }
 
   /** Adds what the messages of forward queues cost besides `addMessages`, with their records and ways. */

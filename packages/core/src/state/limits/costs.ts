@@ -60,7 +60,7 @@ export const forwardWayHeapBytes = 168;
 /** A message that waits for a copy of its record. */
 export const unqueuedHeapBytes = 256;
 /** A schedule, besides its place in the index: the master may keep its due time and its place in a line. */
-export const jobHeapBytes = 128;
+export const scheduleHeapBytes = 128;
 
 /** Approximate memory in bytes for an entry of `ScheduleNames`. */
 export function scheduleNameBytesOf(key: string): number {

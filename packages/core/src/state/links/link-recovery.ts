@@ -1,4 +1,4 @@
-import { isJobQueue, isTopicBacklog } from '@lockstep/kernel';
+import { isScheduleQueue, isTopicBacklog } from '@lockstep/kernel';
 import { BoundSeries } from '../../links/bound-series.ts';
 import { renumberedFrom } from '../../links/forwarded-message.ts';
 import type { ForwardingTarget } from '../../links/forwarded-message.ts';
@@ -286,7 +286,7 @@ export class LinkRecovery {
   #markQueued(before: number, isExempt: (queue: string) => boolean): void {
     for (const [name, { list, isForward }] of this.#state.queues) {
       // The offsets of a stream show its readers what they have had.
-      if (isExempt(name) || isForward || isJobQueue(name) || this.#state.messages.streams.isStream(name)) continue;
+      if (isExempt(name) || isForward || isScheduleQueue(name) || this.#state.messages.streams.isStream(name)) continue;
       for (let from = 0; list.findFrom(from) && list.position < before;) {
         from = list.position + 1;
         list.setReturned();

@@ -22,7 +22,7 @@ import { isRemovalSeries, seriesLane } from '../../links/series-id.ts';
 import type { LinkedBroker } from '../../links/series-id.ts';
 import type { BoundMessageDetails } from '../../model/status.ts';
 import type { MessageTraits } from '../messages/message-traits.ts';
-import { LinkRoutes } from '../../links/network-links.ts';
+import { NetworkLinks } from '../../links/network-links.ts';
 
 /** The properties with which a queue's message returns to its old place. */
 export interface QueuePlace {
@@ -116,7 +116,7 @@ export class ReplicatedLinkState {
   readonly numbers: Map<string, number> = new Map();
   /** The position of the entry from which `hasQueues` is true; 0: there is none. */
   queuesSince = 0;
-  readonly routes: LinkRoutes = new LinkRoutes();
+  readonly routes: NetworkLinks = new NetworkLinks();
   /** By name. */
   readonly foundings: Map<string, Founding> = new Map();
   readonly interests: RemoteInterests = new RemoteInterests();
@@ -207,7 +207,7 @@ export class ReplicatedLinkState {
    * `proposed` is for a preview of changed filters. The answer then uses these links instead of the present ones, and
    * assumes that the interests which they cut off have already ended.
    */
-  isExcluded(destination: string, broker: string, path: readonly string[], proposed?: LinkRoutes): boolean {
+  isExcluded(destination: string, broker: string, path: readonly string[], proposed?: NetworkLinks): boolean {
     const routes = proposed ?? this.routes;
     const host = hostOf(destination);
     if (!routes.hasFilters(host) || routes.linksTo(destination, broker, path).length > 0) return false;
@@ -223,7 +223,7 @@ export class ReplicatedLinkState {
    * Whether `routes` has every link of this broker that has a series. A link is missing there if it has not connected
    * since the upgrade to feature level 7.
    */
-  hasAllLinks(routes: LinkRoutes): boolean {
+  hasAllLinks(routes: NetworkLinks): boolean {
     return [...this.bound].every(
       ([link, { series }]) => routes.ofLink(link) !== undefined || isRemovalSeries(series.id),
     );

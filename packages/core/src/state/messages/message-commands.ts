@@ -12,7 +12,7 @@ import { splitComposite } from '../../model/destinations/composite.ts';
 import { readRouteBrokers, readRouteTopic } from '../../model/destinations/topic-route.ts';
 import { isInRanges } from '../../model/recovery.ts';
 import type { ImportOmissions, ReconciliationOrder } from '../../model/recovery.ts';
-import { addJob, findNamesake, isJob } from '../../schedule/schedule.ts';
+import { addSchedule, findNamesake, isScheduleMessage } from '../../schedule/schedule.ts';
 import { committedTopicIdsMax, duplicateKey, unknownOriginal } from './duplicate-ids.ts';
 import { enqueueMessage } from './enqueue-message.ts';
 import { deliveriesMax, flagsOf, returnedFlag } from './message-chunk.ts';
@@ -55,7 +55,7 @@ export class MessageCommands {
     state.messages.streams.noteMessageTime(position, timestampMs);
     const attributes = readAttributes(input, this.#id);
     const destination = this.#names.read(input);
-    if (attributes?.key !== undefined && !this.#isJob(destination, attributes)) {
+    if (attributes?.key !== undefined && !this.#isScheduleMessage(destination, attributes)) {
       const part = { position, destination, size: readContentSize(input), timestampMs, attributes };
       state.messages.retain(position);
       return this.#applyKeyed(part, attributes.key, input.bytes, this.#id);
@@ -65,8 +65,8 @@ export class MessageCommands {
     const size = readContentSize(input);
     const traits = traitsOf(attributes, timestampMs);
     const isKept =
-      attributes !== null && this.#isJob(destination, attributes)
-        ? addJob(state.messages, destination, position, size, timestampMs, attributes)
+      attributes !== null && this.#isScheduleMessage(destination, attributes)
+        ? addSchedule(state.messages, destination, position, size, timestampMs, attributes)
         : enqueueMessage(state, destination, priority, position, size, flagsOf(attributes), traits, timestampMs);
     if (isKept) state.messages.retain(position);
     else this.#lost.addUnkept(position);
@@ -144,7 +144,7 @@ export class MessageCommands {
     readSettlements(input, this.#names, this.#settler);
     return parts.map((part) => {
       const { destination, timestampMs, attributes } = part;
-      if (attributes?.key !== undefined && !this.#isJob(destination, attributes)) {
+      if (attributes?.key !== undefined && !this.#isScheduleMessage(destination, attributes)) {
         const bytes = encodeText(attributes.duplicateId);
         this.#applyKeyed(part, attributes.key, bytes, { from: 0, length: bytes.length });
         return part;
@@ -164,7 +164,7 @@ export class MessageCommands {
 
   #noteTopicId({ destination, position, attributes }: TransactionPart): void {
     const id = attributes?.duplicateId ?? '';
-    if (id === '' || !isTopic(destination) || isJob(destination, attributes)) return;
+    if (id === '' || !isTopic(destination) || isScheduleMessage(destination, attributes)) return;
     const ids = this.#state.committedTopicIds;
     ids.set(duplicateKey({ destination: readRouteTopic(destination), id }), position);
     if (ids.size > committedTopicIdsMax) ids.delete(ids.keys().next().value!);
@@ -221,13 +221,16 @@ export class MessageCommands {
   }
 
   /**
-   * Like `isJob`, but a delayed message for a stream is a schedule too. It must enter the stream only when it is due,
+   * Like `isScheduleMessage`, but a delayed message for a stream is a schedule too. It must enter the stream only when it is due,
    * because readers cannot come back for it.
    */
-  #isJob(destination: string, attributes: MessageAttributes): boolean {
+  #isScheduleMessage(destination: string, attributes: MessageAttributes): boolean {
     if (attributes.schedule === null) return false;
     const { streams } = this.#state.messages;
-    return isJob(destination, attributes) || splitComposite(destination).some((queue) => streams.isDeclared(queue));
+    return (
+      isScheduleMessage(destination, attributes) ||
+      splitComposite(destination).some((queue) => streams.isDeclared(queue))
+    );
   }
 
   /** False: nobody receives it. `brokers`: see `enqueueMessage`. */
@@ -242,8 +245,8 @@ export class MessageCommands {
     const priority = attributes?.priority ?? defaultPriority;
     const counts = deliveries + flagsOf(attributes);
     const isKept =
-      attributes !== null && this.#isJob(destination, attributes)
-        ? addJob(messages, destination, position, size, timestampMs, attributes)
+      attributes !== null && this.#isScheduleMessage(destination, attributes)
+        ? addSchedule(messages, destination, position, size, timestampMs, attributes)
         : enqueueMessage(this.#state, destination, priority, position, size, counts, traits, timestampMs, brokers);
     if (attributes?.key !== undefined)
       giveKey(messages.keys, messages.queues.get(destination), position, attributes.key);

@@ -208,7 +208,7 @@ export class MessageStore {
     if (!found.isShared) this.costs.all.bytes -= found.size;
     if (found.expiresAtMs !== 0) this.#countExpiring(queue, -1);
     if (queue.keys !== null) this.keys.setFound(queue, undefined);
-    if (queue.isOfJobs) this.scheduleNames.deleteAt(found.position);
+    if (queue.isOfSchedules) this.scheduleNames.deleteAt(found.position);
     if (queue.isForward) this.#countForward(found.position, found.size, found.traits!.forward!, -1);
     this.changes.note(queue);
     const { records, hasOrigin } = this.streams;

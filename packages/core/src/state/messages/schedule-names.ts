@@ -5,7 +5,7 @@ import type { CostAccount } from '../limits/cost-account.ts';
 import { scheduleNameBytesOf } from '../limits/costs.ts';
 
 /** What the state knows of the schedule that has a name (ADR 0050). Times are the broker's. */
-export interface NamedJob {
+export interface NamedSchedule {
   /** See `scheduleKeyOf`. */
   readonly key: string;
   readonly position: number;
@@ -28,42 +28,42 @@ export function scheduleKeyOf(destination: string, name: string): string {
  */
 export class ScheduleNames {
   readonly #costs: CostAccount;
-  readonly #byKey = new Map<string, NamedJob>();
-  readonly #byPosition = new Map<number, NamedJob>();
+  readonly #byKey = new Map<string, NamedSchedule>();
+  readonly #byPosition = new Map<number, NamedSchedule>();
 
   constructor(costs: CostAccount) {
     this.#costs = costs;
   }
 
   /** In the order in which they were added. */
-  all(): Iterable<NamedJob> {
+  all(): Iterable<NamedSchedule> {
     return this.#byKey.values();
   }
 
-  get(key: string): NamedJob | undefined {
+  get(key: string): NamedSchedule | undefined {
     return this.#byKey.get(key);
   }
 
-  at(position: number): NamedJob | undefined {
+  at(position: number): NamedSchedule | undefined {
     return this.#byPosition.get(position);
   }
 
   /** Adds a schedule whose name is free, or updates its times. */
-  set(job: NamedJob): void {
-    if (!this.#byKey.has(job.key)) this.#count(job, 1);
-    this.#byKey.set(job.key, job);
-    this.#byPosition.set(job.position, job);
+  set(schedule: NamedSchedule): void {
+    if (!this.#byKey.has(schedule.key)) this.#count(schedule, 1);
+    this.#byKey.set(schedule.key, schedule);
+    this.#byPosition.set(schedule.position, schedule);
   }
 
   deleteAt(position: number): void {
-    const job = this.#byPosition.get(position);
-    if (job === undefined) return;
-    this.#byKey.delete(job.key);
+    const schedule = this.#byPosition.get(position);
+    if (schedule === undefined) return;
+    this.#byKey.delete(schedule.key);
     this.#byPosition.delete(position);
-    this.#count(job, -1);
+    this.#count(schedule, -1);
   }
 
-  #count({ key }: NamedJob, sign: 1 | -1): void {
+  #count({ key }: NamedSchedule, sign: 1 | -1): void {
     for (const cost of [this.#costs.all, this.#costs.ofHost(hostOf(key))])
       cost.heapBytes += sign * scheduleNameBytesOf(key);
   }

@@ -1,4 +1,4 @@
-import { isJobQueue } from '@lockstep/kernel';
+import { isScheduleQueue } from '@lockstep/kernel';
 import { countLeft } from '../../model/queue-account.ts';
 import type { Imbalance } from '../../model/queue-account.ts';
 import { emptyAccount } from './queue-accounts.ts';
@@ -10,7 +10,7 @@ const noAccount = emptyAccount();
 export function countPresent(state: ReplicatedState): ReadonlyMap<string, number> {
   const present = countOutside(state);
   for (const { name, list } of state.queues.values())
-    if (list.length > 0 && !isJobQueue(name)) present.set(name, (present.get(name) ?? 0) + list.length);
+    if (list.length > 0 && !isScheduleQueue(name)) present.set(name, (present.get(name) ?? 0) + list.length);
   return present;
 }
 
@@ -34,7 +34,7 @@ export function* checkAccounts(state: ReplicatedState): Generator<Imbalance | nu
     return compare(queue);
   };
   for (const queue of accounts.all.keys()) yield compare(queue);
-  for (const queue of queues.keys()) yield isJobQueue(queue) || accounts.all.has(queue) ? null : compare(queue);
+  for (const queue of queues.keys()) yield isScheduleQueue(queue) || accounts.all.has(queue) ? null : compare(queue);
 }
 
 /** Counts the messages that belong to a queue without being in its list. */

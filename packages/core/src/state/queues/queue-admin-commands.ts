@@ -5,7 +5,7 @@ import { readAttributes } from '../../model/commands/attributes.ts';
 import type { DestinationNames } from '../../model/commands/destination-names.ts';
 import { commandType } from '../../model/commands/format.ts';
 import { readRuns } from '../../model/commands/settlements-reader.ts';
-import { addJob } from '../../schedule/schedule.ts';
+import { addSchedule } from '../../schedule/schedule.ts';
 import { lostConnectionUnit, sharedFlag, withDeliveries } from '../messages/message-chunk.ts';
 import type { MessageTraits } from '../messages/message-traits.ts';
 import type { Queue } from './queue.ts';
@@ -117,7 +117,7 @@ function applyCopy(state: ReplicatedState, names: DestinationNames, position: Lo
   if (copy === null) return takeCopy(state, position, original);
   // The message enters the stream's account again when it is due.
   accounts.leave(stream, 'moved');
-  addJob(messages, stream, position, copy.size, timestampMs, attributes!);
+  addSchedule(messages, stream, position, copy.size, timestampMs, attributes!);
   messages.retain(position);
 }
 

@@ -24,7 +24,7 @@ export class QueueDirectory {
   readonly #changes: QueueChanges;
   readonly #onCreated: (queue: Queue) => void;
   readonly #byName = new NameMap<Queue>();
-  readonly #jobQueues = new Set<Queue>();
+  readonly #scheduleQueues = new Set<Queue>();
   readonly #forwardQueues = new Map<string, readonly Queue[]>();
   readonly #costs: CostAccount;
   #dropIdleAt = idleQueuesMin;
@@ -54,7 +54,7 @@ export class QueueDirectory {
     if (known !== undefined) return known;
     if (this.#byName.size >= this.#dropIdleAt) this.#dropIdle();
     const queue = new Queue(name, this.#epochs, this.trafficTime, this.#costs);
-    if (queue.isOfJobs) this.#jobQueues.add(queue);
+    if (queue.isOfSchedules) this.#scheduleQueues.add(queue);
     if (queue.isForward) this.#listForward(queue, true);
     this.#byName.set(name, queue);
     this.#changes.note(queue);
@@ -64,8 +64,8 @@ export class QueueDirectory {
   }
 
   /** The queues of schedules, one for each virtual host that has had some. */
-  get jobQueues(): ReadonlySet<Queue> {
-    return this.#jobQueues;
+  get scheduleQueues(): ReadonlySet<Queue> {
+    return this.#scheduleQueues;
   }
 
   /** The forward queues by their broker, which has one in each virtual host. */
@@ -74,8 +74,8 @@ export class QueueDirectory {
   }
 
   /** Returns the queue of the schedule at that position. Its list has then found the schedule. */
-  findJob(position: number): Queue | undefined {
-    for (const queue of this.#jobQueues) if (queue.list.find(position)) return queue;
+  findScheduleQueue(position: number): Queue | undefined {
+    for (const queue of this.#scheduleQueues) if (queue.list.find(position)) return queue;
     return undefined;
   }
 
@@ -86,7 +86,7 @@ export class QueueDirectory {
 
   #dropIfIdle(queue: Queue): boolean {
     const { name, list, listener, paused } = queue;
-    if (list.length > 0 || listener !== null || paused || this.#jobQueues.has(queue)) return false;
+    if (list.length > 0 || listener !== null || paused || this.#scheduleQueues.has(queue)) return false;
     this.#changes.note(queue);
     if (queue.isForward) this.#listForward(queue, false);
     return this.#byName.delete(name);

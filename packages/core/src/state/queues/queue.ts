@@ -3,7 +3,7 @@ import {
   hasHostMark,
   hostOf,
   isForwardQueue,
-  isJobQueue,
+  isScheduleQueue,
   isNamedQueue,
   isTemporaryQueue,
   isVirtualTopicQueue,
@@ -54,7 +54,7 @@ export class Queue {
   /** Temporary queues are deleted with their messages when their owner is gone. */
   readonly isTemporary: boolean;
   readonly isOfVirtualTopic: boolean;
-  readonly isOfJobs: boolean;
+  readonly isOfSchedules: boolean;
   /** Its messages wait for a linked broker. */
   readonly isForward: boolean;
   /** `/queue/Q` for `/queue/A::Q`; usually null. */
@@ -97,7 +97,7 @@ export class Queue {
     this.hash = hashOf(name);
     this.isTemporary = isTemporaryQueue(name);
     this.isOfVirtualTopic = isVirtualTopicQueue(name);
-    this.isOfJobs = isJobQueue(name);
+    this.isOfSchedules = isScheduleQueue(name);
     this.isForward = isForwardQueue(name);
     this.unqualifiedName = unqualifiedQueueOf(name);
     this.list = new QueueMessages(epochs);
@@ -175,9 +175,9 @@ export class Queue {
     if (queues !== 0 && isNamedQueue(this.name)) this.#costs.matchableQueues += queues;
     if (this.#isStream) this.#costs.streams.addMessages(messages, bytes, overheadBytes, queues, this.name);
     if (this.isForward) this.#countForward(messages, bytes, queues);
-    if (!this.isOfJobs) return;
-    this.#costs.all.addJobs(messages);
-    this.#hostCost.addJobs(messages);
+    if (!this.isOfSchedules) return;
+    this.#costs.all.addSchedules(messages);
+    this.#hostCost.addSchedules(messages);
   }
 
   #countForward(messages: number, bytes: number, queues: number): void {

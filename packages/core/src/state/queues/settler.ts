@@ -1,4 +1,4 @@
-import { assert, isJobQueue } from '@lockstep/kernel';
+import { assert, isScheduleQueue } from '@lockstep/kernel';
 import type { ByteReader } from '@lockstep/kernel';
 import type { DestinationNames } from '../../model/commands/destination-names.ts';
 import { outcomeCode } from '../../model/commands/format.ts';
@@ -77,7 +77,8 @@ export class Settler implements SettlementSink {
       if (this.#outcome === outcomeCode.postpone) queue.list.setNotBefore(this.#notBeforeMs);
       queue.list.setReturned();
       queue.listener?.onRequeued();
-    } else if (this.#removal !== null) this.#messages.dropFound(queue, isJobQueue(queue.name) ? null : this.#removal);
+    } else if (this.#removal !== null)
+      this.#messages.dropFound(queue, isScheduleQueue(queue.name) ? null : this.#removal);
     else if (this.#outcome === outcomeCode.lose) queue.list.countLostConnection();
     else this.#countDelivery(queue);
   }

@@ -71,7 +71,7 @@ export async function openFinishedDirectory(
     await skipLostEntries(options, recoveryMachine());
     return { ...(await openDataDirectory(options, settings)), lostEnd: storage.identity.lostEnd };
   }
-  const abandoned = !isTakingOver && hasNeverLed(storage) ? await findObjection(options, storage) : null;
+  const abandoned = !isTakingOver && hasNeverLed(storage) ? await findRefusal(options, storage) : null;
   if (abandoned === null) return directory;
   // The decision is stored: a supervisor starts the node again and again, and a later start may not reach the first site.
   try {
@@ -118,7 +118,7 @@ function hasNeverLed({ identity, recovered }: Storage): boolean {
 }
 
 /** Asks all former members. Returns why the takeover must not take effect; null: no answer shows a reason. */
-async function findObjection(options: ReplicatedLogOptions, storage: Storage): Promise<string | null> {
+async function findRefusal(options: ReplicatedLogOptions, storage: Storage): Promise<string | null> {
   const { clock, node } = options;
   const identity = storage.identity!;
   const { addresses = {} } = storage.recovered.configurations.at(-1)?.configuration ?? {};
@@ -126,14 +126,14 @@ async function findObjection(options: ReplicatedLogOptions, storage: Storage): P
   const asked = others.flatMap(([, text]) => parsePeerAddress(text) ?? []);
   for (const untilMs = clock.monotonicMs() + askMs; clock.monotonicMs() < untilMs;) {
     const hellos = await Promise.all(asked.map((address) => readHello(options, identity, address)));
-    const objection = hellos.map((hello) => hello && objectionIn(hello, identity)).find((text) => text !== null);
-    if (objection !== undefined) return objection;
+    const refusal = hellos.map((hello) => hello && findRefusalIn(hello, identity)).find((text) => text !== null);
+    if (refusal !== undefined) return refusal;
     await new Promise<void>((resolve) => void clock.setTimer(askAgainMs, resolve));
   }
   return null;
 }
 
-function objectionIn(hello: PeerHello, { clusterId, takeover, leftBehind }: Identity): string | null {
+function findRefusalIn(hello: PeerHello, { clusterId, takeover, leftBehind }: Identity): string | null {
   const former = takeover!.formers.at(-1)!.clusterId;
   if (hello.state !== 'founded' || hello.takeover?.clusterId === clusterId) return null;
   if (keptPosition(hello.takeover, former) !== null) return `node ${hello.node} reports another takeover`;

@@ -1,8 +1,8 @@
-import { jobCommandTopic } from '@lockstep/kernel';
+import { scheduleCommandTopic } from '@lockstep/kernel';
 import { HeaderSearch } from '../../codec/index.ts';
 import { refuseRequestHeaders } from '../../headers/check-headers.ts';
 import { readHeaders } from '../../headers/header-rule.ts';
-import { jobHeaders } from '../../headers/schedule-command-headers.ts';
+import { scheduleCommandHeaders } from '../../headers/schedule-command-headers.ts';
 import { FrameError, missingHeader, unsupportedFeature } from '../frame-error.ts';
 import { versionOf } from '../../codec/envelope.ts';
 import type { NewMessage } from '@lockstep/core';
@@ -13,9 +13,9 @@ const action = new HeaderSearch(ACTION);
 const job = new HeaderSearch('scheduledJobId');
 
 /** The schedules that the message deletes, by their positions in the log; null if it is not such a command. */
-export function jobsDeletedBy({ headerBlock, envelope }: NewMessage): readonly number[] | 'all' | null {
+export function schedulesDeletedBy({ headerBlock, envelope }: NewMessage): readonly number[] | 'all' | null {
   const version = versionOf(envelope);
-  const asked = jobHeaders.action.type.parse(action.valueIn(headerBlock, version) ?? '') ?? null;
+  const asked = scheduleCommandHeaders.action.type.parse(action.valueIn(headerBlock, version) ?? '') ?? null;
   if (asked === null) return null;
   if (asked === 'REMOVEALL') return 'all';
   const id = job.valueIn(headerBlock, version)?.trim() ?? '';
@@ -24,16 +24,17 @@ export function jobsDeletedBy({ headerBlock, envelope }: NewMessage): readonly n
 
 /**
  * Why a command for the scheduler is refused; null if it is valid or the SEND contains none. `destination` includes
- * `jobCommandTopic`.
+ * `scheduleCommandTopic`.
  */
-export function refuseJobCommand(frame: Frame, destination: string): FrameError | null {
+export function refuseScheduleCommand(frame: Frame, destination: string): FrameError | null {
   if (frame.header(ACTION) === undefined) return null;
-  const asked = readHeaders(frame, jobHeaders);
+  const asked = readHeaders(frame, scheduleCommandHeaders);
   if (asked instanceof FrameError) return asked;
   if (asked.action === 'REMOVE' && asked.job === null) return missingHeader('SEND', 'scheduledJobId', frame.version);
   const alone = 'Send it only to this topic.';
-  if (destination !== jobCommandTopic) return unsupportedFeature('SEND', `${ACTION} to several destinations`, alone);
-  const refusal = asked.action === null ? null : refuseRequestHeaders(frame, destination, 'jobCommand');
+  if (destination !== scheduleCommandTopic)
+    return unsupportedFeature('SEND', `${ACTION} to several destinations`, alone);
+  const refusal = asked.action === null ? null : refuseRequestHeaders(frame, destination, 'scheduleCommand');
   if (refusal !== null) return refusal;
   const period = ['ACTION_START_TIME', 'ACTION_END_TIME'].find((name) => frame.header(name) !== undefined);
   const each = 'Delete the schedules one by one: `lockstep jobs` lists them.';

@@ -1,12 +1,12 @@
 import { splitComposite } from '@lockstep/core';
-import { isNamedQueue, isOwnTemporary, jobCommandTopic } from '@lockstep/kernel';
+import { isNamedQueue, isOwnTemporary, scheduleCommandTopic } from '@lockstep/kernel';
 
 import { stripHeaders, HeaderSearch, markWithheld } from '../../codec/index.ts';
 import { refuseKeyHeaders, refuseSendHeaders } from '../../headers/check-headers.ts';
 import { readStreamDeclaration } from '../../headers/stream-headers.ts';
 import { envelopeOfSend } from '../../codec/envelope.ts';
 import { FrameError, missingHeader } from '../frame-error.ts';
-import { jobsDeletedBy, refuseJobCommand } from '../schedules/schedule-command.ts';
+import { schedulesDeletedBy, refuseScheduleCommand } from '../schedules/schedule-command.ts';
 import { completeNamedSchedule } from '../schedules/named-schedule.ts';
 import { mayHaveKey, planKey, planKeyRequest, readKey, withKey } from '../keys/send-key.ts';
 import { toSendDestination } from '../names/destination.ts';
@@ -98,7 +98,7 @@ export class SendHandler {
     }
 
     // 2. Check.
-    const refused = target.isJobCommand ? refuseJobCommand(frame, target.plan.destination) : null;
+    const refused = target.isScheduleCommand ? refuseScheduleCommand(frame, target.plan.destination) : null;
     if (refused !== null) return refused;
     const scanned = scanSendHeaders(frame);
     if (scanned !== null && scanned instanceof FurtherHeaders) return this.#sendWithOptions(frame, target, scanned);
@@ -168,7 +168,7 @@ export class SendHandler {
     const plan = lines.length === 0 ? target.plan : { ...target.plan, lines: [...target.plan.lines, ...lines] };
     return this.#submit(
       frame,
-      { plan, isJobCommand: target.isJobCommand },
+      { plan, isScheduleCommand: target.isScheduleCommand },
       message,
       action === 'remove' ? null : declared,
     );
@@ -236,7 +236,7 @@ export class SendHandler {
 
   #submit(
     frame: Frame,
-    target: Pick<SendTarget, 'plan' | 'isJobCommand'>,
+    target: Pick<SendTarget, 'plan' | 'isScheduleCommand'>,
     message: NewMessage,
     declared: DeclarationPlan | null,
   ): FrameError | null {
@@ -251,7 +251,8 @@ export class SendHandler {
       return this.#context.writeReceipt(frame);
     }
     const receipt = frame.header('receipt');
-    if (target.isJobCommand && jobsDeletedBy(message) === 'all') return this.#removeAll(message, receipt, bytes);
+    if (target.isScheduleCommand && schedulesDeletedBy(message) === 'all')
+      return this.#removeAll(message, receipt, bytes);
 
     const { id: session, broker, unanswered } = this.#context;
     const { destination } = target.plan;
@@ -316,7 +317,7 @@ export class SendHandler {
   /** `REMOVEALL` deletes all schedules, and cancels delayed messages in the queues to which the client may write. */
   #removeAll(message: NewMessage, receipt: string | undefined, bytes: number): null {
     const { id: session, broker, unanswered } = this.#context;
-    const destination = jobCommandTopic;
+    const destination = scheduleCommandTopic;
     broker.submit({
       type: 'send',
       session,

@@ -1,5 +1,11 @@
 import type { SendPlan } from '@lockstep/core';
-import { hasPrefix, isDeclaredQueueAddress, jobCommandTopic, mayBeQualified, mentionsExchange } from '@lockstep/kernel';
+import {
+  hasPrefix,
+  isDeclaredQueueAddress,
+  scheduleCommandTopic,
+  mayBeQualified,
+  mentionsExchange,
+} from '@lockstep/kernel';
 
 import { readHeaders } from '../../headers/header-rule.ts';
 import { routingHeaders } from '../../headers/send-headers.ts';
@@ -31,7 +37,7 @@ export class SendTarget {
   /** The `Access.generation` with which the plan was checked, or `SINGLE_USE`. */
   readonly generation: number;
   /** The message is a command for the scheduler, such as `REMOVEALL`. */
-  readonly isJobCommand: boolean;
+  readonly isScheduleCommand: boolean;
   /** The client has written RabbitMQ's address of a declared queue, which the message's envelope records. */
   readonly hasDeclaredAddress: boolean;
   /** A prefix such as `/queue/` decides the kind of destination. Without one, the routing type does. */
@@ -58,7 +64,7 @@ export class SendTarget {
     // Where `A::Q` leads, and who may write there, can change with any subscription.
     const isSingleUse = takesRequests || mayBeQualified(written) || plan.dependsOnBinding;
     this.generation = isSingleUse ? SINGLE_USE : access.generation;
-    this.isJobCommand = destinations.includes(jobCommandTopic);
+    this.isScheduleCommand = destinations.includes(scheduleCommandTopic);
     this.hasDeclaredAddress = isDeclaredQueueAddress(written);
     this.#hasPrefix = hasPrefix(written);
     this.#routing = this.#hasPrefix ? undefined : routingOf(frame);

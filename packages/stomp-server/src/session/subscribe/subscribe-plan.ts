@@ -21,7 +21,7 @@ export function planSubscribe(request: ParsedSubscribe, context: SessionContext)
 }
 
 /** Returns why a client with these permissions may not be connected, or have its subscriptions; null: it may. */
-export function findSessionObjection(context: SessionContext, access: Access): FrameError | null {
+export function findSessionRefusal(context: SessionContext, access: Access): FrameError | null {
   const { revoked } = access;
   if (revoked !== null) return new FrameError({ message: revoked });
   if (Boolean(access.restriction) !== (context.restricted !== null))
