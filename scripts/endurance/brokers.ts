@@ -49,7 +49,7 @@ const smallCaches: readonly SourceEdit[] = [
   { file: 'limits/node-limits.js', from: 'caches: 0.01', to: 'caches: 0.0001' },
   { file: 'history/broker-history.js', from: 'bytesMax = 32 * 1024 * 1024', to: 'bytesMax = 256 * 1024' },
   { file: 'queues/queue-accounts.js', from: 'idleAccountsMax = 20_000', to: 'idleAccountsMax = 2000' },
-  { file: 'src/login-cache.js', from: 'REMEMBERED_MAX = 20_000', to: 'REMEMBERED_MAX = 20' },
+  { file: 'src/login-cache.js', from: 'rememberedMax = 20_000', to: 'rememberedMax = 20' },
   { file: 'logging/program-log.js', from: 'linesMax = 2000', to: 'linesMax = 50' },
 ];
 

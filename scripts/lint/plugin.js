@@ -21,6 +21,11 @@
  * @property {SyntaxNode} [alternate]
  * @property {SyntaxNode} [expression]
  * @property {SyntaxNode | null} [source]
+ * @property {SyntaxNode} [id]
+ * @property {SyntaxNode | null} [init]
+ * @property {SyntaxNode} [left]
+ * @property {SyntaxNode} [right]
+ * @property {string} [operator]
  *
  * @typedef {{ report(problem: { node: SyntaxNode, message: string }): void }} RuleContext
  */
@@ -108,6 +113,32 @@ const noEmptyPatterns = {
 };
 
 /**
+ * Whether the expression is a number, as far as its syntax shows.
+ * @param {SyntaxNode | null | undefined} node
+ * @returns {boolean}
+ */
+function isNumeric(node) {
+  if (node?.type === 'Literal') return typeof node.value === 'number';
+  if (node?.type === 'UnaryExpression') return node.operator === '-';
+  if (node?.type !== 'BinaryExpression') return node?.name === 'Infinity';
+  if (node.operator === '+') return isNumeric(node.left) || isNumeric(node.right);
+  return ['-', '*', '/', '%', '**', '<<', '|'].includes(node.operator ?? '');
+}
+
+const camelCaseNumbers = {
+  /** @param {RuleContext} context */
+  create(context) {
+    const message = 'Name a numeric constant in camel case, with its unit or bound last, such as waitMsMax.';
+    return {
+      /** @param {SyntaxNode} node */
+      VariableDeclarator(node) {
+        if (/^[A-Z][A-Z\d_]+$/.test(node.id?.name ?? '') && isNumeric(node.init)) context.report({ node, message });
+      },
+    };
+  },
+};
+
+/**
  * Returns a rule that reports imports and re-exports of certain modules.
  * @param {(name: string) => boolean} isForbidden
  * @param {string} message
@@ -168,6 +199,7 @@ const packages =
 const pathIntoPackage = new RegExp(String.raw`^(\.\./)+([a-z-]+/)*(${packages})/(src|test|build)/`);
 
 const rules = {
+  'camel-case-numbers': camelCaseNumbers,
   'no-destination-literals': noDestinationLiterals,
   'no-empty-patterns': noEmptyPatterns,
   'no-deep-imports': forbidImports(

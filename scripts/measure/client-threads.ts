@@ -24,9 +24,9 @@ const { threads, seconds, messages, clients, plain, runs } = measurement(
   .parse()
   .opts();
 
-const SEND_EVERY_MS = 10;
+const sendEveryMs = 10;
 /** Messages after which V8 has compiled their path, as on a node that has run for a minute. */
-const WARM_UP_MESSAGES = 4000;
+const warmUpMessages = 4000;
 const connectFrame = `CONNECT\naccept-version:1.2\nlogin:${clientLogin.login}\npasscode:${clientLogin.passcode}\n\n\0`;
 
 /** CPU time in microseconds, of the main thread and of all threads. */
@@ -81,13 +81,13 @@ class Subject {
     // Otherwise each SEND would wait until TCP has acknowledged the ACK before it.
     client.socket.setNoDelay();
     client.say(`${connectFrame}SUBSCRIBE\nid:0\ndestination:/queue/steady\nack:client-individual\n\n\0`);
-    await exchange(client, 0, (sent) => sent === WARM_UP_MESSAGES);
+    await exchange(client, 0, (sent) => sent === warmUpMessages);
     return new Subject(cluster, client);
   }
 
   async runSteadyLoad(): Promise<void> {
-    const [before, count] = [readCpu(this.#pid), (seconds * 1000) / SEND_EVERY_MS];
-    await exchange(this.#client, SEND_EVERY_MS, (sent) => sent === count);
+    const [before, count] = [readCpu(this.#pid), (seconds * 1000) / sendEveryMs];
+    await exchange(this.#client, sendEveryMs, (sent) => sent === count);
     const { main, all } = readCpu(this.#pid);
     this.#add('100 msg/s: CPU of all threads, µs/msg', (all - before.all) / count);
     this.#add('100 msg/s: CPU of the main thread, µs/msg', (main - before.main) / count);
@@ -117,7 +117,7 @@ class Subject {
     const crowd = new Worker(new URL('../shared/crowd-worker.js', import.meta.url), { workerData });
     const before = readCpu(this.#pid);
     let isConnected = false;
-    const receipts = exchange(this.#client, SEND_EVERY_MS, () => isConnected);
+    const receipts = exchange(this.#client, sendEveryMs, () => isConnected);
     await once(crowd, 'message');
     isConnected = true;
     const times = await receipts;
@@ -125,7 +125,7 @@ class Subject {
     this.#add(`${clients} clients at once: CPU of the main thread, µs/client`, mainMicros / clients);
     this.#add(`${clients} clients at once: receipts p99 of another client, ms`, percentile(times, 0.99));
     await crowd.terminate();
-    await exchange(this.#client, SEND_EVERY_MS, (sent) => sent === 100);
+    await exchange(this.#client, sendEveryMs, (sent) => sent === 100);
   }
 
   #add(name: string, value: number): void {

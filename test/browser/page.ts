@@ -39,7 +39,7 @@ interface Library {
 }
 
 const SUBPROTOCOLS = ['v12.stomp', 'v11.stomp', 'v10.stomp'];
-const BEAT_MS = 2500;
+const beatMs = 2500;
 const opened = new Map<string, Library>();
 let receipts = 0;
 
@@ -52,8 +52,8 @@ function settingsFor(urls: readonly string[], closed: (why: string) => void): ob
       return socket;
     },
     connectHeaders: { host: 'test' },
-    heartbeatIncoming: BEAT_MS,
-    heartbeatOutgoing: BEAT_MS,
+    heartbeatIncoming: beatMs,
+    heartbeatOutgoing: beatMs,
     reconnectDelay: 100,
   };
 }
@@ -165,7 +165,7 @@ async function useProtocol(library: Library, queue: string): Promise<string[]> {
   steps.push('5 MB');
   const connections = client.connectedVersion;
   // oxlint-disable-next-line no-restricted-globals -- heart-beats are the subject
-  await new Promise((resolve) => setTimeout(resolve, 4 * BEAT_MS));
+  await new Promise((resolve) => setTimeout(resolve, 4 * beatMs));
   check(client.connected && client.connectedVersion === connections, 'heart-beats keep the connection open');
   await send(queue, { body: 'before' });
   const kept = await next();
@@ -224,7 +224,7 @@ export async function connectHidden(name: string, url: string, heartbeatStrategy
   const finished = new Promise<string>((resolve) => (finish = resolve));
   const settings: object = {
     ...settingsFor([url], finish),
-    heartbeatOutgoing: heartbeatStrategy === 'worker' ? BEAT_MS : 100,
+    heartbeatOutgoing: heartbeatStrategy === 'worker' ? beatMs : 100,
     heartbeatStrategy,
     debug: (line: string) => line === '>>> PING' && ++beats === 3 && finish('alive'),
   };

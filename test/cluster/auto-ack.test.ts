@@ -3,7 +3,7 @@ import t from 'tap';
 
 import { NumberedClient, ProcessCluster, until } from '../harness/index.ts';
 
-const COUNT = 800;
+const messageCount = 800;
 const config = 'limits: { sendWait: 1h }\ndestinations:\n  - { match: /queue/full, maxMessages: 1, whenFull: wait }\n';
 const flagsOf = async (id: string): Promise<string[]> => ['--client-threads', id === 'a' ? '0' : '2'];
 const cluster = await ProcessCluster.start({ secured: true, config, flagsOf });
@@ -30,7 +30,7 @@ async function drain(queue: string): Promise<number[]> {
 /** Returns a consumer that has stopped reading, with more messages than its socket holds. */
 async function stalledConsumer(over: 'stream' | 'web-socket'): Promise<readonly [NumberedClient, string]> {
   const queue = `/queue/q${++queues}`;
-  await producer.produce(queue, COUNT, 10_000);
+  await producer.produce(queue, messageCount, 10_000);
   const consumer = await NumberedClient.open(cluster, threadedSlave, over);
   consumer.onMessage = () => {
     consumer.onMessage = () => {};
@@ -51,11 +51,11 @@ for (const node of [cluster.nodes[0]!, threadedSlave]) {
     // The client does not read the answer to its Close frame, so its socket stays open.
     consumer.pause();
     consumer.webSocket!.close(1000);
-    await producer.produce(queue, COUNT, 10);
+    await producer.produce(queue, messageCount, 10);
     const rest = await drain(queue);
     consumer.resume();
     await until('the close', () => consumer.isClosed);
-    t.same(findMissing(COUNT, consumer.numbers, rest), []);
+    t.same(findMissing(messageCount, consumer.numbers, rest), []);
   });
 
   t.test(`a WebSocket that closes as a blocked producer gets no more messages, ${where}`, async (t) => {
@@ -67,8 +67,8 @@ for (const node of [cluster.nodes[0]!, threadedSlave]) {
     for (let n = 0; n < 30; n++) consumer.say(frame);
     consumer.webSocket!.close(1000);
     await until('the answer to the Close frame', () => consumer.isClosed);
-    await producer.produce(queue, COUNT, 10);
-    t.same(findMissing(COUNT, await drain(queue)), []);
+    await producer.produce(queue, messageCount, 10);
+    t.same(findMissing(messageCount, await drain(queue)), []);
   });
 
   t.test(`a WebSocket client that dies as a blocked producer keeps no messages, ${where}`, async (t) => {
@@ -94,7 +94,10 @@ t.test('a consumer that reads on after DISCONNECT gets the receipt, and each mes
   await until('the close', () => consumer.isClosed);
   const rest = await drain(queue);
   t.same(consumer.receipts, ['bye']);
-  t.same([findMissing(COUNT, consumer.numbers, rest), consumer.numbers.length + rest.length], [[], COUNT]);
+  t.same(
+    [findMissing(messageCount, consumer.numbers, rest), consumer.numbers.length + rest.length],
+    [[], messageCount],
+  );
 });
 
 t.test('a WebSocket that leaves and does not read keeps only its messages in transit', async (t) => {
@@ -102,12 +105,12 @@ t.test('a WebSocket that leaves and does not read keeps only its messages in tra
   const successor = await NumberedClient.open(cluster, master, 'stream');
   await successor.ask(`SUBSCRIBE\nid:0\ndestination:${queue}`);
   consumer.say('DISCONNECT\nreceipt:bye\n\n\0');
-  await until('the last message', () => successor.numbers.includes(COUNT - 1));
+  await until('the last message', () => successor.numbers.includes(messageCount - 1));
   consumer.resume();
   await until('the receipt', () => consumer.receipts.includes('bye'));
   await successor.ask('UNSUBSCRIBE\nid:0');
   const lists = [consumer.numbers, successor.numbers, await drain(queue)];
-  t.same([findMissing(COUNT, ...lists), lists.flat().length], [[], COUNT]);
+  t.same([findMissing(messageCount, ...lists), lists.flat().length], [[], messageCount]);
   successor.socket.destroy();
 });
 
@@ -117,6 +120,6 @@ t.test('consumers that read only after their node has stopped lose nothing', asy
   for (const [consumer, queue] of stalled) {
     consumer.resume();
     await until('the close', () => consumer.isClosed);
-    t.same(findMissing(COUNT, consumer.numbers, await drain(queue)), []);
+    t.same(findMissing(messageCount, consumer.numbers, await drain(queue)), []);
   }
 });

@@ -195,6 +195,12 @@ const longFunction = `export function long(): void {\n${'  void 0;\n'.repeat(71)
 
 const styleCases: readonly Case[] = [
   {
+    file: 'packages/core/src/upper-number.ts',
+    code: 'export const WAIT_MS = 60 * 1000;',
+    rule: 'lockstep(camel-case-numbers)',
+  },
+  { file: 'packages/core/src/camel-number.ts', code: 'export const waitMs = 60 * 1000;', rule: null },
+  {
     file: 'packages/core/src/cycle-a.ts',
     code: "import { b } from './cycle-b.ts';\nexport const a: unknown = b;",
     rule: 'import(no-cycle)',

@@ -1,7 +1,7 @@
 import type { Clock, Timer } from '@lockstep/kernel';
 
 /** More consecutive `endTurn` callbacks than this count as an endless loop. */
-const CHAIN_MAX = 10_000;
+const chainMax = 10_000;
 
 /** A manually advanced clock, cheap enough for inputs that take less than a millisecond. */
 export class FuzzClock implements Clock {
@@ -37,7 +37,7 @@ export class FuzzClock implements Clock {
 
   endTurn(): void {
     for (let round = 0; this.#turnEnd.length > 0; round++) {
-      if (round > CHAIN_MAX) throw new Error('an endless loop of turns');
+      if (round > chainMax) throw new Error('an endless loop of turns');
       const callbacks = this.#turnEnd;
       this.#turnEnd = [];
       for (const callback of callbacks) callback();
@@ -48,7 +48,7 @@ export class FuzzClock implements Clock {
   pass(ms: number): void {
     const endMs = this.#nowMs + ms;
     for (let round = 0; ; round++) {
-      if (round > CHAIN_MAX) throw new Error('an endless loop of due timers');
+      if (round > chainMax) throw new Error('an endless loop of due timers');
       let next = null;
       for (const timer of this.#timers) {
         if (timer.dueMs <= endMs && (next === null || timer.dueMs < next.dueMs)) next = timer;

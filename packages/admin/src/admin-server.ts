@@ -79,7 +79,7 @@ export interface AdminOptions {
 }
 
 /** Maximum length of a URL-encoded destination in a path. */
-const NAME_LENGTH_MAX = 4096;
+const nameLengthMax = 4096;
 
 const healthz = {
   summary: 'Whether the process runs',
@@ -122,7 +122,7 @@ function createServer({ serverFactory, trustedProxies = [] }: AdminOptions): Typ
     forceCloseConnections: true,
     trustProxy: trustedProxies.length > 0 && [...trustedProxies],
     ...(serverFactory === undefined ? { http: httpTimeouts } : { serverFactory }),
-    routerOptions: { maxParamLength: NAME_LENGTH_MAX },
+    routerOptions: { maxParamLength: nameLengthMax },
     schemaController: { compilersFactory: { buildValidator: unusedCompiler, buildSerializer: unusedCompiler } },
   })
     .withTypeProvider<ZodTypes>()

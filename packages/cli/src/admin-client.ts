@@ -14,7 +14,7 @@ import { LocalNodes } from './cluster/local-nodes.ts';
 
 const DEFAULT_ADMIN = 'http://127.0.0.1:8161';
 /** Timeout of a request. A membership change waits for a master and for a majority's disks. */
-const ANSWER_MS = 20_000;
+const defaultAnswerMs = 20_000;
 /**
  * Limits for nodes that answer nothing. Changes wait longer, because after a timeout it stays unknown whether the node
  * performs the change.
@@ -94,7 +94,7 @@ export async function askAdmin(
   method: 'GET' | 'POST' | 'DELETE',
   path: string,
   body?: object,
-  answerMs: number = ANSWER_MS,
+  answerMs: number = defaultAnswerMs,
   onHeaders: (headers: IncomingHttpHeaders) => void = () => {},
 ): Promise<unknown> {
   if (url.localNodes !== null)

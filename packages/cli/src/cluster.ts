@@ -36,7 +36,7 @@ const KEYS =
   'keys: k kill the master · p pause the master · r revive nodes that are down · s send a few messages · q quit';
 const NO_KEYS = 'SIGINT or SIGTERM stops the cluster';
 const DEMO_QUEUE = queueNamed('demo');
-const DEMO_MESSAGES = 5;
+const demoMessages = 5;
 
 function printEvent(line: string): void {
   printText(`${new Date().toTimeString().slice(0, 8)}  ${line}`);
@@ -78,10 +78,10 @@ async function sendDemoMessages({ uri, master }: LocalCluster): Promise<void> {
   const startedMs = performance.now();
   try {
     const client = await connectClient({ uri, login: {}, patient: false });
-    const bodies = Array.from({ length: DEMO_MESSAGES }, (_, index) => `message ${index + 1} of ${DEMO_MESSAGES}`);
+    const bodies = Array.from({ length: demoMessages }, (_, index) => `message ${index + 1} of ${demoMessages}`);
     await client.sendAll(DEMO_QUEUE, bodies);
     const durationMs = Math.round(performance.now() - startedMs);
-    printEvent(`${DEMO_MESSAGES} messages sent to ${DEMO_QUEUE} and acknowledged, in ${durationMs} ms`);
+    printEvent(`${demoMessages} messages sent to ${DEMO_QUEUE} and acknowledged, in ${durationMs} ms`);
     await client.close();
   } catch (error) {
     printEvent(error instanceof CommandError ? error.message : clientFailure(error, uri).message);

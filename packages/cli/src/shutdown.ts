@@ -7,7 +7,7 @@ import type { NodeInstance } from '@lockstep/server';
  * Signals within this time count as one request: on Ctrl-C, a terminal signals both pnpm and the node, and pnpm
  * forwards its own signal.
  */
-const SAME_REQUEST_MS = 500;
+const sameRequestMs = 500;
 
 /** Stops the process of a running node, on request or after a failure. */
 export class Shutdown {
@@ -43,7 +43,7 @@ export class Shutdown {
   stop(why: string): void {
     const { log, closingSteps } = this.#instance;
     if (this.#isStopping) {
-      if (performance.now() - this.#stopRequestedAtMs < SAME_REQUEST_MS) return;
+      if (performance.now() - this.#stopRequestedAtMs < sameRequestMs) return;
       log.warn('received a second request to stop: stopping at once');
       this.#exit(exitCodes.failed);
     }

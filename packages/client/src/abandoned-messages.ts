@@ -1,7 +1,7 @@
 import type { ClientClock } from './connection/streams.ts';
 import type { IncomingMessage } from './incoming-message.ts';
 
-const PATIENCE_MS = 10_000;
+const patienceMs = 10_000;
 
 /**
  * Watches the messages whose ACK or NACK was in a transaction that the broker has refused. A broker that closes the
@@ -25,7 +25,7 @@ export class AbandonedMessages {
     for (const message of messages) this.#messages.add(message);
     if (!this.#prune()) return;
     this.#timer?.cancel();
-    this.#timer = this.#clock.setTimer(PATIENCE_MS, () => {
+    this.#timer = this.#clock.setTimer(patienceMs, () => {
       if (this.#prune()) giveBack();
       this.clear();
     });

@@ -4,7 +4,7 @@ import { StompClientError } from './connection/client-error.ts';
 import type { OutgoingFrame, ProgramConnection } from './connection/client-connection.ts';
 
 /** Room for the header `receipt`, the command and the blank line. */
-const FRAME_OVERHEAD_BYTES = 40;
+const frameOverheadBytes = 40;
 
 /** What a broker can do, according to its CONNECTED. */
 export class BrokerAbilities {
@@ -51,11 +51,11 @@ export class BrokerAbilities {
     const bodyBytes = body?.length ?? 0;
     if (bodyBytes > this.#bodyBytesMax) return excess(command, bodyBytes, 'bytes of body', this.#bodyBytesMax);
     if (headers.length >= this.#headersMax) return excess(command, headers.length + 1, 'headers', this.#headersMax);
-    let bytes = FRAME_OVERHEAD_BYTES;
+    let bytes = frameOverheadBytes;
     // A character takes at most three bytes.
     for (const header of headers) bytes += (header[0].length + header[1].length) * 3 + 2;
     if (bytes <= this.#headerBytesMax) return null;
-    bytes = FRAME_OVERHEAD_BYTES;
+    bytes = frameOverheadBytes;
     for (const text of headers.flat()) bytes += encodeUtf8(escapeText(text, '1.2', false)).length + 1;
     return bytes > this.#headerBytesMax ? excess(command, bytes, 'bytes of headers', this.#headerBytesMax) : null;
   }

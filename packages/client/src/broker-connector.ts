@@ -7,9 +7,9 @@ import type { BrokerAddress, BrokerUri } from './connection/broker-uri.ts';
 import type { ClientConnectionOptions, ProgramConnection } from './connection/client-connection.ts';
 
 /** A connection that breaks sooner counts as a failed attempt, so that the delays go on growing. */
-const SHORT_CONNECTION_MS = 1000;
+const shortConnectionMs = 1000;
 /** A broker may refuse a reconnect while it still has the old connection, for instance with the same `client-id`. */
-const REFUSED_RECONNECTS_MAX = 10;
+const refusedReconnectsMax = 10;
 
 export interface BrokerConnectorPorts {
   readonly connection: ClientConnectionOptions;
@@ -81,7 +81,7 @@ export class BrokerConnector {
       const mayPass = isUncheckedLogin(result) || (!isFirst && isFullNode(result));
       const isPassing = result.code === 'unreachable' || (attemptsMax !== 0 && mayPass);
       if (!isPassing) this.#refusals++;
-      const isRefused = this.#refusals >= (isFirst ? 1 : REFUSED_RECONNECTS_MAX);
+      const isRefused = this.#refusals >= (isFirst ? 1 : refusedReconnectsMax);
       // With a limit of 0 attempts, the client reconnects only after an ERROR. It then tries again after a refusal, and
       // gives up at once after any other failure.
       const isLast = attemptsMax >= 0 && this.#failedAttempts >= attemptsMax;
@@ -93,7 +93,7 @@ export class BrokerConnector {
 
   #startReconnecting(): void {
     const lastedMs = this.#ports.connection.clock.monotonicMs() - this.#connectedAtMs;
-    if (lastedMs < SHORT_CONNECTION_MS) return;
+    if (lastedMs < shortConnectionMs) return;
     this.#failedAttempts = 0;
     this.#delayMs = this.#uri.initialReconnectDelayMs;
   }

@@ -1,5 +1,5 @@
 import { checkDestination } from './check-arguments.ts';
-import { REFUSAL_PAUSE_MS, StompClientError } from './connection/client-error.ts';
+import { refusalPauseMs, StompClientError } from './connection/client-error.ts';
 import { readOffset } from './incoming-message.ts';
 import { hasHeader, toHeaderList } from './outgoing-message.ts';
 import { MessageStream } from './message-stream.ts';
@@ -25,13 +25,13 @@ interface ActiveSubscription {
   retry?: ClientTimer | undefined;
 }
 
-const PREFETCH = 100;
+const defaultPrefetch = 100;
 const OFFSET = 'x-stream-offset';
 const ORIGIN = 'x-stream-origin';
 /**
  * Reading stops at this estimate of the memory for messages that the program has not read, and goes on at half of it.
  */
-const BUFFER_BYTES_MAX = 16 * 1024 * 1024;
+const bufferBytesMax = 16 * 1024 * 1024;
 
 /** The subscriptions of a client, which outlive its connections. */
 export class ClientSubscriptions {
@@ -151,7 +151,7 @@ export class ClientSubscriptions {
     add({ ...request, frames, isRepeatable: false }).catch((error: unknown) => {
       if (!(error instanceof StompClientError) || error.code !== 'refused') return;
       if (error.isTemporary && this.#active.has(stream.id)) {
-        subscription.retry = this.#clock.setTimer(REFUSAL_PAUSE_MS, () => this.#renewOne(subscription, this.#submit));
+        subscription.retry = this.#clock.setTimer(refusalPauseMs, () => this.#renewOne(subscription, this.#submit));
         return;
       }
       this.#forget(stream.id);
@@ -213,8 +213,8 @@ export class ClientSubscriptions {
   #countBuffered(bytes: number): void {
     this.#bufferedBytes += bytes;
     const wasFull = this.#isFull;
-    if (this.#bufferedBytes > BUFFER_BYTES_MAX) this.#isFull = true;
-    else if (this.#bufferedBytes <= BUFFER_BYTES_MAX / 2) this.#isFull = false;
+    if (this.#bufferedBytes > bufferBytesMax) this.#isFull = true;
+    else if (this.#bufferedBytes <= bufferBytesMax / 2) this.#isFull = false;
     if (wasFull) this.#onRelief();
   }
 }
@@ -226,7 +226,7 @@ function subscribeHeaders(
   options: SubscribeOptions,
   given: HeaderList,
 ): HeaderList {
-  const { ack = 'client-individual', prefetch = PREFETCH } = options;
+  const { ack = 'client-individual', prefetch = defaultPrefetch } = options;
   const names = ['prefetch-count', 'activemq.prefetchSize'];
   const limits = ack === 'auto' || prefetch === null || given.some(([name]) => names.includes(name)) ? [] : names;
   return [

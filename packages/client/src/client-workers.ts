@@ -1,6 +1,6 @@
 import { pauseUnlessAborted } from './abort.ts';
 import { checkCount, checkMs, checkOptions } from './check-arguments.ts';
-import { REFUSAL_PAUSE_MS, StompClientError } from './connection/client-error.ts';
+import { refusalPauseMs, StompClientError } from './connection/client-error.ts';
 import { JobWorker } from './job-worker.ts';
 import { hasHeader, toHeaderList } from './outgoing-message.ts';
 import { Responder } from './responder.ts';
@@ -26,12 +26,12 @@ export interface ClientWorkersPorts {
   readonly attemptOf: (handler: JobHandler, options: WorkOptions, report: JobRunner['report']) => JobAttempt;
 }
 
-const RESPOND_CONCURRENCY = 100;
-const RETRY_DELAY_MS = 1000;
+const respondConcurrency = 100;
+const defaultRetryDelayMs = 1000;
 /** A worker remembers this many finished jobs whose acknowledgements were lost. */
-const UNCONFIRMED_MAX = 10_000;
+const unconfirmedMax = 10_000;
 /** The largest value of `max-deliveries`. */
-const ATTEMPTS_MAX = 999_999_999;
+const attemptsMax = 999_999_999;
 
 /** Starts and stops the workers of a client: those of `work` and those of `respond`. */
 export class ClientWorkers {
@@ -65,7 +65,7 @@ export class ClientWorkers {
       send: this.#ports.send,
       report: this.#reporter(options),
     });
-    return this.#start('respond', destination, options, options.concurrency ?? RESPOND_CONCURRENCY, runner);
+    return this.#start('respond', destination, options, options.concurrency ?? respondConcurrency, runner);
   }
 
   /**
@@ -99,7 +99,7 @@ export class ClientWorkers {
       throw new StompClientError('misuse', message, undefined, 'Use read, or an ordinary queue.');
     }
     if (this.#isClosing) messages.stop();
-    const worker = new JobWorker(messages, concurrency, runner, () => this.#pause(REFUSAL_PAUSE_MS));
+    const worker = new JobWorker(messages, concurrency, runner, () => this.#pause(refusalPauseMs));
     this.#running.add(worker);
     void worker.ended.then(() => this.#running.delete(worker));
     return worker;
@@ -138,9 +138,9 @@ function attemptHeaders(
   // again.
   if (attempts === 1) return [];
   const headers: [string, number][] = [];
-  if (attempts !== undefined) headers.push(['max-deliveries', attempts > ATTEMPTS_MAX ? 0 : attempts]);
+  if (attempts !== undefined) headers.push(['max-deliveries', attempts > attemptsMax ? 0 : attempts]);
   if (retryDelayMs !== undefined || !hasHeader(given, 'redelivery-delay'))
-    headers.push(['redelivery-delay', Math.ceil(retryDelayMs ?? RETRY_DELAY_MS)]);
+    headers.push(['redelivery-delay', Math.ceil(retryDelayMs ?? defaultRetryDelayMs)]);
   if (!hasHeader(given, 'redelivery-backoff')) headers.push(['redelivery-backoff', 2]);
   return headers;
 }
@@ -156,8 +156,7 @@ function retryingRunner(attempt: JobAttempt, report: JobRunner['report']): JobRu
   return {
     report,
     noteUnconfirmed(message) {
-      if (unconfirmed.add(keyOf(message)).size > UNCONFIRMED_MAX)
-        unconfirmed.delete(unconfirmed.values().next().value!);
+      if (unconfirmed.add(keyOf(message)).size > unconfirmedMax) unconfirmed.delete(unconfirmed.values().next().value!);
     },
     run(message) {
       const isFinished = unconfirmed.size > 0 && message.redelivered && unconfirmed.delete(keyOf(message));

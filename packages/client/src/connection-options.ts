@@ -14,9 +14,9 @@ export interface ClientRuntime extends Pick<ClientConnectionOptions, 'clock' | '
   readonly close: () => Promise<void>;
 }
 
-export const CONNECT_TIMEOUT_MS = 3000;
+export const defaultConnectTimeoutMs = 3000;
 /** Longer intervals have more digits than brokers read, and mean the same as no heart-beats. */
-const HEART_BEAT_MS_MAX = 10 ** 14;
+const heartBeatMsMax = 10 ** 14;
 
 export function toConnectionOptions(options: ConnectOptions, runtime: ClientRuntime): ClientConnectionOptions {
   const { clock, network, dial } = runtime;
@@ -29,7 +29,7 @@ export function toConnectionOptions(options: ConnectOptions, runtime: ClientRunt
     passcode: options.passcode ?? null,
     ...(options.host === undefined ? {} : { host: options.host }),
     headers: [...toHeaderList(options.headers), ['on-refusal', 'continue']],
-    heartBeatMs: heartBeatMs > HEART_BEAT_MS_MAX ? 0 : heartBeatMs,
-    connectTimeoutMs: options.connectTimeoutMs ?? CONNECT_TIMEOUT_MS,
+    heartBeatMs: heartBeatMs > heartBeatMsMax ? 0 : heartBeatMs,
+    connectTimeoutMs: options.connectTimeoutMs ?? defaultConnectTimeoutMs,
   };
 }

@@ -9,7 +9,7 @@ import { parseBrokerUri } from './connection/broker-uri.ts';
 import { toClientError } from './connection/client-connection.ts';
 import { IN_DOUBT, StompClientError } from './connection/client-error.ts';
 import { describeEndpoint } from './connection/streams.ts';
-import { CONNECT_TIMEOUT_MS, toConnectionOptions } from './connection-options.ts';
+import { defaultConnectTimeoutMs, toConnectionOptions } from './connection-options.ts';
 import { IncomingMessage } from './incoming-message.ts';
 import { ALIAS_HEADER, headersOfKey } from './message-keys.ts';
 import { messageFrame } from './outgoing-message.ts';
@@ -31,7 +31,7 @@ import type { ClientRequest } from './request-queue.ts';
 import type { TransactionStep } from './transaction.ts';
 
 /** `close` waits for a silent broker as long as a connection attempt does, but no longer than this. */
-const CLOSE_TIMEOUT_MS_MAX = 30_000;
+const closeTimeoutMsMax = 30_000;
 
 type AttemptOf = ClientWorkersPorts['attemptOf'];
 
@@ -243,7 +243,7 @@ export abstract class FailoverClient implements Omit<api.StompClient, keyof api.
   }
 
   async close(options?: api.CloseOptions): Promise<void> {
-    const stopping = this.#workers.stopAll(options?.timeoutMs ?? CLOSE_TIMEOUT_MS_MAX);
+    const stopping = this.#workers.stopAll(options?.timeoutMs ?? closeTimeoutMsMax);
     if (stopping !== null) await stopping;
     this.noteChange(true);
     if (this.#connection !== null) {
@@ -286,7 +286,7 @@ export abstract class FailoverClient implements Omit<api.StompClient, keyof api.
 
   async #disconnect(): Promise<void> {
     this.#isClosing = true;
-    const timeoutMs = Math.min(this.#options.connectTimeoutMs ?? CONNECT_TIMEOUT_MS, CLOSE_TIMEOUT_MS_MAX);
+    const timeoutMs = Math.min(this.#options.connectTimeoutMs ?? defaultConnectTimeoutMs, closeTimeoutMsMax);
     const timer = this.#runtime.clock.setTimer(timeoutMs, () => this.#finish(null));
     await ignoreFailure(this.enqueue({ frames: [{ command: 'DISCONNECT', headers: [] }], isRepeatable: false }));
     timer.cancel();

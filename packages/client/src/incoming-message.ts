@@ -37,7 +37,7 @@ export interface SourceSubscription {
 /** Marks a request that its caller has sent before. Brokers do not pass on a sender's `redelivered`. */
 export const REPEATED_REQUEST = 'request-repeated';
 
-const HEAD_BYTES = 512;
+const headBytes = 512;
 const utf8 = new TextDecoder();
 
 /** A MESSAGE frame. Its headers are decoded when they are first read. */
@@ -104,7 +104,7 @@ export class IncomingMessage implements Job {
 
   /** An estimate of its memory in bytes. */
   get size(): number {
-    return this.#frame.bodyLength + HEAD_BYTES;
+    return this.#frame.bodyLength + headBytes;
   }
 
   get redelivered(): boolean {

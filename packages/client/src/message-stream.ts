@@ -27,7 +27,7 @@ export type AcknowledgedBy = NonNullable<SubscribeOptions['ack']> | 'worker' | '
 const DONE = { done: true, value: undefined } as const;
 export const RELEASE: NackOptions = { headers: { action: 'release' } };
 /** How long a stopped subscription waits for the jobs that outlast its loop. Kubernetes gives a pod as long to stop. */
-const SETTLE_WAIT_MS = 30_000;
+const settleWaitMs = 30_000;
 
 /** The messages of one subscription between the connection and the program's loop. */
 export class MessageStream implements ClientSubscription, SourceSubscription {
@@ -250,7 +250,7 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
   /** The loop has ended. A message that the program never settles must not stay with it for ever. */
   #limitSettleWait(): void {
     if (!this.#isStopping || this.hasWorker) return;
-    this.#settleTimer ??= this.#clock.setTimer(SETTLE_WAIT_MS, () => this.#unsubscribeUnobserved());
+    this.#settleTimer ??= this.#clock.setTimer(settleWaitMs, () => this.#unsubscribeUnobserved());
   }
 
   #unsubscribeUnobserved(): void {

@@ -24,7 +24,7 @@ interface OpenRequest {
 /** The queue for replies, and the id of its subscription. */
 // oxlint-disable-next-line lockstep/no-destination-literals -- all brokers know this name, and the client has no `kernel`
 export const REPLIES = '/temp-queue/lockstep-client-replies';
-const TIMEOUT_MS = 30_000;
+const defaultTimeoutMs = 30_000;
 const MAY_HAVE_RUN = 'The handler may have run, or may still run.';
 
 /**
@@ -55,7 +55,7 @@ export class OpenRequests {
     broker: BrokerAbilities,
   ): Promise<ReceivedMessage> {
     return new Promise((resolve, reject) => {
-      const { timeoutMs = TIMEOUT_MS, signal } = checkRequest(destination, options);
+      const { timeoutMs = defaultTimeoutMs, signal } = checkRequest(destination, options);
       const own: HeaderList[number][] = [
         ['destination', destination],
         ['reply-to', REPLIES],
@@ -144,7 +144,7 @@ function mayHaveRun({ code, message, cause, isTemporary }: StompClientError): St
 function checkRequest(destination: string, options: RequestOptions): RequestOptions {
   checkDestination('request', destination);
   checkOptions('request', options);
-  checkMs('request', 'timeoutMs', options.timeoutMs ?? TIMEOUT_MS, 1);
+  checkMs('request', 'timeoutMs', options.timeoutMs ?? defaultTimeoutMs, 1);
   checkNotAborted(options.signal);
   return options;
 }

@@ -11,7 +11,7 @@ export const NO_HEADERS: HeaderList = [];
 export const JSON_TYPE: HeaderList[number] = ['content-type', 'application/json'];
 const PERSISTENT = ['persistent', 'true'] as const;
 /** Brokers limit the size of headers. */
-const ERROR_CHARACTERS_MAX = 256;
+const errorCharactersMax = 256;
 
 /** The SEND for a call of `send`. `ownId` is its duplicate id, unless the options name one. @throws StompClientError */
 export function messageFrame(
@@ -89,7 +89,7 @@ export function describeError(error: unknown): { readonly message: string; reado
 
 /** The header of NACK with the reason. */
 export function errorHeader(error: unknown): HeaderList[number] {
-  return ['error', messageOfError(error).slice(0, ERROR_CHARACTERS_MAX)];
+  return ['error', messageOfError(error).slice(0, errorCharactersMax)];
 }
 
 /** @throws StompClientError `misuse` */

@@ -9,7 +9,7 @@ type SourceItem = MessageContent | WrappedBody;
 type Messages = Iterable<SourceItem> | AsyncIterable<SourceItem>;
 type Send = (body: MessageContent | object, options: SendOptions) => Promise<void>;
 
-const WINDOW = 256;
+const defaultWindow = 256;
 const ABORTED = 'The client has sent no other messages.';
 
 /**
@@ -19,7 +19,7 @@ const ABORTED = 'The client has sent no other messages.';
 export async function sendAll(send: Send, messages: Messages, options: SendAllOptions): Promise<number> {
   checkOptions('sendAll', options);
   checkMessages(messages);
-  const { window = WINDOW, signal } = options;
+  const { window = defaultWindow, signal } = options;
   if (!(window >= 1)) throw new StompClientError('misuse', `sendAll: window must be at least 1, not ${String(window)}`);
   checkNotAborted(signal);
   const forwarded = signal === undefined ? {} : { signal };

@@ -16,13 +16,13 @@ interface DestinationWindow<Request> {
 }
 
 /** The default of `limits.parkedBytes`. */
-const SHARED_BYTES = 1024 * 1024;
+const sharedBytes = 1024 * 1024;
 /** The window of a destination that is alone. */
-const WINDOW_BYTES = SHARED_BYTES / 2;
+const windowBytes = sharedBytes / 2;
 /** What the broker counts for a frame besides its body, with usual headers. */
-const FRAME_BYTES = 640;
+const frameBytes = 640;
 /** A destination that confirms less than a window in this time counts as full. */
-const PATIENCE_MS = 250;
+const patienceMs = 250;
 
 /**
  * Limits the unanswered SENDs of one connection for each destination. Lockstep lets other frames pass the SENDs that
@@ -112,7 +112,7 @@ export class SendWindows<Request extends WindowedRequest> {
    * the broker's limit.
    */
   #hasRoom({ bytes }: DestinationWindow<Request>): boolean {
-    return bytes === 0 || bytes < SHARED_BYTES - this.#unansweredBytes;
+    return bytes === 0 || bytes < sharedBytes - this.#unansweredBytes;
   }
 
   #writeAside(window: DestinationWindow<Request>, writesAll: boolean): void {
@@ -138,10 +138,10 @@ export class SendWindows<Request extends WindowedRequest> {
   #watchLine(): void {
     if (this.#timer !== null) return;
     this.#writtenBytes = 0;
-    this.#timer = this.#clock.setTimer(PATIENCE_MS, () => {
+    this.#timer = this.#clock.setTimer(patienceMs, () => {
       this.#timer = null;
       this.#advanceLine();
-      const blocked = this.#writtenBytes < WINDOW_BYTES ? this.#line.shift() : undefined;
+      const blocked = this.#writtenBytes < windowBytes ? this.#line.shift() : undefined;
       if (blocked !== undefined) this.#windows.get(destinationOf(blocked)!)!.aside.push(blocked);
       this.#advanceLine();
       if (this.#line.first !== undefined) this.#watchLine();
@@ -157,5 +157,5 @@ function destinationOf({ frames }: WindowedRequest): string | null {
 
 /** At least four messages of any size fit into a window, so that large ones do not wait for each other's receipts. */
 function costOf({ frames }: WindowedRequest): number {
-  return Math.min((frames[0]!.body?.length ?? 0) + FRAME_BYTES, WINDOW_BYTES / 4);
+  return Math.min((frames[0]!.body?.length ?? 0) + frameBytes, windowBytes / 4);
 }

@@ -11,7 +11,7 @@ export interface TokenRenewalPorts {
   readonly send: (frame: OutgoingFrame) => Promise<void>;
 }
 
-const PAUSE_MS_MIN = 1000;
+const pauseMsMin = 1000;
 
 /**
  * Gives one connection a new token before its token expires. It asks the program when half of the remaining time has
@@ -51,7 +51,7 @@ export class TokenRenewal {
     const { clock } = this.#ports;
     const restMs = this.#expiresMs - clock.monotonicMs();
     if (this.#isStopped || !(restMs > 0 && restMs < Infinity)) return;
-    this.#timer = clock.setTimer(Math.max(restMs / 2, PAUSE_MS_MIN), () => void this.#renew());
+    this.#timer = clock.setTimer(Math.max(restMs / 2, pauseMsMin), () => void this.#renew());
   }
 
   async #renew(): Promise<void> {

@@ -122,13 +122,13 @@ export function wordKey(allowed: string): z.ZodType<string> {
 }
 
 /** Shorter secrets can be guessed. */
-export const SECRET_BYTES_MIN = 16;
+export const secretBytesMin = 16;
 
 export function secretKey(description: string): z.ZodType<string> {
-  const allowed = `a text of at least ${SECRET_BYTES_MIN} bytes, such as the output of \`openssl rand -hex 32\``;
+  const allowed = `a text of at least ${secretBytesMin} bytes, such as the output of \`openssl rand -hex 32\``;
   return valueKey(textKey(allowed), allowed, description, (given) => {
     const secret = String(given).trim();
-    return Buffer.byteLength(secret) < SECRET_BYTES_MIN ? undefined : secret;
+    return Buffer.byteLength(secret) < secretBytesMin ? undefined : secret;
   });
 }
 

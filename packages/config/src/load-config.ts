@@ -38,8 +38,8 @@ const DEFAULT_LISTENERS = [
 const DEFAULT_ADMIN: Address = { host: '127.0.0.1', port: 8161 };
 const DEFAULT_PEERS: Address = { host: '127.0.0.1', port: 61_619 };
 
-const MEBIBYTE = 1024 ** 2;
-const GIBIBYTE = 1024 ** 3;
+const mebibyte = 1024 ** 2;
+const gibibyte = 1024 ** 3;
 
 /** Absolute paths. */
 interface CertificatePaths {
@@ -149,7 +149,7 @@ export function checkDocument(values: SettingsDocument, file?: YamlFile): readon
   const yaml = file ?? { name: '/dev/null', values, scalars: [], oddBlank: null, locate: () => '' };
   const problems = findPrivateValues(values, (path) => yaml.locate(path));
   if (problems.length > 0) throw new ConfigError(problems);
-  const anyMachine = { environment: {}, flags: {}, anonymous: false, memoryBytes: GIBIBYTE, workingDirectory: '' };
+  const anyMachine = { environment: {}, flags: {}, anonymous: false, memoryBytes: gibibyte, workingDirectory: '' };
   const paths = { resolvePath: (_directory: string, path: string) => path, exists: () => false };
   return load({ file: { yaml, directory: '' }, ...anyMachine, ...paths }, null).settings.warnings;
 }
@@ -345,7 +345,7 @@ function settle(
     clusterTls: cluster.tls === undefined ? null : tlsPaths(cluster.tls, absolute),
     journal: {
       ...journal,
-      cacheBytes: journal.cacheBytes ?? Math.min(64 * MEBIBYTE, Math.max(MEBIBYTE, Math.floor(processBytes / 32))),
+      cacheBytes: journal.cacheBytes ?? Math.min(64 * mebibyte, Math.max(mebibyte, Math.floor(processBytes / 32))),
       snapshotBytes: journal.snapshotBytes ?? journal.segmentBytes,
       softLimitBytes: journal.softLimitBytes ?? null,
       hardLimitBytes: journal.hardLimitBytes ?? null,
@@ -393,7 +393,7 @@ function settleMemory(
 ): Pick<LimitOptions, 'halfSentBytes' | 'indexBytes' | 'heapBytes'> & { readonly processBytes: number } {
   const halfBytes = Math.floor(processBytes / 2);
   // The full index must leave the program and its caches enough room below the first step of `memorySteps`.
-  const indexBytes = halfBytes - Math.min(64 * MEBIBYTE, Math.max(0, halfBytes - 64 * MEBIBYTE));
+  const indexBytes = halfBytes - Math.min(64 * mebibyte, Math.max(0, halfBytes - 64 * mebibyte));
   const heapBytesMax = limits.processBytes === undefined ? Infinity : halfBytes - programHeapBytes;
   return {
     processBytes,
@@ -408,7 +408,7 @@ function settleMemory(
  * arrives.
  */
 function defaultHalfSentBytes({ headerBytes, bodyBytes }: LimitValues, memoryBytes: number): number {
-  const share = Math.min(GIBIBYTE, Math.floor(memoryBytes / 8));
+  const share = Math.min(gibibyte, Math.floor(memoryBytes / 8));
   return Math.max(share, 2 * (headerBytes + bodyBytes));
 }
 

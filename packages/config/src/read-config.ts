@@ -7,7 +7,7 @@ import { memoryKnownToRuntime, usableMemory } from '@lockstep/platform';
 import { CommandError, exitCodes } from '@lockstep/platform/program';
 import { hashPassword } from '@lockstep/security';
 
-import { SECRET_BYTES_MIN } from './leaves.ts';
+import { secretBytesMin } from './leaves.ts';
 import { loadConfig, loadNodeIdentity } from './load-config.ts';
 import type { NodeIdentity, NodeSettings } from './load-config.ts';
 import type { SettingsDocument } from './settings-document.ts';
@@ -160,8 +160,8 @@ export function readSecret({
   if (given !== null) return Buffer.from(given);
   if (path === null) return null;
   const secret = readSecretFile(path, 'cluster.secretFile').toString('latin1').trim();
-  if (secret.length < SECRET_BYTES_MIN) {
-    const message = `cluster.secretFile: ${path} holds ${secret.length} bytes: must hold at least ${SECRET_BYTES_MIN}`;
+  if (secret.length < secretBytesMin) {
+    const message = `cluster.secretFile: ${path} holds ${secret.length} bytes: must hold at least ${secretBytesMin}`;
     throw new CommandError(exitCodes.usage, `${message} (\`openssl rand -hex 32\` makes one)`);
   }
   return Buffer.from(secret, 'latin1');

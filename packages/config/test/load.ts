@@ -4,7 +4,7 @@ import type { NodeSettings } from '../src/load-config.ts';
 import type { Texts } from '../src/sources.ts';
 import { parseYamlFile } from '../src/yaml-file.ts';
 
-const GIB = 1024 ** 3;
+const gibibyte = 1024 ** 3;
 
 export interface ConfigInput {
   readonly yaml?: string;
@@ -22,7 +22,7 @@ export function load({
   environment = {},
   flags = {},
   anonymous = false,
-  memoryBytes = 8 * GIB,
+  memoryBytes = 8 * gibibyte,
   existing = [],
 }: ConfigInput): NodeSettings {
   return loadConfig({

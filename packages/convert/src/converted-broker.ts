@@ -17,8 +17,8 @@ export const ADMIN_USER = 'lockstep-admin';
 /** The link that fetches the old broker's messages, and the secret of all such links. */
 export const MOVE_LINK = 'old';
 
-export const MIB: number = 1024 * 1024;
-const BODY_BYTES_MAX = 128 * MIB;
+export const mebibyte: number = 1024 * 1024;
+const bodyBytesMax = 128 * mebibyte;
 
 export interface ConvertedListener {
   readonly kind: ConfiguredListenerKind;
@@ -143,7 +143,7 @@ export function addListener(broker: ConvertedBroker, listener: ConvertedListener
 
 /** Raises `limits.bodyBytes` to the size. */
 export function allowBodies(broker: ConvertedBroker, bytes: number, largest: number = bytes): Verdict {
-  const allowed = Math.max(1024, Math.min(largest, BODY_BYTES_MAX));
+  const allowed = Math.max(1024, Math.min(largest, bodyBytesMax));
   broker.limits['bodyBytes'] = formatSize(allowed);
   const text = `\`limits.bodyBytes: ${formatSize(allowed)}\`.`;
   return bytes > allowed
@@ -155,7 +155,7 @@ export function allowBodies(broker: ConvertedBroker, bytes: number, largest: num
 export function allowDefaultBodies(broker: ConvertedBroker, bytes: number, place: string, report: Report): void {
   if (broker.limits['bodyBytes'] !== undefined) return;
   const [outcome, text] = allowBodies(broker, bytes);
-  const old = bytes === Infinity ? 'of any size' : `up to ${bytes / MIB} MiB`;
+  const old = bytes === Infinity ? 'of any size' : `up to ${bytes / mebibyte} MiB`;
   report.add(place, '', [outcome, `The old broker accepts messages ${old}: ${text}`]);
 }
 

@@ -5,7 +5,7 @@ import { readConfigOrExit } from '@lockstep/config';
 import { decodeFile } from '@lockstep/node';
 import { CommandError, exitCodes } from '@lockstep/platform/program';
 
-const FILE_BYTES_MAX = 16 * 1024 * 1024;
+const fileBytesMax = 16 * 1024 * 1024;
 
 export interface InputFile {
   /** As the operator has named it. */
@@ -29,7 +29,7 @@ function readInput(path: string): InputFile {
   // It reports a file that cannot be read.
   if (statSync(path, { throwIfNoEntry: false })?.isDirectory() !== false) readConfigOrExit(path, 'convert');
   // A pipe has no size, so the limit applies while reading.
-  const buffer = Buffer.allocUnsafeSlow(FILE_BYTES_MAX + 1);
+  const buffer = Buffer.allocUnsafeSlow(fileBytesMax + 1);
   const file = openSync(path, 'r');
   let length = 0;
   try {
@@ -37,7 +37,7 @@ function readInput(path: string): InputFile {
   } finally {
     closeSync(file);
   }
-  if (length > FILE_BYTES_MAX) refuse(path, 'the file is larger than 16 MiB: name only files with settings');
+  if (length > fileBytesMax) refuse(path, 'the file is larger than 16 MiB: name only files with settings');
   const bytes = buffer.subarray(0, length);
   const unicode = decodeFile(bytes);
   // Java's properties, and older XML, are in ISO 8859-1.

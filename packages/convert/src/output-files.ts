@@ -24,7 +24,7 @@ import type {
 } from './converted-broker.ts';
 
 export const ADMIN_PASSCODE_FILE = 'admin.passcode';
-const ADMIN_PORT = 8161;
+const defaultAdminPort = 8161;
 
 /** How the link of the move reaches the old broker. */
 export interface OldBroker {
@@ -152,7 +152,7 @@ function formatNodeFile(broker: ConvertedBroker, nodeKeys: object): string {
 }
 
 export function adminPortOf({ adminPort, listeners }: ConvertedBroker): number {
-  let port = adminPort ?? ADMIN_PORT;
+  let port = adminPort ?? defaultAdminPort;
   while (listeners.some((listener) => listener.port === port)) port++;
   return port;
 }

@@ -4,7 +4,7 @@ import { CommandError, exitCodes } from '@lockstep/platform/program';
 import { USER_PLACEHOLDER } from '@lockstep/security';
 
 /** Overlapping patterns multiply, and the work grows with the square of their number. */
-const WILDCARD_PATTERNS_MAX = 3000;
+const wildcardPatternsMax = 3000;
 
 /** Whether the text is a queue, a topic or a pattern of them that has `>` only as its last level. */
 export function isPattern(text: string): boolean {
@@ -36,7 +36,7 @@ export function withIntersections(patterns: readonly string[]): ReadonlySet<stri
   const all = new Set<string>();
   for (const pattern of new Set(patterns.filter(hasWildcard))) {
     for (const known of [...all]) all.add(intersectPatterns(known, pattern) ?? known);
-    if (all.add(pattern).size > WILDCARD_PATTERNS_MAX) return null;
+    if (all.add(pattern).size > wildcardPatternsMax) return null;
   }
   return all;
 }
@@ -45,7 +45,7 @@ export function withIntersections(patterns: readonly string[]): ReadonlySet<stri
 function narrowFirst(patterns: readonly string[]): readonly string[] {
   const all = withIntersections(patterns);
   if (all === null) {
-    const cause = `the patterns overlap in more than ${WILDCARD_PATTERNS_MAX} ways`;
+    const cause = `the patterns overlap in more than ${wildcardPatternsMax} ways`;
     throw new CommandError(exitCodes.usage, `${cause}: remove entries with wildcards, and add them by hand afterwards`);
   }
   const ranked = [...all].map((pattern) => {

@@ -1,7 +1,7 @@
 import { assert } from './assert.ts';
 
-const USED = 0;
-const REFUSED = 1;
+const usedSlot = 0;
+const refusedSlot = 1;
 
 /** What another thread needs to use a quota. It can be sent in a message. */
 export interface SharedQuota {
@@ -27,12 +27,12 @@ export class Quota {
   }
 
   get used(): number {
-    return Number(Atomics.load(this.#counts, USED));
+    return Number(Atomics.load(this.#counts, usedSlot));
   }
 
   /** Refused reservations since the process started. */
   get refused(): number {
-    return Number(Atomics.load(this.#counts, REFUSED));
+    return Number(Atomics.load(this.#counts, refusedSlot));
   }
 
   /** Returns false, without reserving anything, if too little is left. */
@@ -40,20 +40,20 @@ export class Quota {
     const more = BigInt(amount);
     let used: bigint;
     do {
-      used = Atomics.load(this.#counts, USED);
+      used = Atomics.load(this.#counts, usedSlot);
       if (Number(used) + amount > this.max) {
-        Atomics.add(this.#counts, REFUSED, 1n);
+        Atomics.add(this.#counts, refusedSlot, 1n);
         return false;
       }
-    } while (Atomics.compareExchange(this.#counts, USED, used, used + more) !== used);
-    if (this.#threadShare !== null) Atomics.add(this.#threadShare, USED, more);
+    } while (Atomics.compareExchange(this.#counts, usedSlot, used, used + more) !== used);
+    if (this.#threadShare !== null) Atomics.add(this.#threadShare, usedSlot, more);
     return true;
   }
 
   release(amount: number): void {
     const less = BigInt(amount);
-    if (this.#threadShare !== null) Atomics.sub(this.#threadShare, USED, less);
-    assert(Atomics.sub(this.#counts, USED, less) >= less, 'more of a quota was released than reserved');
+    if (this.#threadShare !== null) Atomics.sub(this.#threadShare, usedSlot, less);
+    assert(Atomics.sub(this.#counts, usedSlot, less) >= less, 'more of a quota was released than reserved');
   }
 
   /** Lets one more thread use this quota. */
@@ -64,7 +64,7 @@ export class Quota {
 
   /** Releases what a thread had reserved when it ended. */
   reclaim({ threadShare }: SharedQuota): void {
-    this.release(Number(Atomics.exchange(threadShare, USED, 0n)));
+    this.release(Number(Atomics.exchange(threadShare, usedSlot, 0n)));
   }
 }
 

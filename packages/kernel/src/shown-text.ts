@@ -46,12 +46,12 @@ export function withoutCredentials(uri: string): string {
   return uri.replace(/\/\/(?:(?!,[a-z+]+:\/\/)\S)*@/g, '//…@');
 }
 
-const QUOTED_LENGTH_MAX = 60;
+const quotedLengthMax = 60;
 
 /** Sanitises the client's text for a message: one line, truncated. */
 export function quoteForError(text: string): string {
   const clean = escapeControls(text);
-  return clean.length > QUOTED_LENGTH_MAX ? `${clean.slice(0, QUOTED_LENGTH_MAX)}...` : clean;
+  return clean.length > quotedLengthMax ? `${clean.slice(0, quotedLengthMax)}...` : clean;
 }
 
 export function describeUser(user: string | null): string {

@@ -1,24 +1,24 @@
 import type { Socket } from 'node:net';
 
-import { LONGEST_DELAY_MS } from './node-clock.ts';
+import { longestDelayMs } from './node-clock.ts';
 import { connectionKey, readTcpTable } from './tcp-table.ts';
 import type { UnacknowledgedData, TcpTable } from './tcp-table.ts';
 
-const DEFAULT_MS = 60_000;
+const defaultMs = 60_000;
 /** Linux refuses a longer time before the first probe, and keeps the previous one. */
-const SYSTEM_IDLE_MS_MAX = 32_767_000;
+const systemIdleMsMax = 32_767_000;
 /** Number of checks within the keep-alive time. */
-const CHECKS_PER_PERIOD = 4;
+const checksPerPeriod = 4;
 /** Unanswered retransmissions that prove a dead peer. A connection with occasional packet loss is answered earlier. */
-const UNANSWERED_MIN = 5;
+const unansweredMin = 5;
 
 /** Parameters of `isAnswering`, which probes a peer immediately. */
-const PROBE_AFTER_MS = 1000;
-const PROBE_CHECK_MS = 250;
+const probeAfterMs = 1000;
+const probeCheckMs = 250;
 /** A busy connection always has unacknowledged data. After this time, lost packets have been retransmitted. */
-const PROBE_FLOWING_MS = 1500;
-const PROBE_SILENT_MS = 3000;
-const PROBE_UNANSWERED_MIN = 3;
+const probeFlowingMs = 1500;
+const probeSilentMs = 3000;
+const probeUnansweredMin = 3;
 
 export interface KeepAliveOptions {
   readonly readTable?: () => Promise<TcpTable | null>;
@@ -51,7 +51,7 @@ export class KeepAlive {
   #reading: Promise<TcpTable | null> | null = null;
 
   constructor(
-    afterMs: number = DEFAULT_MS,
+    afterMs: number = defaultMs,
     { readTable = readTcpTable, isOneMachinePerAddress = false }: KeepAliveOptions = {},
   ) {
     this.afterMs = afterMs;
@@ -62,19 +62,19 @@ export class KeepAlive {
   /** Watches a connected socket; call it once. The socket ends with ETIMEDOUT when its peer no longer responds. */
   watch(socket: Socket): void {
     if (socket.destroyed) return;
-    socket.setKeepAlive(true, Math.min(this.afterMs, SYSTEM_IDLE_MS_MAX));
+    socket.setKeepAlive(true, Math.min(this.afterMs, systemIdleMsMax));
     this.#watched.set(socket, { bytesRead: socket.bytesRead, acknowledgedBytes: 0, silentSinceMs: null });
     socket.once('close', () => this.#watched.delete(socket));
-    const checkMs = Math.min(this.afterMs / CHECKS_PER_PERIOD, LONGEST_DELAY_MS);
+    const checkMs = Math.min(this.afterMs / checksPerPeriod, longestDelayMs);
     this.#timer ??= setInterval(() => void this.#check(), checkMs).unref();
   }
 
   /** Probes the peer's machine. Also returns true when the system cannot tell. */
   async isAnswering(socket: Socket): Promise<boolean> {
     const [beganMs, { bytesRead }] = [performance.now(), socket];
-    socket.setKeepAlive(true, PROBE_AFTER_MS);
+    socket.setKeepAlive(true, probeAfterMs);
     for (;;) {
-      await new Promise((resolve) => void setTimeout(resolve, PROBE_CHECK_MS).unref());
+      await new Promise((resolve) => void setTimeout(resolve, probeCheckMs).unref());
       if (socket.destroyed) return false;
       const table = await this.#readSharedTable();
       const isAnswering =
@@ -82,7 +82,7 @@ export class KeepAlive {
         socket.bytesRead > bytesRead ||
         assessAnswer(table.get(connectionKey(socket)), performance.now() - beganMs);
       if (isAnswering === null) continue;
-      socket.setKeepAlive(true, Math.min(this.afterMs, SYSTEM_IDLE_MS_MAX));
+      socket.setKeepAlive(true, Math.min(this.afterMs, systemIdleMsMax));
       return isAnswering;
     }
   }
@@ -118,7 +118,7 @@ export class KeepAlive {
       if (unanswered === 0) watched.silentSinceMs = null;
       else watched.silentSinceMs ??= nowMs;
       if (watched.silentSinceMs === null || nowMs - watched.silentSinceMs < this.afterMs) continue;
-      if (unanswered >= UNANSWERED_MIN) socket.destroy(timeoutError(this.afterMs));
+      if (unanswered >= unansweredMin) socket.destroy(timeoutError(this.afterMs));
     }
   }
 
@@ -132,8 +132,8 @@ export class KeepAlive {
 /** Returns null while the result is uncertain. */
 function assessAnswer(owed: UnacknowledgedData | undefined, afterMs: number): boolean | null {
   if (owed === undefined) return true;
-  if (owed.unanswered === 0) return afterMs >= PROBE_FLOWING_MS ? true : null;
-  return afterMs >= PROBE_SILENT_MS && owed.unanswered >= PROBE_UNANSWERED_MIN ? false : null;
+  if (owed.unanswered === 0) return afterMs >= probeFlowingMs ? true : null;
+  return afterMs >= probeSilentMs && owed.unanswered >= probeUnansweredMin ? false : null;
 }
 
 function timeoutError(afterMs: number): Error {

@@ -3,12 +3,12 @@ import { performance } from 'node:perf_hooks';
 import type { Clock, Timer } from '@lockstep/kernel';
 
 /** Node.js runs a timer with a longer delay immediately. */
-export const LONGEST_DELAY_MS = 0x7fffffff;
+export const longestDelayMs = 0x7fffffff;
 /** Maximum number of chained turn-end callbacks before input is read again. */
-const CHAINED_STEPS_MAX = 3;
-const NOT_AT_TURN_END = -1;
+const chainedStepsMax = 3;
+const notAtTurnEnd = -1;
 /** From this delay on, a timer may be a millisecond late, which saves waking up twice for it. */
-const ROUNDED_DELAY_MS = 20;
+const roundedDelayMs = 20;
 
 /** `resolved.then` queues a microtask, at a fraction of the cost of `queueMicrotask`. */
 const resolved = Promise.resolve();
@@ -38,7 +38,7 @@ class NodeTimer implements Timer {
     this.#callback = callback;
     this.#fire = () => this.#expire();
     // The event loop's clock has whole milliseconds, so a timer can fire up to one millisecond early.
-    this.#handle = this.#arm(delayMs < ROUNDED_DELAY_MS ? delayMs : delayMs + 1);
+    this.#handle = this.#arm(delayMs < roundedDelayMs ? delayMs : delayMs + 1);
   }
 
   cancel(): void {
@@ -47,7 +47,7 @@ class NodeTimer implements Timer {
 
   #arm(delayMs: number): NodeJS.Timeout {
     // Node.js prints a warning for a time in the past.
-    return setTimeout(this.#fire, Math.min(Math.max(0, Math.ceil(delayMs)), LONGEST_DELAY_MS));
+    return setTimeout(this.#fire, Math.min(Math.max(0, Math.ceil(delayMs)), longestDelayMs));
   }
 
   #expire(): void {
@@ -61,7 +61,7 @@ class NodeTimer implements Timer {
 export class NodeClock implements Clock {
   readonly timeZoneData: string | undefined = process.versions['tz'];
   /** Length of the chain of turn-end callbacks so far. A turn's end lasts until its microtasks have run. */
-  #step = NOT_AT_TURN_END;
+  #step = notAtTurnEnd;
   #isInCallback = false;
 
   wallMs(): number {
@@ -79,26 +79,26 @@ export class NodeClock implements Clock {
   /**
    * Runs the callback after the poll phase, when all readable sockets have been read.
    *
-   * A callback that is requested at the end of a turn still runs at that end, up to `CHAINED_STEPS_MAX` in a row.
+   * A callback that is requested at the end of a turn still runs at that end, up to `chainedStepsMax` in a row.
    * Otherwise a receipt would wait for the loop to poll once more (bench `latency`). If another turn-end callback
    * requests it, it runs as a microtask, so that work started before it, such as a disk write, is already in progress.
    * If a promise's handler requests it, as after a write on the event loop, it runs when no microtask is left.
    */
   atTurnEnd(callback: () => void): void {
     const step = this.#step + 1;
-    if (step === 0 || step > CHAINED_STEPS_MAX) setImmediate(() => this.#run(0, callback));
+    if (step === 0 || step > chainedStepsMax) setImmediate(() => this.#run(0, callback));
     else if (this.#isInCallback) void resolved.then(() => this.#run(step, callback)).catch(rethrow);
     else afterMicrotasks(() => this.#run(step, callback));
   }
 
   /** At the end of a turn, `setImmediate` callbacks run only after the loop has polled for input again. */
   atNextTurn(callback: () => void): void {
-    if (this.#step === NOT_AT_TURN_END) setImmediate(() => setImmediate(() => this.#run(0, callback)));
+    if (this.#step === notAtTurnEnd) setImmediate(() => setImmediate(() => this.#run(0, callback)));
     else setImmediate(() => this.#run(0, callback));
   }
 
   #run(step: number, callback: () => void): void {
-    if (this.#step === NOT_AT_TURN_END) afterMicrotasks(this.#endTurn);
+    if (this.#step === notAtTurnEnd) afterMicrotasks(this.#endTurn);
     this.#step = Math.max(this.#step, step);
     this.#isInCallback = true;
     try {
@@ -109,6 +109,6 @@ export class NodeClock implements Clock {
   }
 
   readonly #endTurn = (): void => {
-    this.#step = NOT_AT_TURN_END;
+    this.#step = notAtTurnEnd;
   };
 }

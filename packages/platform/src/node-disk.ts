@@ -15,11 +15,11 @@ const FLAGS = { read: 'r', update: 'r+', create: 'wx+' } as const;
 const NO_DIRECTORY_SYNC: ReadonlySet<string> = new Set(['EPERM', 'EISDIR', 'EINVAL', 'ENOTSUP']);
 const NO_STATFS: ReadonlySet<string> = new Set(['ENOSYS', 'ENOTSUP']);
 const UNKNOWN_SPACE: DiskSpace = { totalBytes: Infinity, freeBytes: Infinity };
-const USUAL_BLOCK_BYTES = 4096;
+const usualBlockBytes = 4096;
 /** IOV_MAX on Linux: `writev` refuses a longer vector. */
-export const CHUNKS_PER_WRITE = 1024;
+export const chunksPerWrite = 1024;
 /** Maximum size of a single read: Node.js aborts the process for a read of 2 GiB. */
-const READ_BYTES_MAX = 1024 ** 3;
+const readBytesMax = 1024 ** 3;
 
 /**
  * Closes the handles of files that their users have dropped after an error. If the garbage collector closed them,
@@ -49,7 +49,7 @@ async function withDiskErrors<T>(operation: string, path: string, work: () => Pr
  * and is much larger in the shared folders of virtual machines.
  */
 function findBlockBytes(directory: string, bsize: number): Promise<number> {
-  if (process.platform !== 'linux' || bsize <= USUAL_BLOCK_BYTES) return Promise.resolve(bsize);
+  if (process.platform !== 'linux' || bsize <= usualBlockBytes) return Promise.resolve(bsize);
   return new Promise<number>((resolve) => {
     execFile('stat', ['-f', '-c', '%S', '--', directory], (_, output) => resolve(Number(output) || bsize));
   }).catch(() => bsize);
@@ -297,7 +297,7 @@ type ReadSome = (into: Uint8Array, offset: number, length: number, position: num
 export async function readFully(readSome: ReadSome, into: Uint8Array, position: number): Promise<number> {
   let done = 0;
   while (done < into.length) {
-    const count = await readSome(into, done, Math.min(into.length - done, READ_BYTES_MAX), position + done);
+    const count = await readSome(into, done, Math.min(into.length - done, readBytesMax), position + done);
     if (count === 0) break;
     done += count;
   }
@@ -333,8 +333,8 @@ function remainingChunks(chunks: readonly Uint8Array[], written: number): Uint8A
  */
 export async function writeFully(file: Writable, chunks: readonly Uint8Array[], position: number): Promise<void> {
   let at = position;
-  for (let first = 0; first < chunks.length; first += CHUNKS_PER_WRITE) {
-    let left = chunks.length <= CHUNKS_PER_WRITE ? chunks : chunks.slice(first, first + CHUNKS_PER_WRITE);
+  for (let first = 0; first < chunks.length; first += chunksPerWrite) {
+    let left = chunks.length <= chunksPerWrite ? chunks : chunks.slice(first, first + chunksPerWrite);
     let leftBytes = countBytes(left);
     while (leftBytes > 0) {
       const { bytesWritten: written } = await file.writev(left, at);

@@ -17,9 +17,9 @@ import { NodeConnection } from './node-connection.ts';
 import { explainDistrust, secureContext, toTlsError } from './node-tls.ts';
 import { SocketSlots } from './socket-slots.ts';
 
-const BACKLOG = 1024;
+const listenBacklog = 1024;
 /** The time for a TLS handshake, on both sides. */
-const HANDSHAKE_MS = 5000;
+const handshakeMs = 5000;
 const SOCKET = { allowHalfOpen: true, noDelay: true } as const;
 
 type Work<T> = (resolve: (value: T) => void, reject: (error: NetworkError) => void) => void;
@@ -97,7 +97,7 @@ export class NodeNetwork implements Network {
       const onError = (error: Error): void => reject(toNetworkError(error, operation));
       server.once('error', onError);
       // Otherwise the workers of `node:cluster` would share the port, although each has a broker of its own.
-      server.listen({ host: address.host, port: address.port, backlog: BACKLOG, exclusive: true }, () => {
+      server.listen({ host: address.host, port: address.port, backlog: listenBacklog, exclusive: true }, () => {
         server.off('error', onError);
         // A failed accept (no file descriptors left) must not end the process. The client notices it and can retry.
         server.on('error', () => {});
@@ -138,7 +138,7 @@ export class NodeNetwork implements Network {
         checkServerIdentity: () => undefined,
       });
       limitTcpHandshake(socket, timeoutMs);
-      return whenConnected(socket, timeoutMs + HANDSHAKE_MS, wrap);
+      return whenConnected(socket, timeoutMs + handshakeMs, wrap);
     });
   }
 
@@ -166,7 +166,7 @@ function secureServer(tls: ListenTls, keepAlive: KeepAlive, onConnection: (conne
   };
   // Otherwise Node.js would close untrusted connections without a reason for the log.
   const options = { ...secureContext(tls), ...SOCKET, requestCert: true, rejectUnauthorized: false };
-  const server = createTlsServer({ ...options, handshakeTimeout: HANDSHAKE_MS }, (socket) => {
+  const server = createTlsServer({ ...options, handshakeTimeout: handshakeMs }, (socket) => {
     const error = explainDistrust(socket);
     if (error === null) onConnection(new NodeConnection(socket, keepAlive));
     else refuse(socket, error);

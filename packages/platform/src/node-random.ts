@@ -2,15 +2,15 @@ import { randomBytes, randomFillSync } from 'node:crypto';
 
 import type { Random } from '@lockstep/kernel';
 
-const POOL_WORDS = 1024;
+const poolWords = 1024;
 
 /** Random numbers from the system's cryptographic generator, fetched in batches because single calls are expensive. */
 export class NodeRandom implements Random {
-  readonly #pool = new Uint32Array(POOL_WORDS);
-  #next = POOL_WORDS;
+  readonly #pool = new Uint32Array(poolWords);
+  #next = poolWords;
 
   fraction(): number {
-    if (this.#next + 2 > POOL_WORDS) {
+    if (this.#next + 2 > poolWords) {
       randomFillSync(this.#pool);
       this.#next = 0;
     }

@@ -2,9 +2,9 @@ import { closeSync, openSync, readSync } from 'node:fs';
 import { SocketAddress } from 'node:net';
 import type { Socket } from 'node:net';
 
-const READ_BYTES = 64 * 1024;
+const readBytes = 64 * 1024;
 /** After this time of reading, in milliseconds, the event loop runs. */
-const SLICE_MS = 2;
+const sliceMs = 2;
 
 /** State of a connection with unacknowledged data or probes. */
 export interface UnacknowledgedData {
@@ -45,11 +45,11 @@ export async function readTcpTable(): Promise<TcpTable | null> {
 async function readTable(table: Map<string, UnacknowledgedData>, path: string): Promise<void> {
   const file = openSync(path, 'r');
   try {
-    const chunk = Buffer.allocUnsafe(READ_BYTES);
+    const chunk = Buffer.allocUnsafe(readBytes);
     let rest = '';
-    let sliceEndMs = performance.now() + SLICE_MS;
+    let sliceEndMs = performance.now() + sliceMs;
     for (;;) {
-      const length = readSync(file, chunk, 0, READ_BYTES, null);
+      const length = readSync(file, chunk, 0, readBytes, null);
       if (length === 0) return;
       const text = rest + chunk.toString('latin1', 0, length);
       const end = text.lastIndexOf('\n') + 1;
@@ -57,7 +57,7 @@ async function readTable(table: Map<string, UnacknowledgedData>, path: string): 
       rest = text.slice(end);
       if (performance.now() < sliceEndMs) continue;
       await new Promise((resolve) => void setImmediate(resolve));
-      sliceEndMs = performance.now() + SLICE_MS;
+      sliceEndMs = performance.now() + sliceMs;
     }
   } finally {
     closeSync(file);

@@ -1,8 +1,8 @@
 import type { Socket } from 'node:net';
 
 /** A smaller write is not watched, because it ends soon enough even on a slow line. */
-const LARGE_BYTES = 64 * 1024;
-const CHECK_MS = 250;
+const largeBytes = 64 * 1024;
+const checkMs = 250;
 
 /** Node.js has no public way to see these numbers. Its own sockets use them too. */
 interface Handle {
@@ -26,7 +26,7 @@ function acceptedBytesOf(socket: Socket): number {
  * like one that does not read. `onProgress` is called now and then while the operating system accepts parts of it.
  */
 export function watchLargeWrite(socket: Socket, onProgress: () => void): void {
-  if (socket.writableLength < LARGE_BYTES || watched.has(socket)) return;
+  if (socket.writableLength < largeBytes || watched.has(socket)) return;
   watched.add(socket);
   let acceptedBytes = acceptedBytesOf(socket);
   const timer = setInterval(() => {
@@ -36,5 +36,5 @@ export function watchLargeWrite(socket: Socket, onProgress: () => void): void {
       clearInterval(timer);
       watched.delete(socket);
     } else if (acceptedBytes !== before) onProgress();
-  }, CHECK_MS).unref();
+  }, checkMs).unref();
 }

@@ -8,7 +8,7 @@ interface Authority {
   readonly cert: string;
 }
 
-const DAY_MS = 24 * 3600 * 1000;
+const dayMs = 24 * 3600 * 1000;
 
 /** Creates a certificate authority for a test, signed by itself or by `signer`. */
 export async function makeAuthority(name: string, signer?: Authority): Promise<Authority> {
@@ -44,11 +44,11 @@ export async function makeCertificate(authority: Authority, options: Certificate
     ...dns.map((value) => ({ type: 2 as const, value })),
     ...uris.map((value) => ({ type: 6 as const, value })),
   ];
-  const end = Date.now() + (expired ? -DAY_MS : (days ?? 30) * DAY_MS);
+  const end = Date.now() + (expired ? -dayMs : (days ?? 30) * dayMs);
   const made = await generate([{ name: 'commonName', value: name }], {
     keyType: 'ec',
     algorithm: 'sha256',
-    notBeforeDate: new Date(end - (days ?? 40) * DAY_MS),
+    notBeforeDate: new Date(end - (days ?? 40) * dayMs),
     notAfterDate: new Date(end),
     ca: authority,
     extensions: [

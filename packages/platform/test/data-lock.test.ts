@@ -16,7 +16,7 @@ import { NodeDisk } from '../src/node-disk.ts';
 import t from 'tap';
 
 // A process id that Linux never assigns (the maximum is 2^22).
-const UNUSED_PID = 4_999_999;
+const unusedPid = 4_999_999;
 
 t.test('a directory can be locked once, and again after the release', async (t) => {
   const directory = t.testdir();
@@ -40,7 +40,7 @@ t.test('only one of many simultaneous attempts gets the lock', async (t) => {
 
 t.test('only one of many simultaneous attempts replaces the lock of a dead process', async (t) => {
   for (let round = 0; round < 10; round++) {
-    const directory = t.testdir({ lock: `${UNUSED_PID}\n123\n\n${round}\n` });
+    const directory = t.testdir({ lock: `${unusedPid}\n123\n\n${round}\n` });
     const tries = await Promise.allSettled(Array.from({ length: 8 }, () => lockDataDirectory(directory)));
     t.equal(tries.filter((one) => one.status === 'fulfilled').length, 1);
     t.match(readFileSync(`${directory}/lock`, 'utf8'), new RegExp(`^${process.pid}\n`));
@@ -49,9 +49,9 @@ t.test('only one of many simultaneous attempts replaces the lock of a dead proce
 });
 
 t.test('a process that died while it replaced a dead lock does not block the next one', async (t) => {
-  const dead = `${UNUSED_PID}\n123\n\nx\n`;
+  const dead = `${unusedPid}\n123\n\nx\n`;
   const right = `lock.${createHash('sha256').update(dead).digest('hex').slice(0, 16)}`;
-  const directory = t.testdir({ lock: dead, [right]: `${UNUSED_PID}\n456\n\ny\n` });
+  const directory = t.testdir({ lock: dead, [right]: `${unusedPid}\n456\n\ny\n` });
   await lockDataDirectory(directory);
   t.same(readdirSync(directory), ['lock']);
 });
@@ -82,8 +82,8 @@ t.test('lock files of failed starts are removed, but not that of a running proce
   const alive = `lock.${pid}-${started}.${uuid}`;
   const directory = t.testdir({
     [`lock.${uuid}`]: '',
-    [`lock.${uuid.replace('1c', '2d')}`]: `${UNUSED_PID}\n456\n\ny\n`,
-    [`lock.${UNUSED_PID}-7.${uuid}`]: '',
+    [`lock.${uuid.replace('1c', '2d')}`]: `${unusedPid}\n456\n\ny\n`,
+    [`lock.${unusedPid}-7.${uuid}`]: '',
     [`lock.${pid}-7.${uuid}`]: '',
     [alive]: '',
     'lock.of-somebody-else': '',
@@ -128,7 +128,7 @@ t.test('the lock of a released version is respected while its process runs', asy
 
 t.test('a released version in a container that is not visible is recognised by its growing journal', async (t) => {
   const boot = readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim();
-  const directory = t.testdir({ lock: `${UNUSED_PID}\n1\n${boot}\nx\n`, journal: { '1.log': '' } });
+  const directory = t.testdir({ lock: `${unusedPid}\n1\n${boot}\nx\n`, journal: { '1.log': '' } });
   // oxlint-disable-next-line no-restricted-globals -- paces the load
   const writer = setInterval(() => appendFileSync(`${directory}/journal/1.log`, 'x'), 10);
   await t.rejects(lockDataDirectory(directory), { name: 'DataLockedError' });

@@ -2,7 +2,7 @@ import { segmentBytesMax } from '@lockstep/node';
 import { concatBytes, patternBytes, assertSameBytes, SimRandom } from '@lockstep/testkit';
 import t from 'tap';
 
-import { CHUNKS_PER_WRITE, readFully, writeFully } from '../src/node-disk.ts';
+import { chunksPerWrite, readFully, writeFully } from '../src/node-disk.ts';
 
 t.test('a short write continues where it stopped, with a limited number of chunks per call', async (t) => {
   for (let seed = 0; seed < 20; seed++) {
@@ -25,7 +25,7 @@ t.test('a short write continues where it stopped, with a limited number of chunk
       7,
     );
     assertSameBytes(t, found, wanted, 'content');
-    t.ok(longest <= CHUNKS_PER_WRITE);
+    t.ok(longest <= chunksPerWrite);
   }
 });
 

@@ -1,5 +1,5 @@
 /** Maximum number of correct logins, and of wrong ones. */
-const REMEMBERED_MAX = 20_000;
+const rememberedMax = 20_000;
 
 /**
  * Caches the results of password checks by fingerprint. When thousands of clients reconnect at once (a failover), only
@@ -34,7 +34,7 @@ export class LoginCache {
 }
 
 /** Makes room for one more entry. */
-export function forgetOldest(memory: Map<string, unknown> | Set<string>, sizeMax: number = REMEMBERED_MAX): void {
+export function forgetOldest(memory: Map<string, unknown> | Set<string>, sizeMax: number = rememberedMax): void {
   if (memory.size < sizeMax) return;
   const [oldest] = memory.keys();
   if (oldest !== undefined) memory.delete(oldest);

@@ -31,18 +31,18 @@ interface ArtemisHash {
 
 /** Parameters of new hashes: each guess costs 16 MiB of memory and about 50 ms of CPU time. */
 export const PASSWORD_COST = { logCost: 14, blockSize: 8, parallel: 1 } as const;
-export const SALT_BYTES = 16;
-export const HASH_BYTES = 32;
+export const saltBytes = 16;
+export const hashBytes = 32;
 
 /** Limits of the parameters. With larger ones, any client that logs in could exhaust the memory or CPU of the node. */
-const MEMORY_BYTES_MAX = 128 * 1024 * 1024;
-const PARALLEL_MAX = 16;
+const memoryBytesMax = 128 * 1024 * 1024;
+const parallelMax = 16;
 
 const HASH_FORMAT = /^scrypt\$ln=(\d{1,2}),r=(\d{1,2}),p=(\d{1,2})\$([A-Za-z0-9+/]{11,86})\$([A-Za-z0-9+/]{22,86})$/;
 
 const RABBITMQ_PREFIX = 'rabbit_password_hashing_';
 const RABBITMQ_FORMAT = /^rabbit_password_hashing_(sha256|sha512|md5)\$([A-Za-z0-9+/]{27,91})={0,2}$/;
-const RABBITMQ_SALT_BYTES = 4;
+const rabbitmqSaltBytes = 4;
 const DIGEST_BYTES: Readonly<Record<string, number>> = { sha256: 32, sha512: 64, md5: 16 };
 
 export const ARTEMIS_HASH_PREFIX = 'artemis_pbkdf2$';
@@ -66,8 +66,8 @@ export function isRabbitMqHash(password: string | null | undefined): boolean {
 function parseRabbitMqHash(text: string): RabbitMqHash | undefined {
   const [, digest = '', encoded = ''] = RABBITMQ_FORMAT.exec(text) ?? [];
   const bytes = Buffer.from(encoded, 'base64');
-  if (bytes.length - RABBITMQ_SALT_BYTES !== DIGEST_BYTES[digest]) return undefined;
-  return { digest, salt: bytes.subarray(0, RABBITMQ_SALT_BYTES), hash: bytes.subarray(RABBITMQ_SALT_BYTES) };
+  if (bytes.length - rabbitmqSaltBytes !== DIGEST_BYTES[digest]) return undefined;
+  return { digest, salt: bytes.subarray(0, rabbitmqSaltBytes), hash: bytes.subarray(rabbitmqSaltBytes) };
 }
 
 /** Returns undefined if the text is not a valid hash. */
@@ -77,8 +77,8 @@ export function parsePasswordHash(text: string): PasswordHash | undefined {
   const match = HASH_FORMAT.exec(text);
   if (match === null) return undefined;
   const [logCost, blockSize, parallel] = [Number(match[1]), Number(match[2]), Number(match[3])];
-  if (logCost < 10 || blockSize < 1 || parallel < 1 || parallel > PARALLEL_MAX) return undefined;
-  if (128 * 2 ** logCost * blockSize > MEMORY_BYTES_MAX) return undefined;
+  if (logCost < 10 || blockSize < 1 || parallel < 1 || parallel > parallelMax) return undefined;
+  if (128 * 2 ** logCost * blockSize > memoryBytesMax) return undefined;
   return {
     logCost,
     blockSize,

@@ -72,7 +72,7 @@ interface CompiledRule extends PermissionRule {
 
 export const EVERY_GROUP = '*';
 /** Longer names bypass the index, which remembers recent names: a client can send very long ones. */
-const INDEXED_LENGTH_MAX = 1024;
+const indexedLengthMax = 1024;
 /**
  * A value for `{user}` that stands for all users whose level does not occur in the destination's name. It matches no
  * real level, because no name has a control character.
@@ -296,7 +296,7 @@ export class PermissionRules {
    * `{user}`.
    */
   #candidatesFor(destination: string): readonly CompiledRule[] {
-    if (destination.length > INDEXED_LENGTH_MAX || hasWildcard(destination)) return this.#rules;
+    if (destination.length > indexedLengthMax || hasWildcard(destination)) return this.#rules;
     let last = this.#ofBroker;
     const perUser: number[] = [];
     for (const place of this.#index.find(destination)) {

@@ -1,6 +1,6 @@
 import { createHash, createHmac, pbkdf2, randomBytes, scrypt, timingSafeEqual } from 'node:crypto';
 
-import { formatPasswordHash, HASH_BYTES, parsePasswordHash, PASSWORD_COST, SALT_BYTES } from './password-hash.ts';
+import { formatPasswordHash, hashBytes, parsePasswordHash, PASSWORD_COST, saltBytes } from './password-hash.ts';
 import type { PasswordHash, ScryptHash } from './password-hash.ts';
 import type { PasswordHasher } from './password-queue.ts';
 
@@ -29,7 +29,7 @@ export class ScryptHasher implements PasswordHasher {
     // For a hash in another broker's format, a scrypt hash is computed too and discarded. A guess is then as slow as
     // for other users, and for users that do not exist.
     const doneLater = (matches: boolean): void =>
-      derive(password, { ...PASSWORD_COST, salt: hash.salt }, HASH_BYTES, () => done(matches));
+      derive(password, { ...PASSWORD_COST, salt: hash.salt }, hashBytes, () => done(matches));
     // RabbitMQ refuses an empty password, whatever the hash is.
     if ('digest' in hash) return doneLater(password !== '' && hasDigest(password, hash.digest, hash.salt, hash.hash));
     if ('iterations' in hash) {
@@ -62,9 +62,9 @@ export async function hashUnlessSame(password: string, current: unknown): Promis
 
 /** Hashes a password for the configuration, with a new salt. */
 export function hashPassword(password: string): Promise<string> {
-  const parameters = { ...PASSWORD_COST, salt: randomBytes(SALT_BYTES) };
+  const parameters = { ...PASSWORD_COST, salt: randomBytes(saltBytes) };
   return new Promise((resolve, reject) => {
-    derive(password, parameters, HASH_BYTES, (error, hash) => {
+    derive(password, parameters, hashBytes, (error, hash) => {
       if (error === null) resolve(formatPasswordHash({ ...parameters, hash }));
       else reject(error);
     });

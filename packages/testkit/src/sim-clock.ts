@@ -4,9 +4,9 @@ import type { SimRandom } from './random.ts';
 import type { EventOwner, Simulation } from './simulation.ts';
 
 // 2026-01-01T00:00:00Z, an arbitrary date.
-const WALL_START_MS = 1_767_225_600_000;
+const wallStartMs = 1_767_225_600_000;
 /** The time between two consecutive turns of a process that has more work. */
-const TURN_MS = 0.05;
+const turnMs = 0.05;
 
 /** The clocks of one machine. The wall clock can be wrong, drift and jump; the monotonic clock never goes back. */
 export class HostClock {
@@ -20,7 +20,7 @@ export class HostClock {
 
   constructor(simulation: Simulation, random: SimRandom) {
     this.#simulation = simulation;
-    this.#wallMs = WALL_START_MS + random.between(-500, 500);
+    this.#wallMs = wallStartMs + random.between(-500, 500);
     this.#monotonicMs = random.between(0, 1e6);
   }
 
@@ -91,6 +91,6 @@ export class SimClock implements Clock {
   }
 
   atNextTurn(callback: () => void): void {
-    this.#simulation.schedule(TURN_MS, 'turn', this.#owner, () => this.atTurnEnd(callback));
+    this.#simulation.schedule(turnMs, 'turn', this.#owner, () => this.atTurnEnd(callback));
   }
 }

@@ -26,8 +26,8 @@ const DISK_MS: Readonly<Record<DiskOperation, readonly [number, number]>> = {
   close: [0.005, 0.05],
 };
 
-const SLOW_SPELL_CHANCE = 0.0005;
-const SLOW_SPELL_FACTOR = 40;
+const slowSpellChance = 0.0005;
+const slowSpellFactor = 40;
 
 function isSync(operation: DiskOperation): boolean {
   return operation === 'sync' || operation === 'syncDirectory';
@@ -54,8 +54,8 @@ export class SimProcess implements EventOwner {
     const schedule = (operation: DiskOperation, run: () => void): void => {
       const [least, most] = DISK_MS[operation];
       let delayMs = diskRandom.between(least, most) * host.device.delayFactor;
-      if (diskRandom.chance(SLOW_SPELL_CHANCE)) slowUntilMs = simulation.nowMs + diskRandom.between(10, 500);
-      if (simulation.nowMs < slowUntilMs) delayMs *= SLOW_SPELL_FACTOR;
+      if (diskRandom.chance(slowSpellChance)) slowUntilMs = simulation.nowMs + diskRandom.between(10, 500);
+      if (simulation.nowMs < slowUntilMs) delayMs *= slowSpellFactor;
       const { syncMs } = host.device;
       if (syncMs !== null) delayMs = isSync(operation) ? syncMs : DISK_MS[operation][0];
       simulation.schedule(delayMs, operation, this, run);

@@ -12,8 +12,8 @@ import type { Host, Role } from './role.ts';
 const connectingMax = 50;
 /** Interval at which consumers report their progress to producers. */
 const tellEveryMs = 2;
-const BLANK = 32;
-const ZERO = 48;
+const blankByte = 32;
+const zeroCode = 48;
 
 /** All consumers of one process. */
 export class Consumers implements Role {
@@ -107,6 +107,6 @@ export class Consumers implements Role {
 /** The number before the first blank. */
 function stampOf(body: Uint8Array): number {
   let value = 0;
-  for (let i = 0; body[i] !== BLANK; i++) value = value * 10 + body[i]! - ZERO;
+  for (let i = 0; body[i] !== blankByte; i++) value = value * 10 + body[i]! - zeroCode;
   return value;
 }

@@ -49,7 +49,7 @@ interface Client {
   readonly late: Effect[];
 }
 
-const STORE_MAX = 30;
+const storeMax = 30;
 const SUM_LINE = new RegExp(`^${SUM}:(\\d+)$`, 'm');
 const REPLY_LINE = /^reply-to:(.+)$/m;
 
@@ -313,13 +313,13 @@ export class FuzzBroker implements BrokerPort {
       const position = (volatile ? 0 : this.#position) as LogPosition;
       const volatileId = volatile ? `v1-${this.#position}` : null;
       this.#store.push({ ...message, destination: part, position, volatileId });
-      if (this.#store.length > STORE_MAX) this.#store.shift();
+      if (this.#store.length > storeMax) this.#store.shift();
     }
   }
 
   #putBack(consumer: Consumer): void {
     if (consumer.toBrowse === null) this.#store.unshift(...consumer.held.values());
-    this.#store.length = Math.min(this.#store.length, STORE_MAX);
+    this.#store.length = Math.min(this.#store.length, storeMax);
   }
 
   #serve(consumer: Consumer, effects: Effect[]): void {

@@ -30,7 +30,7 @@ const limits: StompLimits = {
 const roomyLimits: StompLimits = { ...limits, bodyBytes: 60_000, transactionBytes: 80_000 };
 
 /** The memory for all incomplete frames and open transactions, which is less than the largest ones need. */
-const BUDGET_BYTES = 40_000;
+const budgetBytes = 40_000;
 const FLOW: FlowOptions = {
   ...defaultFlowOptions,
   unansweredRequests: 8,
@@ -67,7 +67,7 @@ interface FuzzClient {
 }
 
 /** Number of turns within which a connection must close after its client has left. */
-const TURNS_MAX = 100;
+const turnsMax = 100;
 
 /**
  * The server side of STOMP (parser, session, writer, connection) between a fuzzer and a simulated broker. A control client sends valid
@@ -76,7 +76,7 @@ const TURNS_MAX = 100;
 export class FuzzServer {
   readonly #clock = new FuzzClock();
   readonly #broker = new FuzzBroker(new SimRandom(0));
-  readonly #budget = new InputBudget(BUDGET_BYTES);
+  readonly #budget = new InputBudget(budgetBytes);
   readonly #producers = new BlockedProducers(this.#clock, silentLogger);
   readonly #controlClient: FuzzConnection;
   #sessions = 0;
@@ -161,7 +161,7 @@ export class FuzzServer {
       this.#clock.endTurn();
       this.#clock.pass(0);
       if (!calm) this.#disturb(client, random);
-      if (this.#budget.used > BUDGET_BYTES) throw new Error(`${this.#budget.used} bytes of input are held`);
+      if (this.#budget.used > budgetBytes) throw new Error(`${this.#budget.used} bytes of input are held`);
       if (connection.bufferedBytes > 2 * FLOW.outputBytesMax)
         throw new Error('the buffer for unread output has no limit');
     }
@@ -201,7 +201,7 @@ export class FuzzServer {
     if (random.chance(0.2)) connection.reset();
     else connection.finish();
     for (let turn = 0; !connection.closed; turn++) {
-      if (turn > TURNS_MAX) throw new Error('the connection never closes');
+      if (turn > turnsMax) throw new Error('the connection never closes');
       connection.reading(true);
       this.#broker.accept(true);
       this.#broker.turn(true);

@@ -6,7 +6,7 @@ import { CommandError, exitCodes, jsonText, onOutputEnd, printText, textTable } 
 import { adminUrlOf, askAdmin } from '../admin-client.ts';
 import type { AdminFlags, AdminUrl } from '../admin-client.ts';
 
-const WATCH_MS = 1000;
+const watchMs = 1000;
 
 export interface StatusFlags extends AdminFlags {
   readonly watch?: boolean;
@@ -116,7 +116,7 @@ export async function showOrWatch(flags: StatusFlags, show: () => Promise<string
     });
     if (process.stdout.isTTY === true && flags.json !== true) process.stdout.write('\u001B[2J\u001B[H');
     printText(text);
-    await new Promise((resolve) => setTimeout(resolve, WATCH_MS));
+    await new Promise((resolve) => setTimeout(resolve, watchMs));
   }
 }
 

@@ -10,15 +10,15 @@ import { CommandError, exitCodes, parseWholeNumber } from '@lockstep/platform/pr
  * Reconnect attempts with growing delays, about ten seconds in total: longer than a failover, and short enough to
  * report a dead broker.
  */
-const RECONNECT_ATTEMPTS_MAX = 10;
+const reconnectAttemptsMax = 10;
 
 function limitReconnects(uri: string, patient: boolean): string {
   if (!uri.startsWith('failover:')) return uri;
   const options = [];
   if (!/\b(?:startupM|m)axReconnectAttempts=/.test(uri))
     // The very first attempt has no delay before it.
-    options.push(`startupMaxReconnectAttempts=${RECONNECT_ATTEMPTS_MAX + 1}`);
-  if (!patient && !/\bmaxReconnectAttempts=/.test(uri)) options.push(`maxReconnectAttempts=${RECONNECT_ATTEMPTS_MAX}`);
+    options.push(`startupMaxReconnectAttempts=${reconnectAttemptsMax + 1}`);
+  if (!patient && !/\bmaxReconnectAttempts=/.test(uri)) options.push(`maxReconnectAttempts=${reconnectAttemptsMax}`);
   if (options.length === 0) return uri;
   return `${uri}${uri.includes('?') ? '&' : '?'}${options.join('&')}`;
 }

@@ -7,8 +7,8 @@ import { CommandError, exitCodes, printError, printText } from '@lockstep/platfo
 import { clientFailure, connectClient, parseCount, parseHeaders } from './client.ts';
 
 /** Maximum number of SEND frames that wait for their receipts. */
-const IN_FLIGHT_MAX = 256;
-const CARRIAGE_RETURN = 13;
+const inFlightMax = 256;
+const carriageReturn = 13;
 
 export interface SendFlags extends LoginFlags {
   readonly header: readonly string[];
@@ -40,7 +40,7 @@ async function* readLines(input: Readable): AsyncGenerator<Buffer, void> {
       for (let end = chunk.indexOf('\n'); end !== -1; from = end + 1, end = chunk.indexOf('\n', from)) {
         const line = Buffer.concat([...parts, chunk.subarray(from, end)]);
         parts = [];
-        yield line.at(-1) === CARRIAGE_RETURN ? line.subarray(0, -1) : line;
+        yield line.at(-1) === carriageReturn ? line.subarray(0, -1) : line;
       }
       if (from < chunk.length) parts.push(chunk.subarray(from));
     }
@@ -106,7 +106,7 @@ export async function send(
         .then(() => void (acknowledged += 1), fail)
         .finally(() => inFlight.delete(confirmed));
       inFlight.add(confirmed);
-      if (inFlight.size >= IN_FLIGHT_MAX) await inFlight.values().next().value;
+      if (inFlight.size >= inFlightMax) await inFlight.values().next().value;
     }
   } catch (error) {
     errors.push(error);

@@ -8,10 +8,10 @@ import type { DataLock } from '@lockstep/platform';
 
 import { readNodeIds, readShape, writeClusterFile } from './cluster-file.ts';
 
-const DEFAULT_BASE_PORT = 61_613;
-const FIRST_DEFAULT_ADMIN = 8161;
+const defaultBasePort = 61_613;
+const firstDefaultAdmin = 8161;
 const HOST = '127.0.0.1';
-const NODES_MAX = 9;
+const nodesMax = 9;
 const LETTERS = 'abcdefghi';
 
 /** Listen addresses of a node of the local cluster, as `host:port`. */
@@ -33,11 +33,11 @@ export interface NodeLayout {
  */
 export function clusterLayout(
   nodes: number,
-  basePort: number = DEFAULT_BASE_PORT,
+  basePort: number = defaultBasePort,
   brokers: number = 1,
 ): readonly NodeLayout[] {
-  if (!Number.isInteger(nodes) || nodes < 1 || nodes > NODES_MAX) {
-    throw new RangeError(`--nodes: '${nodes}': must be a whole number from 1 to ${NODES_MAX}`);
+  if (!Number.isInteger(nodes) || nodes < 1 || nodes > nodesMax) {
+    throw new RangeError(`--nodes: '${nodes}': must be a whole number from 1 to ${nodesMax}`);
   }
   const total = nodes * brokers;
   const highest = 65_535 - 10 * (total - 1) - 7;
@@ -45,7 +45,7 @@ export function clusterLayout(
     throw new RangeError(`--base-port: '${basePort}': must be a whole number from 1 to ${highest} for ${total} nodes`);
   }
   return Array.from({ length: total }, (_, index) => {
-    const admin = basePort === DEFAULT_BASE_PORT ? FIRST_DEFAULT_ADMIN + index : basePort + 7 + 10 * index;
+    const admin = basePort === defaultBasePort ? firstDefaultAdmin + index : basePort + 7 + 10 * index;
     const broker = LETTERS[Math.floor(index / nodes)]!;
     return {
       ...(brokers === 1 ? { id: LETTERS[index]! } : { id: `${broker}${(index % nodes) + 1}`, broker }),

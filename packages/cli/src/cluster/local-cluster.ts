@@ -10,11 +10,11 @@ import { ClusterView } from './cluster-view.ts';
 import { hasSignals, NodeProcess } from './node-process.ts';
 
 /** Interval at which each node is asked for its role, in addition to the changes in its log. */
-const POLL_MS = 500;
+const pollMs = 500;
 /** The longest wait for the ports of all nodes, after which the addresses are shown anyway. */
-const PORTS_WAIT_MS = 30_000;
-const PORTS_CHECK_MS = 20;
-const STOP_TIMEOUT_MS = 8_000;
+const portsWaitMs = 30_000;
+const portsCheckMs = 20;
+const stopTimeoutMs = 8_000;
 const SHOWN_LEVELS = new Set(['warn', 'error', 'fatal']);
 
 export interface LocalClusterOptions {
@@ -59,7 +59,7 @@ export class LocalCluster {
       const process = this.#spawn(layout);
       this.#members.set(layout.id, { layout, process, hasBeenReady: false, plainLines: [] });
     }
-    this.#pollTimer = setInterval(() => this.#pollAll(), POLL_MS);
+    this.#pollTimer = setInterval(() => this.#pollAll(), pollMs);
   }
 
   get uri(): string {
@@ -131,7 +131,7 @@ export class LocalCluster {
   async stop(): Promise<void> {
     this.#isStopping = true;
     clearInterval(this.#pollTimer);
-    await Promise.all([...this.#members.values()].map(({ process }) => process.stop(STOP_TIMEOUT_MS)));
+    await Promise.all([...this.#members.values()].map(({ process }) => process.stop(stopTimeoutMs)));
   }
 
   #say(line: string | null): void {
@@ -186,9 +186,9 @@ export class LocalCluster {
 
   /** The slaves open their ports a moment after the election. */
   async #announceWhenOpen(): Promise<void> {
-    const untilMs = performance.now() + PORTS_WAIT_MS;
+    const untilMs = performance.now() + portsWaitMs;
     for (const { layout } of this.#members.values())
-      while (!this.#isStopping && performance.now() < untilMs && !(await isReady(layout))) await sleep(PORTS_CHECK_MS);
+      while (!this.#isStopping && performance.now() < untilMs && !(await isReady(layout))) await sleep(portsCheckMs);
     if (!this.#isStopping) this.#options.onReady();
   }
 
@@ -210,7 +210,7 @@ export class LocalCluster {
   }
 
   #poll({ id, admin }: NodeLayout): void {
-    const request = get(`http://${admin}/api/v1/status`, { timeout: POLL_MS, agent: false }, (response) => {
+    const request = get(`http://${admin}/api/v1/status`, { timeout: pollMs, agent: false }, (response) => {
       let text = '';
       response.setEncoding('utf8').on('data', (chunk: string) => (text += chunk));
       response.on('error', () => {});
@@ -227,7 +227,7 @@ export class LocalCluster {
 
 function isReady({ admin }: NodeLayout): Promise<boolean> {
   return new Promise((resolve) => {
-    const request = get(`http://${admin}/readyz`, { timeout: POLL_MS, agent: false }, (response) => {
+    const request = get(`http://${admin}/readyz`, { timeout: pollMs, agent: false }, (response) => {
       resolve(response.on('error', () => {}).resume().statusCode === 200);
     });
     request.on('timeout', () => request.destroy()).on('error', () => resolve(false));

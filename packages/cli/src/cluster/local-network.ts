@@ -10,9 +10,9 @@ import { brokerConfig } from './network-shapes.ts';
 import type { BrokerLayout } from './network-shapes.ts';
 
 /** The longest wait for the links, after which the addresses are shown anyway. */
-const LINKS_WAIT_MS = 30_000;
-const LINKS_CHECK_MS = 100;
-const ANSWER_WAIT_MS = 2000;
+const linksWaitMs = 30_000;
+const linksCheckMs = 100;
+const answerWaitMs = 2000;
 
 export interface LocalNetworkOptions extends Omit<LocalClusterOptions, 'layout' | 'config'> {
   readonly brokers: readonly BrokerLayout[];
@@ -70,16 +70,16 @@ export class LocalNetwork {
   async #handleReady(): Promise<void> {
     const { brokers, onReady } = this.#options;
     if (++this.#readyCount < brokers.length) return;
-    const untilMs = performance.now() + LINKS_WAIT_MS;
+    const untilMs = performance.now() + linksWaitMs;
     for (const broker of brokers)
-      while (!this.#isStopping && performance.now() < untilMs && !(await isLinked(broker))) await sleep(LINKS_CHECK_MS);
+      while (!this.#isStopping && performance.now() < untilMs && !(await isLinked(broker))) await sleep(linksCheckMs);
     if (!this.#isStopping) onReady();
   }
 }
 
 async function isLinked({ nodes, linksTo }: BrokerLayout): Promise<boolean> {
   try {
-    const signal = AbortSignal.timeout(ANSWER_WAIT_MS);
+    const signal = AbortSignal.timeout(answerWaitMs);
     const links = (await (await fetch(`http://${nodes[0]!.admin}/api/v1/links`, { signal })).json()) as LinkView[];
     return linksTo.every((id) => links.some(({ name, state }) => name === id && state === 'open'));
   } catch {

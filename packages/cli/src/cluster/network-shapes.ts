@@ -1,7 +1,7 @@
 import { clusterUri } from './cluster-layout.ts';
 import type { NodeLayout } from './cluster-layout.ts';
 
-const BROKERS_MAX = 9;
+const brokersMax = 9;
 const shapes = ['ring', 'chain', 'hub'] as const;
 
 export interface NetworkPlan {
@@ -27,8 +27,8 @@ export function parseNetworkPlan(brokers: string | undefined, shape: string | un
     throw new RangeError('--shape: needs --brokers, such as --brokers 3');
   }
   const count = Number(brokers);
-  if (!Number.isInteger(count) || count < 2 || count > BROKERS_MAX)
-    throw new RangeError(`--brokers: '${brokers}': must be a whole number from 2 to ${BROKERS_MAX}`);
+  if (!Number.isInteger(count) || count < 2 || count > brokersMax)
+    throw new RangeError(`--brokers: '${brokers}': must be a whole number from 2 to ${brokersMax}`);
   const found = shapes.find((one) => one === (shape ?? 'ring'));
   if (found === undefined) throw new RangeError(`--shape: '${shape}': must be ring, chain or hub`);
   return { brokers: count, shape: found };

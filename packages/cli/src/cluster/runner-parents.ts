@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 
 /** Interval at which the parent processes are checked. */
-const CHECK_MS = 500;
-const PARENTS_MAX = 16;
+const checkMs = 500;
+const parentsMax = 16;
 
 interface Parent {
   /** The id of this ancestor, which is the parent id of the previous process in the chain. */
@@ -36,7 +36,7 @@ export function readParentPid(pid: number): number | null {
 function findAncestors(ofPid: number): readonly Parent[] {
   const chain: Parent[] = [];
   let pid = readParentPid(ofPid);
-  while (pid !== null && pid > 1 && chain.length < PARENTS_MAX) {
+  while (pid !== null && pid > 1 && chain.length < parentsMax) {
     chain.push({
       pid,
       command: (readProc(pid, 'cmdline') ?? '').replaceAll('\0', ' ').replace(/^(?:\S*\/)?node /, ''),
@@ -73,5 +73,5 @@ export function watchRunners(onEnd: () => void): void {
     if (links.every(({ child: below, parent }) => readParentPid(below) === parent)) return;
     clearInterval(timer);
     onEnd();
-  }, CHECK_MS);
+  }, checkMs);
 }

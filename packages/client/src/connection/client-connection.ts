@@ -47,7 +47,7 @@ export interface ClientConnectionEvents<Parsed> {
   closed(error: StompClientError): void;
 }
 
-const LF = 0x0a;
+const lineFeed = 0x0a;
 const RECEIPT = encodeUtf8('receipt');
 
 /** A client's connection to a broker, established by CONNECT, which sends and receives frames. */
@@ -319,7 +319,7 @@ export class ClientConnection<Parsed extends ReceivedFrame = Frame> {
     if (this.#successor !== null) return this.#successor.data(chunk);
     // A single line feed in the middle of a frame is no sign of life. If a frame's `content-length` is too large, the
     // broker's heart-beats become part of its body, and the client would wait hours for the end of that body.
-    if (chunk.length > 1 || chunk[0] !== LF || this.#parser.isMidFrame !== true) this.#heartBeats?.noteReceived();
+    if (chunk.length > 1 || chunk[0] !== lineFeed || this.#parser.isMidFrame !== true) this.#heartBeats?.noteReceived();
     this.#parser.feed(chunk);
     try {
       for (let frame = this.#parser.next(); frame !== null; frame = this.#parser.next()) this.#events.frame(frame);

@@ -70,7 +70,7 @@ export class StompClientError extends Error {
 }
 
 /** The client waits this long before it repeats a frame of its own after a temporary refusal. */
-export const REFUSAL_PAUSE_MS = 1000;
+export const refusalPauseMs = 1000;
 
 export function isTemporaryError(error: unknown): boolean {
   return error instanceof StompClientError && error.isTemporary;

@@ -16,11 +16,11 @@ export interface FrameSource<Parsed extends ReceivedFrame> {
   next(): Parsed | null;
 }
 
-const NUL = 0x00;
-const LF = 0x0a;
-const CR = 0x0d;
+const nulByte = 0x00;
+const lineFeed = 0x0a;
+const carriageReturn = 0x0d;
 const COMMANDS = ['MESSAGE', 'RECEIPT', 'ERROR', 'CONNECTED'] as const;
-const FRAME_BYTES_MAX = 257 * 1024 * 1024;
+const frameBytesMax = 257 * 1024 * 1024;
 const NOTHING = allocateBytes(0);
 
 /** A frame whose head is one string, with LF as its line end. */
@@ -49,7 +49,7 @@ class TextFrame implements ReceivedFrame {
     const head = this.#head;
     for (let at = head.indexOf(name); at >= 0; at = head.indexOf(name, at + 1)) {
       const colon = at + name.length;
-      if (head.charCodeAt(at - 1) !== LF || head[colon] !== ':') continue;
+      if (head.charCodeAt(at - 1) !== lineFeed || head[colon] !== ':') continue;
       const value = this.#decodeValue(head.slice(colon + 1, head.indexOf('\n', colon)));
       // In 1.0 a header must have a value (Augmented BNF).
       return value === '' && this.#version === '1.0' ? undefined : value;
@@ -90,7 +90,7 @@ export class ClientParser implements FrameSource<ReceivedFrame> {
     if (heldBytes === 0) return this.#read(asNative(chunk));
     this.#chunks.push(chunk);
     this.#chunkBytes += chunk.length;
-    if (this.#chunkBytes < this.#missingBytes || !chunk.includes(NUL)) return;
+    if (this.#chunkBytes < this.#missingBytes || !chunk.includes(nulByte)) return;
     const joined = allocateBytes(heldBytes + this.#chunkBytes);
     let at = 0;
     for (const part of [this.#bytes.subarray(this.#at), ...this.#chunks]) {
@@ -103,8 +103,8 @@ export class ClientParser implements FrameSource<ReceivedFrame> {
   }
 
   next(): ReceivedFrame | null {
-    if (Math.max(this.#chunkBytes, this.#missingBytes) > FRAME_BYTES_MAX) {
-      throw new StompError('body-too-large', `a frame of more than ${FRAME_BYTES_MAX} bytes`);
+    if (Math.max(this.#chunkBytes, this.#missingBytes) > frameBytesMax) {
+      throw new StompError('body-too-large', `a frame of more than ${frameBytesMax} bytes`);
     }
     const frame = this.#isWaiting ? null : this.#parse();
     this.#isWaiting = frame === null;
@@ -122,7 +122,11 @@ export class ClientParser implements FrameSource<ReceivedFrame> {
     const bytes = this.#bytes;
     let start = this.#at;
     // Heart-beats, and the line end that follows a frame.
-    while (start < bytes.length && (bytes[start] === LF || bytes[start] === CR || bytes[start] === NUL)) start++;
+    while (
+      start < bytes.length &&
+      (bytes[start] === lineFeed || bytes[start] === carriageReturn || bytes[start] === nulByte)
+    )
+      start++;
     if (start === bytes.length) {
       this.#read(NOTHING);
       return null;
@@ -138,12 +142,12 @@ export class ClientParser implements FrameSource<ReceivedFrame> {
     if (length !== undefined && !/^ *\d+ *$/.test(length)) {
       throw new StompError('bad-content-length', `${command}: content-length is no number of bytes`);
     }
-    const end = length === undefined ? bytes.indexOf(NUL, bodyStart) : bodyStart + Number(length);
+    const end = length === undefined ? bytes.indexOf(nulByte, bodyStart) : bodyStart + Number(length);
     if (end < 0 || end >= bytes.length) {
       this.#missingBytes = end + 1 - bytes.length;
       return null;
     }
-    if (bytes[end] !== NUL) throw new StompError('missing-nul', `${command}: no NUL after ${length} bytes of body`);
+    if (bytes[end] !== nulByte) throw new StompError('missing-nul', `${command}: no NUL after ${length} bytes of body`);
     frame.bodyLength = end - bodyStart;
     this.#at = end + 1;
     return frame;
@@ -153,7 +157,11 @@ export class ClientParser implements FrameSource<ReceivedFrame> {
 /** The offset behind the first blank line; -1 if that has not arrived. */
 function findBody(bytes: Uint8Array, start: number): number {
   for (let at = start + 2; at < bytes.length; at++) {
-    if (bytes[at] === LF && (bytes[at - 1] === LF || (bytes[at - 1] === CR && bytes[at - 2] === LF))) return at + 1;
+    if (
+      bytes[at] === lineFeed &&
+      (bytes[at - 1] === lineFeed || (bytes[at - 1] === carriageReturn && bytes[at - 2] === lineFeed))
+    )
+      return at + 1;
   }
   return -1;
 }

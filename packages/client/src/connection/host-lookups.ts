@@ -47,11 +47,11 @@ interface Name {
 }
 
 /** A lookup that takes longer is not waited for if the name has an address already. */
-const PROMPT_MS = 100;
+const promptMs = 100;
 /** A lookup that takes longer is reported. */
-const SLOW_MS = 1000;
+const slowMs = 1000;
 /** A name that nobody has looked up for this long is not reported: it is not in use, or its connection is open. */
-const REPORTED_MS = 30_000;
+const reportedMs = 30_000;
 const IP_ADDRESS = /^\d+\.\d+\.\d+\.\d+$|:/;
 
 /**
@@ -81,7 +81,7 @@ export class HostLookups {
     this.#names.set(host, name);
     const pending = (name.pending ??= this.#lookUp(host, name));
     if (name.addresses.length === 0) await this.#waitFor(pending, waitMs);
-    else if (this.#longestMs(name) < PROMPT_MS) await this.#waitFor(pending, PROMPT_MS);
+    else if (this.#longestMs(name) < promptMs) await this.#waitFor(pending, promptMs);
     const { addresses } = name;
     const [first] = addresses;
     if (first === undefined) throw new LookupError(this.#describe(host, name), { cause: name.last?.error });
@@ -98,8 +98,8 @@ export class HostLookups {
   get problems(): readonly LookupProblem[] {
     const nowMs = this.#clock.monotonicMs();
     return [...this.#names]
-      .filter(([, { pending, last }]) => pending !== null || nowMs - (last?.endedMs ?? 0) < REPORTED_MS)
-      .filter(([, name]) => (name.last?.error ?? null) !== null || this.#longestMs(name) >= SLOW_MS)
+      .filter(([, { pending, last }]) => pending !== null || nowMs - (last?.endedMs ?? 0) < reportedMs)
+      .filter(([, name]) => (name.last?.error ?? null) !== null || this.#longestMs(name) >= slowMs)
       .map(([host, name]) => ({
         host,
         reason: this.#describe(host, name),

@@ -11,7 +11,7 @@ export function describeEndpoint({ host, port }: BrokerEndpoint): string {
 
 export const STOMP_SUBPROTOCOLS: readonly string[] = ['v12.stomp', 'v11.stomp', 'v10.stomp'];
 /** Node.js and browsers run a timer with a longer delay at once. */
-export const DELAY_MS_MAX = 0x7fffffff;
+export const delayMsMax = 0x7fffffff;
 
 /** Time as the client needs it. Callbacks never run inside the call that set them. */
 export interface ClientClock {

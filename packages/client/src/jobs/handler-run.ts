@@ -3,7 +3,7 @@ import { encodeUtf8 } from '@lockstep/stomp-server/codec';
 import { isTemporaryError, StompClientError } from '../connection/client-error.ts';
 import { describeError, messageOfError, toHeaderList } from '../outgoing-message.ts';
 import { firstOffsetOf, isKeyedId } from './job-records.ts';
-import { BATCH_CHARACTERS_MAX } from './record-batches.ts';
+import { batchCharactersMax } from './record-batches.ts';
 import type { NackOptions } from '../api.ts';
 import type { HandlerError } from '../connection/client-error.ts';
 import type { ClientTimer } from '../connection/streams.ts';
@@ -70,11 +70,11 @@ export interface OwnSettlement {
   readonly end: (outcome: 'recorded' | 'settled-alone' | 'unconfirmed') => void;
 }
 
-const ERROR_CHARACTERS_MAX = 4000;
+const errorCharactersMax = 4000;
 const REJECTED = 'the handler has rejected the job';
 /** How long handles wait for the result of an acknowledged job, and how often a handler that still runs renews that. */
-const RESULT_WAIT_MS = 60_000;
-const RENEWAL_MS = 15_000;
+const resultWaitMs = 60_000;
+const renewalMs = 15_000;
 
 /** An attempt at a job with a handle. */
 export class RecordedRun extends HandlerRun {
@@ -177,7 +177,7 @@ export class RecordedRun extends HandlerRun {
     if (job.isRejected) return job.rejection!;
     try {
       const record = this.#record({ state: 'done', result });
-      const body = record.length > BATCH_CHARACTERS_MAX ? encodeUtf8(`[${record}]`) : undefined;
+      const body = record.length > batchCharactersMax ? encodeUtf8(`[${record}]`) : undefined;
       const sizeRefusal = this.states.stream.client.broker.findSizeRefusal({ command: 'SEND', headers: [], body });
       if (sizeRefusal !== null) throw sizeRefusal;
       return this.#settle(record, 'done');
@@ -218,13 +218,13 @@ export class RecordedRun extends HandlerRun {
 
   #failureRecord(error: unknown, isLast: boolean): string {
     const described = describeError(error);
-    const shortened = { ...described, message: described.message.slice(0, ERROR_CHARACTERS_MAX) };
+    const shortened = { ...described, message: described.message.slice(0, errorCharactersMax) };
     return this.#record({ state: isLast ? 'failed' : 'waiting', error: shortened });
   }
 
   #acknowledgedRecord(): string {
     const { progress } = JSON.parse(this.#lastProgress ?? '{}') as Partial<JobRecord>;
-    const resultDueMs = Math.ceil(this.states.stream.runtime.wallMs() + RESULT_WAIT_MS);
+    const resultDueMs = Math.ceil(this.states.stream.runtime.wallMs() + resultWaitMs);
     return this.#record({ state: 'running', progress, keyless: true, resultDueMs });
   }
 
@@ -234,7 +234,7 @@ export class RecordedRun extends HandlerRun {
    */
   #planRenewal(): void {
     if (this.#hasEnded || this.reason !== null) return;
-    this.#renewal = this.states.stream.runtime.clock.setTimer(RENEWAL_MS, () => {
+    this.#renewal = this.states.stream.runtime.clock.setTimer(renewalMs, () => {
       this.states.store(this.#acknowledgedRecord(), 1).catch(() => {});
       this.#planRenewal();
     });

@@ -5,7 +5,7 @@ import type { JobKeys } from './job-keys.ts';
  * How long a handle still waits for a final record after its job has left the queue. A handler that settles its job
  * itself records the end a little later.
  */
-const GRACE_MS = 2000;
+const graceMs = 2000;
 
 /**
  * Watches a job for one call of its handle. `hasLeft`: the job has left its queue. `isOverdue`: the job left so long
@@ -27,7 +27,7 @@ export class JobDeparture {
 
   noteLeft(): void {
     this.hasLeft = true;
-    this.#timer ??= this.#clock.setTimer(GRACE_MS, () => {
+    this.#timer ??= this.#clock.setTimer(graceMs, () => {
       this.isOverdue = true;
       this.#onOverdue();
     });

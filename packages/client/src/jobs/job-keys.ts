@@ -3,19 +3,19 @@ import { isLastingRefusal } from './state-stream.ts';
 import type { ClientClock } from '../connection/streams.ts';
 import type { FailoverClient } from '../failover-client.ts';
 
-const ROUND_MS = 1000;
+const roundMs = 1000;
 /** The number of jobs that one round asks about. If more handles wait, they take turns. */
-const QUESTIONS_PER_ROUND = 1000;
+const questionsPerRound = 1000;
 /**
  * How long a handle waits for the answer about a key. The request can be held up behind the client's own messages for a
  * full queue.
  */
-const PATIENCE_MS = 2000;
+const patienceMs = 2000;
 /**
  * How long the client asks nothing after the broker has refused a question. Refused questions would otherwise fill the
  * broker's log.
  */
-const REFUSED_PAUSE_MS = 600_000;
+const refusedPauseMs = 600_000;
 
 interface Watcher {
   readonly id: string;
@@ -47,7 +47,7 @@ export class JobKeys {
   /** Asks whether the queue has the job's message. Resolves to `present` or `absent`; null: the answer is not known. */
   async ask(id: string): Promise<string | null> {
     const asking = new AbortController();
-    const timer = this.#clock.setTimer(PATIENCE_MS, () => asking.abort());
+    const timer = this.#clock.setTimer(patienceMs, () => asking.abort());
     const result = await this.#request('hasKey', id, { signal: asking.signal });
     timer.cancel();
     return result;
@@ -56,7 +56,7 @@ export class JobKeys {
   /** Removes the job's message if that is possible. Resolves to true if no worker will get it any more. */
   remove(id: string): Promise<boolean> {
     return new Promise((resolve) => {
-      const timer = this.#clock.setTimer(PATIENCE_MS, () => resolve(false));
+      const timer = this.#clock.setTimer(patienceMs, () => resolve(false));
       void this.#request('removeKey', id).then((result) => {
         timer.cancel();
         resolve(result !== null);
@@ -68,7 +68,7 @@ export class JobKeys {
   watch(id: string, onLeft: () => void): () => void {
     const watcher = { id, onLeft, sinceMs: this.#clock.monotonicMs() };
     if (isKeyedId(id)) this.#watchers.add(watcher);
-    if (!this.#isWatching) this.#planRound(ROUND_MS);
+    if (!this.#isWatching) this.#planRound(roundMs);
     return () => void this.#watchers.delete(watcher);
   }
 
@@ -79,15 +79,15 @@ export class JobKeys {
 
   async #askRound(): Promise<void> {
     const questions: Promise<boolean>[] = [];
-    const latestMs = this.#clock.monotonicMs() - ROUND_MS / 2;
+    const latestMs = this.#clock.monotonicMs() - roundMs / 2;
     for (const watcher of this.#watchers) {
       if (watcher.sinceMs <= latestMs) questions.push(this.#askFor(watcher));
-      if (questions.length === QUESTIONS_PER_ROUND) break;
+      if (questions.length === questionsPerRound) break;
     }
     const answers = await Promise.all(questions);
     // After a purge, the other jobs have probably left as well.
-    const haveManyLeft = answers.filter(Boolean).length > QUESTIONS_PER_ROUND / 2;
-    this.#planRound(haveManyLeft ? 0 : ROUND_MS);
+    const haveManyLeft = answers.filter(Boolean).length > questionsPerRound / 2;
+    this.#planRound(haveManyLeft ? 0 : roundMs);
   }
 
   /** Resolves to whether the job has left while it was watched. */
@@ -106,7 +106,7 @@ export class JobKeys {
     options: { readonly signal?: AbortSignal } = {},
   ): Promise<string | null> {
     const { knowsKeys, continuesAfterRefusal } = this.#client.broker;
-    const isPaused = this.#clock.monotonicMs() < this.#refusedAtMs + REFUSED_PAUSE_MS;
+    const isPaused = this.#clock.monotonicMs() < this.#refusedAtMs + refusedPauseMs;
     if (!isKeyedId(id) || !knowsKeys || !continuesAfterRefusal || isPaused) return null;
     try {
       return await this.#client.requestKey(call, this.#queue, id, options);

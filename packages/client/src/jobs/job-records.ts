@@ -52,11 +52,11 @@ export function firstOffsetOf(id: string): number | null {
 }
 
 /** The clocks of clients and broker may differ by less than this. */
-const CLOCK_MARGIN_MS = 60_000;
+const clockMarginMs = 60_000;
 
 /** No worker gets the job before this time, in milliseconds since 1970. It is in the past if the job has no delay. */
 export function earliestStartOf(id: string): number {
-  return Number(JOB_ID.exec(id)?.[2] ?? 0) - CLOCK_MARGIN_MS;
+  return Number(JOB_ID.exec(id)?.[2] ?? 0) - clockMarginMs;
 }
 
 export function isFirstRecord({ state, attempt }: JobRecord): boolean {

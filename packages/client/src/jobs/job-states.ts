@@ -1,5 +1,5 @@
 import { checkNotAborted } from '../abort.ts';
-import { isTemporaryError, REFUSAL_PAUSE_MS } from '../connection/client-error.ts';
+import { isTemporaryError, refusalPauseMs } from '../connection/client-error.ts';
 import { earliestStartOf, firstOffsetOf, parseJobRecords } from './job-records.ts';
 import { StatusView } from './status-view.ts';
 import { RecordBatches } from './record-batches.ts';
@@ -23,14 +23,14 @@ export interface JobStatesEvents {
 const CANCELS = 'lockstepCancels';
 const WORKER = 'lockstepWorker';
 const BATCH = 'lockstepBatch';
-const IDLE_MS = 30_000;
+const idleMs = 30_000;
 /**
  * A worker repeats its record if the record has not come back after this time, since a limit of the stream may have
  * removed it.
  */
-const ECHO_MS = 5000;
+const echoMs = 5000;
 /** How often a result is offered to a stream that is full. */
-const OFFERS_MAX = 60;
+const offersMax = 60;
 /** A record that readers skip. It is sent only to see it come back (`findCancellation`). */
 const NO_RECORD = 'null';
 
@@ -149,7 +149,7 @@ export class JobStates {
       const batch = this.attempts.add(record);
       batch.needsEcho = true;
       await batch.stored;
-      while (watch.echoed < batch.number && !reader.hasEnded && (await reader.advance(ECHO_MS)));
+      while (watch.echoed < batch.number && !reader.hasEnded && (await reader.advance(echoMs)));
       if (watch.echoed >= batch.number) return;
     }
   }
@@ -158,12 +158,12 @@ export class JobStates {
    * Sends a record at once, and again after a fail-over. Rejects at the first refusal, but goes on trying if the
    * refusal is temporary.
    */
-  async store(record: string, offersLeft: number = OFFERS_MAX): Promise<void> {
+  async store(record: string, offersLeft: number = offersMax): Promise<void> {
     try {
       await this.#send(`[${record}]`);
     } catch (error) {
       const again = (): void => void this.store(record, offersLeft - 1).catch(() => {});
-      if (isTemporaryError(error) && offersLeft > 1) this.stream.runtime.clock.setTimer(REFUSAL_PAUSE_MS, again);
+      if (isTemporaryError(error) && offersLeft > 1) this.stream.runtime.clock.setTimer(refusalPauseMs, again);
       throw error;
     }
   }
@@ -224,7 +224,7 @@ export class JobStates {
   #closeWhenIdle(): void {
     if (this.#users > 0 || this.#wasUsed) {
       this.#wasUsed = false;
-      this.stream.runtime.clock.setTimer(IDLE_MS, () => this.#closeWhenIdle());
+      this.stream.runtime.clock.setTimer(idleMs, () => this.#closeWhenIdle());
       return;
     }
     this.#view?.close();

@@ -14,7 +14,7 @@ export interface RecordBatch {
 }
 
 /** A longer record has a message of its own, so that its refusal affects no other job. */
-export const BATCH_CHARACTERS_MAX = 16_000;
+export const batchCharactersMax = 16_000;
 
 /** Joins the records of one turn of the event loop, so that busy clients need few messages for many jobs. */
 export class RecordBatches {
@@ -32,7 +32,7 @@ export class RecordBatches {
 
   /** Takes a record in JSON. The caller must handle a rejection of `stored`. */
   add(record: string): RecordBatch {
-    if (this.#characters + record.length > BATCH_CHARACTERS_MAX) this.flush();
+    if (this.#characters + record.length > batchCharactersMax) this.flush();
     if (this.#open === null) {
       let resolve!: (stored: Promise<void>) => void;
       const stored = new Promise<void>((given) => (resolve = given));

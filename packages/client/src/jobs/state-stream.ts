@@ -17,9 +17,9 @@ const DECLARATION: HeaderList = [
   ['x-max-length-bytes', String(128 * 1024 * 1024)],
 ];
 /** How long new jobs get the same first offset. */
-const END_AGE_MS = 1000;
+const endAgeMs = 1000;
 /** If a reader gets nothing for this long, the stream may be empty. */
-const QUIET_MS = 250;
+const quietMs = 250;
 
 /** Returns a function whose calls share the next run that starts after them. Runs do not overlap. */
 export function shareRuns<T>(run: () => Promise<T>): () => Promise<T> {
@@ -57,7 +57,7 @@ export class StateStream {
   /** An offset that no later message is below. */
   findEnd(): Promise<number> {
     const [atMs, { broker }] = [this.runtime.clock.monotonicMs(), this.client];
-    if (this.#end?.broker !== broker || atMs - this.#end.atMs > END_AGE_MS) {
+    if (this.#end?.broker !== broker || atMs - this.#end.atMs > endAgeMs) {
       this.#end = { offset: this.find('next'), atMs, broker };
       this.#end.offset.catch(() => (this.#end = null));
     }
@@ -92,7 +92,7 @@ export class StateStream {
   /** Resolves when the reader has had all messages up to the offset `last`, or has ended. */
   async catchUp(reader: StateReader, last: number): Promise<void> {
     while (reader.position <= last && !reader.hasEnded) {
-      if (await reader.advance(QUIET_MS)) continue;
+      if (await reader.advance(quietMs)) continue;
       const end = await this.find('next');
       if ((await this.find('first')) >= end) return;
     }

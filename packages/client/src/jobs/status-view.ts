@@ -37,12 +37,12 @@ interface StateMessage {
 }
 
 /** The memory for jobs that no call uses, and what a job takes besides its records. */
-const RECENT_BYTES_MAX = 16 * 1024 * 1024;
-const JOB_BYTES = 500;
+const recentBytesMax = 16 * 1024 * 1024;
+const jobBytes = 500;
 /**
  * A search also keeps the states of later jobs, up to this size, since programs often ask for one job after the other.
  */
-const AHEAD_BYTES_MAX = RECENT_BYTES_MAX / 2;
+const aheadBytesMax = recentBytesMax / 2;
 
 /**
  * The states of a queue's jobs, for all handles of a client. One reader follows the end of the stream, and remembers the
@@ -150,7 +150,7 @@ export class StatusView {
   }
 
   #forgetOldest(): void {
-    while (this.#recentBytes > RECENT_BYTES_MAX) {
+    while (this.#recentBytes > recentBytesMax) {
       const job = this.#recent.shift()!;
       job.isRecent = false;
       this.#recentBytes -= job.bytes;
@@ -210,9 +210,9 @@ class JobSearch {
     this.#position = message.offset + 1;
     for (const record of message.records) {
       const { id } = record;
-      if (isFirstRecord(record) && !this.#jobs.has(id) && this.#aheadBytes < AHEAD_BYTES_MAX) {
+      if (isFirstRecord(record) && !this.#jobs.has(id) && this.#aheadBytes < aheadBytesMax) {
         this.#jobs.set(id, newJob(id));
-        this.#aheadBytes += JOB_BYTES;
+        this.#aheadBytes += jobBytes;
       }
       const job = this.#jobs.get(id);
       if (job === undefined) continue;
@@ -220,13 +220,13 @@ class JobSearch {
       apply(job, record, message);
       if (this.#open.has(id)) {
         if (isFinalStatus(job.status!)) this.#open.delete(id);
-      } else if (job.bytes > bytes && (this.#aheadBytes += job.bytes - bytes) > RECENT_BYTES_MAX) this.#jobs.delete(id);
+      } else if (job.bytes > bytes && (this.#aheadBytes += job.bytes - bytes) > recentBytesMax) this.#jobs.delete(id);
     }
   }
 }
 
 function newJob(id: string, status: JobStatus | null = UNKNOWN_JOB): KnownJob {
-  return { id, status, position: 0, bytes: JOB_BYTES, isRecent: false, isKeyless: false, resultDueMs: 0, holders: [] };
+  return { id, status, position: 0, bytes: jobBytes, isRecent: false, isKeyless: false, resultDueMs: 0, holders: [] };
 }
 
 function parseMessage(message: ReceivedMessage, offset: number): StateMessage {
@@ -236,7 +236,7 @@ function parseMessage(message: ReceivedMessage, offset: number): StateMessage {
 
 function apply(job: KnownJob, record: JobRecord, { bytesEach }: StateMessage): void {
   const status = applyRecord(job.status!, record);
-  if (status !== job.status) job.bytes = Math.max(job.bytes, JOB_BYTES + bytesEach);
+  if (status !== job.status) job.bytes = Math.max(job.bytes, jobBytes + bytesEach);
   job.status = status;
   job.isKeyless ||= record.keyless === true;
   if (record.resultDueMs !== undefined || record.progress === undefined) job.resultDueMs = record.resultDueMs ?? 0;

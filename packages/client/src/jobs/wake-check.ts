@@ -3,8 +3,8 @@ import type { ClientClock, ClientTimer } from '../connection/streams.ts';
 import type { FailoverClient } from '../failover-client.ts';
 
 /** Shorter pauses happen on busy machines, and no gateway forgets a connection so soon. */
-const PAUSE_MS_MIN = 10_000;
-const ANSWER_MS = 1000;
+const pauseMsMin = 10_000;
+const answerMs = 1000;
 /** The frame that tests the connection. It has no effect at the broker, and never waits for a queue. */
 const QUESTION = { command: 'UNSUBSCRIBE', headers: [['id', 'lockstep-client-wakes']] } as const;
 
@@ -22,7 +22,7 @@ export class WakeCheck {
   constructor(client: FailoverClient, clock: ClientClock, heartBeatMs: number) {
     this.#client = client;
     this.#clock = clock;
-    this.#pauseMs = Math.max(2 * heartBeatMs, PAUSE_MS_MIN);
+    this.#pauseMs = Math.max(2 * heartBeatMs, pauseMsMin);
     this.#watch();
   }
 
@@ -43,9 +43,9 @@ export class WakeCheck {
   }
 
   #awaitAnswer(): void {
-    this.#after(ANSWER_MS, (tookMs) => {
+    this.#after(answerMs, (tookMs) => {
       // The process was frozen again, so the answer may have arrived and still be unread.
-      if (tookMs > 1.25 * ANSWER_MS) return this.#awaitAnswer();
+      if (tookMs > 1.25 * answerMs) return this.#awaitAnswer();
       this.#client.dropConnection(new StompClientError('lost', 'the connection was lost while the process was frozen'));
     });
   }

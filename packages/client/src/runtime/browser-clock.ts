@@ -1,4 +1,4 @@
-import { DELAY_MS_MAX } from '../connection/streams.ts';
+import { delayMsMax } from '../connection/streams.ts';
 import type { ClientClock, ClientTimer } from '../connection/streams.ts';
 
 interface PageTimer extends ClientTimer {
@@ -68,7 +68,7 @@ export class BrowserClock implements ClientClock {
     clearTimeout(this.#handle);
     this.#nextDueMs = dueMs;
     if (dueMs === Infinity) return;
-    const delayMs = Math.min(Math.ceil(dueMs - this.monotonicMs()), DELAY_MS_MAX);
+    const delayMs = Math.min(Math.ceil(dueMs - this.monotonicMs()), delayMsMax);
     this.#handle = setTimeout(() => this.atTurnEnd(() => this.#run()), delayMs);
   }
 

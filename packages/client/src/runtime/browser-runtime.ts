@@ -25,12 +25,12 @@ interface PageSocket {
 
 declare const WebSocket: new (url: string, protocols: readonly string[]) => PageSocket;
 
-const OPEN = 1;
+const openState = 1;
 /** RFC 6455, §7.4.1. */
-const NORMAL = 1000;
-const CONGESTED_BYTES = 1024 * 1024;
+const normalClosure = 1000;
+const congestedBytes = 1024 * 1024;
 /** A WebSocket has no event for an empty buffer. */
-const DRAIN_POLL_MS = 10;
+const drainPollMs = 10;
 const strictUtf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
 /** @throws StompClientError if a browser cannot connect like this */
@@ -141,9 +141,9 @@ class PageStream implements ClientStream {
   }
 
   writeMessage(chunks: readonly Uint8Array[]): boolean {
-    if (this.#socket.readyState !== OPEN) return true;
+    if (this.#socket.readyState !== openState) return true;
     this.#socket.send(toMessage(chunks));
-    if (this.bufferedBytes < CONGESTED_BYTES) return true;
+    if (this.bufferedBytes < congestedBytes) return true;
     if (!this.#isPolling) this.#pollDrain();
     return false;
   }
@@ -158,7 +158,7 @@ class PageStream implements ClientStream {
   resume(): void {}
 
   end(): void {
-    this.#socket.close(NORMAL);
+    this.#socket.close(normalClosure);
   }
 
   /** The event `close` would wait for a broker that may never answer. */
@@ -177,10 +177,10 @@ class PageStream implements ClientStream {
 
   #pollDrain(): void {
     this.#isPolling = true;
-    this.#clock.setTimer(DRAIN_POLL_MS, () => {
+    this.#clock.setTimer(drainPollMs, () => {
       this.#isPolling = false;
-      if (this.#socket.readyState !== OPEN) return;
-      if (this.bufferedBytes < CONGESTED_BYTES) this.#handlers?.drain();
+      if (this.#socket.readyState !== openState) return;
+      if (this.bufferedBytes < congestedBytes) this.#handlers?.drain();
       else this.#pollDrain();
     });
   }

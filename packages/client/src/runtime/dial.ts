@@ -7,10 +7,10 @@ import { WebSocket } from 'ws';
 import type { ClientTlsOptions } from '../api.ts';
 import type { BrokerAddress } from '../connection/broker-uri.ts';
 import type { ResolvedHost } from '../connection/host-lookups.ts';
-import { DELAY_MS_MAX, describeEndpoint, STOMP_SUBPROTOCOLS } from '../connection/streams.ts';
+import { delayMsMax, describeEndpoint, STOMP_SUBPROTOCOLS } from '../connection/streams.ts';
 import { nameCertificateDates } from './certificate-dates.ts';
 
-const MESSAGE_BYTES_MAX = 512 * 1024 * 1024;
+const messageBytesMax = 512 * 1024 * 1024;
 
 export type SocketAddress = Pick<BrokerAddress, 'transport' | 'address' | 'path'>;
 
@@ -42,7 +42,7 @@ export function dialSocket<Stream>(
   const webSocket = new WebSocket(`${transport}://${describeEndpoint(address)}${path}`, [...STOMP_SUBPROTOCOLS], {
     ...resolved,
     ...trustOf(tls),
-    maxPayload: MESSAGE_BYTES_MAX,
+    maxPayload: messageBytesMax,
     perMessageDeflate: false,
     finishRequest: (request) => {
       // A WebSocket that is ended during its handshake reports that before its socket has closed.
@@ -83,7 +83,7 @@ function whenOpen<Stream>(
       reject(Object.assign(new Error(`no answer within ${timeoutMs} ms`), { code: 'ETIMEDOUT' }));
       destroySocket(socket);
     };
-    const timer = setTimeout(expire, Math.min(timeoutMs, DELAY_MS_MAX));
+    const timer = setTimeout(expire, Math.min(timeoutMs, delayMsMax));
     socket.on('error', fail);
     socket.once('close', onClose);
     socket.once(event, () => {

@@ -7,7 +7,7 @@ import { watchMessageParts } from './message-parts.ts';
 import { addressesOf } from './socket-stream.ts';
 
 /** RFC 6455, §7.4.1. */
-const NORMAL = 1000;
+const normalClosure = 1000;
 
 /**
  * A WebSocket as a stream. A message of valid UTF-8 is sent as text, which all brokers take, and any other as binary.
@@ -69,7 +69,7 @@ export class MessageSocketStream implements ClientStream {
   }
 
   end(): void {
-    this.#webSocket.close(NORMAL);
+    this.#webSocket.close(normalClosure);
   }
 
   destroy(): void {

@@ -6,7 +6,7 @@ import type { WebSocket } from 'ws';
 import type { ClientTlsOptions } from '../api.ts';
 import { CLOSED_EARLY, StompClientError, WrongPortError } from '../connection/client-error.ts';
 import { HostLookups } from '../connection/host-lookups.ts';
-import { DELAY_MS_MAX, describeEndpoint } from '../connection/streams.ts';
+import { delayMsMax, describeEndpoint } from '../connection/streams.ts';
 import type { Dial } from '../connection/client-connection.ts';
 import type { ClientClock, ClientStream, ClientTimer } from '../connection/streams.ts';
 import type { ClientRuntime } from '../connection-options.ts';
@@ -76,11 +76,11 @@ export class NodeRuntime implements ClientRuntime {
     };
     const wait = (restMs: number): void => {
       const expire = (): void => {
-        if (restMs > DELAY_MS_MAX) return wait(restMs - DELAY_MS_MAX);
+        if (restMs > delayMsMax) return wait(restMs - delayMsMax);
         this.#timers.delete(timer);
         callback();
       };
-      handle = setTimeout(expire, Math.min(restMs, DELAY_MS_MAX));
+      handle = setTimeout(expire, Math.min(restMs, delayMsMax));
     };
     if (this.#isClosed) return timer;
     this.#timers.add(timer);

@@ -7,9 +7,9 @@ import { HIDDEN, SECRET_NAME } from '../report.ts';
 import type { Report, Verdict } from '../report.ts';
 
 /** References and placeholders can multiply a small file. */
-const BEANS_MAX = 200_000;
-const DEPTH_MAX = 64;
-const VALUE_LENGTH_MAX = 65_536;
+const beansMax = 200_000;
+const depthMax = 64;
+const valueLengthMax = 65_536;
 
 /** ActiveMQ's classes whose elements have other names than they have. */
 const ELEMENT_NAMES: ReadonlyMap<string, string> = new Map([
@@ -92,7 +92,7 @@ export class Bean {
   #fill(written: string | undefined, usesDefaults: boolean): string | undefined {
     let value = written;
     for (let round = 0; round < 8 && value?.includes('${') === true; round++) {
-      if (value.length > VALUE_LENGTH_MAX) refuse(this.place, 'a value with placeholders is longer than 64 KiB');
+      if (value.length > valueLengthMax) refuse(this.place, 'a value with placeholders is longer than 64 KiB');
       value = value.replace(/\$\{([^{}:]+)(?::-?([^{}]*))?\}/g, (whole, name: string, fallback?: string) => {
         return this.#context.placeholders.get(name)?.slice(0, 1024) ?? (usesDefaults ? fallback : undefined) ?? whole;
       });
@@ -242,8 +242,7 @@ export function readBeans(file: InputFile, context: BeanContext): Bean {
 
   const add = (element: Element, parent: Bean, above: readonly Element[]): void => {
     const place = `${fileNames.get(element.ownerDocument)}:${element.lineNumber}`;
-    if (++count > BEANS_MAX || above.length > DEPTH_MAX)
-      refuse(place, 'the elements are too many or nested too deeply');
+    if (++count > beansMax || above.length > depthMax) refuse(place, 'the elements are too many or nested too deeply');
     const [name, path] = [nameOf(element), [...above, element]];
     const top = name === 'include' ? resolveInclude(element) : undefined;
     if (top !== undefined) return add(top, parent, path);

@@ -1,7 +1,7 @@
 import { hasWildcard } from '@lockstep/core';
 import { isNamedQueue } from '@lockstep/kernel';
 
-import { allowDefaultBodies, formatSize, MIB, newBroker, toId } from '../converted-broker.ts';
+import { allowDefaultBodies, formatSize, mebibyte, newBroker, toId } from '../converted-broker.ts';
 import type { ConvertedBroker } from '../converted-broker.ts';
 import { isPlaceholder, lastPartOf, refuse } from '../input-files.ts';
 import type { InputFile } from '../input-files.ts';
@@ -14,13 +14,13 @@ import { convertDestinations, destinationsIn } from './destinations.ts';
 import { readProperties, splitList } from './logins.ts';
 import type { Sources } from './logins.ts';
 import { convertMove } from './move.ts';
-import { convertNetwork, convertTransports, DEFAULT_BODY_BYTES } from './transports.ts';
+import { convertNetwork, convertTransports, defaultBodyBytes } from './transports.ts';
 
 /** Eight segments of the journal. */
-const STORE_BYTES_MIN = 512 * MIB;
+const storeBytesMin = 512 * mebibyte;
 
 /** The `storeUsage` of ActiveMQ's example file, which ActiveMQ lowers to the free space of the disk. */
-const STOCK_STORE_BYTES = 100 * 1024 * MIB;
+const stockStoreBytes = 100 * 1024 * mebibyte;
 
 const DIFFERENCES = [
   'A message without `persistent:true` is stored, and becomes a dead letter after a NACK. ActiveMQ drops it then, unless `processNonPersistent` is set.',
@@ -167,12 +167,12 @@ function convertUsage(source: Bean, broker: ConvertedBroker): void {
       usage.report(['unneeded', 'Messages are on disk, and only their index must fit into memory.'], 'limit');
       continue;
     }
-    if (bytes === STOCK_STORE_BYTES) {
+    if (bytes === stockStoreBytes) {
       usage.report(['unneeded', "It is ActiveMQ's default. SENDs are refused when the disk is 90 % full."], 'limit');
       continue;
     }
-    broker.journal['hardLimitBytes'] = formatSize(Math.max(STORE_BYTES_MIN, bytes));
-    const remark = `${bytes < STORE_BYTES_MIN ? ', the minimum' : ''}. It replaces the default limit, 90 % of the disk: remove it unless the disk has this much space.`;
+    broker.journal['hardLimitBytes'] = formatSize(Math.max(storeBytesMin, bytes));
+    const remark = `${bytes < storeBytesMin ? ', the minimum' : ''}. It replaces the default limit, 90 % of the disk: remove it unless the disk has this much space.`;
     usage.report(['todo', `\`journal.hardLimitBytes: ${broker.journal['hardLimitBytes']}\`${remark}`], 'limit');
   }
   for (const usage of source.find('systemUsage')) {
@@ -200,7 +200,7 @@ function convertBroker(source: Bean, sources: Sources, login: string | undefined
   const access = convertActiveMqAccess(source, declared, sources);
   broker.access = access && { ...access, hasAdvisories: true };
   const uri = convertTransports(source, broker);
-  allowDefaultBodies(broker, DEFAULT_BODY_BYTES, source.place, sources.report);
+  allowDefaultBodies(broker, defaultBodyBytes, source.place, sources.report);
   convertDestinations(source, declared, broker);
   reportVirtualQueues(source, broker, sources.report);
   convertUsage(source, broker);

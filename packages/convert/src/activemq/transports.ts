@@ -1,7 +1,7 @@
 import { isIP } from 'node:net';
 import { allQueues, allTopics, isNamedQueue } from '@lockstep/kernel';
 
-import { addListener, allowBodies, freeName, hasTls, MIB, toId } from '../converted-broker.ts';
+import { addListener, allowBodies, freeName, hasTls, mebibyte, toId } from '../converted-broker.ts';
 import type { ConvertedBroker, ConvertedListener } from '../converted-broker.ts';
 import { isPlaceholder, lastPartOf } from '../input-files.ts';
 import type { Verdict } from '../report.ts';
@@ -23,7 +23,7 @@ interface Connector {
 }
 
 /** The default `maxDataLength` of STOMP. */
-export const DEFAULT_BODY_BYTES: number = 100 * MIB;
+export const defaultBodyBytes: number = 100 * mebibyte;
 
 export function isHost(text: string): boolean {
   return isIP(text) !== 0 || /^[A-Za-z0-9](?:[A-Za-z0-9.-]{0,250}[A-Za-z0-9])?$/.test(text);
@@ -61,7 +61,7 @@ function convertLimits(
     Number(/^\d{1,19}$/.exec(options.get(name) ?? '')?.[0] ?? 0);
   const sizeOf = (connector: Connector): number =>
     numberOf(connector, 'maxFrameSize') || numberOf(connector, 'maxDataLength');
-  const largest = Math.max(...connectors.map((one) => sizeOf(one) || (one.kind === null ? 0 : DEFAULT_BODY_BYTES)));
+  const largest = Math.max(...connectors.map((one) => sizeOf(one) || (one.kind === null ? 0 : defaultBodyBytes)));
   const counts = connectors.map((connector) => numberOf(connector, 'maximumConnections'));
   const connections = Math.min(
     1_000_000,

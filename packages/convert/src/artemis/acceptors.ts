@@ -7,7 +7,7 @@ import type { ConvertedBroker } from '../converted-broker.ts';
 import { HIDDEN, SECRET_NAME } from '../report.ts';
 import type { Report, Verdict } from '../report.ts';
 
-const STOMP_PORT = 61_613;
+const stompPort = 61_613;
 const TUNING =
   /^(?:protocols|tcp\w+|use(?:Epoll|KQueue)|amqp\w+|supportAdvisory|suppressInternal\w+|\w+Prefix|sslEnabled|\w+ClientAuth|\w+Store\w+|directDeliver|\w+Threads|batchDelay)$/;
 
@@ -42,7 +42,7 @@ function convertAcceptor(uri: string, broker: ConvertedBroker): readonly Verdict
         : undefined;
   const host = written === 'localhost' ? '127.0.0.1' : written;
   const isKnown = isHost(host) && /^\d{1,5}$/.test(port) && Number(port) < 65_536;
-  const address = isKnown ? { host, port: Number(port) } : { host: '127.0.0.1', port: STOMP_PORT };
+  const address = isKnown ? { host, port: Number(port) } : { host: '127.0.0.1', port: stompPort };
   const kind = isSecure ? 'stomps' : 'stomp';
   const verdicts = [addListener(broker, { kind, ...address, clientCertificates: isSecure ? asked : undefined })];
   const todo = (text: string): void => void verdicts.push(['todo', text]);
@@ -81,5 +81,5 @@ export function convertAcceptors(core: Bean, broker: ConvertedBroker, report: Re
   if (secure.length > 0)
     broker.laterTls = { cert: 'node.crt', key: 'node.key', ca: checksClients ? 'ca.crt' : undefined };
   const old = broker.listeners.find(({ kind }) => kind === 'stomp') ?? secure[0];
-  return `${old?.kind === 'stomps' ? 'ssl' : 'tcp'}://artemis.example:${old?.port || STOMP_PORT}`;
+  return `${old?.kind === 'stomps' ? 'ssl' : 'tcp'}://artemis.example:${old?.port || stompPort}`;
 }

@@ -10,7 +10,7 @@ import type { InputFile } from '../input-files.ts';
 const TYPICAL_KEY =
   /^(?:securityEnabled|globalMaxSize|maxDiskUsage|securityRoles|address(?:es)?Settings)$|^(?:security\w+|address(?:es)?Settings|[a-z]\w*Config(?:uration)?s?|AMQPConnections)\./;
 const PROFILE = /^artemis\.profile(?:\.cmd)?$/i;
-const DEPTH_MAX = 32;
+const depthMax = 32;
 
 export interface BrokerProperties {
   /** The properties of each source, in the order in which Artemis applies them. */
@@ -21,7 +21,7 @@ export interface BrokerProperties {
 
 /** Artemis joins the keys of nested objects with dots, and quotes those that have one. */
 function flatten(value: unknown, key: string, file: InputFile, depth: number): readonly Property[] {
-  if (!isObject(value) || depth === DEPTH_MAX)
+  if (!isObject(value) || depth === depthMax)
     return [
       {
         place: file.name,

@@ -1,7 +1,7 @@
 import { defaultHost, isLoopback, queueNamed } from '@lockstep/kernel';
 import { parsePasswordHash, ScryptHasher } from '@lockstep/security';
 
-import { allowDefaultBodies, freeName, MIB, MOVE_LINK, newBroker, toId } from '../converted-broker.ts';
+import { allowDefaultBodies, freeName, mebibyte, MOVE_LINK, newBroker, toId } from '../converted-broker.ts';
 import type { ConvertedBroker, User } from '../converted-broker.ts';
 import { isPlaceholder, lastPartOf } from '../input-files.ts';
 import type { InputFile, InputFiles } from '../input-files.ts';
@@ -342,7 +342,7 @@ export async function convertRabbitMq(
   const anonymous = await findAnonymousUser(conf, users, report);
   const place = files.given[0]!.name;
   // From version 4 on, RabbitMQ's default for the size of a message is the same as Lockstep's.
-  if ((version ?? 3) < 4) allowDefaultBodies(node, 128 * MIB, place, report);
+  if ((version ?? 3) < 4) allowDefaultBodies(node, 128 * mebibyte, place, report);
   if (definitions.users.length === 0)
     report.add(place, '', [
       'todo',

@@ -21,7 +21,7 @@ import { fieldsOf, isSubscriberQueue, textOf, toQueue } from './definitions.ts';
 import type { Definition, Definitions } from './definitions.ts';
 
 /** Bindings between exchanges can multiply. */
-const ROUTES_MAX = 10_000;
+const routesMax = 10_000;
 
 /** An exchange is the topics that begin with its name. */
 export interface ConvertedExchange {
@@ -248,7 +248,7 @@ export class Exchanges {
   }
 
   /** `passed`: the exchanges on the way here. A message passes each one once. */
-  #routes(binding: Definition, passed: readonly string[], budget = { left: ROUTES_MAX }): readonly Route[] {
+  #routes(binding: Definition, passed: readonly string[], budget = { left: routesMax }): readonly Route[] {
     const [keys, target] = [this.#keysOf(binding), binding.text('destination')];
     if (keys === null || budget.left-- < 0 || passed.length > 100) return [];
     const selector = this.#exchanges.get(binding.text('source'))?.type === 'headers' ? toSelector(binding) : null;

@@ -7,8 +7,8 @@ const [START, END, ANY, SOME, LEVEL] = ['\u0001', '\u0002', '\u0003', '\u0004', 
 /** Any one character. Only globs have it. */
 const ONE = '\u0006';
 const MARKS: readonly string[] = [START, END, ANY, SOME, LEVEL];
-const ALTERNATIVES_MAX = 500;
-const EXPRESSION_LENGTH_MAX = 8192;
+const alternativesMax = 500;
+const expressionLengthMax = 8192;
 
 const TOKEN = /\[\^\\?\.\][+*]|\.[*+]|\(\?(?:[:=!]|<[=!]|P?<\w+>)|\[(?:\\.|[^\]])*\]|\{[\d,]+\}|\\?./gs;
 
@@ -47,7 +47,7 @@ class Expansion {
         continue;
       }
       const endings = this.#repeated(this.#atom(token));
-      const fits = texts.length * endings.length <= ALTERNATIVES_MAX;
+      const fits = texts.length * endings.length <= alternativesMax;
       texts = fits ? texts.flatMap((text) => endings.map((ending) => text + ending)) : this.#only([]);
     }
     return [...all, ...texts];
@@ -72,7 +72,7 @@ class Expansion {
     this.#tokens.pop();
     if (quantifier === '?') return texts.length === 1 && texts[0] === SOME ? texts : ['', ...texts];
     const [, least, most = least] = /^\{(\d{1,2})(?:,(\d{1,2}))?\}$/.exec(quantifier) ?? [];
-    if (least !== undefined && texts.length ** Number(most) <= ALTERNATIVES_MAX) {
+    if (least !== undefined && texts.length ** Number(most) <= alternativesMax) {
       const powers: (readonly string[])[] = [['']];
       while (powers.length <= Number(most))
         powers.push(powers.at(-1)!.flatMap((text) => texts.map((one) => text + one)));
@@ -114,7 +114,7 @@ function toLevels(text: string): { readonly levels: string | null; readonly isEx
 
 /** Returns null if JavaScript would read the expression differently than RabbitMQ, or not at all. */
 function compile(expression: string): RegExp | null {
-  if (expression.length > EXPRESSION_LENGTH_MAX || expression.includes('[:') || expression.split('(').length > 200)
+  if (expression.length > expressionLengthMax || expression.includes('[:') || expression.split('(').length > 200)
     return null;
   const source = expression.replace(/^\(\?i\)/, '').replace(/\\(.)/gs, (whole, character: string) => {
     return /[a-z0-9]/i.test(character) ? whole : `\\u{${character.codePointAt(0)!.toString(16)}}`;

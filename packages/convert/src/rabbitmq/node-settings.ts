@@ -1,7 +1,7 @@
 import { isIP } from 'node:net';
 import { dirname, resolve } from 'node:path';
 
-import { addListener, allowBodies, hasTls, MIB } from '../converted-broker.ts';
+import { addListener, allowBodies, hasTls, mebibyte } from '../converted-broker.ts';
 import type { ConvertedBroker, ConvertedListener } from '../converted-broker.ts';
 import { isFile } from '../input-files.ts';
 import type { Verdict } from '../report.ts';
@@ -174,7 +174,7 @@ function convertLimits(conf: Conf, broker: ConvertedBroker): void {
     conf.find(key).filter(({ value }) => /^[1-9]\d{0,14}$/.test(value));
   const sizes = numbers(/^(?:max_message_size|stomp\.max_frame_size)$/);
   // A message must pass both limits. The default of Lockstep is that of RabbitMQ 4.
-  const bytes = Math.min(...sizes.map(({ value }) => Number(value)), 1024 * MIB);
+  const bytes = Math.min(...sizes.map(({ value }) => Number(value)), 1024 * mebibyte);
   for (const setting of sizes) conf.report(setting, allowBodies(broker, bytes));
   for (const setting of numbers(/^(?:connection_max|stomp\.max_connections)$/)) {
     broker.limits['connections'] = Math.min(1_000_000, Number(setting.value));

@@ -55,7 +55,7 @@ export function merge(sources: readonly DefinitionFields[]): DefinitionFields {
 }
 
 /** The redeliveries of a quorum queue without `delivery-limit`, from RabbitMQ 4 on. */
-const DELIVERY_LIMIT = 20;
+const deliveryLimit = 20;
 
 /** What the queues of a virtual host share. */
 export interface QueueContext {
@@ -101,9 +101,9 @@ function translateDeliveries(policy: ConvertedPolicy, { version }: QueueContext)
   if ('maxDeliveries' in policy) return { policy: { countLostConnections: true }, remarks: [] };
   // If the version is unknown, the limit must not destroy messages.
   const hasLimit = version === null ? 'deadLetter' in policy : version >= 4;
-  const text = `The files do not tell RabbitMQ's version. From 4.0 on, a quorum queue has \`maxDeliveries: ${DELIVERY_LIMIT + 1}\`, and before that 0: check the value.`;
+  const text = `The files do not tell RabbitMQ's version. From 4.0 on, a quorum queue has \`maxDeliveries: ${deliveryLimit + 1}\`, and before that 0: check the value.`;
   return {
-    policy: hasLimit ? { maxDeliveries: DELIVERY_LIMIT + 1, countLostConnections: true } : {},
+    policy: hasLimit ? { maxDeliveries: deliveryLimit + 1, countLostConnections: true } : {},
     remarks: version === null ? [['todo', text]] : [],
   };
 }

@@ -4,12 +4,12 @@ import type { Verdict } from '../report.ts';
 import { textOf } from './definitions.ts';
 import type { DefinitionFields } from './definitions.ts';
 
-const DAY_MS = 86_400_000;
+const dayMs = 86_400_000;
 /** The units of `max-age`. RabbitMQ's month has 30 days, and its year 365. */
 const UNITS_MS: Readonly<Record<string, number>> = {
-  Y: 365 * DAY_MS,
-  M: 30 * DAY_MS,
-  D: DAY_MS,
+  Y: 365 * dayMs,
+  M: 30 * dayMs,
+  D: dayMs,
   h: 3_600_000,
   m: 60_000,
   s: 1000,

@@ -7,9 +7,9 @@ import { GuaranteeChecker, require } from './guarantee-checker.ts';
 import { newNode } from './protocol-node.ts';
 import type { Channel, Node } from './protocol-node.ts';
 
-export const LEASE_MS = 10_000;
+export const leaseMs = 10_000;
 /** The time for which a master that has been replaced may continue to dispatch. */
-const ELECTION_MS = 1_000;
+const electionMs = 1_000;
 
 const noRecords: LiveRecords = { retain: () => {}, release: () => {} };
 
@@ -47,7 +47,7 @@ export class ProtocolCluster {
   turn(node: Node): void {
     const { broker, effects } = node;
     if (!node.alive) return;
-    const dispatch = node === this.leader || this.nowMs - node.replacedAtMs < ELECTION_MS;
+    const dispatch = node === this.leader || this.nowMs - node.replacedAtMs < electionMs;
     let rounds = 0;
     for (let quiet = false; !quiet;) {
       require(rounds++ < 100, `a turn of ${node.name} does not end`);
@@ -149,7 +149,7 @@ export class ProtocolCluster {
     if (channel === null) return;
     const dice = this.random.below(3);
     this.checker.count('brokenChannels');
-    if (this.random.chance(cutOff)) node.cutOffUntilMs = this.nowMs + this.random.below(4 * LEASE_MS);
+    if (this.random.chance(cutOff)) node.cutOffUntilMs = this.nowMs + this.random.below(4 * leaseMs);
     if (dice !== 0 || this.random.chance(0.5)) this.#closeAtMaster(channel);
     if (dice !== 1) this.#detached(node);
   }
@@ -292,8 +292,8 @@ export class ProtocolCluster {
       const channel = master.served.get(node.name);
       if (channel?.openAtMaster === true) continue;
       const silentMs = node.alive ? this.nowMs - (master.heardMs.get(node.name) ?? 0) : Infinity;
-      if (silentMs < LEASE_MS) continue;
-      if (silentMs >= LEASE_MS) this.checker.nodesWithExpiredLease.add(node.name);
+      if (silentMs < leaseMs) continue;
+      if (silentMs >= leaseMs) this.checker.nodesWithExpiredLease.add(node.name);
       else this.checker.nodesWithExpiredLease.delete(node.name);
       master.broker.master?.expireLease(node.name, !node.alive);
     }

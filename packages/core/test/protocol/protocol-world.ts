@@ -3,7 +3,7 @@ import { Client } from './client.ts';
 import { makeRandomRequest } from './client-chance.ts';
 import { require } from './guarantee-checker.ts';
 import type { GuaranteeChecker } from './guarantee-checker.ts';
-import { LEASE_MS, ProtocolCluster } from './protocol-cluster.ts';
+import { leaseMs, ProtocolCluster } from './protocol-cluster.ts';
 import type { Node } from './protocol-node.ts';
 
 /** A cluster with random requests and faults between nodes and masters. */
@@ -130,7 +130,7 @@ export class ProtocolWorld {
     else if (dice < 85) this.#cluster.refusing = random.chance(0.3);
     else if (dice < 92) this.#cluster.restoreSnapshot(node);
     else if (dice < 97) this.#cluster.resign(node);
-    else this.#cluster.pass(LEASE_MS);
+    else this.#cluster.pass(leaseMs);
   }
 
   #ask(node: Node, client: Client | undefined): void {

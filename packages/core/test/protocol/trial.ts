@@ -1,13 +1,13 @@
 import { Violation } from './guarantee-checker.ts';
 import { ProtocolWorld } from './protocol-world.ts';
 
-const STEPS = 2000;
+const stepCount = 2000;
 
 /** Runs the simulation with that seed. Returns the violated guarantee, or null. Adds the counts of events to `seen`. */
 export function findViolation(seed: number, seen: Record<string, number>): string | null {
   const world = new ProtocolWorld(seed, 3);
   try {
-    world.run(STEPS);
+    world.run(stepCount);
     world.settle();
     for (const [what, count] of Object.entries(world.checker.seen)) seen[what] = (seen[what] ?? 0) + count;
     return null;

@@ -16,7 +16,7 @@ export function advertisedAddress(bound: Address, advertise: Address | null, hos
 const SCHEMES: Readonly<Record<ListenerKind, string>> = { stomp: 'tcp', stomps: 'ssl', ws: 'ws', wss: 'wss' };
 
 /** Maximum for the text that members exchange about each other. */
-const ABOUT_BYTES_MAX = 255;
+const aboutBytesMax = 255;
 
 /**
  * Returns the URIs of a node's listeners, separated by commas. Other members pass them on to their clients. URIs that
@@ -26,7 +26,7 @@ export function listenerUris(listeners: readonly Pick<BoundListener, 'kind' | 'a
   let about = '';
   for (const { kind, advertised } of listeners) {
     const longer = `${about}${about === '' ? '' : ','}${SCHEMES[kind]}://${formatAddress(advertised)}`;
-    if (Buffer.byteLength(longer) > ABOUT_BYTES_MAX) continue;
+    if (Buffer.byteLength(longer) > aboutBytesMax) continue;
     about = longer;
   }
   return about;

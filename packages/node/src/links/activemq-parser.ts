@@ -3,7 +3,7 @@ import type { FrameSource } from '@lockstep/client/connection';
 import { StompError } from '@lockstep/stomp-server/codec';
 import type { Frame, StompVersion } from '@lockstep/stomp-server/codec';
 
-const LF = 0x0a;
+const lineFeed = 0x0a;
 const lengthLine = '\ncontent-length:';
 /** ActiveMQ ends a frame with NUL and LF. Heart-beats may follow. */
 const frameEnd = /\0\n+$/;
@@ -100,7 +100,7 @@ export class ActiveMqParser implements FrameSource<Frame> {
   #dropLength(unreadBytes: number): boolean {
     const all = this.#chunks.length === 1 ? this.#chunks[0]! : Buffer.concat(this.#chunks);
     const bytes = all.subarray(all.length - unreadBytes);
-    const start = bytes.findIndex((byte) => byte > LF);
+    const start = bytes.findIndex((byte) => byte > lineFeed);
     if (bytes.toString('latin1', start, start + 'MESSAGE'.length) !== 'MESSAGE') return false;
     const line = bytes.indexOf(lengthLine, start);
     if (line === -1 || line > bytes.indexOf('\n\n', start)) return false;

@@ -10,7 +10,7 @@ import type { Address, Connection, InputBudget, Listener } from '@lockstep/kerne
 import { allowedOrigins, trustsCertificate } from './allowed-origins.ts';
 import type { KeepAlive } from '../keep-alive.ts';
 import { toNetworkError } from '../network-errors.ts';
-import { LONGEST_DELAY_MS, NodeClock } from '../node-clock.ts';
+import { longestDelayMs, NodeClock } from '../node-clock.ts';
 import { NodeConnection } from '../node-connection.ts';
 import { certifiedNames, explainDistrust, toTlsError } from '../node-tls.ts';
 import type { SocketSlots } from '../socket-slots.ts';
@@ -19,18 +19,18 @@ import { limitTlsWrites } from './tls-writes.ts';
 import { WebSocketConnection } from './web-socket-connection.ts';
 import { WebSocketHandshake } from './web-socket-handshake.ts';
 
-const BACKLOG = 1024;
+const listenBacklog = 1024;
 const SOCKET = { allowHalfOpen: true, noDelay: true } as const;
 /**
  * While socket slots are short, at most this many handshakes of a listener may wait for their clients. Beyond this
  * number, the oldest handshake is cut off, because it has had the most time.
  */
-const HANDSHAKES_MAX = 1024;
+const handshakesMax = 1024;
 /**
  * TLS handshakes of a listener that start in one turn of the event loop; each takes a millisecond or two. The limit is
  * not on those in progress, so clients that stall hold up nobody.
  */
-const TLS_STARTS_PER_TURN = 4;
+const tlsStartsPerTurn = 4;
 
 /** Certificate, key and authorities as PEM. */
 export interface ClientTls {
@@ -151,7 +151,7 @@ class ClientListener {
   readonly #webSockets: WebSocketHandshake | null;
   /** Handshakes that wait for their clients, the oldest first. */
   readonly #handshakes = new Map<string, Handshake>();
-  readonly #tlsStarts = new TurnQueue(new NodeClock(), TLS_STARTS_PER_TURN);
+  readonly #tlsStarts = new TurnQueue(new NodeClock(), tlsStartsPerTurn);
   #closed = false;
 
   constructor(options: ClientListenerOptions, onConnection: (connection: Connection) => void, budget: InputBudget) {
@@ -191,7 +191,7 @@ class ClientListener {
       const onError = (error: Error): void => reject(toNetworkError(error, operation));
       server.once('error', onError);
       // Otherwise the workers of `node:cluster` would share the port, although each has a broker of its own.
-      const options = { host: ip, port: address.port, backlog: BACKLOG, exclusive: true, reusePort };
+      const options = { host: ip, port: address.port, backlog: listenBacklog, exclusive: true, reusePort };
       server.listen(options, () => {
         server.off('error', onError);
         // A failed accept (no file descriptors left) must not end the process. The client notices it and can retry.
@@ -239,11 +239,11 @@ class ClientListener {
         onRefused(handshake.remote, `no handshake within ${handshakeMs} ms`);
         handshake.socket.destroy();
       },
-      Math.min(handshakeMs, LONGEST_DELAY_MS),
+      Math.min(handshakeMs, longestDelayMs),
     );
     this.#handshakes.set(key, handshake);
-    const areSlotsShort = slots === undefined || slots.max - slots.used < HANDSHAKES_MAX;
-    if (this.#handshakes.size <= HANDSHAKES_MAX || !areSlotsShort) return;
+    const areSlotsShort = slots === undefined || slots.max - slots.used < handshakesMax;
+    if (this.#handshakes.size <= handshakesMax || !areSlotsShort) return;
     const [oldest] = this.#handshakes.values();
     oldest?.socket.destroy();
   }
@@ -294,7 +294,7 @@ class ClientListener {
       ...toSecureContext(tls),
       ...SOCKET,
       // `handshakeMs` is the only limit.
-      handshakeTimeout: LONGEST_DELAY_MS,
+      handshakeTimeout: longestDelayMs,
       requestCert: clientCertificates !== 'none',
       // Otherwise Node.js would close untrusted connections without a reason for the log.
       rejectUnauthorized: false,

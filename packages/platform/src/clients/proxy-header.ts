@@ -12,17 +12,17 @@ export type ProxyHeader =
   | { readonly state: 'bad'; readonly why: string };
 
 const VERSION_2_SIGNATURE = Buffer.from('\r\n\r\n\0\r\nQUIT\n', 'latin1');
-const VERSION_2_FIXED_BYTES = 16;
+const version2FixedBytes = 16;
 /**
  * Maximum length of the addresses and of additional data, such as names and certificate subjects, which are ignored.
  */
-const VERSION_2_LENGTH_MAX = 4096;
+const version2LengthMax = 4096;
 const VERSION_1_SIGNATURE = Buffer.from('PROXY ', 'latin1');
 /** Maximum length of the line with its CR LF, by the specification. */
-const VERSION_1_LINE_BYTES_MAX = 107;
+const version1LineBytesMax = 107;
 
-const FROM_TCP4 = 0x11;
-const FROM_TCP6 = 0x21;
+const fromTcp4 = 0x11;
+const fromTcp6 = 0x21;
 
 const partial: ProxyHeader = { state: 'partial' };
 
@@ -40,23 +40,23 @@ function matchesSignature(bytes: Buffer, signature: Buffer): boolean {
 }
 
 function parseVersion2(bytes: Buffer): ProxyHeader {
-  if (bytes.length < VERSION_2_FIXED_BYTES) return partial;
+  if (bytes.length < version2FixedBytes) return partial;
   const [versionAndCommand, family, length] = [bytes[12]!, bytes[13]!, bytes.readUInt16BE(14)];
   if (versionAndCommand !== 0x20 && versionAndCommand !== 0x21)
     return { state: 'bad', why: 'the version of its PROXY header is unknown' };
-  if (length > VERSION_2_LENGTH_MAX)
-    return { state: 'bad', why: `its PROXY header is longer than ${VERSION_2_LENGTH_MAX} bytes` };
-  const end = VERSION_2_FIXED_BYTES + length;
+  if (length > version2LengthMax)
+    return { state: 'bad', why: `its PROXY header is longer than ${version2LengthMax} bytes` };
+  const end = version2FixedBytes + length;
   if (bytes.length < end) return partial;
   const isProxied = versionAndCommand === 0x21;
-  if (isProxied && family === FROM_TCP4 && length >= 12) {
+  if (isProxied && family === fromTcp4 && length >= 12) {
     return {
       state: 'whole',
       source: { host: [...bytes.subarray(16, 20)].join('.'), port: bytes.readUInt16BE(24) },
       length: end,
     };
   }
-  if (isProxied && family === FROM_TCP6 && length >= 36) {
+  if (isProxied && family === fromTcp6 && length >= 36) {
     return {
       state: 'whole',
       source: { host: formatIPv6(bytes.subarray(16, 32)), port: bytes.readUInt16BE(48) },
@@ -75,9 +75,9 @@ function formatIPv6(octets: Buffer): string {
 }
 
 function parseVersion1(bytes: Buffer): ProxyHeader {
-  const end = bytes.subarray(0, VERSION_1_LINE_BYTES_MAX).indexOf('\r\n');
+  const end = bytes.subarray(0, version1LineBytesMax).indexOf('\r\n');
   if (end === -1)
-    return bytes.length < VERSION_1_LINE_BYTES_MAX ? partial : { state: 'bad', why: 'its PROXY header has no end' };
+    return bytes.length < version1LineBytesMax ? partial : { state: 'bad', why: 'its PROXY header has no end' };
   const length = end + 2;
   const [family, host, , port] = bytes.toString('latin1', VERSION_1_SIGNATURE.length, end).split(' ');
   if (family === 'UNKNOWN') return { state: 'whole', source: null, length };

@@ -51,21 +51,21 @@ export class ExplainingWebSocket extends WebSocket {
 }
 
 /** Twice the size of a socket read. Incomplete messages up to this size are not counted in the budget. */
-const UNCOUNTED_BYTES = 128 * 1024;
+const uncountedBytes = 128 * 1024;
 /** Some peers can't read fragmented messages. The side that has dialled copies messages up to this size into one piece. */
-const UNFRAGMENTED_BYTES_MAX = 1024 * 1024;
+const unfragmentedBytesMax = 1024 * 1024;
 /** RFC 6455, §7.4.1. */
-const NORMAL = 1000;
-const GOING_AWAY = 1001;
+const normalClosure = 1000;
+const goingAway = 1001;
 /** Close code "Try Again Later", registered with IANA. */
-const TRY_AGAIN_LATER = 1013;
+const tryAgainLater = 1013;
 /** How long a peer that is no longer read has to receive the Close frame. */
-const UNREAD_CLOSE_MS = 3000;
+const unreadCloseMs = 3000;
 /**
  * While a message waits for the budget, the peer's heart-beats wait behind it. So that the peer does not seem dead, the
  * connection reports at this interval that the message is still arriving.
  */
-const WAITING_SIGN_MS = 50;
+const waitingSignMs = 50;
 
 const clock = new NodeClock();
 
@@ -137,7 +137,7 @@ export class WebSocketConnection implements Connection {
     this.#share = options.budget === null ? null : this.#createReservation(options.budget);
     this.#pings = new WebSocketPings(webSocket, socket, options.keepAlive, () => {
       // The ping may wait behind output that the peer is still reading, and which a reset would discard.
-      webSocket.close(GOING_AWAY, 'no answer to pings');
+      webSocket.close(goingAway, 'no answer to pings');
       this.#checkClosing();
     });
     if (webSocket instanceof ExplainingWebSocket) webSocket.onTooLong = (unit) => this.#onTooLong(unit);
@@ -232,7 +232,7 @@ export class WebSocketConnection implements Connection {
   }
 
   #sendMasked(parts: readonly Uint8Array[], bytes: number): void {
-    const chunks = parts.length > 1 && bytes <= UNFRAGMENTED_BYTES_MAX ? [Buffer.concat(parts, bytes)] : parts;
+    const chunks = parts.length > 1 && bytes <= unfragmentedBytesMax ? [Buffer.concat(parts, bytes)] : parts;
     const binary = !this.#usesText || !chunks.every((chunk) => isUtf8(chunk));
     const last = chunks.length - 1;
     for (const [index, chunk] of chunks.entries())
@@ -267,7 +267,7 @@ export class WebSocketConnection implements Connection {
     if (this.#isEnding) return;
     this.#isEnding = true;
     // Some clients do not reconnect after a normal closure.
-    const code = reason === undefined ? NORMAL : GOING_AWAY;
+    const code = reason === undefined ? normalClosure : goingAway;
     this.#webSocket.close(this.#tooLongIn === null ? code : TOO_LONG[this.#tooLongIn], reason);
     if (this.#isClosed) setImmediate(() => this.#reportClose());
   }
@@ -314,7 +314,7 @@ export class WebSocketConnection implements Connection {
   }
 
   #onMessage(bytes: Buffer, isBinary: boolean): void {
-    if (this.#pendingBytes > UNCOUNTED_BYTES) this.#releaseBudget();
+    if (this.#pendingBytes > uncountedBytes) this.#releaseBudget();
     this.#pendingBytes = 0;
     this.#usesText = !isBinary;
     if (bytes.length === 0) return;
@@ -345,23 +345,23 @@ export class WebSocketConnection implements Connection {
 
   #countPending(bytes: number): void {
     this.#pendingBytes += bytes;
-    if (this.#share === null || this.#pendingBytes <= UNCOUNTED_BYTES) return;
+    if (this.#share === null || this.#pendingBytes <= uncountedBytes) return;
     if (this.#error !== null || this.#tooLongIn !== null) return;
-    const isFirstCount = this.#pendingBytes - bytes <= UNCOUNTED_BYTES;
+    const isFirstCount = this.#pendingBytes - bytes <= uncountedBytes;
     if (isFirstCount) this.#reserve(this.#share);
     if (this.#share.isWaiting || this.#share.resize(this.#pendingBytes)) return;
     this.#error = new NetworkError('other', this.#share.refusal);
-    this.#webSocket.close(TRY_AGAIN_LATER, 'the node has no memory for more unfinished messages');
+    this.#webSocket.close(tryAgainLater, 'the node has no memory for more unfinished messages');
     this.#webSocket.pause();
-    setTimeout(() => this.#webSocket.terminate(), UNREAD_CLOSE_MS).unref();
+    setTimeout(() => this.#webSocket.terminate(), unreadCloseMs).unref();
   }
 
   #reserve(share: FrameReservation): void {
     const bytes = sizeOfArrivingMessage(this.#webSocket);
     // `#pendingBytes` also counts the headers of fragments, and the end of the previous message.
-    if (bytes === null || share.reserve(bytes + UNCOUNTED_BYTES)) return;
+    if (bytes === null || share.reserve(bytes + uncountedBytes)) return;
     this.#webSocket.pause();
-    this.#waitingSigns = setInterval(() => this.#reportReceiving(), WAITING_SIGN_MS);
+    this.#waitingSigns = setInterval(() => this.#reportReceiving(), waitingSignMs);
   }
 
   #endWait(): void {

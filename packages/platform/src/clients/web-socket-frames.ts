@@ -3,13 +3,13 @@ import { isUtf8 } from 'node:buffer';
 import { allocateKept } from '@lockstep/stomp-server/codec';
 
 /** The first byte of an unfragmented message (RFC 6455, §5.2). */
-const FINAL_TEXT = 0x81;
-const FINAL_BINARY = 0x82;
+const finalText = 0x81;
+const finalBinary = 0x82;
 /** The second byte holds a length below 126, or one of these values if the length follows in 16 or 64 bits. */
-const LENGTH_16 = 126;
-const LENGTH_64 = 127;
+const length16 = 126;
+const length64 = 127;
 /** A message up to this size is copied behind its header, because a socket takes one chunk faster than several. */
-const COPIED_BYTES_MAX = 16 * 1024;
+const copiedBytesMax = 16 * 1024;
 
 /**
  * The last frame that was made. It is reused, because the subscribers of a topic get the same chunk one after the
@@ -25,15 +25,15 @@ const checkedChunks = new WeakMap<Uint8Array, boolean>();
  * otherwise binary. `bytes` is the size of all parts together. Neither the parts nor the result may ever change.
  */
 export function toServerFrame(parts: readonly Uint8Array[], bytes: number, usesText: boolean): readonly Uint8Array[] {
-  if (bytes > COPIED_BYTES_MAX) {
+  if (bytes > copiedBytesMax) {
     const header = allocateFrame(bytes, 0);
-    header[0] = usesText && parts.every(isText) ? FINAL_TEXT : FINAL_BINARY;
+    header[0] = usesText && parts.every(isText) ? finalText : finalBinary;
     return [header, ...parts];
   }
   const chunk = parts.length === 1 ? parts[0]! : Buffer.concat(parts, bytes);
   if (last?.chunk === chunk && last.usesText === usesText) return last.frame;
   const frame = allocateFrame(bytes, bytes);
-  frame[0] = usesText && isUtf8(chunk) ? FINAL_TEXT : FINAL_BINARY;
+  frame[0] = usesText && isUtf8(chunk) ? finalText : finalBinary;
   frame.set(chunk, frame.length - bytes);
   last = { chunk, usesText, frame: [frame] };
   return last.frame;
@@ -41,16 +41,16 @@ export function toServerFrame(parts: readonly Uint8Array[], bytes: number, usesT
 
 /** Returns a header with the message's length, followed by `spareBytes`. The caller sets the first byte. */
 function allocateFrame(bytes: number, spareBytes: number): Buffer {
-  const lengthBytes = bytes < LENGTH_16 ? 0 : bytes <= 0xffff ? 2 : 8;
+  const lengthBytes = bytes < length16 ? 0 : bytes <= 0xffff ? 2 : 8;
   const frame = allocateKept(2 + lengthBytes + spareBytes) as Buffer;
-  frame[1] = lengthBytes === 0 ? bytes : lengthBytes === 2 ? LENGTH_16 : LENGTH_64;
+  frame[1] = lengthBytes === 0 ? bytes : lengthBytes === 2 ? length16 : length64;
   if (lengthBytes === 2) frame.writeUInt16BE(bytes, 2);
   else if (lengthBytes === 8) frame.writeBigUInt64BE(BigInt(bytes), 2);
   return frame;
 }
 
 function isText(chunk: Uint8Array): boolean {
-  if (chunk.length <= COPIED_BYTES_MAX) return isUtf8(chunk);
+  if (chunk.length <= copiedBytesMax) return isUtf8(chunk);
   const isValid = checkedChunks.get(chunk) ?? isUtf8(chunk);
   checkedChunks.set(chunk, isValid);
   return isValid;

@@ -5,13 +5,13 @@ import { WebSocketServer } from 'ws';
 import type { ServerOptions } from 'ws';
 import { messageFragmentsMax } from '@lockstep/kernel';
 
-import { LONGEST_DELAY_MS } from '../node-clock.ts';
+import { longestDelayMs } from '../node-clock.ts';
 import { ExplainingWebSocket } from './web-socket-connection.ts';
 
 /** Maximum size of the request line and headers. */
-const HEAD_BYTES_MAX = 16 * 1024;
+const headBytesMax = 16 * 1024;
 /** Maximum message size that `ws` supports. */
-const MESSAGE_BYTES_MAX = 0x7fffffff;
+const messageBytesMax = 0x7fffffff;
 /** In descending order, so that a client that offers several versions gets the highest. */
 const SUBPROTOCOLS = ['v12.stomp', 'v11.stomp', 'v10.stomp', 'stomp'];
 
@@ -38,10 +38,10 @@ export class WebSocketHandshake {
       noServer: true,
       clientTracking: false,
       perMessageDeflate: false,
-      maxPayload: Math.min(options.messageBytesMax, MESSAGE_BYTES_MAX),
+      maxPayload: Math.min(options.messageBytesMax, messageBytesMax),
       maxFragments: messageFragmentsMax,
       // The answer to a Close frame can follow much unread output. The owner of the connection decides when to give up.
-      closeTimeout: LONGEST_DELAY_MS,
+      closeTimeout: longestDelayMs,
       handleProtocols: (offered) => SUBPROTOCOLS.find((name) => offered.has(name)) ?? false,
     };
     const upgrade = new WebSocketServer(settings);
@@ -49,7 +49,7 @@ export class WebSocketHandshake {
       options.onRefused(socket as Socket, error.message);
       sendError(socket as Socket, 400, error.message);
     });
-    this.#http = createServer({ maxHeaderSize: HEAD_BYTES_MAX, keepAlive: false }, (request, response) => {
+    this.#http = createServer({ maxHeaderSize: headBytesMax, keepAlive: false }, (request, response) => {
       options.onRefused(request.socket, 'it sent an HTTP request without a WebSocket upgrade');
       sendUpgradeRequired(response);
     });

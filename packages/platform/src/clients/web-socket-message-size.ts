@@ -14,7 +14,7 @@ interface Receiver {
 }
 
 /** `content-length` is looked for in this many bytes. */
-const HEAD_BYTES = 16 * 1024;
+const headBytes = 16 * 1024;
 
 /**
  * Returns about how long the message is that a client is sending; null: that is unknown. Browsers split a large message
@@ -33,7 +33,7 @@ export function sizeOfArrivingMessage(webSocket: WebSocket): number | null {
 
 /** Returns a copy. */
 function startOf(pieces: readonly Buffer[]): Buffer {
-  return Buffer.concat(pieces, HEAD_BYTES);
+  return Buffer.concat(pieces, headBytes);
 }
 
 function unmaskedStartOf({ _buffers: pieces = [], _mask: mask }: Receiver): Buffer {

@@ -4,12 +4,12 @@ import type { WebSocket } from 'ws';
 import type { KeepAlive } from '../keep-alive.ts';
 
 /** Maximum time for the answer to a ping. */
-const PONG_MS = 4000;
+const pongMs = 4000;
 /**
  * A silent peer is pinged after one to two intervals. Even two intervals must be well below the 60 s after which nginx
  * and cloud load balancers close an idle connection.
  */
-const INTERVAL_MS_MAX = 20_000;
+const intervalMsMax = 20_000;
 
 /**
  * Checks whether the peer of a WebSocket still responds. TCP probes only reach the next proxy, so WebSocket pings are
@@ -34,7 +34,7 @@ export class WebSocketPings {
     this.#socket = socket;
     this.#keepAlive = keepAlive;
     keepAlive.watch(socket);
-    this.#checksToAnswer = Math.ceil(keepAlive.afterMs / INTERVAL_MS_MAX);
+    this.#checksToAnswer = Math.ceil(keepAlive.afterMs / intervalMsMax);
     this.#timer = setInterval(() => this.#check(), keepAlive.afterMs / this.#checksToAnswer).unref();
     webSocket.once('close', () => clearInterval(this.#timer));
   }
@@ -43,7 +43,7 @@ export class WebSocketPings {
     const { bytesRead } = this.#socket;
     this.#webSocket.ping();
     if (!(await this.#keepAlive.isAnswering(this.#socket))) return false;
-    const untilMs = performance.now() + PONG_MS;
+    const untilMs = performance.now() + pongMs;
     while (!this.#webSocket.isPaused && this.#socket.bytesRead === bytesRead && performance.now() < untilMs) {
       await new Promise((resolve) => void setTimeout(resolve, 100).unref());
     }

@@ -14,7 +14,7 @@ import { SocketSlots } from '../../src/socket-slots.ts';
 import { anyOrigin, createTransport, openListener, readAll, tcp, webSocket } from './support.ts';
 import type { AcceptedConnection, OpenListener } from './support.ts';
 
-const MEBIBYTE = 1024 * 1024;
+const mebibyte = 1024 * 1024;
 const noBudget = new InputBudget(Infinity);
 
 /** Returns the threads that start during the test. */
@@ -94,7 +94,7 @@ t.test('a thread reads little ahead of a main thread that does not take the inpu
   const listener = await transport.listen({ host: '127.0.0.1', port: 0 }, resolve, noBudget);
   const socket = await tcp(t, listener.address);
   const connection = await promise;
-  socket.write(Buffer.alloc(64 * MEBIBYTE));
+  socket.write(Buffer.alloc(64 * mebibyte));
   for (let i = 0; i < 50; i++) {
     connection.write(Buffer.from('x'));
     await once(socket, 'data');
@@ -102,8 +102,8 @@ t.test('a thread reads little ahead of a main thread that does not take the inpu
   let received = 0;
   connection.start({ data: ({ length }) => void (received += length), drain() {}, end() {}, close() {} });
   await Promise.resolve();
-  t.ok(received > 0 && received < 1.25 * MEBIBYTE, `${received} bytes were waiting`);
-  await until(() => received === 64 * MEBIBYTE);
+  t.ok(received > 0 && received < 1.25 * mebibyte, `${received} bytes were waiting`);
+  await until(() => received === 64 * mebibyte);
 });
 
 function withResolvers<T>(): { promise: Promise<T>; resolve: (value: T) => void } {
@@ -147,7 +147,7 @@ t.test('stop sends the remaining output, and then closes sockets and ports', asy
 
 t.test('a failed thread closes its connections, frees their memory, raises an alarm, and is replaced', async (t) => {
   const workers = watchWorkers(t);
-  const [slots, budget, errors] = [new SocketSlots(10), new InputBudget(MEBIBYTE), [] as string[]];
+  const [slots, budget, errors] = [new SocketSlots(10), new InputBudget(mebibyte), [] as string[]];
   const log = { ...silentLogger, error: (text: string) => void errors.push(text) };
   const made = await openListener(t, { threads: 1, webSocket: anyOrigin(), slots, log }, budget);
   const [findAlarms] = made.network.threads!.alarms();

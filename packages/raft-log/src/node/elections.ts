@@ -7,13 +7,13 @@ import type { PreVoteReply, PreVoteRequest, VoteReply, VoteRequest } from './mes
  * Ticks between the campaigns of members that are neighbours in rank, when the leader is known to be dead. Long enough
  * for an election on a LAN.
  */
-const STAGGER_TICKS = 2;
+const staggerTicks = 2;
 /** Ticks for which a member that has granted a pre-vote does not campaign itself. */
-const YIELD_TICKS = 3;
+const yieldTicks = 3;
 /** After this many failed attempts in a row, the normal election timeout applies again. */
-const QUICK_TRIES_MAX = 4;
+const quickTriesMax = 4;
 /** Number of election timeouts for which a member does not campaign after a leadership without progress. */
-const STAND_BACK_TIMEOUTS = 4;
+const standBackTimeouts = 4;
 
 /**
  * Decides when this member campaigns, which candidate it votes for, and whether it has won (Raft §5.2, §5.4.1;
@@ -110,7 +110,7 @@ export class Elections {
       const waiting = deferred !== null && member.now - this.#deferredAt < member.options.electionTicks;
       if (waiting && deferred.from !== peer && deferred.term > member.term) {
         this.onPreVoteRequest(deferred);
-        this.#campaignAt = Math.min(this.#campaignAt, member.now + YIELD_TICKS + this.#randomStagger());
+        this.#campaignAt = Math.min(this.#campaignAt, member.now + yieldTicks + this.#randomStagger());
       } else {
         this.#campaignByRank();
       }
@@ -155,7 +155,7 @@ export class Elections {
     const granted = votes && upToDate && !leaderHeard;
     const term = granted ? request.term : member.term;
     member.outbox.sendNow({ type: 'preVoteReply', from: member.id, to: request.from, term, granted });
-    if (granted) this.#campaignAt = Math.max(this.#campaignAt, member.now + YIELD_TICKS);
+    if (granted) this.#campaignAt = Math.max(this.#campaignAt, member.now + yieldTicks);
     if (!upToDate && !leaderHeard) this.#campaignInstead();
   }
 
@@ -204,7 +204,7 @@ export class Elections {
   /** Stops campaigning for a while, because this member's leadership brought no progress. */
   pauseCampaigns(): void {
     const { now, options } = this.#member;
-    this.#standsBackUntil = now + STAND_BACK_TIMEOUTS * options.electionTicks;
+    this.#standsBackUntil = now + standBackTimeouts * options.electionTicks;
   }
 
   get isCampaigning(): boolean {
@@ -241,7 +241,7 @@ export class Elections {
   #campaignInTurn(): void {
     const rank = this.#rank;
     if (rank < 0) return;
-    const turn = this.#member.now + STAGGER_TICKS * rank + this.#randomStagger();
+    const turn = this.#member.now + staggerTicks * rank + this.#randomStagger();
     this.#campaignAt = Math.min(this.#campaignAt, turn);
   }
 
@@ -254,7 +254,7 @@ export class Elections {
   }
 
   #randomStagger(): number {
-    return this.#member.options.random.below(STAGGER_TICKS);
+    return this.#member.options.random.below(staggerTicks);
   }
 
   /** Begins a campaign now, if this member may lead. */
@@ -344,7 +344,7 @@ export class Elections {
 
   #retryDelay(): number {
     const { random } = this.#member.options;
-    if (this.#tries > QUICK_TRIES_MAX) return this.#member.electionTimeout();
+    if (this.#tries > quickTriesMax) return this.#member.electionTimeout();
     return 1 + random.below(2 ** this.#tries);
   }
 }

@@ -17,7 +17,7 @@ import type { ChangeRefusal, Entry, MembershipChange, PeerProgress, ProposeRefus
  * Tick inputs in a row without a majority after which a leader steps down. One is not enough, because after a stall
  * messages may still be in the sockets.
  */
-const MISSED_QUORUM_TICKS_MAX = 2;
+const missedQuorumTicksMax = 2;
 
 type Input<Type extends RaftInput['type']> = Extract<RaftInput, { readonly type: Type }>;
 
@@ -122,7 +122,7 @@ export class LeaderState {
     this.#peers.expireQuorums();
     if (this.#peers.hasQuorumWithinElectionTimeout) this.#missedQuorumTicks = 0;
     else if (unread === 0) this.#missedQuorumTicks++;
-    if (this.#missedQuorumTicks >= MISSED_QUORUM_TICKS_MAX) return false;
+    if (this.#missedQuorumTicks >= missedQuorumTicksMax) return false;
     // After a transfer has timed out, a leader must not serve in this term again (`LeadershipTransfer`). A witness
     // never serves anyway, so it keeps its term and tries another transfer.
     this.#needsNewTerm = this.#transfer.expire() && !this.#member.isWitnessItself;

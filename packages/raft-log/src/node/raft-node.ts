@@ -19,7 +19,7 @@ import type {
  * Factor by which memory may exceed `tailBytesMax` for followers that are alive but slow. Beyond it, their entries are
  * read from the journal.
  */
-const SLOW_PEER_FACTOR = 4;
+const slowPeerFactor = 4;
 
 /**
  * One member of a Raft cluster as a pure state machine: `step` and `propose` take inputs, and `takeBatch` returns their
@@ -173,7 +173,7 @@ export class RaftNode {
     if (log.tail.bytes <= options.tailBytesMax) return;
     this.forget(done, options.tailBytesMax);
     // A member that receives faster than it applies reads the entries from its disk again.
-    log.tail.shrink(Math.min(member.commitIndex, log.persistedIndex), options.tailBytesMax * SLOW_PEER_FACTOR);
+    log.tail.shrink(Math.min(member.commitIndex, log.persistedIndex), options.tailBytesMax * slowPeerFactor);
   }
 
   /** The entries in memory, and the size of their records. */

@@ -2,7 +2,7 @@ import { isShortRun } from '@lockstep/testkit';
 import t from 'tap';
 import { SimCluster } from './sim-cluster.ts';
 
-const STEPS = 4000;
+const stepCount = 4000;
 
 /** For more seeds: `SAFETY_SEEDS=5000 node build/test/node/safety.prop.test.js`. */
 const seeds = Number(process.env['SAFETY_SEEDS'] ?? (isShortRun ? 15 : 60));
@@ -23,7 +23,7 @@ for (const size of [1, 2, 3, 5]) {
     for (let seed = 0; seed < seeds; seed += 1) {
       const cluster = new SimCluster(seed, size);
       try {
-        cluster.run(STEPS);
+        cluster.run(stepCount);
         const stuck = cluster.heal();
         if (stuck !== null) t.fail(`seed ${seed}: ${stuck}`);
         cluster.invariants.checkLogs(cluster.members);

@@ -21,7 +21,7 @@ import { listenerSection } from './certificates.ts';
 import type { Certificates } from './certificates.ts';
 
 /** Room in a WebSocket message for frames that arrive together with a STOMP frame of the maximum size. */
-const MORE_MESSAGE_BYTES = 64 * 1024;
+const moreMessageBytes = 64 * 1024;
 
 /** The listeners for clients with their transports, and the access policy. */
 export class ClientTransports {
@@ -108,7 +108,7 @@ function layersOf(
   { kind, anonymous, origins, proxyProtocol, clientCertificates }: ListenerSettings,
   { limits }: NodeSettings,
 ): ListenerLayers {
-  const messageBytesMax = limits.headerBytes + limits.bodyBytes + MORE_MESSAGE_BYTES;
+  const messageBytesMax = limits.headerBytes + limits.bodyBytes + moreMessageBytes;
   return {
     proxyProtocol,
     isSecure: kind === 'stomps' || kind === 'wss',

@@ -1,16 +1,16 @@
 import type { Clock, Logger, LogFields, Timer } from '@lockstep/kernel';
 
-const PERIOD_MS = 60_000;
+const periodMs = 60_000;
 /**
  * Number of lines of a kind that are written before further ones in a period are only counted. Clients can cause lines
  * as fast as they connect, unlike nodes and links.
  */
-const CLIENT_LINES = 1;
-const NODE_LINES = 5;
+const clientLines = 1;
+const nodeLines = 5;
 /** Maximum number of distinct kinds. Beyond it, all kinds of a level count as one, so that memory stays bounded. */
-const KINDS_MAX = 1000;
+const kindsMax = 1000;
 /** Maximum number of distinct causes of a message, because clients control the text of some causes. */
-const CAUSES_MAX = 10;
+const causesMax = 10;
 
 type Level = 'info' | 'warn' | 'error';
 
@@ -70,7 +70,7 @@ export class RepeatFolder implements Logger {
   #write(level: Level, message: string, fields: LogFields | undefined): void {
     const key = this.#kindOf(level, message, fields);
     const repeats = this.#kinds.get(key) ?? { level, written: 0, folded: 0, message, fields };
-    if (repeats.written < (fields?.['client'] === undefined ? NODE_LINES : CLIENT_LINES)) {
+    if (repeats.written < (fields?.['client'] === undefined ? nodeLines : clientLines)) {
       repeats.written++;
       this.#log[level](message, fields);
     } else {
@@ -90,16 +90,16 @@ export class RepeatFolder implements Logger {
     if (typeof cause === 'string') {
       const causes = this.#causes.get(kind) ?? new Set();
       const normalizedCause = removeVariableParts(cause);
-      if (causes.size < CAUSES_MAX) causes.add(normalizedCause);
+      if (causes.size < causesMax) causes.add(normalizedCause);
       if (causes.has(normalizedCause)) key = `${kind}: ${normalizedCause}`;
-      if (this.#causes.size < KINDS_MAX) this.#causes.set(kind, causes);
+      if (this.#causes.size < kindsMax) this.#causes.set(kind, causes);
     }
-    return this.#kinds.has(key) || this.#kinds.size < KINDS_MAX ? key : level;
+    return this.#kinds.has(key) || this.#kinds.size < kindsMax ? key : level;
   }
 
   #beginPeriod(): void {
     this.#periodBeganMs = this.#clock.monotonicMs();
-    this.#timer = this.#clock.setTimer(PERIOD_MS, () => {
+    this.#timer = this.#clock.setTimer(periodMs, () => {
       this.#timer = null;
       this.#endPeriod();
       if (this.#kinds.size > 0) this.#beginPeriod();

@@ -16,7 +16,7 @@ const open = (): Promise<StompClient> => connect(broker.url, { connectTimeoutMs:
 const client = await open();
 t.teardown(() => client.close().then(() => broker.close()));
 
-const HOUR_MS = 3_600_000;
+const hourMs = 3_600_000;
 const runs = { numRuns: isShortRun ? 30 : 500 };
 let queues = 0;
 
@@ -24,8 +24,8 @@ let queues = 0;
 const settlements = {
   ack: { nack: null, status: 'running' },
   reject: { nack: { requeue: false, error: 'hopeless' }, status: 'failed hopeless' },
-  retry: { nack: { delayMs: HOUR_MS, error: 'busy' }, status: 'waiting busy' },
-  postpone: { nack: { delayMs: HOUR_MS, headers: { action: 'postpone' } }, status: 'waiting' },
+  retry: { nack: { delayMs: hourMs, error: 'busy' }, status: 'waiting busy' },
+  postpone: { nack: { delayMs: hourMs, headers: { action: 'postpone' } }, status: 'waiting' },
 } as const;
 
 const handlers = fc.record({

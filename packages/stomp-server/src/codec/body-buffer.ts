@@ -2,10 +2,10 @@ import { withHeadroom } from '@lockstep/kernel';
 import { EMPTY } from './bytes.ts';
 
 /** The memory that a body may take before any of it has arrived. */
-const FIRST_BYTES = 64 * 1024;
+const firstBytes = 64 * 1024;
 /** Shorter pieces are copied into blocks, because a view costs memory too. */
-const KEPT_PIECE_BYTES_MIN = 1024;
-const BLOCK_BYTES = 16 * 1024;
+const keptPieceBytesMin = 1024;
+const blockBytes = 16 * 1024;
 
 /**
  * Collects a body with a content-length from several chunks, and copies it once, into memory of its own. This memory is
@@ -50,7 +50,7 @@ export class BodyBuffer {
   }
 
   #allowedAfter(offered: number): number {
-    return Math.max(FIRST_BYTES, 2 * (this.receivedBytes + offered));
+    return Math.max(firstBytes, 2 * (this.receivedBytes + offered));
   }
 
   #allocate(): void {
@@ -68,7 +68,7 @@ export class BodyBuffer {
 
   /** A piece is kept in place only if it fills most of its memory. */
   #keep(piece: Buffer): void {
-    if (piece.length >= KEPT_PIECE_BYTES_MIN && piece.length * 3 >= piece.buffer.byteLength * 2) {
+    if (piece.length >= keptPieceBytesMin && piece.length * 3 >= piece.buffer.byteLength * 2) {
       this.#endPiece();
       this.#pieces.push(piece);
       return;
@@ -76,7 +76,7 @@ export class BodyBuffer {
     for (let at = 0; at < piece.length;) {
       if (this.#blockBytes === this.#block.length) {
         this.#endPiece();
-        this.#block = Buffer.allocUnsafeSlow(BLOCK_BYTES);
+        this.#block = Buffer.allocUnsafeSlow(blockBytes);
       }
       const copied = piece.copy(this.#block, this.#blockBytes, at);
       this.#blockBytes += copied;

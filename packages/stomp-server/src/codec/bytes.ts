@@ -1,14 +1,14 @@
 // The octets that delimit a frame's parts (STOMP 1.2, Augmented BNF).
-export const NUL = 0x00;
-export const LF = 0x0a;
-export const CR = 0x0d;
-export const BLANK = 0x20;
-export const COLON = 0x3a;
-export const BACKSLASH = 0x5c;
+export const nulByte = 0x00;
+export const lineFeed = 0x0a;
+export const carriageReturn = 0x0d;
+export const blankByte = 0x20;
+export const colonByte = 0x3a;
+export const backslashByte = 0x5c;
 
 /** 1 for the ASCII octets that have no meaning in a header line and that no version escapes. */
 export const ORDINARY: Uint8Array = Uint8Array.from({ length: 256 }, (_, octet) =>
-  octet > 0x7f || [NUL, LF, CR, COLON, BACKSLASH].includes(octet) ? 0 : 1,
+  octet > 0x7f || [nulByte, lineFeed, carriageReturn, colonByte, backslashByte].includes(octet) ? 0 : 1,
 );
 
 /**
@@ -25,7 +25,7 @@ export function allocateBytes(size: number): Uint8Array {
 }
 
 /** The size of the slabs of `allocateKept`, and so the most memory that a small allocation keeps alive. */
-const SLAB_BYTES = 8 * 1024;
+const slabBytes = 8 * 1024;
 
 let slab: ArrayBufferLike | null = null;
 let slabUsed = 0;
@@ -37,9 +37,9 @@ let slabUsed = 0;
  */
 export function allocateKept(size: number): Uint8Array {
   if (!HAS_BUFFER) return new Uint8Array(size);
-  if (size >= SLAB_BYTES / 2) return Buffer.allocUnsafeSlow(size);
-  if (slab === null || slabUsed + size > SLAB_BYTES) {
-    slab = Buffer.allocUnsafeSlow(SLAB_BYTES).buffer;
+  if (size >= slabBytes / 2) return Buffer.allocUnsafeSlow(size);
+  if (slab === null || slabUsed + size > slabBytes) {
+    slab = Buffer.allocUnsafeSlow(slabBytes).buffer;
     slabUsed = 0;
   }
   const bytes = Buffer.from(slab, slabUsed, size);
@@ -68,7 +68,7 @@ let lastIsolated: { readonly bytes: Uint8Array; readonly copy: Uint8Array } | nu
  * Returns other bytes unchanged. Not for browsers.
  */
 export function isolateBytes(bytes: Uint8Array): Uint8Array {
-  if (bytes.length >= SLAB_BYTES / 2 || bytes.length * 2 >= bytes.buffer.byteLength) return bytes;
+  if (bytes.length >= slabBytes / 2 || bytes.length * 2 >= bytes.buffer.byteLength) return bytes;
   if (lastIsolated?.bytes !== bytes) {
     lastIsolated = { bytes, copy: Buffer.allocUnsafeSlow(bytes.length) };
     lastIsolated.copy.set(bytes);
@@ -117,11 +117,11 @@ export function decodeRange(bytes: Uint8Array, start: number, end: number): stri
 }
 
 /** Up to this length a loop is faster than the native call. */
-const LOOPED_COPY_MAX = 64;
+const loopedCopyMax = 64;
 
 /** Copies `[from, to)` to `target` at `at`. Returns the offset after the copy. */
 export function copyRange(bytes: Buffer, from: number, to: number, target: Buffer, at: number): number {
-  if (to - from > LOOPED_COPY_MAX) return at + bytes.copy(target, at, from, to);
+  if (to - from > loopedCopyMax) return at + bytes.copy(target, at, from, to);
   let end = at;
   for (let i = from; i < to; i++) target[end++] = bytes[i]!;
   return end;

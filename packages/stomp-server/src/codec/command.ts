@@ -19,7 +19,7 @@ export type ClientCommand =
 export type ServerCommand = 'CONNECTED' | 'MESSAGE' | 'RECEIPT' | 'ERROR';
 
 /** Bytes read of a first line before it is rejected as an unknown command. */
-export const COMMAND_BYTES_MAX = 24;
+export const commandBytesMax = 24;
 
 const byLength = /* @__PURE__ */ groupByLength([
   'SEND',
@@ -40,11 +40,11 @@ const byLength = /* @__PURE__ */ groupByLength([
 ]);
 
 function groupByLength(commands: readonly Command[]): readonly (readonly Command[])[] {
-  return Array.from({ length: COMMAND_BYTES_MAX + 1 }, (_, bytes) => commands.filter(({ length }) => length === bytes));
+  return Array.from({ length: commandBytesMax + 1 }, (_, bytes) => commands.filter(({ length }) => length === bytes));
 }
 
 /**
- * The interned command in `[start, end)`, of at most COMMAND_BYTES_MAX bytes; null if unknown. Case-sensitive (STOMP
+ * The interned command in `[start, end)`, of at most commandBytesMax bytes; null if unknown. Case-sensitive (STOMP
  * 1.2, STOMP Frames).
  */
 export function findCommand(bytes: Uint8Array, start: number, end: number): Command | null {

@@ -1,4 +1,4 @@
-import { BACKSLASH } from './bytes.ts';
+import { backslashByte } from './bytes.ts';
 
 export type StompVersion = '1.0' | '1.1' | '1.2';
 
@@ -8,9 +8,9 @@ export type StompVersion = '1.0' | '1.1' | '1.2';
  */
 export type EscapingRule = StompVersion | 'plain';
 
-const LOWER_C = 0x63;
-const LOWER_N = 0x6e;
-const LOWER_R = 0x72;
+const lowerC = 0x63;
+const lowerN = 0x6e;
+const lowerR = 0x72;
 
 /**
  * The offset of the first undefined escape in `[start, end)`, or -1. A backslash at the end is undefined too.
@@ -19,9 +19,9 @@ const LOWER_R = 0x72;
 export function findUndefinedEscape(bytes: Uint8Array, start: number, end: number, rule: EscapingRule): number {
   if (rule === '1.0' || rule === 'plain') return -1;
   for (let at = start; at < end; at++) {
-    if (bytes[at] !== BACKSLASH) continue;
+    if (bytes[at] !== backslashByte) continue;
     const next = at + 1 < end ? bytes[at + 1] : -1;
-    const defined = next === BACKSLASH || next === LOWER_C || next === LOWER_N || (next === LOWER_R && rule === '1.2');
+    const defined = next === backslashByte || next === lowerC || next === lowerN || (next === lowerR && rule === '1.2');
     if (!defined) return at;
     at++;
   }
@@ -56,5 +56,5 @@ export function escapeText(text: string, rule: EscapingRule, isName: boolean): s
 
 /** Whether any rule escapes or replaces this octet (or UTF-16 unit). */
 export function mayNeedEscaping(unit: number): boolean {
-  return unit === BACKSLASH || unit === 0x3a || unit === 0x0a || unit === 0x0d || unit === 0;
+  return unit === backslashByte || unit === 0x3a || unit === 0x0a || unit === 0x0d || unit === 0;
 }

@@ -1,6 +1,17 @@
 import { BudgetShare, InputBudget } from '@lockstep/kernel';
-import { allocateKept, asBuffer, BLANK, CR, decodeRange, EMPTY, joinKept, LF, matchesAscii, NUL } from './bytes.ts';
-import { COMMAND_BYTES_MAX, findCommand, isConnectFrame, mayHaveBody } from './command.ts';
+import {
+  allocateKept,
+  asBuffer,
+  blankByte,
+  carriageReturn,
+  decodeRange,
+  EMPTY,
+  joinKept,
+  lineFeed,
+  matchesAscii,
+  nulByte,
+} from './bytes.ts';
+import { commandBytesMax, findCommand, isConnectFrame, mayHaveBody } from './command.ts';
 import { findUndefinedEscape, unescapeText } from './escaping.ts';
 import { Frame } from './frame.ts';
 import { BodyBuffer } from './body-buffer.ts';
@@ -20,33 +31,33 @@ export interface CodecLimits {
   readonly bodyBytesMax: number;
 }
 
-const BETWEEN_FRAMES = 0;
-const COMMAND_LINE = 1;
-const HEADERS = 2;
-const COUNTED_BODY = 3;
-const COLLECTING_BODY = 4;
-const BODY_TO_NUL = 5;
+const stateBetweenFrames = 0;
+const stateCommandLine = 1;
+const stateHeaders = 2;
+const stateCountedBody = 3;
+const stateCollectingBody = 4;
+const stateBodyToNul = 5;
 /** The stream has failed or is closed. */
-const ENDED = 6;
+const stateEnded = 6;
 
 /**
  * Frames that must not have a body (STOMP 1.2, Body) may carry one of this size, which is ignored: some clients send a
  * line end.
  */
-const STRAY_BODY_BYTES_MAX = 1024;
+const strayBodyBytesMax = 1024;
 /**
  * An incomplete body with a content-length above this size is read into a buffer of its own instead of joined chunks.
  */
-const COLLECT_ABOVE_BYTES = 16 * 1024;
+const collectAboveBytes = 16 * 1024;
 /**
  * The headroom of a collected body has room for the frame's headers, plus this much for the fields of command and
  * record.
  */
-const HEADROOM_FIELDS_BYTES = 512;
+const headroomFieldsBytes = 512;
 /** The first octet of a TLS connection (RFC 8446, 5.1). */
-const TLS_HANDSHAKE = 0x16;
+const tlsHandshake = 0x16;
 /** An incomplete frame is charged to the budget only above this size, so that small frames never touch it. */
-const UNCHARGED_BYTES_MAX = 16 * 1024;
+const unchargedBytesMax = 16 * 1024;
 
 /**
  * Splits a byte stream into frames, for clients and servers. The caller pulls: it passes a chunk to `feed` and calls
@@ -75,7 +86,7 @@ export class FrameParser {
   readonly #reservation: FrameReservation | null;
   /** The frame has asked for its reservation. */
   #hasAsked = false;
-  #state = BETWEEN_FRAMES;
+  #state = stateBetweenFrames;
   #window: Buffer = EMPTY;
   /** The first byte of the window that belongs to no returned frame; within a frame, its first byte. */
   #at = 0;
@@ -85,7 +96,7 @@ export class FrameParser {
   #command: Command = 'SEND';
   #rule: EscapingRule = '1.0';
   #bodyLength = 0;
-  /** In BODY_TO_NUL: the offset from `#at` up to which no NUL has been found. */
+  /** In stateBodyToNul: the offset from `#at` up to which no NUL has been found. */
   #searched = 0;
   #collectedBody: BodyBuffer | null = null;
   #collectedHead: Buffer = EMPTY;
@@ -117,7 +128,7 @@ export class FrameParser {
 
   /** Valid after `next` returned null: the stream is inside a frame, so ending it would truncate the frame. */
   get isMidFrame(): boolean {
-    return this.#state !== BETWEEN_FRAMES && this.#state !== ENDED;
+    return this.#state !== stateBetweenFrames && this.#state !== stateEnded;
   }
 
   /**
@@ -125,9 +136,9 @@ export class FrameParser {
    * Returns false if they are only a heart-beat, so that `next` has nothing to do.
    */
   feed(chunk: Uint8Array): boolean {
-    if (chunk.length === 0 || this.#state === ENDED) return true;
+    if (chunk.length === 0 || this.#state === stateEnded) return true;
     if (this.#at === this.#end) {
-      if (chunk.length === 1 && chunk[0] === LF && this.#state === BETWEEN_FRAMES) return false;
+      if (chunk.length === 1 && chunk[0] === lineFeed && this.#state === stateBetweenFrames) return false;
       this.#window = asBuffer(chunk);
       this.#at = 0;
       this.#end = chunk.length;
@@ -157,15 +168,15 @@ export class FrameParser {
    */
   next(): Frame | null {
     if (this.#error !== null) throw this.#error;
-    if (this.#state === BETWEEN_FRAMES && !this.#skipLineEnds()) return null;
-    if (this.#state === COMMAND_LINE && !this.#readCommand()) return this.#waitForMore();
-    if (this.#state === HEADERS && !this.#readHeaders()) return this.#waitForMore();
+    if (this.#state === stateBetweenFrames && !this.#skipLineEnds()) return null;
+    if (this.#state === stateCommandLine && !this.#readCommand()) return this.#waitForMore();
+    if (this.#state === stateHeaders && !this.#readHeaders()) return this.#waitForMore();
     switch (this.#state) {
-      case COUNTED_BODY:
+      case stateCountedBody:
         return this.#readCountedBody();
-      case COLLECTING_BODY:
+      case stateCollectingBody:
         return this.#collectBody();
-      case BODY_TO_NUL:
+      case stateBodyToNul:
         return this.#readBodyToNul();
       default:
         return null;
@@ -174,7 +185,7 @@ export class FrameParser {
 
   /** Releases all buffers after the last `next`. Idempotent. */
   close(): void {
-    this.#state = ENDED;
+    this.#state = stateEnded;
     this.#collectedBody = null;
     this.#collectedHead = EMPTY;
     this.#releaseWindow();
@@ -185,41 +196,41 @@ export class FrameParser {
     let at = this.#at;
     for (; at < this.#end; at++) {
       const byte = this.#window[at];
-      if (byte !== LF && byte !== CR && byte !== NUL) break;
+      if (byte !== lineFeed && byte !== carriageReturn && byte !== nulByte) break;
     }
     this.#at = at;
     if (at === this.#end) {
       this.#releaseWindow();
       return false;
     }
-    this.#state = COMMAND_LINE;
+    this.#state = stateCommandLine;
     return true;
   }
 
   #readCommand(): boolean {
     const bytes = this.#window;
     const start = this.#at;
-    const stop = Math.min(this.#end, start + COMMAND_BYTES_MAX + 2);
+    const stop = Math.min(this.#end, start + commandBytesMax + 2);
     let at = start;
-    while (at < stop && bytes[at]! > BLANK && bytes[at]! < 0x7f) at++;
-    if (at === this.#end && at - start <= COMMAND_BYTES_MAX) return false;
+    while (at < stop && bytes[at]! > blankByte && bytes[at]! < 0x7f) at++;
+    if (at === this.#end && at - start <= commandBytesMax) return false;
     const length = at - start;
-    if (length <= COMMAND_BYTES_MAX) {
-      const lineEnd = bytes[at] === CR ? at + 1 : at;
+    if (length <= commandBytesMax) {
+      const lineEnd = bytes[at] === carriageReturn ? at + 1 : at;
       if (lineEnd === this.#end) return false;
-      const command = bytes[lineEnd] === LF ? findCommand(bytes, start, at) : null;
+      const command = bytes[lineEnd] === lineFeed ? findCommand(bytes, start, at) : null;
       if (command !== null) {
         this.#command = command;
         this.#scanner.start(lineEnd + 1 - start);
-        this.#state = HEADERS;
+        this.#state = stateHeaders;
         return true;
       }
     }
-    if (bytes[start] === TLS_HANDSHAKE) {
+    if (bytes[start] === tlsHandshake) {
       throw this.#fail('unknown-command', 'a TLS handshake, but this port takes STOMP without TLS');
     }
-    const shown = sanitizeBytes(bytes, start, Math.min(at + (length === 0 ? 1 : 0), start + COMMAND_BYTES_MAX));
-    throw this.#fail('unknown-command', `unknown command ${length > COMMAND_BYTES_MAX ? `${shown}...` : shown}`);
+    const shown = sanitizeBytes(bytes, start, Math.min(at + (length === 0 ? 1 : 0), start + commandBytesMax));
+    throw this.#fail('unknown-command', `unknown command ${length > commandBytesMax ? `${shown}...` : shown}`);
   }
 
   #readHeaders(): boolean {
@@ -241,7 +252,7 @@ export class FrameParser {
     }
     this.#bodyLength = length;
     this.#searched = scanner.bodyStart;
-    this.#state = length < 0 ? BODY_TO_NUL : COUNTED_BODY;
+    this.#state = length < 0 ? stateBodyToNul : stateCountedBody;
     return true;
   }
 
@@ -260,24 +271,24 @@ export class FrameParser {
     const bodyStart = this.#at + this.#scanner.bodyStart;
     const bodyEnd = bodyStart + this.#bodyLength;
     if (bodyEnd < this.#end) {
-      if (this.#window[bodyEnd] !== NUL) throw this.#failNul();
+      if (this.#window[bodyEnd] !== nulByte) throw this.#failNul();
       const frame = this.#createFrame(this.#window, this.#at, this.#window, bodyStart, this.#bodyLength);
       this.#finishFrame(bodyEnd + 1);
       return frame;
     }
-    if (this.#bodyLength <= COLLECT_ABOVE_BYTES) return this.#waitForMore();
+    if (this.#bodyLength <= collectAboveBytes) return this.#waitForMore();
     const headBytes = bodyStart - this.#at;
     const headroomBytes = this.#leavesHeadroom ? this.#headroomBytes(headBytes) : 0;
     if (this.#reservation !== null && this.#command === 'SEND') {
       // A frame reserves nothing until enough of it has arrived, so that a mere head cannot claim the budget.
-      if (this.#end - this.#at <= UNCHARGED_BYTES_MAX) return this.#waitForMore();
+      if (this.#end - this.#at <= unchargedBytesMax) return this.#waitForMore();
       this.#hasAsked = true;
       if (!this.#reservation.reserve(headBytes + headroomBytes + this.#bodyLength)) return null;
     }
     this.#collectedHead = joinKept([this.#window.subarray(this.#at, bodyStart)]);
     this.#collectedBody = new BodyBuffer(this.#bodyLength, headroomBytes);
     this.#at = bodyStart;
-    this.#state = COLLECTING_BODY;
+    this.#state = stateCollectingBody;
     return this.#collectBody();
   }
 
@@ -288,7 +299,7 @@ export class FrameParser {
    */
   #headroomBytes(headBytes: number): number {
     const spareBytes = this.#frameBytesMax - headBytes - this.#bodyLength;
-    return Math.min(headBytes + HEADROOM_FIELDS_BYTES, this.#bodyLength >> 3, spareBytes);
+    return Math.min(headBytes + headroomFieldsBytes, this.#bodyLength >> 3, spareBytes);
   }
 
   #collectBody(): Frame | null {
@@ -300,7 +311,7 @@ export class FrameParser {
       this.#releaseWindow();
       return null;
     }
-    if (this.#window[this.#at] !== NUL) throw this.#failNul();
+    if (this.#window[this.#at] !== nulByte) throw this.#failNul();
     const frame = this.#createFrame(this.#collectedHead, 0, asBuffer(body.finish()), 0, this.#bodyLength);
     this.#collectedBody = null;
     this.#collectedHead = EMPTY;
@@ -313,7 +324,7 @@ export class FrameParser {
     const from = this.#at + this.#searched;
     // The parser's own window has free space after `#end`, which must not be searched again for every chunk.
     const bytes = this.#ownsWindow ? this.#window.subarray(0, this.#end) : this.#window;
-    const nul = bytes.indexOf(NUL, from);
+    const nul = bytes.indexOf(nulByte, from);
     const length = (nul < 0 ? this.#end : nul) - bodyStart;
     if (length > this.#maxBodyBytes()) throw this.#failBody('no NUL', undefined);
     if (nul < 0) {
@@ -346,7 +357,7 @@ export class FrameParser {
 
   #finishFrame(at: number): void {
     this.#at = at;
-    this.#state = BETWEEN_FRAMES;
+    this.#state = stateBetweenFrames;
     if (this.#hasAsked || this.#budgetShare.bytes > 0) this.#releaseBudget();
     if (at === this.#end) this.#releaseWindow();
   }
@@ -367,18 +378,18 @@ export class FrameParser {
   #waitForMore(): null {
     const held = this.#end - this.#at;
     const kept = this.#ownsWindow ? this.#window.length : this.#window.buffer.byteLength;
-    if (held * 4 <= kept || (held <= UNCHARGED_BYTES_MAX && !this.#ownsWindow)) {
+    if (held * 4 <= kept || (held <= unchargedBytesMax && !this.#ownsWindow)) {
       this.#window = joinKept([this.#window.subarray(this.#at, this.#end)]);
       this.#at = 0;
       this.#end = held;
       this.#ownsWindow = true;
     }
-    if (held > UNCHARGED_BYTES_MAX && !this.#budgetShare.resize(this.#window.length)) throw this.#failBudget();
+    if (held > unchargedBytesMax && !this.#budgetShare.resize(this.#window.length)) throw this.#failBudget();
     return null;
   }
 
   #maxBodyBytes(): number {
-    return mayHaveBody(this.#command) ? this.#bodyBytesMax : Math.min(this.#bodyBytesMax, STRAY_BODY_BYTES_MAX);
+    return mayHaveBody(this.#command) ? this.#bodyBytesMax : Math.min(this.#bodyBytesMax, strayBodyBytesMax);
   }
 
   #failBody(what: string, header: string | undefined): StompError {
@@ -411,16 +422,16 @@ export class FrameParser {
    * error, as far as they have arrived.
    */
   #findReceipt(): string | undefined {
-    const hasCommand = this.#state !== COMMAND_LINE;
+    const hasCommand = this.#state !== stateCommandLine;
     const rule = hasCommand && isConnectFrame(this.#command) ? 'plain' : this.version;
     const isCollected = this.#collectedBody !== null;
     const bytes = isCollected ? this.#collectedHead : this.#window.subarray(this.#at, this.#end);
-    let start = bytes.indexOf(LF) + 1;
+    let start = bytes.indexOf(lineFeed) + 1;
     for (let next = start; start > 0; start = next) {
-      next = bytes.indexOf(LF, start) + 1;
-      const end = bytes[next - 2] === CR ? next - 2 : next - 1;
+      next = bytes.indexOf(lineFeed, start) + 1;
+      const end = bytes[next - 2] === carriageReturn ? next - 2 : next - 1;
       // The end of the headers, or of the received bytes. A NUL ends the frame.
-      if (end <= start || bytes.subarray(start, end).includes(NUL)) return undefined;
+      if (end <= start || bytes.subarray(start, end).includes(nulByte)) return undefined;
       if (!matchesAscii(bytes, start, 'receipt:')) continue;
       const from = start + 'receipt:'.length;
       if (findUndefinedEscape(bytes, from, end, rule) >= 0) return undefined;

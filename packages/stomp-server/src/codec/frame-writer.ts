@@ -1,4 +1,14 @@
-import { allocateKept, BLANK, COLON, EMPTY, encodeUtf8, LF, NUL, ORDINARY, writeUtf8 } from './bytes.ts';
+import {
+  allocateKept,
+  blankByte,
+  colonByte,
+  EMPTY,
+  encodeUtf8,
+  lineFeed,
+  nulByte,
+  ORDINARY,
+  writeUtf8,
+} from './bytes.ts';
 import { isConnectFrame } from './command.ts';
 import { escapeText, mayNeedEscaping } from './escaping.ts';
 import type { Command } from './command.ts';
@@ -10,13 +20,13 @@ export interface FrameWriterOptions {
 }
 
 const RECEIPT_ID = encodeUtf8('receipt-id');
-const PIECE_BYTES_MIN = 256;
-const PIECE_BYTES_MAX = 64 * 1024;
+const pieceBytesMin = 256;
+const pieceBytesMax = 64 * 1024;
 /** A longer body becomes a chunk of its own instead of being copied. */
-const COPIED_BODY_BYTES_MAX = 16 * 1024;
+const copiedBodyBytesMax = 16 * 1024;
 /** Longer text is encoded natively. For shorter text the call costs more than a loop. */
-const LOOPED_TEXT_MAX = 48;
-const HYPHEN = 0x2d;
+const loopedTextMax = 48;
+const hyphenByte = 0x2d;
 const DIGITS = '0123456789abcdefghijklmnopqrstuvwxyz';
 
 /**
@@ -39,7 +49,7 @@ export class FrameWriter {
   /** For frames that end with NUL alone: the number of chunks up to the end of each message. */
   #messageEnds: number[] | null = null;
   #sealedBytes = 0;
-  #nextPieceBytes = PIECE_BYTES_MIN;
+  #nextPieceBytes = pieceBytesMin;
 
   constructor(options: FrameWriterOptions = {}) {
     this.#endsWithLf = options.frameEnd !== 'nul';
@@ -54,7 +64,7 @@ export class FrameWriter {
     const plain = isConnectFrame(command);
     this.#rule = plain ? 'plain' : this.version;
     this.#omitsEmptyValues = this.version === '1.0' || command === 'CONNECTED';
-    this.#writeText(command, true, LF);
+    this.#writeText(command, true, lineFeed);
   }
 
   /**
@@ -64,7 +74,7 @@ export class FrameWriter {
   header(name: string | Uint8Array, value: string): void {
     if (value === '' && this.#omitsEmptyValues) return;
     this.#writeName(name);
-    this.#writeText(value, false, LF);
+    this.#writeText(value, false, lineFeed);
   }
 
   /** Writes a header whose value is a safe integer of at least 0. */
@@ -81,21 +91,21 @@ export class FrameWriter {
       rest = tenth;
     }
     this.#at += digits;
-    piece[this.#at++] = LF;
+    piece[this.#at++] = lineFeed;
   }
 
   /** Writes a header with the value `FIRST-SECOND-LAST`, without joining the texts. `last` has 32 bits, and is in base 36. */
   hyphenated(name: Uint8Array, first: string, second: string, last: number): void {
     this.#writeName(name);
-    this.#writeText(first, false, HYPHEN);
-    this.#writeText(second, false, HYPHEN);
+    this.#writeText(first, false, hyphenByte);
+    this.#writeText(second, false, hyphenByte);
     this.#reserve(8);
     const piece = this.#piece;
     let end = this.#at + 1;
     for (let bound = 36; bound <= last; bound *= 36) end++;
     for (let at = end - 1, rest = last >>> 0; at >= this.#at; at--, rest = (rest / 36) >>> 0)
       piece[at] = DIGITS.charCodeAt(rest % 36);
-    piece[end] = LF;
+    piece[end] = lineFeed;
     this.#at = end + 1;
   }
 
@@ -109,15 +119,15 @@ export class FrameWriter {
    * sent.
    */
   end(body: Uint8Array = EMPTY): void {
-    this.#writeOctet(LF);
-    if (body.length > COPIED_BODY_BYTES_MAX) {
+    this.#writeOctet(lineFeed);
+    if (body.length > copiedBodyBytesMax) {
       this.#seal();
       (this.#chunks ??= []).push(body);
       this.#sealedBytes += body.length;
     } else if (body.length > 0) this.#writeBytes(body);
     this.#reserve(2);
-    this.#piece[this.#at++] = NUL;
-    if (this.#endsWithLf) this.#piece[this.#at++] = LF;
+    this.#piece[this.#at++] = nulByte;
+    if (this.#endsWithLf) this.#piece[this.#at++] = lineFeed;
     else this.#endMessage();
   }
 
@@ -140,7 +150,7 @@ export class FrameWriter {
     if (this.#endsWithLf) {
       this.#reserve(frame.length + 1);
       this.#writeBytes(frame);
-      return this.#writeOctet(LF);
+      return this.#writeOctet(lineFeed);
     }
     (this.#messageEnds ??= []).push((this.#chunks ??= []).push(frame));
     this.#sealedBytes += frame.length;
@@ -148,7 +158,7 @@ export class FrameWriter {
 
   /** Writes a line end between frames (STOMP 1.2, Heart-beating). */
   heartBeat(): void {
-    this.#writeOctet(LF);
+    this.#writeOctet(lineFeed);
     if (!this.#endsWithLf) this.#endMessage();
   }
 
@@ -175,7 +185,7 @@ export class FrameWriter {
     this.#start = 0;
     this.#at = 0;
     // Assume that the next turn writes about as much as this one.
-    this.#nextPieceBytes = Math.min(Math.max(bytes, PIECE_BYTES_MIN), PIECE_BYTES_MAX);
+    this.#nextPieceBytes = Math.min(Math.max(bytes, pieceBytesMin), pieceBytesMax);
     return chunks;
   }
 
@@ -190,13 +200,13 @@ export class FrameWriter {
   }
 
   #writeName(name: string | Uint8Array): void {
-    if (typeof name === 'string') return this.#writeText(name, true, COLON);
+    if (typeof name === 'string') return this.#writeText(name, true, colonByte);
     const { length } = name;
     this.#reserve(length + 1);
     const piece = this.#piece;
     const start = this.#at;
     for (let i = 0; i < length; i++) piece[start + i] = name[i]!;
-    piece[start + length] = COLON;
+    piece[start + length] = colonByte;
     this.#at = start + length + 1;
   }
 
@@ -209,7 +219,7 @@ export class FrameWriter {
   /** Writes the escaped text, and the octet that ends it. */
   #writeText(text: string, isName: boolean, delimiter: number): void {
     const { length } = text;
-    if (length <= LOOPED_TEXT_MAX) {
+    if (length <= loopedTextMax) {
       this.#reserve(length + 1);
       const piece = this.#piece;
       const start = this.#at;
@@ -238,7 +248,7 @@ export class FrameWriter {
     this.#piece = allocateKept(Math.max(this.#nextPieceBytes, count));
     this.#start = 0;
     this.#at = 0;
-    this.#nextPieceBytes = Math.min(this.#nextPieceBytes * 2, PIECE_BYTES_MAX);
+    this.#nextPieceBytes = Math.min(this.#nextPieceBytes * 2, pieceBytesMax);
   }
 
   #seal(): void {
@@ -259,15 +269,15 @@ export interface ErrorFrame {
   readonly headers?: readonly (readonly [name: string, value: string])[];
 }
 
-const ERROR_MESSAGE_BYTES_MAX = 200;
-const ERROR_BODY_BYTES_MAX = 4096;
+const errorMessageBytesMax = 200;
+const errorBodyBytesMax = 4096;
 
 /** Writes an ERROR frame within the limits of common clients (stompit: short header lines, bodies of 4,096 bytes). */
 export function writeError(writer: FrameWriter, error: ErrorFrame): void {
-  const body = truncateToBytes(error.body ?? '', ERROR_BODY_BYTES_MAX, () => 0);
-  const isSpecialUnit = (unit: number): number => (unit !== BLANK && mayNeedEscaping(unit) ? 1 : 0);
+  const body = truncateToBytes(error.body ?? '', errorBodyBytesMax, () => 0);
+  const isSpecialUnit = (unit: number): number => (unit !== blankByte && mayNeedEscaping(unit) ? 1 : 0);
   writer.begin('ERROR');
-  writer.header('message', truncateToBytes(error.message, ERROR_MESSAGE_BYTES_MAX, isSpecialUnit).toString('utf8'));
+  writer.header('message', truncateToBytes(error.message, errorMessageBytesMax, isSpecialUnit).toString('utf8'));
   if (error.receiptId !== undefined) writer.header('receipt-id', error.receiptId);
   for (const [name, value] of error.headers ?? []) writer.header(name, value);
   if (error.headers?.some(([name]) => name === 'content-type') !== true) writer.header('content-type', 'text/plain');

@@ -1,4 +1,4 @@
-import { BLANK, decodeRange, EMPTY, joinKept, matchesAscii } from './bytes.ts';
+import { blankByte, decodeRange, EMPTY, joinKept, matchesAscii } from './bytes.ts';
 import { escapeText, unescapeText } from './escaping.ts';
 import { nameBit } from './head-scanner.ts';
 import type { Command } from './command.ts';
@@ -183,8 +183,8 @@ export class Frame {
     if (this.rule === '1.0') {
       // STOMP 1.0 pads the values in its examples (`destination: /queue/a`), and so do its clients. 1.1 and 1.2 forbid
       // trimming.
-      while (start < end && bytes[start] === BLANK) start++;
-      while (start < end && bytes[end - 1] === BLANK) end--;
+      while (start < end && bytes[start] === blankByte) start++;
+      while (start < end && bytes[end - 1] === blankByte) end--;
     }
     const mayBeUsual = usual?.length === end - start && !this.head.hasBackslash;
     // Comparing bytes with UTF-16 units proves equal text only if one side is ASCII.
@@ -199,7 +199,7 @@ export class Frame {
 }
 
 function isVisible(byte: number): boolean {
-  return byte > BLANK && byte < 0x7f;
+  return byte > blankByte && byte < 0x7f;
 }
 
 function isAscii(text: string): boolean {

@@ -1,4 +1,13 @@
-import { BACKSLASH, BLANK, COLON, CR, LF, NUL, matchesBytes, ORDINARY } from './bytes.ts';
+import {
+  backslashByte,
+  blankByte,
+  colonByte,
+  carriageReturn,
+  lineFeed,
+  nulByte,
+  matchesBytes,
+  ORDINARY,
+} from './bytes.ts';
 import { findUndefinedEscape } from './escaping.ts';
 import { sanitizeBytes } from './stomp-error.ts';
 import type { EscapingRule } from './escaping.ts';
@@ -75,11 +84,11 @@ export class HeadScanner {
     for (; at < stop; at++) {
       const byte = bytes[at]!;
       if (ORDINARY[byte] === 1) continue;
-      if (byte === COLON) {
+      if (byte === colonByte) {
         if (colon < 0) colon = at - base;
         else this.hasColonInValue = true;
-      } else if (byte === LF) {
-        const lineEnd = at > lineStart && bytes[at - 1] === CR ? at - 1 : at;
+      } else if (byte === lineFeed) {
+        const lineEnd = at > lineStart && bytes[at - 1] === carriageReturn ? at - 1 : at;
         if (lineEnd === lineStart) {
           this.end = lineStart - base;
           this.bodyStart = at + 1 - base;
@@ -88,9 +97,9 @@ export class HeadScanner {
         if (!this.#addLine(bytes, base, lineStart, colon, lineEnd)) return false;
         lineStart = at + 1;
         colon = -1;
-      } else if (byte === BACKSLASH) this.hasBackslash = true;
-      else if (byte === CR) this.hasCarriageReturn = true;
-      else if (byte === NUL) return this.#failAtNul(bytes, lineStart, colon < 0 ? at : base + colon);
+      } else if (byte === backslashByte) this.hasBackslash = true;
+      else if (byte === carriageReturn) this.hasCarriageReturn = true;
+      else if (byte === nulByte) return this.#failAtNul(bytes, lineStart, colon < 0 ? at : base + colon);
       else this.isAscii = false;
     }
     this.#at = at - base;
@@ -120,7 +129,7 @@ export class HeadScanner {
     // STOMP 1.2, Augmented BNF: a CR is part of a line end or escaped as \r. Earlier versions allow it in values.
     for (let i = 0; i < lines.length; i += 3) {
       for (let at = base + lines[i]!; at < base + lines[i + 2]!; at++) {
-        if (bytes[at] !== CR) continue;
+        if (bytes[at] !== carriageReturn) continue;
         const header = sanitizeBytes(bytes, base + lines[i]!, base + lines[i + 1]!);
         this.error = {
           code: 'malformed-header',
@@ -139,8 +148,8 @@ export class HeadScanner {
     let at = base + this.lines[this.#contentLengthLine + 1]! + 1;
     let end = base + this.lines[this.#contentLengthLine + 2]!;
     // Padding is accepted in every version: 1.0's examples use it, and the value stays unambiguous.
-    while (at < end && bytes[at] === BLANK) at++;
-    while (at < end && bytes[end - 1] === BLANK) end--;
+    while (at < end && bytes[at] === blankByte) at++;
+    while (at < end && bytes[end - 1] === blankByte) end--;
     let length = at < end ? 0 : -1;
     for (; at < end && length >= 0; at++) {
       const digit = bytes[at]! - 0x30;

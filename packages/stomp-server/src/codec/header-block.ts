@@ -1,5 +1,15 @@
 import { routeHeader } from '@lockstep/kernel';
-import { asBuffer, BACKSLASH, COLON, copyRange, CR, decodeRange, EMPTY, LF, matchesBytes } from './bytes.ts';
+import {
+  asBuffer,
+  backslashByte,
+  colonByte,
+  copyRange,
+  carriageReturn,
+  decodeRange,
+  EMPTY,
+  lineFeed,
+  matchesBytes,
+} from './bytes.ts';
 import { escapeText, unescapeText } from './escaping.ts';
 import type { EscapingRule, StompVersion } from './escaping.ts';
 import type { Frame } from './frame.ts';
@@ -60,11 +70,11 @@ function keptLines(frame: Frame, dropped: HeaderNameSet): Uint8Array {
   }
   if (length === 0) return EMPTY;
   // The dropped headers are often the first or last ones.
-  if (runs.length === 2 && bytes[runs[1]!] === LF) return bytes.subarray(runs[0], runs[1]! + 1);
+  if (runs.length === 2 && bytes[runs[1]!] === lineFeed) return bytes.subarray(runs[0], runs[1]! + 1);
   const block = Buffer.allocUnsafe(length);
   for (let i = 0, at = 0; i < runs.length; i += 2) {
     at = copyRange(bytes, runs[i]!, runs[i + 1]!, block, at);
-    block[at++] = LF;
+    block[at++] = lineFeed;
   }
   return block;
 }
@@ -98,9 +108,9 @@ export function transcodeHeaderBlock(block: Uint8Array, from: StompVersion, to: 
   const bytes = asBuffer(block);
   let text = '';
   for (let start = 0; start < bytes.length;) {
-    let end = bytes.indexOf(LF, start);
+    let end = bytes.indexOf(lineFeed, start);
     if (end < 0) end = bytes.length;
-    const colon = bytes.indexOf(COLON, start);
+    const colon = bytes.indexOf(colonByte, start);
     if (!(dropEmpty && colon === end - 1)) {
       const name = transcode(bytes, start, colon, from, to, true);
       text += `${name}:${transcode(bytes, colon + 1, end, from, to, false)}\n`;
@@ -115,16 +125,16 @@ function needsChange(block: Uint8Array, from: StompVersion, to: StompVersion): b
   let inValue = false;
   for (let at = 0; at < block.length; at++) {
     const byte = block[at]!;
-    if (byte > BACKSLASH) continue;
-    if (byte === LF) inValue = false;
-    else if (byte === BACKSLASH || byte === CR) {
+    if (byte > backslashByte) continue;
+    if (byte === lineFeed) inValue = false;
+    else if (byte === backslashByte || byte === carriageReturn) {
       if (from !== to) return true;
-    } else if (byte === COLON) {
+    } else if (byte === colonByte) {
       if (inValue) {
         if (from === '1.0' && to !== '1.0') return true;
       } else {
         inValue = true;
-        if (to === '1.0' && (at + 1 === block.length || block[at + 1] === LF)) return true;
+        if (to === '1.0' && (at + 1 === block.length || block[at + 1] === lineFeed)) return true;
       }
     }
   }

@@ -1,11 +1,11 @@
-import { asBuffer, BACKSLASH, BLANK, COLON, decodeRange, LF } from './bytes.ts';
+import { asBuffer, backslashByte, blankByte, colonByte, decodeRange, lineFeed } from './bytes.ts';
 import { escapeText, unescapeText } from './escaping.ts';
 import type { StompVersion } from './escaping.ts';
 
 const VERSIONS: readonly StompVersion[] = ['1.0', '1.1', '1.2'];
 
 /** In a block up to this size a loop is faster than the native call (bench/selectors.ts). */
-const LOOPED_SEARCH_MAX = 256;
+const loopedSearchMax = 256;
 
 /** Finds headers of one name in stored header blocks without decoding the others. */
 export class HeaderSearch {
@@ -29,11 +29,11 @@ export class HeaderSearch {
     if (start < 0) return null;
     let end = start;
     let hasBackslash = false;
-    for (; end < bytes.length && bytes[end] !== LF; end++) if (bytes[end] === BACKSLASH) hasBackslash = true;
+    for (; end < bytes.length && bytes[end] !== lineFeed; end++) if (bytes[end] === backslashByte) hasBackslash = true;
     if (version === '1.0') {
       // Like Frame: 1.0 pads values and has no empty ones.
-      while (start < end && bytes[start] === BLANK) start++;
-      while (start < end && bytes[end - 1] === BLANK) end--;
+      while (start < end && bytes[start] === blankByte) start++;
+      while (start < end && bytes[end - 1] === blankByte) end--;
       return start === end ? null : decodeRange(bytes, start, end);
     }
     const text = decodeRange(bytes, start, end);
@@ -49,7 +49,11 @@ export class HeaderSearch {
     const bytes = asBuffer(block);
     const start = line === null ? -1 : findLine(bytes, line);
     if (start < 0) return block;
-    return Buffer.concat([bytes.subarray(0, start), Buffer.from(value), bytes.subarray(bytes.indexOf(LF, start))]);
+    return Buffer.concat([
+      bytes.subarray(0, start),
+      Buffer.from(value),
+      bytes.subarray(bytes.indexOf(lineFeed, start)),
+    ]);
   }
 
   /** Returns the block without the first header of that name, if present. */
@@ -58,7 +62,10 @@ export class HeaderSearch {
     const bytes = asBuffer(block);
     const start = line === null ? -1 : findLine(bytes, line);
     if (line === null || start < 0) return block;
-    return Buffer.concat([bytes.subarray(0, start - line.length + 1), bytes.subarray(bytes.indexOf(LF, start) + 1)]);
+    return Buffer.concat([
+      bytes.subarray(0, start - line.length + 1),
+      bytes.subarray(bytes.indexOf(lineFeed, start) + 1),
+    ]);
   }
 }
 
@@ -66,7 +73,7 @@ export class HeaderSearch {
 function encodeLinePrefix(name: string, version: StompVersion): Buffer | null {
   const written = escapeText(name, version, true);
   if (unescapeText(written, version) !== name) return null;
-  return Buffer.concat([Buffer.of(LF), Buffer.from(written), Buffer.of(COLON)]);
+  return Buffer.concat([Buffer.of(lineFeed), Buffer.from(written), Buffer.of(colonByte)]);
 }
 
 /**
@@ -74,12 +81,12 @@ function encodeLinePrefix(name: string, version: StompVersion): Buffer | null {
  */
 function findLine(bytes: Buffer, line: Buffer): number {
   if (matchesLineAt(bytes, -1, line)) return line.length - 1;
-  if (bytes.length > LOOPED_SEARCH_MAX) {
+  if (bytes.length > loopedSearchMax) {
     const at = bytes.indexOf(line);
     return at < 0 ? -1 : at + line.length;
   }
   for (let at = 0; at < bytes.length; at++) {
-    if (bytes[at] === LF && matchesLineAt(bytes, at, line)) return at + line.length;
+    if (bytes[at] === lineFeed && matchesLineAt(bytes, at, line)) return at + line.length;
   }
   return -1;
 }

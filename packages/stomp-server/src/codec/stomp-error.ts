@@ -46,11 +46,11 @@ export class StompError extends Error {
   }
 }
 
-const PRINTED_BYTES_MAX = 48;
+const printedBytesMax = 48;
 
 /** Sanitises the peer's bytes for a message: replaces everything but printable ASCII by dots, and truncates. */
 export function sanitizeBytes(bytes: Uint8Array, start: number, end: number): string {
-  const stop = Math.min(end, start + PRINTED_BYTES_MAX);
+  const stop = Math.min(end, start + printedBytesMax);
   let text = '';
   for (let i = start; i < stop; i++) {
     const byte = bytes[i]!;

@@ -26,9 +26,9 @@ interface FrameQueueParts extends DeferringParts, Pick<StompConnectionOptions, '
 }
 
 /** The result of a step: continue; more input is needed; or the next frame has to wait. */
-const PROCESSED = 0;
-const EXHAUSTED = 1;
-const BLOCKED = 2;
+const runProcessed = 0;
+const runExhausted = 1;
+const runBlocked = 2;
 
 const budgetReason = 'other large frames and open transactions fill limits.halfSentBytes';
 
@@ -91,10 +91,10 @@ export class FrameQueue {
     this.#memoryWait = this.#parts.port.checkMemory();
     if (this.#deferred !== null) this.#deferred.mayHaveRoom = true;
     const sliceEndMs = clock.monotonicMs() + flow.sliceMs;
-    let step = PROCESSED;
-    while (step === PROCESSED && !session.isFinishing) {
+    let step = runProcessed;
+    while (step === runProcessed && !session.isFinishing) {
       step = this.#processNext();
-      if (step !== PROCESSED) break;
+      if (step !== runProcessed) break;
       turns.frames.spend();
       if (!turns.frames.isSpent && clock.monotonicMs() <= sliceEndMs) continue;
       this.#awaitTurn(turns.frames);
@@ -104,9 +104,9 @@ export class FrameQueue {
     session.settlements.submitAcks();
     // While the reservation holds bytes, a large frame is still arriving. Its RECEIPT must report the wait, so the
     // reason stays.
-    const isDone = step === EXHAUSTED && this.#waitingFrames.size === 0 && this.#parts.reservation.bytes === 0;
+    const isDone = step === runExhausted && this.#waitingFrames.size === 0 && this.#parts.reservation.bytes === 0;
     if (isDone) this.#unanswered.waitReason = null;
-    return step === EXHAUSTED;
+    return step === runExhausted;
   }
 
   get isProcessing(): boolean {
@@ -152,11 +152,11 @@ export class FrameQueue {
 
   #processNext(): number {
     const { session, port } = this.#parts;
-    if (session.isWaiting) return BLOCKED;
+    if (session.isWaiting) return runBlocked;
     if (this.#isAccepted()) {
       if (this.#deferred?.processNext() === true) {
         this.#endWait();
-        return PROCESSED;
+        return runProcessed;
       }
       const { first } = this.#waitingFrames;
       const frame = first ?? this.#parseNext();
@@ -168,24 +168,24 @@ export class FrameQueue {
         if (first !== null) this.#waitingFrames.shift();
         if (this.#blockedTimer.isActive) this.#endWait();
         if (blocked === null) session.handleFrame(frame);
-        return PROCESSED;
+        return runProcessed;
       }
       this.#blockedTimer.start();
       if (first === null) return this.#addWaiting(frame);
     }
-    if (!this.#canReadOn()) return BLOCKED;
+    if (!this.#canReadOn()) return runBlocked;
     const frame = this.#parseNext();
     if (frame === null) return this.#awaitInput();
     if (this.#waitingFrames.hasSettlements || !session.settlements.mayOvertake(frame)) return this.#addWaiting(frame);
     session.handleFrame(frame);
-    return PROCESSED;
+    return runProcessed;
   }
 
   /** The parser has no complete frame. */
-  #awaitInput(): typeof EXHAUSTED | typeof BLOCKED {
-    if (!this.#parts.reservation.isWaiting) return EXHAUSTED;
+  #awaitInput(): typeof runExhausted | typeof runBlocked {
+    if (!this.#parts.reservation.isWaiting) return runExhausted;
     this.#blockedTimer.start();
-    return BLOCKED;
+    return runBlocked;
   }
 
   /**
@@ -268,7 +268,7 @@ export class FrameQueue {
     return null;
   }
 
-  #addWaiting(frame: Frame): typeof PROCESSED {
+  #addWaiting(frame: Frame): typeof runProcessed {
     const { session } = this.#parts;
     if (!this.#waitingFrames.add(frame)) {
       session.finish(
@@ -276,7 +276,7 @@ export class FrameQueue {
         frame.header('receipt'),
       );
     }
-    return PROCESSED;
+    return runProcessed;
   }
 
   /** Ends the wait of the next frame. */

@@ -1,9 +1,9 @@
 import type { Clock, Timer } from '@lockstep/kernel';
 
 /** The longest timer that is set; longer intervals use several. Hosts support up to 2³¹ ms. */
-const TIMER_MS_MAX = 3_600_000;
+const timerMsMax = 3_600_000;
 /** A heart-beat is sent this long before it is due, or after half of the interval if that is later. */
-const SEND_MARGIN_MS = 2500;
+const sendMarginMs = 2500;
 
 /** The negotiated intervals in milliseconds; 0: none. */
 export interface HeartBeat {
@@ -37,7 +37,7 @@ export class HeartBeats {
   constructor(agreed: HeartBeat, clock: HeartBeatClock, actions: HeartBeatActions) {
     this.#clock = clock;
     this.#actions = actions;
-    this.#sendEveryMs = Math.min(Math.max(agreed.sendMs / 2, agreed.sendMs - SEND_MARGIN_MS), TIMER_MS_MAX);
+    this.#sendEveryMs = Math.min(Math.max(agreed.sendMs / 2, agreed.sendMs - sendMarginMs), timerMsMax);
     this.#silenceMsMax = agreed.receiveMs * 2;
     this.#sentMs = clock.monotonicMs();
     this.#receivedMs = this.#sentMs;
@@ -86,7 +86,7 @@ export class HeartBeats {
   }
 
   #startReceiveTimer(remainingMs: number): void {
-    const delayMs = Math.min(remainingMs, TIMER_MS_MAX);
+    const delayMs = Math.min(remainingMs, timerMsMax);
     const dueMs = this.#clock.monotonicMs() + delayMs;
     this.#receiveTimer = this.#clock.setTimer(delayMs, () => {
       const nowMs = this.#clock.monotonicMs();

@@ -7,11 +7,11 @@ import type { Session } from '../session/session.ts';
 import type { Subscription, WrittenMessages } from '../session/subscribe/subscription.ts';
 
 /** The connection gets more output only while it holds less than this. Output that it has got cannot be withdrawn. */
-const WINDOW_BYTES = 512 * 1024;
+const windowBytes = 512 * 1024;
 /** Messages that wait for the window are grouped up to this size. */
-const SEGMENT_BYTES = 128 * 1024;
+const segmentBytes = 128 * 1024;
 /** Approximate memory for the objects of a waiting segment or WebSocket message. */
-const OBJECT_BYTES = 256;
+const objectBytes = 256;
 
 /** Consecutive frames. */
 interface Segment {
@@ -65,7 +65,7 @@ export class OutputQueue {
   /** The memory that `unsentBytes` keep alive. */
   get keptBytes(): number {
     const { unsentBytes } = this;
-    return unsentBytes === 0 ? 0 : unsentBytes + OBJECT_BYTES * (this.#waitingMessages + this.#unsent.size);
+    return unsentBytes === 0 ? 0 : unsentBytes + objectBytes * (this.#waitingMessages + this.#unsent.size);
   }
 
   /** All output so far, except withdrawn messages. */
@@ -81,8 +81,8 @@ export class OutputQueue {
   /** Must be called before the session writes a MESSAGE of that subscription, and `endMessage` after it. */
   beginMessage(number: number): void {
     const { pendingBytes } = this.#writer;
-    if (this.#owner === null && this.#waitingBytes === 0 && this.unsentBytes < WINDOW_BYTES) return;
-    if (this.#owner?.number === number && pendingBytes === this.#ownedBytes && pendingBytes < SEGMENT_BYTES) return;
+    if (this.#owner === null && this.#waitingBytes === 0 && this.unsentBytes < windowBytes) return;
+    if (this.#owner?.number === number && pendingBytes === this.#ownedBytes && pendingBytes < segmentBytes) return;
     this.#seal(true);
     this.#owner = this.#session.context.deliveries.findByNumber(number) ?? null;
   }
@@ -122,7 +122,7 @@ export class OutputQueue {
   /** Writes as much as the window allows, and settles the messages that have been sent. */
   flush(): void {
     this.#seal();
-    while (this.#waitingBytes > 0 && this.#connectionBytes < WINDOW_BYTES) this.#fillWindow();
+    while (this.#waitingBytes > 0 && this.#connectionBytes < windowBytes) this.#fillWindow();
     if (this.#state === 'ending' && this.#waitingBytes === 0) {
       this.#state = 'ended';
       this.#connection.end(this.#endReason);
@@ -180,7 +180,7 @@ export class OutputQueue {
     const isCorked = this.#waiting.size > 1 || messages.length > 1 || messages[0]!.length > 1;
     if (isCorked) connection.cork();
     do this.#pass(this.#waiting.shift()!);
-    while (this.#waitingBytes > 0 && this.#connectionBytes < WINDOW_BYTES);
+    while (this.#waitingBytes > 0 && this.#connectionBytes < windowBytes);
     if (isCorked) connection.uncork();
   }
 

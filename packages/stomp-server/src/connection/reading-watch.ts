@@ -8,11 +8,11 @@ import type { ClientLog, FlowOptions } from './stomp-connection-options.ts';
  * The assumed speed of the slowest reader. A client that reads this fast gets all its output without sending anything,
  * up to `FlowOptions.readingMsMax`.
  */
-const READ_BYTES_PER_MS = 1;
+const readBytesPerMs = 1;
 /** The client's machine takes this much output even if the client does not read. */
-const RECEIVE_WINDOW_BYTES = 64 * 1024;
+const receiveWindowBytes = 64 * 1024;
 /** The buffers of the two sockets together, with the defaults of Linux. */
-const SOCKET_BUFFERS_BYTES = 10 * 1024 * 1024;
+const socketBuffersBytes = 10 * 1024 * 1024;
 
 interface WatchedClient {
   readonly connection: Connection;
@@ -58,14 +58,14 @@ export class ReadingWatch {
     const isAtStake = context.deliveries.unrepeatable > 0 && findSessionRefusal(context, context.access) === null;
     if (isAtStake && this.inputs + connection.sentBytes > this.#signs) this.restart();
     // A client can promise heart-beats at any interval, so a promise alone must not keep the connection for ever.
-    const neededMs = isAtStake && expectsHeartBeats() ? Infinity : output.totalBytes / READ_BYTES_PER_MS;
+    const neededMs = isAtStake && expectsHeartBeats() ? Infinity : output.totalBytes / readBytesPerMs;
     return clock.monotonicMs() - this.#lastSignMs < Math.min(neededMs, flow.readingMsMax);
   }
 
   /** An upper estimate of the messages that the client has not read yet, and that no queue keeps. */
   get messagesAtStake(): number {
     const { output, session } = this.#client;
-    const share = Math.min(1, (SOCKET_BUFFERS_BYTES + output.unsentBytes) / output.totalBytes);
+    const share = Math.min(1, (socketBuffersBytes + output.unsentBytes) / output.totalBytes);
     return Math.ceil(share * session.context.deliveries.unrepeatable);
   }
 
@@ -82,7 +82,7 @@ export class ReadingWatch {
   logClose(): void {
     const { output, log } = this.#client;
     const messages = this.messagesAtStake;
-    if (messages === 0 || output.isClosed || output.totalBytes <= RECEIVE_WINDOW_BYTES) return;
+    if (messages === 0 || output.isClosed || output.totalBytes <= receiveWindowBytes) return;
     log('warn', 'gave up waiting for a slow consumer, which may lose messages: let it use ack:client', { messages });
   }
 }

@@ -5,7 +5,7 @@ import type { ReadingWatch } from './reading-watch.ts';
 import type { FlowOptions } from './stomp-connection-options.ts';
 
 /** Checks per maximum idle time of a transaction, which therefore ends late by at most this fraction. */
-const CHECKS_PER_AGE = 4;
+const checksPerAge = 4;
 
 /** Limits how long a session waits: for the end of a transaction, for a slow consumer's output, and for its end. */
 export class SessionDeadlines {
@@ -35,9 +35,9 @@ export class SessionDeadlines {
     const { transactions, limits } = this.#session.context;
     const ageMs = limits.transactionAgeMs;
     if (this.#transactionTimer !== null || ageMs === 0 || transactions.size === 0) return;
-    this.#transactionTimer = this.#clock.setTimer(ageMs / CHECKS_PER_AGE, () => {
+    this.#transactionTimer = this.#clock.setTimer(ageMs / checksPerAge, () => {
       this.#transactionTimer = null;
-      const idle = isReading() ? transactions.findIdle(CHECKS_PER_AGE) : null;
+      const idle = isReading() ? transactions.findIdle(checksPerAge) : null;
       if (idle === null) this.watchTransactions(isReading);
       else this.#session.finish(idleTransaction(idle.id, ageMs));
     });

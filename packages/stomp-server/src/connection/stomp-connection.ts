@@ -19,9 +19,9 @@ import type { HeartBeat } from './heart-beats.ts';
 import type { ClientLog, IncomingLink, StompConnectionOptions } from './stomp-connection-options.ts';
 
 /** Input after a CONNECT that is buffered while the login is checked, bytes. */
-const READ_AHEAD_BYTES = 64 * 1024;
+const readAheadBytes = 64 * 1024;
 /** Behind this much unsent output, a heart-beat would tell the client nothing. */
-const CONGESTED_BYTES = 16 * 1024;
+const congestedBytes = 16 * 1024;
 
 /**
  * Serves one client: converts received bytes into frames for the session and the session's frames into bytes, and runs
@@ -327,7 +327,7 @@ export class StompConnection implements SessionEndpoint {
   }
 
   #sendHeartBeat(): void {
-    if (this.#output.unsentBytes >= CONGESTED_BYTES) return;
+    if (this.#output.unsentBytes >= congestedBytes) return;
     this.#output.separate();
     this.#writer.heartBeat();
     this.#flushOutput();
@@ -398,7 +398,7 @@ export class StompConnection implements SessionEndpoint {
   #setReading(reading: boolean): void {
     // During the login check input is still received, up to a limit, because a closed connection is not detected while
     // paused.
-    const awaitsLogin = this.#session.isAdmitting && this.#parser.bufferedBytes < READ_AHEAD_BYTES;
+    const awaitsLogin = this.#session.isAdmitting && this.#parser.bufferedBytes < readAheadBytes;
     const isPaused = !reading && !awaitsLogin;
     if (isPaused && !this.#isPaused) this.#connection.pause();
     else if (!isPaused && this.#isPaused) this.#connection.resume();

@@ -1,7 +1,7 @@
 import type { Address, Clock, Connection, Listener, Network, NodeId, Random, SessionId } from '@lockstep/kernel';
 
 /** While memory is short, this many more connections are accepted, so that workers can come and drain the queues. */
-const SPARE_CONNECTIONS = 64;
+const spareConnections = 64;
 
 /** Counts and limits the client connections of a node, over all its listeners. */
 export class ConnectionCount {
@@ -34,7 +34,7 @@ export class ConnectionCount {
 
   /** Returns false if the limit has been reached. */
   acquire(): boolean {
-    this.#fitting = this.#isShortOfMemory() ? Math.min(this.#fitting, this.#open + SPARE_CONNECTIONS) : Infinity;
+    this.#fitting = this.#isShortOfMemory() ? Math.min(this.#fitting, this.#open + spareConnections) : Infinity;
     const max = Math.min(this.#max, this.#fitting);
     if (this.#open >= max) {
       this.#reached = max;
@@ -70,7 +70,7 @@ export interface StompListenerOptions {
 }
 
 /** The maximum number of delayed connections above the limit. Further ones are closed immediately. */
-const DELAYED_CLOSES_MAX = 256;
+const delayedClosesMax = 256;
 
 /** Accepts client connections on one address. */
 export class StompListener {
@@ -114,7 +114,7 @@ export class StompListener {
 
   #refuseLater(connection: Connection): void {
     this.#excessCount++;
-    const waitMs = this.#excessCount > DELAYED_CLOSES_MAX ? 0 : this.#options.excessWaitMs;
+    const waitMs = this.#excessCount > delayedClosesMax ? 0 : this.#options.excessWaitMs;
     const timer = this.#options.clock.setTimer(waitMs, () => connection.destroy());
     connection.start({
       data() {},

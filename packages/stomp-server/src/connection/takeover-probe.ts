@@ -5,7 +5,7 @@ import type { Session } from '../session/session.ts';
  * How long the client's machine has to reset a connection that it no longer knows, where the transport can't probe it,
  * milliseconds.
  */
-const PROBE_MS = 200;
+const probeMs = 200;
 
 interface ProbedClient {
   readonly connection: Connection;
@@ -42,7 +42,7 @@ export class TakeoverProbe {
     }
     this.#isRunning = true;
     const answer = connection.isAnswering?.();
-    if (answer === undefined) this.#timer = this.#clock.setTimer(PROBE_MS, () => this.#conclude(true));
+    if (answer === undefined) this.#timer = this.#clock.setTimer(probeMs, () => this.#conclude(true));
     else void answer.then((isAnswering) => this.#conclude(isAnswering));
   }
 

@@ -10,10 +10,10 @@ export interface HeaderType<Value> {
  * The latest time and the longest duration, milliseconds. ActiveMQ clients send the largest number of their language
  * for "never".
  */
-export const TIME_MAX_MS = 999_999_999_999_999;
+export const timeMaxMs = 999_999_999_999_999;
 
 /** The largest signed 32-bit integer, which JMS and AMQP use for counts and priorities. */
-export const INT_MAX: number = 2 ** 31 - 1;
+export const intMax: number = 2 ** 31 - 1;
 
 const booleans = new Map([
   ['true', true],
@@ -30,7 +30,7 @@ export const booleanType: HeaderType<boolean> = {
 export function integerType(min: number, max: number, isClamped: boolean = false): HeaderType<number> {
   return {
     allowed:
-      max < INT_MAX ? `a whole number from ${min} to ${max}` : `a whole number${min < 0 ? '' : `, ${min} or more`}`,
+      max < intMax ? `a whole number from ${min} to ${max}` : `a whole number${min < 0 ? '' : `, ${min} or more`}`,
     parse: (text) => {
       if (!/^ *[+-]?\d{1,15} *$/.test(text)) return undefined;
       const value = Number(text);
@@ -42,7 +42,7 @@ export function integerType(min: number, max: number, isClamped: boolean = false
 
 export const millisecondsType: HeaderType<number> = {
   allowed: 'a whole number of milliseconds',
-  parse: (text) => (/^ *\d+ *$/.test(text) ? Math.min(Number(text), TIME_MAX_MS) : undefined),
+  parse: (text) => (/^ *\d+ *$/.test(text) ? Math.min(Number(text), timeMaxMs) : undefined),
 };
 
 /** A number of at least 1, with up to nine decimals. */

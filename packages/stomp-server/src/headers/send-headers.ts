@@ -1,7 +1,7 @@
 import { isTimeZone } from '@lockstep/core';
 
 import { optionalHeader, headerRule } from './header-rule.ts';
-import { booleanType, INT_MAX, integerType, millisecondsType, choiceType, textType } from './header-type.ts';
+import { booleanType, intMax, integerType, millisecondsType, choiceType, textType } from './header-type.ts';
 import type { HeaderTable } from './header-rule.ts';
 import type { HeaderType } from './header-type.ts';
 
@@ -142,7 +142,7 @@ export const sendHeaders: HeaderTable<SendHeaders> = {
 export const groupHeaders: HeaderTable<{ readonly groupSequence: number }> = {
   groupSequence: headerRule(
     ['JMSXGroupSeq', '_AMQ_GROUP_SEQUENCE'],
-    integerType(-INT_MAX, INT_MAX),
+    integerType(-intMax, intMax),
     0,
     'With `JMSXGroupID`: the number of the message in its group. A number below 0 closes the group.',
   ),

@@ -3,7 +3,7 @@ import type { StreamLimits, StreamStart } from '@lockstep/core';
 import type { FrameError } from '../session/frame-error.ts';
 import { headerRule, optionalHeader, readHeaders } from './header-rule.ts';
 import type { HeaderSource, HeaderTable } from './header-rule.ts';
-import { booleanType, integerType, textType, TIME_MAX_MS } from './header-type.ts';
+import { booleanType, integerType, textType, timeMaxMs } from './header-type.ts';
 import type { HeaderType } from './header-type.ts';
 
 const startType: HeaderType<StreamStart> = {
@@ -32,7 +32,7 @@ export const ageType: HeaderType<number> = {
   parse: (text) => {
     const [, digits, unit = ''] = /^(\d{1,10})([YMDhms])$/.exec(text.trim()) ?? [];
     const ms = Number(digits) * (ageUnitsMs[unit] ?? 0);
-    return ms > 0 ? Math.min(ms, TIME_MAX_MS) : undefined;
+    return ms > 0 ? Math.min(ms, timeMaxMs) : undefined;
   },
 };
 

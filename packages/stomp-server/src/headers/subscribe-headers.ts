@@ -1,13 +1,5 @@
 import { optionalHeader, headerRule } from './header-rule.ts';
-import {
-  booleanType,
-  factorType,
-  INT_MAX,
-  integerType,
-  millisecondsType,
-  choiceType,
-  textType,
-} from './header-type.ts';
+import { booleanType, factorType, intMax, integerType, millisecondsType, choiceType, textType } from './header-type.ts';
 import type { AckMode } from '@lockstep/core';
 import type { HeaderTable } from './header-rule.ts';
 import type { HeaderType } from './header-type.ts';
@@ -98,7 +90,7 @@ export const subscribeHeaders: HeaderTable<SubscribeHeaders> = {
   ),
   windowBytes: optionalHeader(
     'consumer-window-size',
-    { ...integerType(-1, INT_MAX), allowed: 'a number of bytes, or -1' },
+    { ...integerType(-1, intMax), allowed: 'a number of bytes, or -1' },
     'Artemis: no further message is delivered while the unacknowledged ones have this size. 0: one message at a time; -1: like `prefetch-count:0`.',
   ),
   selector: headerRule(
@@ -115,7 +107,7 @@ export const subscribeHeaders: HeaderTable<SubscribeHeaders> = {
   ),
   priority: headerRule(
     ['activemq.priority', 'x-priority'],
-    integerType(-INT_MAX, INT_MAX),
+    integerType(-intMax, intMax),
     0,
     'Consumers with a higher priority receive messages first, while they have capacity.',
   ),
@@ -145,7 +137,7 @@ export const subscribeHeaders: HeaderTable<SubscribeHeaders> = {
   ),
   pendingMessagesMax: headerRule(
     'activemq.maximumPendingMessageLimit',
-    integerType(-INT_MAX, INT_MAX),
+    integerType(-intMax, intMax),
     0,
     'For a topic subscription that is not durable: only the newest messages, up to this number, wait behind the unacknowledged ones; older ones are dropped. 0 or less: the policy `slowSubscriber` of the topic applies.',
   ),

@@ -148,7 +148,10 @@ const subscribeUses: HeaderUses<typeof subscribeHeaders, SubscriptionKind> = {
   isWorker: {
     example: 'true',
     others: { 'max-deliveries': '1' },
-    treatments: { ...forSubscriptions(noEffect('The subscription holds no messages of a queue.')), ...forConsumers(obeyed) },
+    treatments: {
+      ...forSubscriptions(noEffect('The subscription holds no messages of a queue.')),
+      ...forConsumers(obeyed),
+    },
   },
   queueType: [
     { example: 'stream', isAsked: (type) => type === 'stream', treatments: streamDeclaration },

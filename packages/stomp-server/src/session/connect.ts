@@ -5,7 +5,7 @@ import type { Frame, StompVersion, FrameWriter } from '../codec/index.ts';
 import type { HeartBeat } from '../connection/heart-beats.ts';
 import type { StompLimits } from './limits.ts';
 
-const CLIENT_ID_BYTES_MAX = 255;
+const clientIdBytesMax = 255;
 
 /** The parsed CONNECT frame. */
 export interface ConnectRequest {
@@ -34,9 +34,9 @@ export function readConnect(frame: Frame): ConnectRequest | FrameError {
   const heartBeat = negotiateHeartBeat(frame.header('heart-beat'), version);
   if (heartBeat instanceof FrameError) return heartBeat;
   const clientId = frame.header('client-id') ?? '';
-  if (Buffer.byteLength(clientId) > CLIENT_ID_BYTES_MAX) {
+  if (Buffer.byteLength(clientId) > clientIdBytesMax) {
     return new FrameError({
-      message: `${command}: client-id longer than ${CLIENT_ID_BYTES_MAX} bytes: ${quoteForError(clientId)}`,
+      message: `${command}: client-id longer than ${clientIdBytesMax} bytes: ${quoteForError(clientId)}`,
     });
   }
   // Clients without a login may send both headers with empty values.
@@ -87,7 +87,7 @@ function negotiateVersion(accepted: string | undefined): StompVersion | FrameErr
 
 const NO_HEART_BEAT: HeartBeat = { sendMs: 0, receiveMs: 0 };
 
-const HEART_BEAT_MS_MIN = 100;
+const heartBeatMsMin = 100;
 
 /**
  * STOMP 1.2, Heart-beating. The broker adopts the client's intervals, with a minimum of 100 ms. 1.0 has no heart-beats.
@@ -103,8 +103,8 @@ function negotiateHeartBeat(requested: string | undefined, version: StompVersion
   }
   const [clientSends, clientWants] = [Number(match[1]), Number(match[2])];
   return {
-    sendMs: clientWants === 0 ? 0 : Math.max(clientWants, HEART_BEAT_MS_MIN),
-    receiveMs: clientSends === 0 ? 0 : Math.max(clientSends, HEART_BEAT_MS_MIN),
+    sendMs: clientWants === 0 ? 0 : Math.max(clientWants, heartBeatMsMin),
+    receiveMs: clientSends === 0 ? 0 : Math.max(clientSends, heartBeatMsMin),
   };
 }
 
@@ -122,7 +122,7 @@ export interface BrokerIdentity {
 }
 
 /** stompit rejects longer header lines. */
-const FAILOVER_BYTES_MAX = 1000;
+const failoverBytesMax = 1000;
 
 /**
  * Switches the writer to the negotiated version, and writes CONNECTED. It has `heart-beat` in every version, including
@@ -153,6 +153,6 @@ export function writeConnected(
     if (mayUseKeys) writer.header('lockstep-keys', 'true');
   }
   const failover = self.failover();
-  if (Buffer.byteLength(failover) <= FAILOVER_BYTES_MAX) writer.header('failover', failover);
+  if (Buffer.byteLength(failover) <= failoverBytesMax) writer.header('failover', failover);
   writer.end();
 }

@@ -22,7 +22,7 @@ export interface PendingBrokerRequest {
 }
 
 /** Answered requests are removed in batches of at least this size. */
-const DROPPED_BATCH_MIN = 256;
+const droppedBatchMin = 256;
 
 /**
  * The session's unanswered requests, in order. Tokens are consecutive and replies arrive mostly
@@ -141,7 +141,7 @@ export class PendingBrokerRequests {
     const requests = this.#requests;
     while (this.#firstUnanswered < requests.length && requests[this.#firstUnanswered] === undefined)
       this.#firstUnanswered++;
-    if (this.#firstUnanswered < DROPPED_BATCH_MIN || this.#firstUnanswered * 2 < requests.length) return;
+    if (this.#firstUnanswered < droppedBatchMin || this.#firstUnanswered * 2 < requests.length) return;
     this.#requests = requests.slice(this.#firstUnanswered);
     this.#dropped += this.#firstUnanswered;
     this.#firstUnanswered = 0;

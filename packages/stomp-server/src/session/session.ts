@@ -62,14 +62,14 @@ import { writeKeyReceipt } from './keys/send-key.ts';
  */
 
 /** The first frame has not arrived yet. */
-const CONNECTING = 0;
+const stateConnecting = 0;
 /** The login or the client-id check has not finished yet. */
-const ADMITTING = 1;
-const OPEN = 2;
+const stateAdmitting = 1;
+const stateOpen = 2;
 /** No more frames are accepted; the replies to earlier requests, or messages with `ack:auto`, are pending. */
-const FINISHING = 3;
+const stateFinishing = 3;
 /** The session writes and requests nothing more. Its connection sends what is written, and closes. */
-const OVER = 4;
+const stateOver = 4;
 
 /**
  * What `endSession` tells the broker. `lost`: the client may have died of a message, so the oldest message of each
@@ -113,7 +113,7 @@ export class Session {
   readonly #sending: SendHandler;
   readonly #statistics: StatisticsHandler | null;
   readonly #transacting: TransactionHandler;
-  #phase = CONNECTING;
+  #phase = stateConnecting;
   /** The CONNECT, until the client is accepted. */
   #connecting: ConnectRequest | null = null;
   /** The broker knows the session, and must be told of its end. */
@@ -137,12 +137,12 @@ export class Session {
   }
 
   get isConnected(): boolean {
-    return this.#phase === OPEN;
+    return this.#phase === stateOpen;
   }
 
   /** Whether the login or the client-id is being checked. No frames are accepted until then. */
   get isAdmitting(): boolean {
-    return this.#phase === ADMITTING;
+    return this.#phase === stateAdmitting;
   }
 
   /** Whether the next frame must wait for `SessionEvents.onWaitEnded`. */
@@ -152,12 +152,12 @@ export class Session {
 
   /** Whether the session has stopped accepting frames. */
   get isFinishing(): boolean {
-    return this.#phase >= FINISHING;
+    return this.#phase >= stateFinishing;
   }
 
   /** Whether the session has ended: it writes and requests nothing more. */
   get isOver(): boolean {
-    return this.#phase === OVER;
+    return this.#phase === stateOver;
   }
 
   /** The message of the ERROR with which the session ends; null if there is none. */
@@ -189,7 +189,7 @@ export class Session {
     )
       return this.finish(this.#transacting.owedError, frame.header('receipt'));
     const refusal =
-      this.#phase === CONNECTING
+      this.#phase === stateConnecting
         ? this.#connect(frame)
         : (this.context.restricted?.admit(frame) ?? this.#handleConnected(frame));
     const { owedError } = this.#transacting;
@@ -223,7 +223,7 @@ export class Session {
 
   /** Receives the result of `SessionEvents.checkLogin`. The client is accepted now, or when it has its client-id. */
   completeLogin(admission: Admission, address: string = ''): void {
-    if (this.#phase !== ADMITTING) return;
+    if (this.#phase !== stateAdmitting) return;
     const request = this.#connecting;
     assert(request !== null, 'a session keeps its CONNECT until the client is accepted');
     if (admission.outcome === 'overloaded') return this.drop('turned-away');
@@ -251,7 +251,7 @@ export class Session {
   complete(token: number, refusal: string | null): void {
     if (refusal === null) return this.handleEffect({ type: 'reply', session: this.context.id, token, refusal });
     const request = this.context.unanswered.takeAnswered(token);
-    if (request === undefined || this.#phase === OVER) return;
+    if (request === undefined || this.#phase === stateOver) return;
     const frameError = refusedByBroker(request, refusal);
     this.#statistics?.startNext();
     if (this.#continuesAfter(request, frameError)) return;
@@ -280,7 +280,7 @@ export class Session {
 
   /** Returns why the session cannot go on with these permissions; null: it can. */
   findAccessRefusal(access: Access): FrameError | null {
-    return this.#phase === OPEN ? findSessionRefusal(this.context, access) : null;
+    return this.#phase === stateOpen ? findSessionRefusal(this.context, access) : null;
   }
 
   /** The stream can't be parsed any further. */
@@ -299,26 +299,26 @@ export class Session {
 
   /** The operating system has accepted these messages. */
   handleSent(sent: readonly WrittenMessages[]): void {
-    if (this.#phase === OVER) return;
+    if (this.#phase === stateOver) return;
     this.settlements.settleSent(sent);
     this.subscribing.submitUnsubscribes('sent');
-    if (this.#phase === FINISHING) this.#finishWhenDone();
+    if (this.#phase === stateFinishing) this.#finishWhenDone();
   }
 
   /** No more messages will be sent. */
   handleOutputClosed(): void {
-    if (this.#phase === OVER) return;
+    if (this.#phase === stateOver) return;
     for (const subscription of this.context.deliveries.all()) subscription.unsentMessages = 0;
     this.subscribing.submitUnsubscribes('all');
-    if (this.#phase === FINISHING) this.#finishWhenDone();
+    if (this.#phase === stateFinishing) this.#finishWhenDone();
   }
 
   /** Handles an effect of the broker for this session. */
   handleEffect(effect: Effect): void {
-    if (this.#phase === OVER) return;
+    if (this.#phase === stateOver) return;
     switch (effect.type) {
       case 'deliver':
-        if (this.#phase === OPEN) this.context.deliveries.deliver(effect);
+        if (this.#phase === stateOpen) this.context.deliveries.deliver(effect);
         return;
       case 'reply':
         this.#handleReply(effect);
@@ -327,9 +327,9 @@ export class Session {
       case 'contested':
         return;
       case 'revoked':
-        return this.#phase === OPEN ? this.context.deliveries.reportRevoked(effect) : undefined;
+        return this.#phase === stateOpen ? this.context.deliveries.reportRevoked(effect) : undefined;
       case 'browsed':
-        if (this.#phase === OPEN) this.context.deliveries.endBrowse(effect.subscription);
+        if (this.#phase === stateOpen) this.context.deliveries.endBrowse(effect.subscription);
         return;
       case 'closeSession':
         this.#isAttached = false;
@@ -353,8 +353,8 @@ export class Session {
   finishNow(silence?: FrameError): void {
     if (silence !== undefined) this.#ending ??= { refusal: silence, receipt: undefined, how: 'lost' };
     const ending = this.#ending;
-    if (ending === null || this.#phase === OVER) return;
-    this.#close(OVER);
+    if (ending === null || this.#phase === stateOver) return;
+    this.#close(stateOver);
     if (ending.refusal !== null) this.#writeError(ending.refusal, ending.receipt, false);
     // The RECEIPT of a DISCONNECT confirms all earlier frames, so an unanswered request rules it out.
     else if (ending.receipt !== undefined && this.context.unanswered.count === 0)
@@ -364,8 +364,8 @@ export class Session {
 
   /** Ends the session at once, and writes nothing more. */
   drop(cause: DropCause): void {
-    if (this.#phase === OVER) return;
-    this.#close(OVER);
+    if (this.#phase === stateOver) return;
+    this.#close(stateOver);
     switch (cause) {
       case 'lost':
         // A client that closes its socket right after its DISCONNECT has still left cleanly.
@@ -381,7 +381,7 @@ export class Session {
   #beginFinishing(ending: Ending): void {
     const { isAdmitting } = this;
     this.settlements.submitAcks();
-    this.#close(FINISHING);
+    this.#close(stateFinishing);
     this.subscribing.drainAll();
     this.#ending = ending;
     // A client that is being admitted can only have requested its client-id, which it no longer needs.
@@ -396,10 +396,10 @@ export class Session {
   }
 
   /** Stops accepting frames. Open transactions never take effect. */
-  #close(phase: typeof FINISHING | typeof OVER): void {
+  #close(phase: typeof stateFinishing | typeof stateOver): void {
     this.#phase = phase;
-    if (phase === OVER) this.#statistics?.stop();
-    if (phase === OVER) this.context.restricted?.leave();
+    if (phase === stateOver) this.#statistics?.stop();
+    if (phase === stateOver) this.context.restricted?.leave();
     this.context.transactions.endAll();
     this.context.events.onEnding?.();
   }
@@ -444,7 +444,7 @@ export class Session {
     if (reply.start !== undefined && request.receipts !== null)
       writeStartReceipt(this.context.writer, request.receipts.shift()!, reply.start);
     if (request.receipts !== null) this.#writeReceipts(request, request.receipts, reply.key);
-    if (this.#phase === FINISHING && this.context.unanswered.count === 0) this.#finishWhenDone();
+    if (this.#phase === stateFinishing && this.context.unanswered.count === 0) this.#finishWhenDone();
   }
 
   #handleRefusal(token: number, request: PendingBrokerRequest, refusal: Refusal): void {
@@ -478,7 +478,7 @@ export class Session {
     this.#writeError(refusal, own, true);
     for (const receipt of others) this.context.writer.receipt(receipt);
     this.#runCompletion(token, false);
-    if (this.#phase === FINISHING) this.#finishWhenDone();
+    if (this.#phase === stateFinishing) this.#finishWhenDone();
     return true;
   }
 
@@ -506,7 +506,7 @@ export class Session {
   #connect(frame: Frame): FrameError | null {
     const request = readConnect(frame);
     if (request instanceof FrameError) return request;
-    this.#phase = ADMITTING;
+    this.#phase = stateAdmitting;
     this.#connecting = request;
     this.context.events.checkLogin(request.claim);
     return null;
@@ -520,12 +520,12 @@ export class Session {
   }
 
   #accept(request: ConnectRequest): void {
-    assert(this.#phase === ADMITTING, 'a client is accepted once, and before its session ends');
+    assert(this.#phase === stateAdmitting, 'a client is accepted once, and before its session ends');
     const { context } = this;
     // `recheckAccess` skips a session that waits for its client-id.
     const refusal = findSessionRefusal(context, context.access);
     if (refusal !== null) return this.finish(refusal, request.receipt);
-    this.#phase = OPEN;
+    this.#phase = stateOpen;
     this.#checkedGeneration = context.access.generation;
     this.#connecting = null;
     context.clientId = request.clientId;
@@ -541,7 +541,7 @@ export class Session {
     const refusal = refuseLink(request, access, events.onLink !== undefined);
     if (refusal !== null) return this.finish(refusal, request.receipt);
     writeConnected(writer, request, id, this.#options.self);
-    this.#close(OVER);
+    this.#close(stateOver);
     events.onLink?.(link);
   }
 

@@ -6,8 +6,8 @@ import { FrameParser, StompError } from '../../src/codec/index.ts';
 import { bytewise, octets, roomy, split } from './support.ts';
 import type { CodecLimits } from '../../src/codec/index.ts';
 
-const KIB = 1024;
-const longHead: CodecLimits = { ...roomy, headerBytesMax: 64 * KIB };
+const kibibyte = 1024;
+const longHead: CodecLimits = { ...roomy, headerBytesMax: 64 * kibibyte };
 
 function parserRefusal(used: number): string {
   return `SEND: this node holds ${used} bytes of half-sent frames and open transactions, limits.halfSentBytes allows 20480, and the rest is too little for this frame; try again`;
@@ -22,13 +22,13 @@ function feedAll(parser: FrameParser, ...chunks: readonly Uint8Array[]): number 
   return frames;
 }
 
-const body = 'x'.repeat(100 * KIB);
+const body = 'x'.repeat(100 * kibibyte);
 /** Incomplete frames that are too large to be held without a budget, and the rest of each. */
 const unfinished: readonly (readonly [name: string, begin: string, rest: string])[] = [
   ['a body with content-length', `SEND\ncontent-length:${body.length}\n\n${body.slice(5)}`, `${body.slice(0, 5)}\0`],
   ['a body that lacks only its final NUL', `SEND\ncontent-length:${body.length}\n\n${body}`, '\0'],
   ['a body without content-length', `SEND\n\n${body.slice(5)}`, `${body.slice(0, 5)}\0`],
-  ['a long header block', `SEND\nk:${body.slice(60 * KIB)}`, '\n\n\0'],
+  ['a long header block', `SEND\nk:${body.slice(60 * kibibyte)}`, '\n\n\0'],
 ];
 
 for (const [name, begin, rest] of unfinished) {
@@ -67,8 +67,8 @@ for (const [name, begin, rest] of unfinished) {
   });
 
   t.test(`${name} is refused while other clients use up the input budget`, async (t) => {
-    const budget = new InputBudget(150 * KIB);
-    const others = 130 * KIB;
+    const budget = new InputBudget(150 * kibibyte);
+    const others = 130 * kibibyte;
     budget.reserve(others);
     const parser = new FrameParser(longHead, budget);
     t.throws(() => feedAll(parser, ...split(octets(begin), [1, 20_000, 50_000])), {
@@ -88,7 +88,7 @@ for (const [name, begin, rest] of unfinished) {
 }
 
 t.test('the error of an exhausted input budget contains the receipt id of the frame', async (t) => {
-  const parser = new FrameParser(roomy, new InputBudget(20 * KIB));
+  const parser = new FrameParser(roomy, new InputBudget(20 * kibibyte));
   const send = octets(`SEND\nreceipt:r\ncontent-length:${body.length}\n\nx`);
   t.throws(() => feedAll(parser, send), new StompError('input-budget', parserRefusal(0), { receipt: 'r' }));
 });
@@ -97,14 +97,14 @@ t.test('the input budget counts the received bytes of a body, not its announced 
   const budget = new InputBudget(1e9);
   const parser = new FrameParser({ ...roomy, bodyBytesMax: 1e8 }, budget);
   feedAll(parser, octets('SEND\ncontent-length:100000000\n\n'));
-  t.ok(budget.used <= 65 * KIB, `${budget.used} bytes`);
+  t.ok(budget.used <= 65 * kibibyte, `${budget.used} bytes`);
 });
 
 t.test('complete frames, and small frames under any split, need no input budget', async (t) => {
   const none = new InputBudget(0);
   t.equal(feedAll(new FrameParser(roomy, none), octets(`SEND\ncontent-length:${body.length}\n\n${body}\0`)), 1);
   const small = octets(
-    `SEND\nk:v\n\n${body.slice(0, 7 * KIB)}\0SEND\ncontent-length:7168\n\n${body.slice(0, 7 * KIB)}\0`,
+    `SEND\nk:v\n\n${body.slice(0, 7 * kibibyte)}\0SEND\ncontent-length:7168\n\n${body.slice(0, 7 * kibibyte)}\0`,
   );
   t.equal(feedAll(new FrameParser(roomy, none), ...bytewise(small)), 2);
   const many = Buffer.concat(Array.from({ length: 40 }, () => small));
@@ -112,17 +112,17 @@ t.test('complete frames, and small frames under any split, need no input budget'
 });
 
 t.test('a parser stays within its input budget and finally releases it, for any stream and split', async () => {
-  const size = fc.oneof(fc.nat(100), fc.nat(120 * KIB));
+  const size = fc.oneof(fc.nat(100), fc.nat(120 * kibibyte));
   const frame = fc.record({
-    head: fc.oneof(fc.nat(20), fc.nat(60 * KIB)),
+    head: fc.oneof(fc.nat(20), fc.nat(60 * kibibyte)),
     size,
     counted: fc.boolean(),
     bad: fc.nat(19),
   });
   const run = fc.record({
-    max: fc.oneof(fc.constant(1e9), fc.nat(300 * KIB)),
+    max: fc.oneof(fc.constant(1e9), fc.nat(300 * kibibyte)),
     frames: fc.array(frame, { maxLength: 5 }),
-    cuts: fc.array(fc.nat(600 * KIB), { maxLength: 12 }),
+    cuts: fc.array(fc.nat(600 * kibibyte), { maxLength: 12 }),
   });
   fc.assert(
     fc.property(run, ({ max, frames, cuts }) => {
@@ -137,7 +137,10 @@ t.test('a parser stays within its input budget and finally releases it, for any 
           parser.feed(chunk);
           while (parser.next() !== null) strictEqual(budget.used, 0, 'after a frame');
           ok(budget.used <= max);
-          ok(parser.bufferedBytes <= budget.used + 16 * KIB, `${parser.bufferedBytes} held, ${budget.used} counted`);
+          ok(
+            parser.bufferedBytes <= budget.used + 16 * kibibyte,
+            `${parser.bufferedBytes} held, ${budget.used} counted`,
+          );
           if (!parser.isMidFrame) strictEqual(budget.used, 0, 'between frames');
         }
       } catch (error) {

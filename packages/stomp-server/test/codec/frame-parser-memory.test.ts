@@ -4,8 +4,8 @@ import { encodeFrame, FrameParser } from '../../src/codec/index.ts';
 import { bytewise, octets, parse, roomy } from './support.ts';
 import type { Frame } from '../../src/codec/index.ts';
 
-const MEBIBYTE = 1024 * 1024;
-const generous = { headerBytesMax: 16 * 1024, headersMax: 100, bodyBytesMax: 16 * MEBIBYTE };
+const mebibyte = 1024 * 1024;
+const generous = { headerBytesMax: 16 * 1024, headersMax: 100, bodyBytesMax: 16 * mebibyte };
 
 function pull(parser: FrameParser, chunks: Iterable<Uint8Array>): Frame[] {
   const frames: Frame[] = [];
@@ -26,21 +26,21 @@ t.test('a parser allocates memory for the received bytes of a body, not for its 
     allocUnsafe: (size: number) => (allocations.push(size), allocUnsafe(size)),
     allocUnsafeSlow: (size: number) => (allocations.push(size), allocUnsafeSlow(size)),
   });
-  t.equal(pull(parser, [octets(`SEND\ncontent-length:${16 * MEBIBYTE}\n\n`)]).length, 0);
+  t.equal(pull(parser, [octets(`SEND\ncontent-length:${16 * mebibyte}\n\n`)]).length, 0);
   pull(parser, [new Uint8Array(1000)]);
   t.ok(allocations.reduce((sum, size) => sum + size, 0) <= 65 * 1024, `allocated ${allocations.join(', ')}`);
   for (let i = 0; i < 64; i++) pull(parser, [new Uint8Array(16 * 1024)]);
-  t.ok(Math.max(...allocations) <= 2 * (MEBIBYTE + 1000) + 1024, 'the buffer grows with the received bytes');
+  t.ok(Math.max(...allocations) <= 2 * (mebibyte + 1000) + 1024, 'the buffer grows with the received bytes');
 });
 
 t.test('a large body that arrives in pieces is joined in a buffer of its exact size', async (t) => {
-  const body = Buffer.alloc(3 * MEBIBYTE + 17, 'abc\0d');
+  const body = Buffer.alloc(3 * mebibyte + 17, 'abc\0d');
   const headers: [string, string][] = [
     ['destination', '/queue/a'],
     ['content-length', String(body.length)],
   ];
   const bytes = encodeFrame({ command: 'SEND', headers, body, version: '1.2' });
-  const cuts = [0, 9, 70_000, 2 * MEBIBYTE, bytes.length];
+  const cuts = [0, 9, 70_000, 2 * mebibyte, bytes.length];
   const chunks = cuts.slice(1).map((end, i) => bytes.subarray(cuts[i], end));
   const after = octets('ACK\nid:1\n\n\0');
   const frames = pull(new FrameParser(generous), [...chunks, after]);
@@ -159,8 +159,8 @@ t.test('the work for a body that arrives octet by octet is linear', async (t) =>
 });
 
 t.test('a large body is copied once, however many reads of a socket it takes', async (t) => {
-  const body = Buffer.alloc(MEBIBYTE, 'abc\0d');
-  const bytes = encodeFrame({ command: 'SEND', headers: [['content-length', `${MEBIBYTE}`]], body, version: '1.2' });
+  const body = Buffer.alloc(mebibyte, 'abc\0d');
+  const bytes = encodeFrame({ command: 'SEND', headers: [['content-length', `${mebibyte}`]], body, version: '1.2' });
   const chunks = Array.from({ length: 17 }, (_, i) => new Uint8Array(bytes.subarray(i * 65_536, (i + 1) * 65_536)));
   let allocated = 0;
   const { allocUnsafeSlow } = Buffer;

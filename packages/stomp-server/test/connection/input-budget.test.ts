@@ -3,8 +3,8 @@ import { ConnectionBench } from './support.ts';
 import { errorOf } from '../session/support.ts';
 import type { RawClient } from './support.ts';
 
-const MEBIBYTE = 1024 * 1024;
-const BODY = Buffer.alloc(MEBIBYTE, 'x');
+const mebibyte = 1024 * 1024;
+const BODY = Buffer.alloc(mebibyte, 'x');
 const REFUSED =
   /^SEND: this node holds \d+ bytes of half-sent frames and open transactions, limits.halfSentBytes allows/;
 
@@ -35,13 +35,13 @@ const REMAINDERS: readonly string[] = [
 ];
 
 t.test('only the clients whose incomplete input exceeds the input budget get an ERROR', async (t) => {
-  const bench = await ConnectionBench.start({ budgetMax: 8 * MEBIBYTE, limits: { sendWaitMs: 20 } });
+  const bench = await ConnectionBench.start({ budgetMax: 8 * mebibyte, limits: { sendWaitMs: 20 } });
   const clients: { readonly client: RawClient; readonly kind: number }[] = [];
   for (let i = 0; i < 30; i++) {
     const client = await bench.connected();
     INCOMPLETE_INPUTS[i % 3]!(client);
     await bench.pass(100);
-    t.ok(bench.budget.used <= 8 * MEBIBYTE);
+    t.ok(bench.budget.used <= 8 * mebibyte);
     clients.push({ client, kind: i % 3 });
   }
   const refused = clients.filter(({ client }) => client.ended);
@@ -52,7 +52,7 @@ t.test('only the clients whose incomplete input exceeds the input budget get an 
     t.match(errorOf(frames), REFUSED);
     t.equal(frames.length, 1);
   }
-  t.ok(bench.budget.used >= others.length * 0.9 * MEBIBYTE, 'the input of the remaining clients is counted');
+  t.ok(bench.budget.used >= others.length * 0.9 * mebibyte, 'the input of the remaining clients is counted');
 
   const [gone, ...staying] = others;
   gone!.client.connection.destroy();
@@ -84,10 +84,10 @@ async function beginSend(bench: ConnectionBench, bytes: number): Promise<RawClie
 }
 
 t.test('large SENDs that arrive together wait for each other, and hold up no others', async (t) => {
-  const bench = await ConnectionBench.start({ budgetMax: 8 * MEBIBYTE });
+  const bench = await ConnectionBench.start({ budgetMax: 8 * mebibyte });
   const senders = [];
   for (let i = 0; i < 20; i++) senders.push(await beginSend(bench, 1_000_000));
-  t.ok(bench.budget.used <= 6 * MEBIBYTE);
+  t.ok(bench.budget.used <= 6 * mebibyte);
   const small = await beginSend(bench, 120_000);
   small.finish();
   const transacting = await bench.connected();
@@ -102,12 +102,12 @@ t.test('large SENDs that arrive together wait for each other, and hold up no oth
 });
 
 t.test('a SEND that stalls loses its reservation, and a head alone gets none', async (t) => {
-  const bench = await ConnectionBench.start({ budgetMax: 8 * MEBIBYTE });
-  (await bench.connected()).send(headOf(5 * MEBIBYTE));
+  const bench = await ConnectionBench.start({ budgetMax: 8 * mebibyte });
+  (await bench.connected()).send(headOf(5 * mebibyte));
   await bench.pass(100);
   t.equal(bench.budget.used, 0);
-  const stalled = await beginSend(bench, 5 * MEBIBYTE);
-  const waiting = await beginSend(bench, 5 * MEBIBYTE);
+  const stalled = await beginSend(bench, 5 * mebibyte);
+  const waiting = await beginSend(bench, 5 * mebibyte);
   waiting.finish();
   await bench.pass(4000);
   t.notOk(isConfirmed(waiting));
@@ -118,7 +118,7 @@ t.test('a SEND that stalls loses its reservation, and a head alone gets none', a
 });
 
 t.test('a SEND waits up to sendWait, and not at all if its connection holds some of the budget', async (t) => {
-  const bench = await ConnectionBench.start({ budgetMax: 2 * MEBIBYTE, limits: { sendWaitMs: 10_000 } });
+  const bench = await ConnectionBench.start({ budgetMax: 2 * mebibyte, limits: { sendWaitMs: 10_000 } });
   const [holder, other] = [await bench.connected(), await bench.connected()];
   holder.send(`BEGIN\ntransaction:t\n\n\0SEND\ndestination:/queue/a\ntransaction:t\n\n${'x'.repeat(700_000)}\0`);
   await bench.pass(100);
@@ -151,17 +151,17 @@ const CONNECTION_ENDS: readonly (readonly [name: string, go: (client: RawClient,
       bench.broker.give({ type: 'closeSession', session, code: 'slow-consumer', message: 'too slow' });
     },
   ],
-  ['the client sends too large a frame', (client) => client.send(Buffer.alloc(3 * MEBIBYTE, 'y'))],
+  ['the client sends too large a frame', (client) => client.send(Buffer.alloc(3 * mebibyte, 'y'))],
 ];
 
 for (const [name, go] of CONNECTION_ENDS) {
   for (const [kind, begin] of INCOMPLETE_INPUTS.entries()) {
     t.test(`the input budget of ${INPUT_NAMES[kind]!} is released when ${name}`, async (t) => {
-      const bench = await ConnectionBench.start({ budgetMax: 8 * MEBIBYTE, limits: { bodyBytes: 2 * MEBIBYTE } });
+      const bench = await ConnectionBench.start({ budgetMax: 8 * mebibyte, limits: { bodyBytes: 2 * mebibyte } });
       const client = await bench.connected();
       begin(client);
       await bench.pass(100);
-      t.ok(bench.budget.used >= 0.9 * MEBIBYTE);
+      t.ok(bench.budget.used >= 0.9 * mebibyte);
       go(client, bench);
       await bench.pass(100);
       t.equal(bench.budget.used, 0);

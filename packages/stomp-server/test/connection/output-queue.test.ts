@@ -8,7 +8,7 @@ import type { ConnectionHandlers, LogFields } from '@lockstep/kernel';
 import type { StompConnection } from '../../src/connection/stomp-connection.ts';
 import type { RawClient } from './support.ts';
 
-const COUNT = 200;
+const messageCount = 200;
 const body = 'x'.repeat(10_000);
 const SEND = 'SEND\ndestination:/queue/full\n\nx\0';
 
@@ -28,7 +28,7 @@ class Consumer {
     this.handlers = handlers;
   }
 
-  static async start(subscribe = 'destination:/queue/a', connect = '', count = COUNT): Promise<Consumer> {
+  static async start(subscribe = 'destination:/queue/a', connect = '', count = messageCount): Promise<Consumer> {
     let handlers: ConnectionHandlers | undefined;
     const access = { ...fullAccess };
     const bench: ConnectionBench = await ConnectionBench.start({
@@ -109,7 +109,7 @@ for (const [name, [end, lastFrame]] of Object.entries(endings)) {
       t.notOk(consumer.endpoint.isReceiving);
       await consumer.readSlowly();
       t.same(consumer.received, consumer.settled);
-      t.ok(consumer.received.length < COUNT / 2, 'the waiting messages are withdrawn');
+      t.ok(consumer.received.length < messageCount / 2, 'the waiting messages are withdrawn');
       t.match(consumer.client.frames.at(-1), lastFrame);
     }
   });
@@ -118,7 +118,7 @@ for (const [name, [end, lastFrame]] of Object.entries(endings)) {
     const consumer = await Consumer.start('destination:/topic/a');
     end(consumer);
     await consumer.readSlowly();
-    t.same(consumer.received, upTo(COUNT));
+    t.same(consumer.received, upTo(messageCount));
     t.match(consumer.client.frames.at(-1), lastFrame);
   });
 }
@@ -132,7 +132,7 @@ t.test('UNSUBSCRIBE returns only the messages that the client does not get', asy
   await consumer.bench.pass(1000);
   t.ok(consumer.has('unsubscribe 1'));
   t.same(consumer.received, consumer.settled);
-  t.ok(consumer.received.length < COUNT / 2);
+  t.ok(consumer.received.length < messageCount / 2);
   t.equal(consumer.client.frames.at(-1), 'RECEIPT\nreceipt-id:r');
 });
 
@@ -227,7 +227,7 @@ t.test('a consumer that misses its heart-beats, or is closed by an operator, can
     await consumer.bench.pass(20_000);
     t.equal(consumer.has('endSession lost'), heartBeat !== '');
     await consumer.readSlowly();
-    t.same(consumer.received, upTo(COUNT));
+    t.same(consumer.received, upTo(messageCount));
   }
 });
 
@@ -295,8 +295,8 @@ t.test('small frames for a client that does not read keep no memory of other con
   const keptBytes = (): number => Math.max(...chunks.splice(0).map(({ buffer }) => buffer.byteLength));
   t.ok(keptBytes() <= 8 * 1024, 'whatever the size of the pool of Buffer is');
   client.connection.pause();
-  bench.broker.give(...upTo(COUNT).map((position) => delivery(bench.broker.session, { position, body })));
-  for (let position = COUNT + 1; position <= COUNT + 5; position++) {
+  bench.broker.give(...upTo(messageCount).map((position) => delivery(bench.broker.session, { position, body })));
+  for (let position = messageCount + 1; position <= messageCount + 5; position++) {
     await bench.pass(100);
     bench.broker.give(delivery(bench.broker.session, { position, body: 'small' }));
   }

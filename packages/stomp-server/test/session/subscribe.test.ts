@@ -6,16 +6,16 @@ import type { Headers } from './support.ts';
 function subscribe(headers: Headers, version: StompVersion = '1.2'): SessionBench {
   return SessionBench.connected(version).client('SUBSCRIBE', { destination: '/queue/a', ...headers });
 }
-const BYTES = 16 * 1024 * 1024;
+const windowBytes = 16 * 1024 * 1024;
 
 t.test('the prefetch window is 1,000 messages by default, and 65,535 at most', async () => {
   const asked = (headers: Headers): string[] => subscribe({ id: 's', ...headers }).asked();
-  t.same(asked({}), [`subscribe 1 /queue/a 1000 ${BYTES}`]);
-  t.same(asked({ 'prefetch-count': '1' }), [`subscribe 1 /queue/a 1 ${BYTES}`]);
-  t.same(asked({ 'activemq.prefetchSize': '20' }), [`subscribe 1 /queue/a 20 ${BYTES}`]);
-  t.same(asked({ 'prefetch-count': '3', 'activemq.prefetchSize': '20' }), [`subscribe 1 /queue/a 3 ${BYTES}`]);
-  t.same(asked({ 'prefetch-count': '0' }), [`subscribe 1 /queue/a 1000 ${BYTES}`]);
-  t.same(asked({ 'prefetch-count': '2147483647' }), [`subscribe 1 /queue/a 65535 ${BYTES}`]);
+  t.same(asked({}), [`subscribe 1 /queue/a 1000 ${windowBytes}`]);
+  t.same(asked({ 'prefetch-count': '1' }), [`subscribe 1 /queue/a 1 ${windowBytes}`]);
+  t.same(asked({ 'activemq.prefetchSize': '20' }), [`subscribe 1 /queue/a 20 ${windowBytes}`]);
+  t.same(asked({ 'prefetch-count': '3', 'activemq.prefetchSize': '20' }), [`subscribe 1 /queue/a 3 ${windowBytes}`]);
+  t.same(asked({ 'prefetch-count': '0' }), [`subscribe 1 /queue/a 1000 ${windowBytes}`]);
+  t.same(asked({ 'prefetch-count': '2147483647' }), [`subscribe 1 /queue/a 65535 ${windowBytes}`]);
   for (const bad of ['-1', 'x', '1.5', '1e3']) {
     t.equal(errorOf(subscribe({ id: 's', 'prefetch-count': bad }).written()), `SUBSCRIBE: bad prefetch-count: ${bad}`);
   }
@@ -43,7 +43,11 @@ t.test('subscription ids are unique while in use, and can be replaced by the des
   const again = subscribe({ id: 's' })
     .client('UNSUBSCRIBE', { id: 's' })
     .client('SUBSCRIBE', { id: 's', destination: '/queue/b' });
-  t.same(again.asked(), [`subscribe 1 /queue/a 1000 ${BYTES}`, 'unsubscribe 1', `subscribe 2 /queue/b 1000 ${BYTES}`]);
+  t.same(again.asked(), [
+    `subscribe 1 /queue/a 1000 ${windowBytes}`,
+    'unsubscribe 1',
+    `subscribe 2 /queue/b 1000 ${windowBytes}`,
+  ]);
   const old = subscribe({}, '1.0').deliver({ position: 4 });
   t.match(old.written()[0], /\nsubscription:\/queue\/a\n/);
   old.requests();
@@ -71,7 +75,7 @@ t.test('an UNSUBSCRIBE with an unknown id gets its RECEIPT in order, and one wit
 
 t.test('SUBSCRIBE accepts the ack modes auto, client and client-individual, and no others', async () => {
   for (const mode of ['auto', 'client', 'client-individual'])
-    t.same(subscribe({ id: 's', ack: mode }).asked(), [`subscribe 1 /queue/a 1000 ${BYTES}`]);
+    t.same(subscribe({ id: 's', ack: mode }).asked(), [`subscribe 1 /queue/a 1000 ${windowBytes}`]);
   t.equal(errorOf(subscribe({ id: 's', ack: 'batch' }).written()), 'SUBSCRIBE: bad ack: batch');
 });
 
@@ -95,7 +99,7 @@ t.test('a SUBSCRIBE accepts headers without an effect, and headers that are only
     durable: 'true',
     selector: ' ',
   };
-  t.same(subscribe(headers).asked(), [`subscribe 1 /queue/a 1000 ${BYTES}`]);
+  t.same(subscribe(headers).asked(), [`subscribe 1 /queue/a 1000 ${windowBytes}`]);
 });
 
 t.test('the topic wildcards of ActiveMQ and RabbitMQ are converted to one form', async () => {
@@ -114,7 +118,7 @@ t.test('the topic wildcards of ActiveMQ and RabbitMQ are converted to one form',
     ['/exchange/amq.direct/#.a*._*.>', '/topic/amq.direct._#.a*.__*._>'],
     ['/exchange/amq.direct/errors-user1', '/topic/amq.direct.errors-user1'],
   ] as const) {
-    t.same(asked(written), [`subscribe 1 ${canonical} 1000 ${BYTES}`]);
+    t.same(asked(written), [`subscribe 1 ${canonical} 1000 ${windowBytes}`]);
   }
   const error = (destination: string): string | undefined => errorOf(subscribe({ id: 's', destination }).written());
   t.equal(error('/queue/a.>.b'), 'SUBSCRIBE: more levels behind the rest: /queue/a.>.b');
@@ -172,8 +176,8 @@ t.test('a queue browser gets an empty MESSAGE at the end, which it can acknowled
 
 t.test('a subscription can have several destinations, and needs an ACK for a message from each of them', async () => {
   const asked = (destination: string): string[] => subscribe({ id: 's', destination }).asked();
-  t.same(asked('/queue/a.*'), [`subscribe 1 /queue/a.* 1000 ${BYTES}`]);
-  t.same(asked('/queue/a,b,/topic/c.#'), [`subscribe 1 /queue/a,/queue/b,/topic/c.> 1000 ${BYTES}`]);
+  t.same(asked('/queue/a.*'), [`subscribe 1 /queue/a.* 1000 ${windowBytes}`]);
+  t.same(asked('/queue/a,b,/topic/c.#'), [`subscribe 1 /queue/a,/queue/b,/topic/c.> 1000 ${windowBytes}`]);
   for (const [version, first, second] of [
     ['1.2', { id: '7' }, { id: '7.2' }],
     ['1.1', { 'message-id': '7', subscription: 's' }, { 'message-id': '7', subscription: 's' }],

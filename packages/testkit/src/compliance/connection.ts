@@ -7,8 +7,8 @@ import type { RecordedConnection } from './recorder.ts';
 
 const chunk = new Uint8Array(256 * 1024).fill(0x78);
 /** Together far more than the operating system buffers for a peer that does not read. */
-const CHUNKS = 128;
-const ALL_BYTES = CHUNKS * chunk.length;
+const chunkCount = 128;
+const allBytes = chunkCount * chunk.length;
 
 function write({ connection }: RecordedConnection, count: number): void {
   for (let i = 0; i < count; i++) {
@@ -41,14 +41,14 @@ const tests: Readonly<Record<string, NetworkTest>> = {
     const { client, server } = await pair();
     const { connection } = server;
     client.connection.pause();
-    for (let i = 1; i <= CHUNKS; i++) {
+    for (let i = 1; i <= chunkCount; i++) {
       write(server, 1);
       if (connection.sentBytes + connection.bufferedBytes < i * chunk.length) t.fail(`chunk ${i} is not counted`);
     }
     await settle();
-    t.ok(connection.sentBytes < ALL_BYTES / 2, `${connection.sentBytes} bytes are sent`);
+    t.ok(connection.sentBytes < allBytes / 2, `${connection.sentBytes} bytes are sent`);
     client.connection.resume();
-    await server.recorder.until(() => connection.sentBytes === ALL_BYTES);
+    await server.recorder.until(() => connection.sentBytes === allBytes);
   },
 
   async 'output that is discarded when either side closes never counts as sent'(t, { pair, settle }) {
@@ -56,13 +56,13 @@ const tests: Readonly<Record<string, NetworkTest>> = {
       const ends = await pair();
       const { client, server } = ends;
       client.connection.pause();
-      write(server, CHUNKS);
+      write(server, chunkCount);
       await settle();
       ends[side].connection.destroy();
       await server.recorder.until(() => hasNoticedEnd(server));
       await settle();
       const { sentBytes } = server.connection;
-      t.ok(sentBytes < ALL_BYTES / 2, `${sentBytes} bytes are sent after the ${side} has closed`);
+      t.ok(sentBytes < allBytes / 2, `${sentBytes} bytes are sent after the ${side} has closed`);
       write(server, 1);
       await settle();
       t.equal(server.connection.sentBytes, sentBytes);
@@ -108,13 +108,13 @@ const tests: Readonly<Record<string, NetworkTest>> = {
     await settle();
     client.connection.destroy();
     let chunks = 0;
-    for (; chunks < CHUNKS && !hasNoticedEnd(server); chunks++) {
+    for (; chunks < chunkCount && !hasNoticedEnd(server); chunks++) {
       write(server, 1);
       await settle();
     }
     await server.recorder.until(() => hasNoticedEnd(server));
     const { sentBytes } = server.connection;
-    t.ok(sentBytes < ALL_BYTES / 2, `${sentBytes} bytes are sent`);
+    t.ok(sentBytes < allBytes / 2, `${sentBytes} bytes are sent`);
   },
 };
 

@@ -12,11 +12,11 @@ export interface NetworkSetup extends PortSetup<Network> {
   readonly host: string;
 }
 
-const CONNECT_MS = 10_000;
+const connectMs = 10_000;
 
 /** Together more than an operating system buffers for a peer that does not read. */
-const MANY_CHUNKS = 24;
-const LARGE_CHUNK = 1024 * 1024;
+const manyChunks = 24;
+const largeChunk = 1024 * 1024;
 
 interface Fixture {
   readonly network: Network;
@@ -60,7 +60,7 @@ export async function withFixture(
   const listener = await network.listen({ host, port: 0 }, (connection) => accepted.take(connection));
   const pair: Fixture['pair'] = async () => {
     const [client, server] = await Promise.all([
-      network.connect(listener.address, CONNECT_MS).then(startRecording),
+      network.connect(listener.address, connectMs).then(startRecording),
       accepted.next().then(startRecording),
     ]);
     open.push(client.connection, server.connection);
@@ -71,7 +71,7 @@ export async function withFixture(
     end.recorder.onData = (chunk) => void connection.write(chunk);
     open.push(connection);
   });
-  const probe = startRecording(await network.connect(echo.address, CONNECT_MS));
+  const probe = startRecording(await network.connect(echo.address, connectMs));
   open.push(probe.connection);
   const settle = async (): Promise<void> => {
     for (let i = 0; i < 5; i++) {
@@ -123,11 +123,11 @@ const opening: Readonly<Record<string, NetworkTest>> = {
   async 'a connection to a port without a listener is refused'(t, { network, host }) {
     const gone = await network.listen({ host, port: 0 }, () => {});
     await gone.close();
-    await expectError(t, network.connect(gone.address, CONNECT_MS), 'refused');
+    await expectError(t, network.connect(gone.address, connectMs), 'refused');
   },
 
   async 'a connect to an invalid port rejects instead of throwing'(t, { network, host }) {
-    await t.rejects(network.connect({ host, port: 70_000 }, CONNECT_MS), NetworkError);
+    await t.rejects(network.connect({ host, port: 70_000 }, connectMs), NetworkError);
   },
 
   async 'both ends of a connection know both addresses'(t, { pair, listener }) {
@@ -141,7 +141,7 @@ const opening: Readonly<Record<string, NetworkTest>> = {
   async 'a closed listener accepts no connections, and established ones stay open'(t, { network, pair, listener }) {
     const { client, server } = await pair();
     await listener.close();
-    await expectError(t, network.connect(listener.address, CONNECT_MS), 'refused');
+    await expectError(t, network.connect(listener.address, connectMs), 'refused');
     client.connection.write(patternBytes(10));
     await server.recorder.until(() => server.recorder.receivedBytes === 10);
     assertSameBytes(t, server.recorder.received, patternBytes(10), 'bytes');
@@ -150,7 +150,7 @@ const opening: Readonly<Record<string, NetworkTest>> = {
   async 'data received before start is not lost'(t, { network, host, settle }) {
     const accepted = new AcceptedConnections();
     const late = await network.listen({ host, port: 0 }, (connection) => accepted.take(connection));
-    const client = startRecording(await network.connect(late.address, CONNECT_MS));
+    const client = startRecording(await network.connect(late.address, connectMs));
     client.connection.write(patternBytes(1000));
     const connection = await accepted.next();
     await settle();
@@ -196,7 +196,7 @@ const flowing: Readonly<Record<string, NetworkTest>> = {
     const { client, server } = await pair();
     server.connection.pause();
     let refusals = 0;
-    for (let i = 0; i < MANY_CHUNKS; i++) if (!client.connection.write(patternBytes(LARGE_CHUNK, i))) refusals++;
+    for (let i = 0; i < manyChunks; i++) if (!client.connection.write(patternBytes(largeChunk, i))) refusals++;
     await settle();
     t.ok(refusals > 0, 'write reports a full buffer');
     t.ok(client.connection.bufferedBytes > 0);
@@ -209,8 +209,8 @@ const flowing: Readonly<Record<string, NetworkTest>> = {
     server.connection.resume();
     await client.recorder.until(() => client.recorder.drains === 1);
     t.equal(bufferedAtDrain, 0);
-    await server.recorder.until(() => server.recorder.receivedBytes === MANY_CHUNKS * LARGE_CHUNK);
-    const wanted = concatBytes(Array.from({ length: MANY_CHUNKS }, (_, i) => patternBytes(LARGE_CHUNK, i)));
+    await server.recorder.until(() => server.recorder.receivedBytes === manyChunks * largeChunk);
+    const wanted = concatBytes(Array.from({ length: manyChunks }, (_, i) => patternBytes(largeChunk, i)));
     assertSameBytes(t, server.recorder.received, wanted, 'nothing lost');
     t.equal(client.connection.write(patternBytes(1)), true, 'there is capacity again');
   },
@@ -253,17 +253,17 @@ const flowing: Readonly<Record<string, NetworkTest>> = {
 const closing: Readonly<Record<string, NetworkTest>> = {
   async 'one side can end and still receive'(t, { pair }) {
     const { client, server } = await pair();
-    client.connection.write(patternBytes(LARGE_CHUNK, 1));
+    client.connection.write(patternBytes(largeChunk, 1));
     client.connection.end();
     let receivedAtEnd = -1;
     server.recorder.onEnd = () => {
       receivedAtEnd = server.recorder.receivedBytes;
     };
     await server.recorder.until(() => server.recorder.ends === 1);
-    t.equal(receivedAtEnd, LARGE_CHUNK, 'the end follows all written data');
+    t.equal(receivedAtEnd, largeChunk, 'the end follows all written data');
     t.equal(client.recorder.closes.length, 0);
-    server.connection.write(patternBytes(LARGE_CHUNK, 2));
-    await client.recorder.until(() => client.recorder.receivedBytes === LARGE_CHUNK);
+    server.connection.write(patternBytes(largeChunk, 2));
+    await client.recorder.until(() => client.recorder.receivedBytes === largeChunk);
     t.equal(server.recorder.closes.length, 0);
     server.connection.end();
     await client.recorder.until(() => client.recorder.closes.length > 0);
@@ -331,7 +331,7 @@ const closing: Readonly<Record<string, NetworkTest>> = {
   async 'a connection that is destroyed in its data handler gets no buffered data'(t, { network, host, settle }) {
     const accepted = new AcceptedConnections();
     const late = await network.listen({ host, port: 0 }, (connection) => accepted.take(connection));
-    const client = startRecording(await network.connect(late.address, CONNECT_MS));
+    const client = startRecording(await network.connect(late.address, connectMs));
     const connection = await accepted.next();
     for (let i = 0; i < 5; i++) {
       client.connection.write(patternBytes(1000));

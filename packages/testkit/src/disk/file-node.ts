@@ -3,7 +3,7 @@ import type { SimRandom } from '../random.ts';
 import { SparseBytes } from './sparse-bytes.ts';
 
 /** The unit that a disk writes atomically. */
-export const SECTOR_BYTES = 512;
+export const sectorBytes = 512;
 
 type UnsyncedChange =
   | { readonly order: number; readonly type: 'write'; readonly position: number; readonly bytes: Uint8Array }
@@ -38,7 +38,7 @@ function writeSomeSectors(
 ): void {
   let done = 0;
   while (done < bytes.length) {
-    const room = SECTOR_BYTES - ((position + done) % SECTOR_BYTES);
+    const room = sectorBytes - ((position + done) % sectorBytes);
     const end = Math.min(bytes.length, done + room);
     if (random.chance(survival)) content.write(bytes.subarray(done, end), position + done);
     done = end;

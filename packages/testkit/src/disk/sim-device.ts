@@ -1,7 +1,7 @@
 import { DiskError } from '@lockstep/kernel';
 
 import type { SimRandom } from '../random.ts';
-import { FileNode, joinChunks, SECTOR_BYTES } from './file-node.ts';
+import { FileNode, joinChunks, sectorBytes } from './file-node.ts';
 import type { PendingWrite } from './file-node.ts';
 import { DirectoryNode, NameTree } from './name-tree.ts';
 import type { TreeNode } from './name-tree.ts';
@@ -58,7 +58,7 @@ function partsOf(path: string, operation: DiskOperation): string[] {
 /** An interrupted write ends at a sector boundary, because the system copies whole pages and sectors are atomic. */
 function toWholeSectors(position: number, done: number, length: number): number {
   if (done >= length) return length;
-  return Math.max(0, Math.floor((position + done) / SECTOR_BYTES) * SECTOR_BYTES - position);
+  return Math.max(0, Math.floor((position + done) / sectorBytes) * sectorBytes - position);
 }
 
 /**

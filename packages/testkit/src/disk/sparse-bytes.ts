@@ -1,6 +1,6 @@
 import { allocateZeros } from '../memory.ts';
 
-const PAGE = 4096;
+const pageBytes = 4096;
 
 /** The content of a file. Only written pages need space, as in a sparse file; the others read as zeros. */
 export class SparseBytes {
@@ -15,25 +15,25 @@ export class SparseBytes {
   get allocatedBytes(): number {
     let count = 0;
     for (const page of this.#pages) if (page !== undefined) count++;
-    return count * PAGE;
+    return count * pageBytes;
   }
 
   /** Additional space that a write at this position needs. */
   growthBytes(position: number, length: number): number {
     let count = 0;
-    for (let page = Math.floor(position / PAGE); page * PAGE < position + length; page++) {
+    for (let page = Math.floor(position / pageBytes); page * pageBytes < position + length; page++) {
       if (this.#pages[page] === undefined) count++;
     }
-    return count * PAGE;
+    return count * pageBytes;
   }
 
   write(bytes: Uint8Array, position: number): void {
     let done = 0;
     while (done < bytes.length) {
       const at = position + done;
-      const index = Math.floor(at / PAGE);
-      const offset = at - index * PAGE;
-      const count = Math.min(PAGE - offset, bytes.length - done);
+      const index = Math.floor(at / pageBytes);
+      const offset = at - index * pageBytes;
+      const count = Math.min(pageBytes - offset, bytes.length - done);
       this.#page(index).set(bytes.subarray(done, done + count), offset);
       done += count;
     }
@@ -45,9 +45,9 @@ export class SparseBytes {
     let done = 0;
     while (done < total) {
       const at = position + done;
-      const index = Math.floor(at / PAGE);
-      const offset = at - index * PAGE;
-      const count = Math.min(PAGE - offset, total - done);
+      const index = Math.floor(at / pageBytes);
+      const offset = at - index * pageBytes;
+      const count = Math.min(pageBytes - offset, total - done);
       const page = this.#pages[index];
       if (page === undefined) into.fill(0, done, done + count);
       else into.set(page.subarray(offset, offset + count), done);
@@ -58,10 +58,10 @@ export class SparseBytes {
 
   truncate(length: number): void {
     if (length < this.#length) {
-      const keep = Math.ceil(length / PAGE);
+      const keep = Math.ceil(length / pageBytes);
       this.#pages.length = Math.min(this.#pages.length, keep);
       // The rest of the last page must read as zeros if the file grows again.
-      this.#pages[keep - 1]?.fill(0, length - (keep - 1) * PAGE);
+      this.#pages[keep - 1]?.fill(0, length - (keep - 1) * pageBytes);
     }
     this.#length = length;
   }
@@ -76,7 +76,7 @@ export class SparseBytes {
   #page(index: number): Uint8Array {
     let page = this.#pages[index];
     if (page === undefined) {
-      page = allocateZeros(PAGE);
+      page = allocateZeros(pageBytes);
       while (this.#pages.length < index) this.#pages.push(undefined);
       this.#pages[index] = page;
     }

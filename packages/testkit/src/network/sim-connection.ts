@@ -5,11 +5,11 @@ import type { EventOwner, Simulation } from '../simulation.ts';
 import type { SimStream } from './sim-stream.ts';
 
 /** `write` returns false if at least this many bytes are waiting to be sent. */
-const HIGH_WATER_BYTES = 16 * 1024;
+const highWaterBytes = 16 * 1024;
 
 /** The number of keep-alive probes, and the time that the system waits for each answer. */
-const PROBES = 15;
-const PROBE_MS = 200;
+const probeCount = 15;
+const probeMs = 200;
 
 /**
  * One end of a simulated connection. It sends through `out` and receives through `in`, which are set before it is
@@ -59,12 +59,12 @@ export class SimConnection implements Connection {
   isAnswering(): Promise<boolean> {
     return new Promise((resolve) => {
       const probe = (probesLeft: number): void => {
-        this.#simulation.schedule(PROBE_MS, 'probe', this.owner, () => {
+        this.#simulation.schedule(probeMs, 'probe', this.owner, () => {
           if (this.#outgoing.isCut && probesLeft > 0) probe(probesLeft - 1);
           else resolve(!this.#outgoing.isCut);
         });
       };
-      probe(PROBES);
+      probe(probeCount);
     });
   }
 
@@ -85,7 +85,7 @@ export class SimConnection implements Connection {
 
   write(chunk: Uint8Array): boolean {
     if (this.#isClosed || this.#isEnding || this.owner.state === 'dead') return true;
-    const full = this.#outgoing.queuedBytes + chunk.length >= HIGH_WATER_BYTES;
+    const full = this.#outgoing.queuedBytes + chunk.length >= highWaterBytes;
     this.#outgoing.push(chunk);
     if (full) this.#needsDrain = true;
     if (!this.isCorked) this.#outgoing.flush();

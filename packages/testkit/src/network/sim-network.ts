@@ -10,8 +10,8 @@ import type { StreamPath } from './sim-stream.ts';
 
 const ANY_HOSTS = new Set(['', '0.0.0.0', '::']);
 const OWN_HOSTS = new Set(['localhost', '127.0.0.1', '::1']);
-const FIRST_FREE_PORT = 32_768;
-const SYN_RETRY_MS = 1_000;
+const firstFreePort = 32_768;
+const synRetryMs = 1_000;
 
 interface PortHolder {
   readonly owner: EventOwner;
@@ -56,7 +56,7 @@ export class SimWires {
   }
 
   addHost(name: string): void {
-    this.#hosts.set(name, { name, powered: true, nextPort: FIRST_FREE_PORT, ports: new Map() });
+    this.#hosts.set(name, { name, powered: true, nextPort: firstFreePort, ports: new Map() });
   }
 
   /** The settings of one direction between two hosts. */
@@ -193,7 +193,7 @@ export class SimWires {
           settled = true;
         });
       };
-      this.#simulation.schedule(this.link(from.name, to.name).latencyMs(), 'syn', null, () => attempt(SYN_RETRY_MS));
+      this.#simulation.schedule(this.link(from.name, to.name).latencyMs(), 'syn', null, () => attempt(synRetryMs));
     });
   }
 

@@ -3,9 +3,9 @@ import type { EventOwner, Simulation } from '../simulation.ts';
 import type { SimLink } from './sim-link.ts';
 
 /** Data that both systems buffer, sent and not yet read, before the rest stays with the sender. */
-const WINDOW_BYTES = 64 * 1024;
+const windowBytes = 64 * 1024;
 /** On a line with a limited bandwidth, data arrives in packets of this size. */
-const PACKET_BYTES = 1460;
+const packetBytes = 1460;
 
 interface Packet {
   at: number;
@@ -95,7 +95,7 @@ export class SimStream {
   /** Sends as much queued data as fits into the window. */
   flush(): void {
     const parts: Uint8Array[] = [];
-    let available = WINDOW_BYTES - this.#windowBytes;
+    let available = windowBytes - this.#windowBytes;
     let taken = 0;
     while (taken < this.#queue.length && available > 0) {
       const chunk = this.#queue[taken] as Uint8Array;
@@ -170,8 +170,8 @@ export class SimStream {
 
   #sendData(bytes: Uint8Array): void {
     if (this.#path.link.bytesPerSecond === Infinity) return this.#send('data', bytes);
-    for (let from = 0; from < bytes.length; from += PACKET_BYTES)
-      this.#send('data', bytes.slice(from, from + PACKET_BYTES));
+    for (let from = 0; from < bytes.length; from += packetBytes)
+      this.#send('data', bytes.slice(from, from + packetBytes));
   }
 
   #send(type: Packet['type'], bytes: Uint8Array | null): void {

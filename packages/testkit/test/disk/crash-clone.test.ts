@@ -2,8 +2,8 @@ import { patternBytes, SimDevice, SimDisk, SimRandom } from '@lockstep/testkit';
 import t from 'tap';
 import type { Test } from 'tap';
 
-const SECTOR = 512;
-const CLONES = 200;
+const sectorSize = 512;
+const cloneCount = 200;
 
 function newDisk(seed: string): SimDisk {
   return new SimDisk(new SimDevice(new SimRandom(seed)));
@@ -32,7 +32,7 @@ function hex(bytes: Uint8Array): string {
 /** The different contents of the file after many crashes; null: it does not exist. */
 function contentsAfterCrash(disk: SimDisk, path: string): Set<string | null> {
   const found = new Set<string | null>();
-  for (let i = 0; i < CLONES; i++) found.add(contentOf(disk.crashClone(), path));
+  for (let i = 0; i < cloneCount; i++) found.add(contentOf(disk.crashClone(), path));
   return found;
 }
 
@@ -50,8 +50,8 @@ function countSectors(
   wanted: Uint8Array,
 ): { kept: number; written: number } {
   let [kept, written] = [0, 0];
-  for (let at = 0; at < found.length; at += SECTOR) {
-    const sector = hex(found.subarray(at, at + SECTOR));
+  for (let at = 0; at < found.length; at += sectorSize) {
+    const sector = hex(found.subarray(at, at + sectorSize));
     const before = new Uint8Array(sector.length / 2);
     before.set(old.subarray(at, at + before.length));
     if (sector === hex(wanted.subarray(at, at + before.length))) written++;
@@ -63,13 +63,13 @@ function countSectors(
 
 t.test('a crash keeps or loses each unsynced sector, in any combination', async (t) => {
   const disk = newDisk('torn');
-  const old = patternBytes(4 * SECTOR, 1);
-  const wanted = patternBytes(20 * SECTOR, 2);
+  const old = patternBytes(4 * sectorSize, 1);
+  const wanted = patternBytes(20 * sectorSize, 2);
   await createSynced(disk, 'f', old);
   const file = await disk.open('f', 'update');
   await file.write([wanted], 0);
   let [none, all, torn, shorter] = [0, 0, 0, 0];
-  for (let i = 0; i < CLONES; i++) {
+  for (let i = 0; i < cloneCount; i++) {
     const found = disk.crashClone().device.contentOf('f');
     const { kept, written } = countSectors(t, found, old, wanted);
     if (written === 0) none++;
@@ -99,11 +99,11 @@ t.test('a crash can keep a part of a write in progress', async (t) => {
   const disk = newDisk('flying');
   await createSynced(disk, 'f', new Uint8Array(0));
   const file = await disk.open('f', 'update');
-  const writing = file.write([patternBytes(10 * SECTOR, 3)], 0);
+  const writing = file.write([patternBytes(10 * sectorSize, 3)], 0);
   const found = contentsAfterCrash(disk, 'f');
   await writing;
   t.ok(
-    found.has('') && found.has(hex(patternBytes(10 * SECTOR, 3))) && found.size > 10,
+    found.has('') && found.has(hex(patternBytes(10 * sectorSize, 3))) && found.size > 10,
     `${found.size} different contents`,
   );
 });
@@ -156,7 +156,7 @@ t.test('a crash undoes an unsynced rename completely or not at all', async (t) =
   await createSynced(disk, 'next', patternBytes(10, 2));
   await disk.rename('next', 'current');
   const found = new Set<string>();
-  for (let i = 0; i < CLONES; i++) {
+  for (let i = 0; i < cloneCount; i++) {
     const clone = disk.crashClone();
     found.add(`${contentOf(clone, 'current')} ${contentOf(clone, 'next')}`);
   }

@@ -4,13 +4,13 @@ import {
   booleanOf,
   castToTruth,
   compareValues,
-  FALSE,
+  truthFalse,
   numberOf,
   negateTruth,
   ordered,
-  TRUE,
+  truthTrue,
   truthOf,
-  UNKNOWN,
+  truthUnknown,
 } from './values.ts';
 import type { CompareOperator, Expression } from './expression.ts';
 import type { SelectorNumber } from './numbers.ts';
@@ -42,9 +42,9 @@ export function compileCondition(expression: Expression): Condition {
       return (source) => negateTruth(operand(source));
     }
     case 'and':
-      return compileChain(expression, FALSE, TRUE);
+      return compileChain(expression, truthFalse, truthTrue);
     case 'or':
-      return compileChain(expression, TRUE, FALSE);
+      return compileChain(expression, truthTrue, truthFalse);
     case 'name':
     case 'literal':
     case 'sign':
@@ -68,7 +68,7 @@ function compileChain({ operands }: Kind<'and' | 'or'>, decisive: Truth, otherwi
       const left = first(source);
       if (left === decisive) return decisive;
       const right = second(source);
-      return left === UNKNOWN && right !== decisive ? UNKNOWN : right;
+      return left === truthUnknown && right !== decisive ? truthUnknown : right;
     };
   }
   return (source) => {
@@ -76,7 +76,7 @@ function compileChain({ operands }: Kind<'and' | 'or'>, decisive: Truth, otherwi
     for (const condition of conditions) {
       const truth = condition(source);
       if (truth === decisive) return decisive;
-      if (truth === UNKNOWN) result = UNKNOWN;
+      if (truth === truthUnknown) result = truthUnknown;
     }
     return result;
   };
@@ -112,7 +112,7 @@ function compileTerm(expression: Expression): Term {
       const condition = compileCondition(expression);
       return (source) => {
         const truth = condition(source);
-        return truth === UNKNOWN ? null : truth === TRUE;
+        return truth === truthUnknown ? null : truth === truthTrue;
       };
     }
   }
@@ -145,7 +145,7 @@ function compileArithmetic({ operator, left, right }: Kind<'arithmetic'>): Term 
  * Maximum length of a joined text in UTF-16 code units; a longer one is unknown. Nested concatenations of one long
  * header would otherwise create megabytes of text.
  */
-const JOINED_LENGTH_MAX = 64 * 1024;
+const joinedLengthMax = 64 * 1024;
 
 function compileConcatenation({ left, right }: Kind<'concatenation'>): Term {
   const leftTerm = compileTerm(left);
@@ -155,7 +155,7 @@ function compileConcatenation({ left, right }: Kind<'concatenation'>): Term {
     const behind = rightTerm(source);
     if (before === null || behind === null) return null;
     const joined = `${before}${behind}`;
-    return joined.length > JOINED_LENGTH_MAX ? null : joined;
+    return joined.length > joinedLengthMax ? null : joined;
   };
 }
 
@@ -204,14 +204,14 @@ function compileBetween({ negative, operand, low, high }: Kind<'between'>): Cond
   const lowTerm = compileTerm(low);
   const highTerm = compileTerm(high);
   const [below, above, decisive]: [CompareOperator, CompareOperator, Truth] = negative
-    ? ['<', '>', TRUE]
-    : ['>=', '<=', FALSE];
+    ? ['<', '>', truthTrue]
+    : ['>=', '<=', truthFalse];
   return (source) => {
     const value = term(source);
     const first = ordered(below, value, lowTerm(source));
     if (first === decisive) return decisive;
     const second = ordered(above, value, highTerm(source));
-    return first === UNKNOWN && second !== decisive ? UNKNOWN : second;
+    return first === truthUnknown && second !== decisive ? truthUnknown : second;
   };
 }
 
@@ -241,7 +241,7 @@ function compileIn({ negative, operand, items }: Kind<'in'>): Condition {
       const number = numberOf(value);
       return number !== null && numbers.has(numberKey(number)) ? listedResult : otherwiseResult;
     }
-    if (value === null) return UNKNOWN;
+    if (value === null) return truthUnknown;
     if (typeof value === 'boolean') return booleans.has(value) ? listedResult : otherwiseResult;
     return numeric.has(numberKey(value)) ? listedResult : otherwiseResult;
   };
@@ -254,7 +254,7 @@ function compileLikeCondition({ negative, operand, pattern, escape }: Kind<'like
   const otherwiseResult = truthOf(negative);
   return (source) => {
     const value = term(source);
-    if (value === null) return UNKNOWN;
+    if (value === null) return truthUnknown;
     return typeof value === 'string' && matches(value) ? listedResult : otherwiseResult;
   };
 }

@@ -96,11 +96,11 @@ function unitsBefore(text: string, end: number): number {
 }
 
 /** Up to this length the native search is faster, and its worst case is acceptable. */
-const NATIVE_MAX = 64;
+const nativeMax = 64;
 
 function finderOf(segment: Segment): Finder {
   const literal = literalOf(segment);
-  return literal !== null && literal.length <= NATIVE_MAX ? new NativeFinder(literal) : new BitFinder(segment);
+  return literal !== null && literal.length <= nativeMax ? new NativeFinder(literal) : new BitFinder(segment);
 }
 
 class NativeFinder implements Finder {

@@ -6,28 +6,28 @@
  */
 export type SelectorNumber = number | bigint;
 
-const LONG_MAX = 2n ** 63n - 1n;
-const LONG_MIN = -(2n ** 63n);
+const longMax = 2n ** 63n - 1n;
+const longMin = -(2n ** 63n);
 /** Integers with up to this many digits are always safe integers. */
-const SAFE_DIGITS = 15;
+const safeDigits = 15;
 /** Integers with more digits never fit into 64 bits. */
-const LONG_DIGITS = 19;
+const longDigits = 19;
 
 /**
  * Maximum length of a text that counts as a number, in UTF-16 code units. A double needs no more, and each comparison
  * parses the text again.
  */
-const LENGTH_MAX = 400;
+const lengthMax = 400;
 
-const MINUS = 0x2d;
-const PLUS = 0x2b;
-const DOT = 0x2e;
-const ZERO = 0x30;
-const NINE = 0x39;
+const minusCode = 0x2d;
+const plusCode = 0x2b;
+const dotCode = 0x2e;
+const zeroCode = 0x30;
+const nineCode = 0x39;
 
 /** Returns an exact integer in its canonical form; beyond 64 bits it becomes a double. */
 export function exactInteger(value: bigint): SelectorNumber | null {
-  if (value > LONG_MAX || value < LONG_MIN) return finite(Number(value));
+  if (value > longMax || value < longMin) return finite(Number(value));
   const small = Number(value);
   return Number.isSafeInteger(small) ? small : value;
 }
@@ -43,33 +43,33 @@ function finite(value: number): number | null {
 export function readNumber(text: string): SelectorNumber | null {
   let at = 0;
   let end = text.length;
-  if (end > LENGTH_MAX) return null;
+  if (end > lengthMax) return null;
   while (at < end && isBlank(text.charCodeAt(at))) at++;
   while (end > at && isBlank(text.charCodeAt(end - 1))) end--;
   const from = at;
   const sign = at < end ? text.charCodeAt(at) : 0;
-  if (sign === MINUS || sign === PLUS) at++;
+  if (sign === minusCode || sign === plusCode) at++;
   const digits = at;
   let value = 0;
   while (at < end) {
-    const digit = text.charCodeAt(at) - ZERO;
+    const digit = text.charCodeAt(at) - zeroCode;
     if (digit < 0 || digit > 9) break;
     value = value * 10 + digit;
     at++;
   }
   if (at < end) return readDecimal(text, from, digits, at, end, value);
   if (at === digits) return null;
-  if (at - digits <= SAFE_DIGITS) return sign === MINUS ? 0 - value : value;
-  return readLong(text, digits, end, sign === MINUS);
+  if (at - digits <= safeDigits) return sign === minusCode ? 0 - value : value;
+  return readLong(text, digits, end, sign === minusCode);
 }
 
 /** Parses digits that may exceed a safe integer. */
 function readLong(text: string, digits: number, end: number, negative: boolean): SelectorNumber | null {
   let at = digits;
-  while (at < end && text.charCodeAt(at) === ZERO) at++;
+  while (at < end && text.charCodeAt(at) === zeroCode) at++;
   if (at === end) return 0;
   // The number exceeds 64 bits.
-  if (end - at > LONG_DIGITS) return finite(negative ? -Number(text.slice(at, end)) : Number(text.slice(at, end)));
+  if (end - at > longDigits) return finite(negative ? -Number(text.slice(at, end)) : Number(text.slice(at, end)));
   const value = BigInt(text.slice(at, end));
   return exactInteger(negative ? -value : value);
 }
@@ -87,23 +87,23 @@ function readDecimal(
   let count = at - digits;
   let mantissa = whole;
   let fraction = 0;
-  if (text.charCodeAt(next) === DOT) {
+  if (text.charCodeAt(next) === dotCode) {
     for (next++; next < end && isDigit(text.charCodeAt(next)); next++) {
-      mantissa = mantissa * 10 + text.charCodeAt(next) - ZERO;
+      mantissa = mantissa * 10 + text.charCodeAt(next) - zeroCode;
       fraction++;
     }
     count += fraction;
   }
   if (count === 0) return null;
-  if (next === end && count <= SAFE_DIGITS) {
+  if (next === end && count <= safeDigits) {
     // Both operands are exact, so the quotient is rounded once, like the result of Number(text) (Clinger 1990).
     const value = mantissa / 10 ** fraction;
-    return text.charCodeAt(from) === MINUS ? 0 - value : value;
+    return text.charCodeAt(from) === minusCode ? 0 - value : value;
   }
   if (next < end && (text[next] === 'e' || text[next] === 'E')) {
     next++;
     const sign = next < end ? text.charCodeAt(next) : 0;
-    if (sign === MINUS || sign === PLUS) next++;
+    if (sign === minusCode || sign === plusCode) next++;
     if (next === end) return null;
     while (next < end && isDigit(text.charCodeAt(next))) next++;
   }
@@ -118,7 +118,7 @@ function isBlank(unit: number): boolean {
 }
 
 function isDigit(unit: number): boolean {
-  return unit >= ZERO && unit <= NINE;
+  return unit >= zeroCode && unit <= nineCode;
 }
 
 /** Returns a value below, equal to or above 0. The comparison is exact for all kinds of numbers. */

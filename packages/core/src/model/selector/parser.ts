@@ -14,14 +14,14 @@ import type { CompareOperator, Expression, ExpressionType } from './expression.t
 import type { ArithmeticOperator, SelectorNumber } from './numbers.ts';
 
 /** Maximum nesting depth, both of parentheses, NOT and signs while parsing and of expressions while evaluating. */
-const DEPTH_MAX = 100;
+const depthMax = 100;
 
 /**
  * Limits for LIKE. Each one may search a header of 64 KiB, and takes longer with a longer pattern. The length is the
  * sum over all patterns, in UTF-16 code units.
  */
-const LIKES_MAX = 64;
-const PATTERNS_LENGTH_MAX = 4096;
+const likesMax = 64;
+const patternsLengthMax = 4096;
 
 const COMPARE: ReadonlySet<string> = new Set<CompareOperator>(['=', '<>', '<', '<=', '>', '>=']);
 
@@ -139,12 +139,12 @@ export class SelectorParser {
   }
 
   #like(operand: Expression, negative: boolean): Expression {
-    if (++this.#likes > LIKES_MAX) throw new SelectorFailure(operand.at, `more than ${LIKES_MAX} LIKE in one selector`);
+    if (++this.#likes > likesMax) throw new SelectorFailure(operand.at, `more than ${likesMax} LIKE in one selector`);
     const { at } = this.#scanner;
     const pattern = this.#string("a pattern in '");
     this.#patternsLength += pattern.length;
-    if (this.#patternsLength > PATTERNS_LENGTH_MAX) {
-      throw new SelectorFailure(at, `more than ${PATTERNS_LENGTH_MAX} characters in patterns of LIKE`);
+    if (this.#patternsLength > patternsLengthMax) {
+      throw new SelectorFailure(at, `more than ${patternsLengthMax} characters in patterns of LIKE`);
     }
     let escape: string | null = null;
     if (this.#takeKeyword('ESCAPE')) {
@@ -268,7 +268,7 @@ export class SelectorParser {
 
   /** Parses an expression one nesting level deeper. */
   #nested(at: number, read: () => Expression): Expression {
-    if (++this.#nesting > DEPTH_MAX) tooDeep(at);
+    if (++this.#nesting > depthMax) tooDeep(at);
     const expression = read();
     this.#nesting--;
     return expression;
@@ -277,7 +277,7 @@ export class SelectorParser {
   #placeOf(at: number, type: ExpressionType, operands: readonly Expression[]): Place {
     let depth = 0;
     for (const operand of operands) depth = Math.max(depth, operand.depth);
-    if (depth >= DEPTH_MAX) tooDeep(at);
+    if (depth >= depthMax) tooDeep(at);
     return { at, type, depth: depth + 1 };
   }
 
@@ -291,5 +291,5 @@ export class SelectorParser {
 }
 
 function tooDeep(at: number): never {
-  throw new SelectorFailure(at, `more than ${DEPTH_MAX} expressions in one another`);
+  throw new SelectorFailure(at, `more than ${depthMax} expressions in one another`);
 }

@@ -11,7 +11,7 @@ const NAME_START = /[\p{L}\p{Nl}\p{Sc}\p{Pc}]/u;
 const NAME_PART = /[\p{L}\p{Nl}\p{Sc}\p{Pc}\p{Nd}\p{Mn}\p{Mc}]/u;
 const ASCII_NAME_PART = /[\w$]/;
 
-const POINT = 0x2e;
+const pointCode = 0x2e;
 
 // The expression is unambiguous, so matching takes linear time.
 const NUMBER = /0[xX][0-9a-fA-F]+[lL]?|(?:\d+\.?\d*|\.\d+)(?:[eE][+-]?\d+)?[lLdDfF]?/y;
@@ -190,7 +190,7 @@ function nameStarts(text: string, at: number): boolean {
 function namePart(text: string, at: number): number {
   const point = text.codePointAt(at);
   if (point === undefined) return 0;
-  if (point === POINT) return text[at + 1] !== '.' && namePart(text, at + 1) > 0 ? 1 : 0;
+  if (point === pointCode) return text[at + 1] !== '.' && namePart(text, at + 1) > 0 ? 1 : 0;
   if (point < 0x80) return ASCII_NAME_PART.test(text[at]!) ? 1 : 0;
   const character = String.fromCodePoint(point);
   return NAME_PART.test(character) ? character.length : 0;

@@ -16,17 +16,17 @@ export class SelectorFailure extends Error {
   }
 }
 
-const QUOTED_LENGTH_MAX = 30;
+const quotedLengthMax = 30;
 
 /** Shortens a part of the text to one line for an error message. */
 export function quoteSelectorPart(piece: string): string {
   const characters = Array.from(oneLine(piece));
-  return characters.length > QUOTED_LENGTH_MAX
-    ? `${characters.slice(0, QUOTED_LENGTH_MAX).join('')}...`
+  return characters.length > quotedLengthMax
+    ? `${characters.slice(0, quotedLengthMax).join('')}...`
     : characters.join('');
 }
 
-const CONTEXT_LENGTH = 30;
+const contextLength = 30;
 
 /**
  * Returns the message, its column, and an excerpt of the text with a caret below that column:
@@ -41,9 +41,9 @@ const CONTEXT_LENGTH = 30;
  */
 export function explainSelectorError(text: string, error: SelectorError): string {
   const before = Array.from(oneLine(text.slice(0, error.at)));
-  const behind = Array.from(oneLine(text.slice(error.at, error.at + 2 * CONTEXT_LENGTH + 2)));
-  const lead = before.length > CONTEXT_LENGTH ? `...${before.slice(-CONTEXT_LENGTH).join('')}` : before.join('');
-  const tail = behind.length > CONTEXT_LENGTH ? `${behind.slice(0, CONTEXT_LENGTH).join('')}...` : behind.join('');
+  const behind = Array.from(oneLine(text.slice(error.at, error.at + 2 * contextLength + 2)));
+  const lead = before.length > contextLength ? `...${before.slice(-contextLength).join('')}` : before.join('');
+  const tail = behind.length > contextLength ? `${behind.slice(0, contextLength).join('')}...` : behind.join('');
   const place = `selector, column ${before.length + 1}: ${error.message}`;
   return `${place}\n  ${lead}${tail}\n  ${' '.repeat(Array.from(lead).length)}^`;
 }

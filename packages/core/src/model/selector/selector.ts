@@ -1,7 +1,7 @@
 import { compileCondition } from './compile.ts';
 import { SelectorParser } from './parser.ts';
 import { SelectorFailure } from './selector-error.ts';
-import { TRUE } from './values.ts';
+import { truthTrue } from './values.ts';
 import type { Condition } from './compile.ts';
 import type { Expression } from './expression.ts';
 import type { SelectorError } from './selector-error.ts';
@@ -54,7 +54,7 @@ export class Selector {
 
   /** True if the message matches; unknown counts as false. Throws only if `source` does. */
   matches(source: PropertySource): boolean {
-    return this.#condition === null || this.#condition(source) === TRUE;
+    return this.#condition === null || this.#condition(source) === truthTrue;
   }
 }
 

@@ -15,16 +15,16 @@ export type Value = string | SelectorNumber | boolean | null;
 
 /** Three-valued logic (JMS 2.0 §3.8.1.2), the result of a condition. */
 export type Truth = 0 | 1 | 2;
-export const FALSE = 0;
-export const TRUE = 1;
-export const UNKNOWN = 2;
+export const truthFalse = 0;
+export const truthTrue = 1;
+export const truthUnknown = 2;
 
 export function truthOf(holds: boolean): Truth {
-  return holds ? TRUE : FALSE;
+  return holds ? truthTrue : truthFalse;
 }
 
 export function negateTruth(truth: Truth): Truth {
-  return truth === UNKNOWN ? UNKNOWN : truth === TRUE ? FALSE : TRUE;
+  return truth === truthUnknown ? truthUnknown : truth === truthTrue ? truthFalse : truthTrue;
 }
 
 /** Returns the value as a number, parsing a string if necessary; null: it is none. */
@@ -45,7 +45,7 @@ export function booleanOf(text: string): boolean | null {
  * everything else.
  */
 export function castToTruth(value: Value): Truth {
-  if (value === null) return UNKNOWN;
+  if (value === null) return truthUnknown;
   return truthOf(value === true || (typeof value === 'string' && booleanOf(value) === true));
 }
 
@@ -54,7 +54,7 @@ export function castToTruth(value: Value): Truth {
  * true for them.
  */
 export function equal(left: Value, right: Value): Truth {
-  if (left === null || right === null) return UNKNOWN;
+  if (left === null || right === null) return truthUnknown;
   if (typeof left === 'string' && typeof right === 'string') return truthOf(left === right);
   if (typeof left === 'boolean' || typeof right === 'boolean') {
     const leftTruth = typeof left === 'string' ? booleanOf(left) : left;
@@ -71,14 +71,14 @@ export function equal(left: Value, right: Value): Truth {
  * order give false.
  */
 export function ordered(operator: CompareOperator, left: Value, right: Value): Truth {
-  if (left === null || right === null) return UNKNOWN;
-  if (typeof left === 'boolean' || typeof right === 'boolean') return FALSE;
+  if (left === null || right === null) return truthUnknown;
+  if (typeof left === 'boolean' || typeof right === 'boolean') return truthFalse;
   if (typeof left === 'string' && typeof right === 'string') {
     return holds(operator, left < right ? -1 : left > right ? 1 : 0);
   }
   const leftNumber = numberOf(left);
   const rightNumber = numberOf(right);
-  if (leftNumber === null || rightNumber === null) return FALSE;
+  if (leftNumber === null || rightNumber === null) return truthFalse;
   return holds(operator, compareNumbers(leftNumber, rightNumber));
 }
 

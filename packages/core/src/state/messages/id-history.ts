@@ -6,13 +6,13 @@ import type { ByteWriter } from '../../model/commands/byte-writer.ts';
 const chunkLength = 256;
 
 // The numbers of an id in its chunk.
-const HASH = 0;
+const hashField = 0;
 /** The number of the next older id in the same bucket. */
-const OLDER = 1;
-const TIMESTAMP = 2;
+const olderField = 1;
+const timestampField = 2;
 /** The offset behind its bytes. */
-const END = 3;
-const FIELDS = 4;
+const endField = 3;
+const fieldCount = 4;
 
 const bucketsMin = 64;
 const firstChunkBytes = 1024;
@@ -20,7 +20,7 @@ const firstChunkBytes = 1024;
 /** Consecutive ids. They never change, so that snapshots can share the chunk. */
 class IdChunk {
   readonly destinations: string[] = [];
-  readonly numbers: Float64Array = new Float64Array(chunkLength * FIELDS);
+  readonly numbers: Float64Array = new Float64Array(chunkLength * fieldCount);
   /** The ids in UTF-8, one after the other. */
   bytes: Uint8Array;
 
@@ -29,7 +29,7 @@ class IdChunk {
   }
 
   startOf(index: number): number {
-    return index === 0 ? 0 : this.numbers[(index - 1) * FIELDS + END]!;
+    return index === 0 ? 0 : this.numbers[(index - 1) * fieldCount + endField]!;
   }
 
   idOf(index: number): Uint8Array {
@@ -37,7 +37,7 @@ class IdChunk {
   }
 
   timestampOf(index: number): number {
-    return this.numbers[index * FIELDS + TIMESTAMP]!;
+    return this.numbers[index * fieldCount + timestampField]!;
   }
 
   push(key: IdKey, older: number, timestampMs: number): void {
@@ -51,10 +51,10 @@ class IdChunk {
     }
     const { bytes, numbers } = this;
     for (let i = 0; i < length; i++) bytes[start + i] = source[from + i]!;
-    numbers[index * FIELDS + HASH] = key.hash;
-    numbers[index * FIELDS + OLDER] = older;
-    numbers[index * FIELDS + TIMESTAMP] = timestampMs;
-    numbers[index * FIELDS + END] = start + length;
+    numbers[index * fieldCount + hashField] = key.hash;
+    numbers[index * fieldCount + olderField] = older;
+    numbers[index * fieldCount + timestampField] = timestampMs;
+    numbers[index * fieldCount + endField] = start + length;
   }
 
   matches(index: number, { destination, bytes: other, from, length }: IdKey): boolean {
@@ -121,9 +121,9 @@ export class IdHistory {
       const offset = (number - this.#base) | 0;
       const chunk = this.#chunks[Math.floor(offset / chunkLength)]!;
       const index = offset % chunkLength;
-      if (chunk.numbers[index * FIELDS + HASH] === key.hash && chunk.matches(index, key))
+      if (chunk.numbers[index * fieldCount + hashField] === key.hash && chunk.matches(index, key))
         return chunk.timestampOf(index);
-      number = chunk.numbers[index * FIELDS + OLDER]!;
+      number = chunk.numbers[index * fieldCount + olderField]!;
     }
     return NaN;
   }
@@ -164,9 +164,9 @@ export class IdHistory {
     const buckets = (this.#buckets = new Float64Array(bucketCount));
     for (let offset = (this.#oldest - this.#base) | 0; offset < this.#next - this.#base; offset++) {
       const { numbers } = this.#chunks[Math.floor(offset / chunkLength)]!;
-      const at = (offset % chunkLength) * FIELDS;
-      const bucket = numbers[at + HASH]! & (buckets.length - 1);
-      numbers[at + OLDER] = buckets[bucket]!;
+      const at = (offset % chunkLength) * fieldCount;
+      const bucket = numbers[at + hashField]! & (buckets.length - 1);
+      numbers[at + olderField] = buckets[bucket]!;
       buckets[bucket] = this.#base + offset;
     }
   }

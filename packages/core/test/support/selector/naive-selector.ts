@@ -148,10 +148,10 @@ function written(value: NaiveValue): string | null {
   return 'integer' in value ? value.integer.toString() : `${value.double}`;
 }
 
-const LONG = 2n ** 63n;
+const longLimit = 2n ** 63n;
 
 export function fromInteger(integer: bigint): NaiveNumber | null {
-  return integer >= -LONG && integer < LONG ? { integer } : fromDouble(Number(integer));
+  return integer >= -longLimit && integer < longLimit ? { integer } : fromDouble(Number(integer));
 }
 
 export function fromDouble(double: number): NaiveNumber | null {

@@ -1,18 +1,18 @@
 import type { MessagePort } from 'node:worker_threads';
 
 /** A record starts with its type (1 byte), the id of its connection (4) and a number (8). */
-const HEAD_BYTES = 13;
+const headBytes = 13;
 /** A batch that reaches this size is sent at once, so that the other thread works on it while the next one is filled. */
-const BATCH_BYTES = 128 * 1024;
+const batchBytes = 128 * 1024;
 /** Content above this size is not copied into the batch. It gets memory of its own, which moves to the other thread. */
-const INLINE_BYTES_MAX = 16 * 1024;
+const inlineBytesMax = 16 * 1024;
 
 /** Copying a batch of this size costs less than moving its memory. */
-const COPIED_BYTES_MAX = 4096;
+const copiedBytesMax = 4096;
 
 /** Flags in the type of a record: its number is the length of the bytes that follow; it has an attachment. */
-const HAS_BYTES = 0x40;
-const HAS_ATTACHMENT = 0x80;
+const hasBytes = 0x40;
+const hasAttachment = 0x80;
 
 /** The records, alone or with their attachments. */
 type Batch = ArrayBuffer | readonly [ArrayBuffer, ...unknown[]];
@@ -33,7 +33,7 @@ export interface BatchChannelOptions {
 export class BatchChannel {
   readonly #port: Pick<MessagePort, 'postMessage'>;
   readonly #options: BatchChannelOptions;
-  readonly #bytes = new Uint8Array(BATCH_BYTES);
+  readonly #bytes = new Uint8Array(batchBytes);
   readonly #view = new DataView(this.#bytes.buffer);
   #length = 0;
   /** The offset of the last record if `addStream` may extend it, otherwise -1. */
@@ -59,14 +59,14 @@ export class BatchChannel {
 
   /** Adds a record with plain data. */
   addObject(type: number, id: number, object: unknown): void {
-    this.#begin(type | HAS_ATTACHMENT, id, 0, 0);
+    this.#begin(type | hasAttachment, id, 0, 0);
     this.#attachments.push(object);
   }
 
   /** Adds a record with a copy of bytes that never change. Records with the same bytes may share the copy. */
   addBytes(type: number, id: number, bytes: Uint8Array): void {
-    if (bytes.length <= INLINE_BYTES_MAX) return this.#addInline(type, id, bytes);
-    this.#begin(type | HAS_ATTACHMENT, id, 0, 0);
+    if (bytes.length <= inlineBytesMax) return this.#addInline(type, id, bytes);
+    this.#begin(type | hasAttachment, id, 0, 0);
     let known = this.#copies.get(bytes.buffer);
     if (known?.from.byteOffset !== bytes.byteOffset || known.from.length !== bytes.length) {
       known = { from: bytes, copy: copyOf(bytes) };
@@ -78,20 +78,20 @@ export class BatchChannel {
 
   /** Adds the next bytes of a stream, and takes ownership of them. Consecutive ones may arrive as one record. */
   addStream(type: number, id: number, bytes: Uint8Array): void {
-    if (bytes.length > INLINE_BYTES_MAX) {
+    if (bytes.length > inlineBytesMax) {
       const whole = bytes.length === bytes.buffer.byteLength ? bytes : copyOf(bytes);
       this.addObject(type, id, whole);
       this.#moved.push(whole.buffer as ArrayBuffer);
       return;
     }
     const [view, at] = [this.#view, this.#streamAt];
-    const continues = at !== -1 && view.getUint8(at) === (type | HAS_BYTES) && view.getUint32(at + 1, true) === id;
-    if (continues && this.#length + bytes.length <= BATCH_BYTES) {
+    const continues = at !== -1 && view.getUint8(at) === (type | hasBytes) && view.getUint32(at + 1, true) === id;
+    if (continues && this.#length + bytes.length <= batchBytes) {
       view.setFloat64(at + 5, view.getFloat64(at + 5, true) + bytes.length, true);
       this.#append(bytes);
     } else {
       this.#addInline(type, id, bytes);
-      this.#streamAt = this.#length - bytes.length - HEAD_BYTES;
+      this.#streamAt = this.#length - bytes.length - headBytes;
     }
   }
 
@@ -105,15 +105,15 @@ export class BatchChannel {
       const type = view.getUint8(at);
       const id = view.getUint32(at + 1, true);
       const value = view.getFloat64(at + 5, true);
-      at += HEAD_BYTES;
+      at += headBytes;
       let content: unknown;
-      if ((type & HAS_ATTACHMENT) !== 0) content = parts[++attachments];
-      else if ((type & HAS_BYTES) !== 0) {
+      if ((type & hasAttachment) !== 0) content = parts[++attachments];
+      else if ((type & hasBytes) !== 0) {
         // With a view, a few bytes that one connection keeps would keep the whole batch.
         content = copyOf(new Uint8Array(records, at, value));
         at += value;
       }
-      this.#options.onRecord(type & ~(HAS_BYTES | HAS_ATTACHMENT), id, value, content);
+      this.#options.onRecord(type & ~(hasBytes | hasAttachment), id, value, content);
     }
   }
 
@@ -123,7 +123,7 @@ export class BatchChannel {
     const records = this.#bytes.buffer.slice(0, this.#length);
     this.#length = 0;
     this.#streamAt = -1;
-    const movedRecords = records.byteLength > COPIED_BYTES_MAX ? [records] : undefined;
+    const movedRecords = records.byteLength > copiedBytesMax ? [records] : undefined;
     if (this.#attachments.length === 0) return this.#port.postMessage(records, movedRecords);
     const [attachments, moved] = [this.#attachments, this.#moved];
     this.#attachments = [];
@@ -138,7 +138,7 @@ export class BatchChannel {
   };
 
   #addInline(type: number, id: number, bytes: Uint8Array): void {
-    this.#begin(type | HAS_BYTES, id, bytes.length, bytes.length);
+    this.#begin(type | hasBytes, id, bytes.length, bytes.length);
     this.#append(bytes);
   }
 
@@ -148,12 +148,12 @@ export class BatchChannel {
   }
 
   #begin(type: number, id: number, value: number, inlineBytes: number): void {
-    if (this.#length + HEAD_BYTES + inlineBytes > BATCH_BYTES) this.flush();
+    if (this.#length + headBytes + inlineBytes > batchBytes) this.flush();
     const at = this.#length;
     this.#view.setUint8(at, type);
     this.#view.setUint32(at + 1, id, true);
     this.#view.setFloat64(at + 5, value, true);
-    this.#length += HEAD_BYTES;
+    this.#length += headBytes;
     this.#streamAt = -1;
     if (this.#isScheduled) return;
     this.#isScheduled = true;

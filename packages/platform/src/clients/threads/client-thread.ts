@@ -17,11 +17,11 @@ import { ThreadConnection } from './thread-connection.ts';
 declare const BUNDLED_CLIENT_WORKER: string | undefined;
 
 /** A thread keeps few objects for long. V8's default would take up to 48 MB. */
-const YOUNG_GENERATION_MB = 6;
+const youngGenerationMb = 6;
 /** A thread that answers no ping during this many checks hangs. Checks are counted, because the process may be paused. */
-const CHECK_MS = 5000;
-const UNANSWERED_CHECKS_MAX = 4;
-const STOP_MS = 2000;
+const checkMs = 5000;
+const unansweredChecksMax = 4;
+const stopMs = 2000;
 
 export interface ClientThreadOptions {
   readonly keepAliveMs: number;
@@ -65,7 +65,7 @@ export class ClientThread {
     this.#worker.on('error', (error) => (this.#error ??= error));
     this.#worker.on('messageerror', (error) => this.#abort(error));
     this.#ended = new Promise((resolve) => this.#worker.once('exit', () => resolve(this.#handleExit())));
-    this.#checks = setInterval(() => this.#check(), CHECK_MS).unref();
+    this.#checks = setInterval(() => this.#check(), checkMs).unref();
   }
 
   get hasEnded(): boolean {
@@ -94,7 +94,7 @@ export class ClientThread {
   async stop(): Promise<void> {
     this.#isStopping = true;
     this.channel.add(ToThread.stop, 0);
-    const timer = setTimeout(() => void this.#worker.terminate(), STOP_MS);
+    const timer = setTimeout(() => void this.#worker.terminate(), stopMs);
     await this.#ended;
     clearTimeout(timer);
   }
@@ -138,8 +138,8 @@ export class ClientThread {
   }
 
   #check(): void {
-    if (this.#unansweredChecks++ < UNANSWERED_CHECKS_MAX) return this.channel.add(ToThread.ping, 0);
-    this.#abort(new Error(`it did not respond for ${(UNANSWERED_CHECKS_MAX * CHECK_MS) / 1000} s`));
+    if (this.#unansweredChecks++ < unansweredChecksMax) return this.channel.add(ToThread.ping, 0);
+    this.#abort(new Error(`it did not respond for ${(unansweredChecksMax * checkMs) / 1000} s`));
   }
 
   #abort(error: Error): void {
@@ -165,7 +165,7 @@ function startWorker(workerData: ThreadStart): Worker {
     eval: source !== null,
     name: 'lockstep clients',
     workerData,
-    resourceLimits: { maxYoungGenerationSizeMb: YOUNG_GENERATION_MB },
+    resourceLimits: { maxYoungGenerationSizeMb: youngGenerationMb },
     // The thread loads none of the process's hooks and agents, and leaves its standard streams alone.
     execArgv: [],
     env: {},

@@ -11,12 +11,12 @@ import type { ListenerLayers, ListenerState } from '../client-network.ts';
 import { ClientThread } from './client-thread.ts';
 
 /** The shortest time between two starts of a thread, and between two attempts to open its listeners again. */
-const RESTART_MS = 1000;
+const restartMs = 1000;
 /**
  * The threads accept clients even while the main thread is busy. The main thread takes over this many of these clients
  * in each turn.
  */
-const ACCEPTS_PER_TURN = 64;
+const acceptsPerTurn = 64;
 
 export interface ClientThreadsOptions {
   /** At least 1. Without `canSharePorts`, each listener uses one thread, and the others don't start. */
@@ -67,7 +67,7 @@ export class ClientThreads {
   constructor(options: ClientThreadsOptions) {
     this.#options = options;
     this.#state = options.state;
-    this.#accepts = new TurnQueue(options.clock, ACCEPTS_PER_TURN);
+    this.#accepts = new TurnQueue(options.clock, acceptsPerTurn);
   }
 
   /** Returns the transport of one listener. Threads start when the first listener opens. */
@@ -184,7 +184,7 @@ export class ClientThreads {
   #repairSoon(): void {
     if (this.#isStopped) return;
     const { clock } = this.#options;
-    this.#repair ??= clock.setTimer(Math.max(0, this.#repairedAtMs + RESTART_MS - clock.monotonicMs()), () => {
+    this.#repair ??= clock.setTimer(Math.max(0, this.#repairedAtMs + restartMs - clock.monotonicMs()), () => {
       this.#repair = null;
       this.#repairedAtMs = clock.monotonicMs();
       void this.#lock.withLock(() => this.#replaceThreads());

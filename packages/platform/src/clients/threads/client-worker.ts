@@ -16,10 +16,10 @@ import { SocketRelay } from './socket-relay.ts';
 import type { RelayGroup } from './socket-relay.ts';
 
 /** How long clients that read slowly can delay the end of the thread, and how often they are checked. */
-const STOP_MS = 200;
-const STOP_CHECK_MS = 5;
+const stopMs = 200;
+const stopCheckMs = 5;
 /** Ids wrap around at this limit, so that they stay small integers for V8. */
-const ID_LIMIT = 2 ** 30;
+const idLimit = 2 ** 30;
 
 class ClientWorker implements RelayGroup {
   readonly channel: BatchChannel;
@@ -72,7 +72,7 @@ class ClientWorker implements RelayGroup {
       case ToThread.ping:
         return this.channel.add(ToMain.pong, 0);
       case ToThread.stop:
-        return void setImmediate(() => this.#stop(performance.now() + STOP_MS));
+        return void setImmediate(() => this.#stop(performance.now() + stopMs));
       default:
         return this.#relays.get(id)?.handle(type, value, content);
     }
@@ -111,7 +111,7 @@ class ClientWorker implements RelayGroup {
   }
 
   #accept(listener: number, connection: Connection): void {
-    do this.#lastId = (this.#lastId + 1) % ID_LIMIT;
+    do this.#lastId = (this.#lastId + 1) % idLimit;
     while (this.#relays.has(this.#lastId));
     const { remote, local, certifiedNames } = connection;
     const hasMessages = connection.writeMessage !== undefined;
@@ -122,7 +122,7 @@ class ClientWorker implements RelayGroup {
 
   #stop(untilMs: number): void {
     const isWriting = [...this.#relays.values()].some((relay) => relay.hasUnsentOutput);
-    if (isWriting && performance.now() < untilMs) setTimeout(() => this.#stop(untilMs), STOP_CHECK_MS);
+    if (isWriting && performance.now() < untilMs) setTimeout(() => this.#stop(untilMs), stopCheckMs);
     // This ends only the thread, and closes its sockets.
     else process.exit();
   }

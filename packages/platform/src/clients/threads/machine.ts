@@ -5,14 +5,14 @@ import { controlGroupFolders, readIfPresent } from '../../control-group.ts';
 import type { ReadFile } from '../../control-group.ts';
 
 /** Below this number of cores, the threads would take CPU time from the main thread. */
-const CORES_MIN = 4;
+const coresMin = 4;
 /** More threads do not help, because the main thread is then the bottleneck. */
-const AUTO_THREADS_MAX = 4;
+const autoThreadsMax = 4;
 /**
  * The node's memory gauge does not see the heap of a thread, so `auto` starts at most one thread for this much of the
  * process's memory budget.
  */
-const BUDGET_BYTES_PER_THREAD = 512 * 1024 * 1024;
+const budgetBytesPerThread = 512 * 1024 * 1024;
 
 /** Returns the number of threads for the value of `clientThreads`. */
 export function countClientThreads(
@@ -22,9 +22,9 @@ export function countClientThreads(
 ): number {
   if (setting !== 'auto') return setting;
   const usable = cores();
-  return usable < CORES_MIN
+  return usable < coresMin
     ? 0
-    : Math.min(AUTO_THREADS_MAX, Math.floor(usable / 2), Math.floor(processBytes / BUDGET_BYTES_PER_THREAD));
+    : Math.min(autoThreadsMax, Math.floor(usable / 2), Math.floor(processBytes / budgetBytesPerThread));
 }
 
 /** Whether the operating system distributes the clients of a port among the threads that listen on it. */

@@ -57,7 +57,7 @@ export const ToMain = {
 } as const;
 
 /** Input of one connection that a client thread may always send ahead of what the main thread has consumed, bytes. */
-export const READ_AHEAD_BYTES: number = 32 * 1024;
+export const readAheadBytes: number = 32 * 1024;
 
 /** The `workerData` of a client thread. */
 export interface ThreadStart {

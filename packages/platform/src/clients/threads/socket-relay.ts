@@ -1,16 +1,16 @@
 import type { Connection, NetworkError } from '@lockstep/kernel';
 
 import type { BatchChannel } from './batch-channel.ts';
-import { READ_AHEAD_BYTES, ToMain, ToThread } from './records.ts';
+import { readAheadBytes, ToMain, ToThread } from './records.ts';
 
 /** Input that a busy connection may send ahead of the main thread, and all busy connections of a thread together. */
-const BUSY_BYTES_MAX = 1024 * 1024;
-const ALL_BUSY_BYTES_MAX = 8 * 1024 * 1024;
+const busyBytesMax = 1024 * 1024;
+const allBusyBytesMax = 8 * 1024 * 1024;
 
 /** What the relays of a client thread have in common. */
 export interface RelayGroup {
   readonly channel: BatchChannel;
-  /** The input beyond `READ_AHEAD_BYTES` of each connection that the main thread has not consumed. */
+  /** The input beyond `readAheadBytes` of each connection that the main thread has not consumed. */
   busyBytes: number;
   /** Calls the relay's `reportOutput` at the end of the turn, when the socket has taken what it can. */
   reportLater(relay: SocketRelay): void;
@@ -109,12 +109,12 @@ export class SocketRelay {
     group.busyBytes -= this.#busyBytes;
     this.#aheadBytes += bytes;
     group.busyBytes += this.#busyBytes;
-    const isLimited = this.#busyBytes >= BUSY_BYTES_MAX || group.busyBytes >= ALL_BUSY_BYTES_MAX;
+    const isLimited = this.#busyBytes >= busyBytesMax || group.busyBytes >= allBusyBytesMax;
     this.#setPaused(this.#isPausedByMain, this.#busyBytes > 0 && isLimited);
   }
 
   get #busyBytes(): number {
-    return Math.max(0, this.#aheadBytes - READ_AHEAD_BYTES);
+    return Math.max(0, this.#aheadBytes - readAheadBytes);
   }
 
   #setPaused(isPausedByMain: boolean, isTooFarAhead: boolean): void {

@@ -2,16 +2,16 @@ import { assert, NetworkError } from '@lockstep/kernel';
 import type { Address, Connection, ConnectionHandlers } from '@lockstep/kernel';
 
 import type { BatchChannel } from './batch-channel.ts';
-import { READ_AHEAD_BYTES, ToMain, ToThread } from './records.ts';
+import { readAheadBytes, ToMain, ToThread } from './records.ts';
 import type { Accepted, ErrorData } from './records.ts';
 
 /** Data, its end, or the unit in which a message is too long. */
 type Input = Uint8Array | 'end' | 'bytes' | 'fragments';
 
 /** A paused socket of Node.js reads about this much, and notices a reset only if no more input comes before it. */
-const PAUSED_READ_BYTES = 16 * 1024;
+const pausedReadBytes = 16 * 1024;
 /** Unsent output from which `write` reports back pressure. It covers the round trip to the thread. */
-const HIGH_WATER_BYTES = 256 * 1024;
+const highWaterBytes = 256 * 1024;
 
 /**
  * The main thread's side of a connection whose socket is in a client thread. Output counts as buffered until the thread
@@ -176,7 +176,7 @@ export class ThreadConnection implements Connection {
 
   #countOutput(bytes: number): boolean {
     this.#writtenBytes += bytes;
-    this.#needsDrain ||= this.bufferedBytes >= HIGH_WATER_BYTES;
+    this.#needsDrain ||= this.bufferedBytes >= highWaterBytes;
     return !this.#needsDrain;
   }
 
@@ -232,7 +232,7 @@ export class ThreadConnection implements Connection {
     if (handlers === null || this.#hasReportedClose) return;
     if (this.#closed === null) return this.#resumeSocket();
     const { error } = this.#closed;
-    if (this.#held.length > 0 && (error === null || this.#heldBytes >= PAUSED_READ_BYTES)) return;
+    if (this.#held.length > 0 && (error === null || this.#heldBytes >= pausedReadBytes)) return;
     this.#held = [];
     this.#hasReportedClose = true;
     handlers.close(error);
@@ -241,7 +241,7 @@ export class ThreadConnection implements Connection {
   #deliverData(handlers: ConnectionHandlers, chunk: Uint8Array): void {
     this.#heldBytes -= chunk.length;
     this.#consumedBytes += chunk.length;
-    if (this.#consumedBytes >= READ_AHEAD_BYTES / 2) {
+    if (this.#consumedBytes >= readAheadBytes / 2) {
       this.#tell(ToThread.consumed, this.#consumedBytes);
       this.#consumedBytes = 0;
     }

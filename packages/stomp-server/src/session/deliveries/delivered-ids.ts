@@ -2,14 +2,14 @@
  * The most runs of consecutive positions that are remembered. Beyond the limit, the highest runs are merged. The lowest
  * stay exact, because the messages that the client had on an earlier connection lie in the gaps between them.
  */
-const RUNS_MAX = 512;
+const positionRunsMax = 512;
 /**
  * The limit for the runs of copies, such as topic messages. It is low, because each message of another topic ends a
  * run, and thousands of clients can read one topic.
  */
-const COPY_RUNS_MAX = 16;
+const copyRunsMax = 16;
 /** Number of masterships whose unstored messages are distinguished. */
-const MASTERSHIPS_MAX = 16;
+const mastershipsMax = 16;
 
 /**
  * A set of numbers, stored as runs. If there are too many runs, the highest are merged, and `has` is also true for the
@@ -99,7 +99,7 @@ let lastVolatile = { id: '', mastership: '', number: 0 };
  * may also be true for later messages that were not delivered.
  */
 export class DeliveredIds {
-  readonly #positions = new NumberRuns(RUNS_MAX);
+  readonly #positions = new NumberRuns(positionRunsMax);
   #individual: NumberRuns | null = null;
   #copies: NumberRuns | null = null;
   /**
@@ -115,7 +115,7 @@ export class DeliveredIds {
 
   /** For a message of a queue that only its own ACK or NACK settles (`ack:client-individual`). */
   addIndividual(position: number): void {
-    (this.#individual ??= new NumberRuns(RUNS_MAX)).add(position);
+    (this.#individual ??= new NumberRuns(positionRunsMax)).add(position);
   }
 
   /** True only if the message was recorded by `addIndividual`, and certainly by no other method. */
@@ -130,7 +130,7 @@ export class DeliveredIds {
 
   /** For a stored message of a topic, a stream or a browser. */
   addCopy(position: number): void {
-    (this.#copies ??= new NumberRuns(COPY_RUNS_MAX)).add(position);
+    (this.#copies ??= new NumberRuns(copyRunsMax)).add(position);
   }
 
   /** @param id `v<opening position>-<n>` */
@@ -142,11 +142,11 @@ export class DeliveredIds {
     const { mastership, number } = lastVolatile;
     let runs = this.#volatile.get(mastership);
     if (runs === undefined) {
-      if (this.#volatile.size === MASTERSHIPS_MAX) {
+      if (this.#volatile.size === mastershipsMax) {
         this.#volatile.delete(this.#volatile.keys().next().value!);
         this.#hasDroppedMasterships = true;
       }
-      runs = new NumberRuns(COPY_RUNS_MAX);
+      runs = new NumberRuns(copyRunsMax);
       this.#volatile.set(mastership, runs);
     }
     runs.add(number);
@@ -163,7 +163,7 @@ export class DeliveredIds {
 }
 
 /** Limit for the ids in `VoidDeliveries`. */
-const VOID_IDS_MAX = 10_000;
+const voidIdsMax = 10_000;
 
 /**
  * Remembers the latest messages with a *void* delivery: one that the client may still have but can no longer settle,
@@ -174,7 +174,7 @@ export class VoidDeliveries {
   readonly #ids = new Map<string, number>();
 
   add(messageId: string, subscription: number): void {
-    if (this.#ids.set(messageId, subscription).size > VOID_IDS_MAX) this.#ids.delete(this.#ids.keys().next().value!);
+    if (this.#ids.set(messageId, subscription).size > voidIdsMax) this.#ids.delete(this.#ids.keys().next().value!);
   }
 
   /** Returns the number of its subscription; undefined: the message has no such delivery. */
@@ -184,8 +184,8 @@ export class VoidDeliveries {
 }
 
 /** Limit for remembered ids, in UTF-16 units, including the overhead per id. */
-const UNITS_MAX = 64 * 1024;
-const UNITS_PER_ID = 32;
+const unitsMax = 64 * 1024;
+const unitsPerId = 32;
 
 /**
  * Remembers the ids of ended subscriptions of a connection, in bounded memory. `has` is always true for an ended
@@ -196,13 +196,13 @@ export class EndedSubscriptionIds {
   #units = 0;
 
   add(id: string): void {
-    if (this.#units > UNITS_MAX || this.#ids.has(id)) return;
-    this.#units += id.length + UNITS_PER_ID;
-    if (this.#units <= UNITS_MAX) this.#ids.add(id);
+    if (this.#units > unitsMax || this.#ids.has(id)) return;
+    this.#units += id.length + unitsPerId;
+    if (this.#units <= unitsMax) this.#ids.add(id);
     else this.#ids.clear();
   }
 
   has(id: string): boolean {
-    return this.#units > UNITS_MAX || this.#ids.has(id);
+    return this.#units > unitsMax || this.#ids.has(id);
   }
 }

@@ -15,7 +15,7 @@ import type { TemporaryDestinations } from '../names/temporary-destinations.ts';
 type Delivery = Extract<Effect, { type: 'deliver' }>;
 
 /** The id of the MESSAGE that ends a browse. No message has this position. */
-const BROWSE_END_ID = 0;
+const browseEndId = 0;
 const REPLY_TO = new HeaderSearch('reply-to');
 /** What follows the message id in an `ack` value. */
 const SUFFIX = /\.\d{1,25}$/;
@@ -243,13 +243,8 @@ export class Deliveries {
     const subscription = this.#byNumber.get(number);
     if (subscription === undefined) return;
     const { version } = this.#writer;
-    this.#deliveredIds.addPosition(BROWSE_END_ID);
-    writeBrowseEnd(
-      this.#writer,
-      subscription,
-      String(BROWSE_END_ID),
-      version === '1.2' && subscription.mode !== 'auto',
-    );
+    this.#deliveredIds.addPosition(browseEndId);
+    writeBrowseEnd(this.#writer, subscription, String(browseEndId), version === '1.2' && subscription.mode !== 'auto');
   }
 
   /**

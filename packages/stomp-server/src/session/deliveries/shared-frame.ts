@@ -8,7 +8,7 @@ import type { StompVersion } from '../../codec/index.ts';
 type Delivery = Extract<Effect, { type: 'deliver' }>;
 
 /** A longer body is shared without being copied into a frame. */
-const BODY_BYTES_MAX = 8 * 1024;
+const bodyBytesMax = 8 * 1024;
 
 /** The arguments of the last call. `frame` is null until they have been repeated. */
 let last: {
@@ -56,7 +56,7 @@ export function writeSharedFrame(
 
 /** With a `duplicate-id`, each subscriber gets its own `lockstep-copy-of`. */
 function isShareable({ message }: Delivery): boolean {
-  return message.body.length <= BODY_BYTES_MAX && shownDuplicateId(message, versionOf(message.envelope)) === '';
+  return message.body.length <= bodyBytesMax && shownDuplicateId(message, versionOf(message.envelope)) === '';
 }
 
 function isSameDelivery(one: Delivery, other: Delivery): boolean {

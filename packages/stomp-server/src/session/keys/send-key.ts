@@ -14,8 +14,8 @@ import type { SessionContext } from '../session-context.ts';
 
 const KEY = 'lockstep-key';
 const ACTION = 'lockstep-key-action';
-const KEY_INITIAL = KEY.charCodeAt(0);
-const HANDLE_INITIAL = jobQueueHeader.charCodeAt(0);
+const keyInitial = KEY.charCodeAt(0);
+const handleInitial = jobQueueHeader.charCodeAt(0);
 const NO_BYTES = new Uint8Array(0);
 
 const statesOf = (queue: string): string => `${queue}.job-states`;
@@ -25,7 +25,7 @@ const refuse = (problem: string, hint: string): FrameError => new FrameError({ m
 export function mayHaveKey({ head: { bytes, base, lines } }: Frame): boolean {
   for (let i = 0; i < lines.length; i += 3) {
     const initial = bytes[base + lines[i]!];
-    if (initial === KEY_INITIAL || initial === HANDLE_INITIAL) return true;
+    if (initial === keyInitial || initial === handleInitial) return true;
   }
   return false;
 }

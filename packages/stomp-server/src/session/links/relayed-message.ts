@@ -64,7 +64,7 @@ const rabbitHeaders = (
  */
 const lifetimeHeaders = new Set(['ttl', 'expiration', 'x-message-ttl', 'expires']);
 
-const NUL = 0;
+const nulByte = 0;
 /** Distinguishes seconds from milliseconds: seconds since the epoch stay below it until the year 5138. */
 const unixSecondsMax = 100_000_000_000;
 /** RabbitMQ refuses an `expiration` of more than ten years. */
@@ -225,7 +225,7 @@ export function sendRelayedMessage(connection: RelayConnection, message: Relayed
   const headers: [string, string][] = [['destination', options.destination]];
   if (options.receipt !== null) headers.push(['receipt', options.receipt]);
   // ActiveMQ treats a message with a content-length as bytes, and any other as text.
-  if (hasCountedBody(envelope) || body.includes(NUL)) headers.push(['content-length', String(body.length)]);
+  if (hasCountedBody(envelope) || body.includes(nulByte)) headers.push(['content-length', String(body.length)]);
   if (options.persistent) headers.push(['persistent', 'true']);
   const priority = attributes?.priority ?? defaultPriority;
   if (priority !== defaultPriority) headers.push(['priority', String(priority)]);

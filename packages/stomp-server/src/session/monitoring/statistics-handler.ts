@@ -17,7 +17,7 @@ import type { SessionContext, SessionOptions } from '../session-context.ts';
 import type { MapEntry, MapFormat } from './statistics-message.ts';
 
 /** The replies to a request are sent in one turn. */
-const REPLIES_MAX = 1000;
+const repliesMax = 1000;
 const RESET_HEADER = 'ActiveMQ.Statistics.Broker.Reset';
 
 interface StatisticsRequest extends StatisticsName {
@@ -83,7 +83,7 @@ export class StatisticsHandler {
       return [brokerEntries(this.#broker, total, store)];
     }
     const found = await this.#source().destinations(broker.toCanonical(destination), isVisible);
-    if (found.length > REPLIES_MAX) return null;
+    if (found.length > repliesMax) return null;
     const replies = found.map((one) => destinationEntries(this.#broker, one, broker.policyOf(one.name).bytesMax));
     return hasEndMarker ? [...replies, []] : replies;
   }
@@ -97,7 +97,7 @@ export class StatisticsHandler {
       const token = unanswered.add('SEND: reply-to', destination, undefined, message.body.length);
       broker.submit({ type: 'send', session, token, destination, message });
     }
-    const refusal = replies === null ? `more than ${REPLIES_MAX} destinations match: use a narrower pattern` : null;
+    const refusal = replies === null ? `more than ${repliesMax} destinations match: use a narrower pattern` : null;
     events.onCompleted?.(request.token, refusal);
   }
 }

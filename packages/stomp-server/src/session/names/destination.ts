@@ -152,7 +152,7 @@ function checkMeaning(command: string, canonical: string): FrameError | null {
 const NO_EXCHANGES: readonly ExchangeDestination[] = [];
 
 /** Each part costs almost as much as a frame of its own. */
-const PARTS_MAX = 100;
+const partsMax = 100;
 
 /**
  * Resolves a comma-separated list of destinations to their canonical names, without duplicates and with at least one
@@ -170,9 +170,9 @@ export function resolveDestinations(
     return resolved instanceof FrameError ? resolved : [resolved];
   }
   const texts = written.split(',');
-  if (texts.length > PARTS_MAX) {
+  if (texts.length > partsMax) {
     return new FrameError({
-      message: `${command}: more than ${PARTS_MAX} destinations in one: ${quoteForError(written)}`,
+      message: `${command}: more than ${partsMax} destinations in one: ${quoteForError(written)}`,
     });
   }
   if (texts.some((text) => !hasPrefix(text.trim())) && findExchanges(command, written, names).length > 0) {

@@ -15,7 +15,7 @@ const ESCAPED_NO_CLIENT = '_5f';
 const NAMED_QUEUE = '~';
 const AUTO_DELETE_QUEUE = '~~';
 /** The limit for the whole name, in characters. */
-const NAME_LENGTH_MAX = 255;
+const nameLengthMax = 255;
 
 /**
  * The name of the durable subscription that a SUBSCRIBE or UNSUBSCRIBE refers to, unique in the logical broker; null if
@@ -59,7 +59,7 @@ export function toDurableName(
 
 /** The name of a user's subscription if another user has taken the usual name. Escaped names have no `~`. */
 export function privateDurableName(name: string, user: string): string {
-  return `${name}~${escapeSubscriptionName(user, true).slice(0, NAME_LENGTH_MAX)}`;
+  return `${name}~${escapeSubscriptionName(user, true).slice(0, nameLengthMax)}`;
 }
 
 /** Unique for each pair. Reads `CLIENT.NAME` if no character needs escaping. */
@@ -72,7 +72,7 @@ function durableName(clientId: string | null, name: string): string | FrameError
 /** `owner`: already escaped. */
 function joinName(owner: string, name: string): string | FrameError {
   const whole = `${owner}.${escapeSubscriptionName(name, false)}`;
-  if (whole.length <= NAME_LENGTH_MAX) return whole;
+  if (whole.length <= nameLengthMax) return whole;
   return new FrameError({
     message: `The name of a durable subscription is too long, with its client-id: ${quoteForError(name)}`,
   });

@@ -23,7 +23,7 @@ export interface ExchangeDestination {
  * An ERROR gives both names, address and topic, for the session's subscriptions and for this many of its latest
  * destinations.
  */
-const REMEMBERED_MAX = 64;
+const rememberedMax = 64;
 
 /** Translates one session's addresses of declared exchanges into topics, and gives both names in its ERROR. */
 export class ExchangeDestinations {
@@ -51,7 +51,7 @@ export class ExchangeDestinations {
     }
     const topic = readName(address, { exchanges: this.declared, isPattern: command === 'SUBSCRIBE' });
     const destination = { address, exchange, topic };
-    if (this.#recent.push(destination) > REMEMBERED_MAX) this.#recent.shift();
+    if (this.#recent.push(destination) > rememberedMax) this.#recent.shift();
     return destination;
   }
 

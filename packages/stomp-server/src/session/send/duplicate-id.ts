@@ -19,9 +19,9 @@ import type { SendHeaders } from '../../headers/send-headers.ts';
 /** Separates the id from the rest of a copy's key. No header can contain it. */
 const SEPARATOR = '\0';
 /** The end of a session id has its random stamp and its number. The node's name before them may be long. */
-const SESSION_CHARACTERS_MAX = 32;
+const sessionCharactersMax = 32;
 /** 64 random bits in hexadecimal, as in the shortest ids of Lockstep's client. A counter or `Date.now()` is shorter. */
-const ANONYMOUS_KEY_CHARACTERS_MIN = 16;
+const anonymousKeyCharactersMin = 16;
 const ID_NAMES = ['duplicate-id', '_AMQ_DUPL_ID'];
 const ID_HEADERS = ID_NAMES.map((name) => new HeaderSearch(name));
 
@@ -42,7 +42,7 @@ export function writeCopyOf(
   if (id === '') return;
   // Plain subscribers and browsers all get the same message, and none gets a redelivery.
   const hasOwnCopy = isBrowser || (message.queue === undefined && isTopic(message.destination));
-  const copy = hasOwnCopy ? `${messageId}-${session.slice(-SESSION_CHARACTERS_MAX)}-${subscription}` : messageId;
+  const copy = hasOwnCopy ? `${messageId}-${session.slice(-sessionCharactersMax)}-${subscription}` : messageId;
   // Queues that have received the same SEND share its message id.
   const { queue = message.destination } = message;
   if (queue !== last.queue) last = { queue, checksum: checksum(plainName(queue)) };
@@ -79,9 +79,9 @@ function isBeyondAscii(octet: number): boolean {
  * message of another client, so a short id, which two clients could both choose, is refused.
  */
 export function refuseAnonymousDuplicateKey(key: string): FrameError | null {
-  if (key === '' || key.length >= ANONYMOUS_KEY_CHARACTERS_MIN) return null;
+  if (key === '' || key.length >= anonymousKeyCharactersMin) return null;
   return new FrameError({
-    message: `SEND: without a login, a duplicate-id needs at least ${ANONYMOUS_KEY_CHARACTERS_MIN} characters`,
+    message: `SEND: without a login, a duplicate-id needs at least ${anonymousKeyCharactersMin} characters`,
     hint: 'Another client could choose the same id. Use a random one, such as crypto.randomUUID(), or leave the header out.',
   });
 }

@@ -36,7 +36,7 @@ import type { BrokerRequest, RequestParts } from './broker-requests.ts';
 import type { DeclarationPlan } from './send-plan.ts';
 
 /** Approximate memory for the `x-expires` of one queue on its way to the master. It counts like a message in flight. */
-const EXPIRY_BYTES = 4096;
+const expiryBytes = 4096;
 
 const REPLY_TO = new HeaderSearch('reply-to');
 const unlimitedStream: StreamLimits = { ageMs: 0, bytesMax: 0 };
@@ -259,7 +259,7 @@ export class SendHandler {
     const stream = declared && this.#submitExpiries(declared, false);
     // Without a receipt nobody waits for the message, so the broker may write it together with later ones.
     const canWait = receipt === undefined;
-    const bytesInFlight = declared === null ? bytes : bytes + declared.expiries.length * EXPIRY_BYTES;
+    const bytesInFlight = declared === null ? bytes : bytes + declared.expiries.length * expiryBytes;
     const token = unanswered.add('SEND', destination, receipt, bytesInFlight, canWait);
     if (stream === null) {
       broker.submit({ type: 'send', session, token, destination, message, canWait });
@@ -288,7 +288,7 @@ export class SendHandler {
       if (!isInTransaction) broker.submit(request);
       else if (request !== expiries.at(-1)) broker.submit({ ...request, isInTransaction });
       else {
-        const pacingToken = unanswered.add('SEND', request.queue, undefined, expiries.length * EXPIRY_BYTES);
+        const pacingToken = unanswered.add('SEND', request.queue, undefined, expiries.length * expiryBytes);
         broker.submit({ ...request, isInTransaction, pacingToken });
       }
     }

@@ -21,7 +21,7 @@ import type { TemporaryNames } from '../names/temporary-destinations.ts';
 import type { SessionContext } from '../session-context.ts';
 
 /** No permissions have this generation, so the next SEND resolves its destination again. */
-const SINGLE_USE = -1;
+const singleUse = -1;
 
 /**
  * Where a SEND goes, after its destination has been resolved and the user's permissions have been checked.
@@ -34,7 +34,7 @@ export class SendTarget {
   readonly written: string;
   /** The canonical destination, and what was checked for it. */
   readonly plan: SendPlan;
-  /** The `Access.generation` with which the plan was checked, or `SINGLE_USE`. */
+  /** The `Access.generation` with which the plan was checked, or `singleUse`. */
   readonly generation: number;
   /** The message is a command for the scheduler, such as `REMOVEALL`. */
   readonly isScheduleCommand: boolean;
@@ -63,7 +63,7 @@ export class SendTarget {
     this.plan = plan;
     // Where `A::Q` leads, and who may write there, can change with any subscription.
     const isSingleUse = takesRequests || mayBeQualified(written) || plan.dependsOnBinding;
-    this.generation = isSingleUse ? SINGLE_USE : access.generation;
+    this.generation = isSingleUse ? singleUse : access.generation;
     this.isScheduleCommand = destinations.includes(scheduleCommandTopic);
     this.hasDeclaredAddress = isDeclaredQueueAddress(written);
     this.#hasPrefix = hasPrefix(written);

@@ -19,7 +19,7 @@ import { FrameError, missingHeader } from '../frame-error.ts';
 import { toQualifiedOptions, withQualifiedSources } from '../names/qualified-names.ts';
 import { planExpiries } from '../send/send-plan.ts';
 import { findDurableName, planSubscribe, withDurableOwner } from './subscribe-plan.ts';
-import { PREFETCH_MESSAGES_DEFAULT, readSubscribe } from './subscribe.ts';
+import { prefetchMessagesDefault, readSubscribe } from './subscribe.ts';
 import { stampOf, Subscription } from './subscription.ts';
 import { unresolvedTemporaryNames } from '../names/temporary-destinations.ts';
 import type { Plan, SubscribeRequest, SubscriptionOptions } from '@lockstep/core';
@@ -28,14 +28,14 @@ import type { ParsedSubscribe } from './subscribe.ts';
 import type { SessionContext } from '../session-context.ts';
 import type { MessageSource } from './subscription.ts';
 
-const PREFETCH_BYTES_MAX = 16 * 1024 * 1024;
-const PREFETCH_BYTES_MIN = 64 * 1024;
-const RESTRICTED_PREFETCH_BYTES = 256 * 1024;
+const prefetchBytesMax = 16 * 1024 * 1024;
+const prefetchBytesMin = 64 * 1024;
+const restrictedPrefetchBytes = 256 * 1024;
 /**
  * Limit for all subscriptions of a connection. Later subscriptions get smaller windows, so that many of them can't
  * exhaust the node's memory.
  */
-const CONNECTION_PREFETCH_BYTES = 128 * 1024 * 1024;
+const connectionPrefetchBytes = 128 * 1024 * 1024;
 
 const unsubscribeHeaders = { ...durableHeaders, ...drainHeaders };
 
@@ -119,7 +119,7 @@ export class SubscribeHandler {
     const refusal = this.#refuseSubscription('SEND', id);
     if (refusal !== null) return refusal;
     const request = {
-      prefetchMessages: PREFETCH_MESSAGES_DEFAULT,
+      prefetchMessages: prefetchMessagesDefault,
       prefetchBytes: Infinity,
       attributes: null,
       options: null,
@@ -157,11 +157,11 @@ export class SubscribeHandler {
     more: Pick<SubscribeRequest, 'qualifiedSelector' | 'isBare' | 'recheck' | 'refusalAsReader'> = {},
   ): Subscription {
     const { id, destination, mode, prefetchMessages, attributes, options, exchanges, showsTopics = false } = parsed;
-    const left = Math.floor((CONNECTION_PREFETCH_BYTES - this.#context.deliveries.prefetchBytes) / 2);
+    const left = Math.floor((connectionPrefetchBytes - this.#context.deliveries.prefetchBytes) / 2);
     const prefetchBytes = Math.min(
       parsed.prefetchBytes,
-      this.#context.restricted === null ? Infinity : RESTRICTED_PREFETCH_BYTES,
-      Math.max(PREFETCH_BYTES_MIN, Math.min(PREFETCH_BYTES_MAX, left)),
+      this.#context.restricted === null ? Infinity : restrictedPrefetchBytes,
+      Math.max(prefetchBytesMin, Math.min(prefetchBytesMax, left)),
     );
     const request = {
       type: 'subscribe' as const,

@@ -66,11 +66,11 @@ type RequestedHeaders = SubscribeHeaders & DurableHeaders;
 
 const headers = { ...subscribeHeaders, ...durableHeaders, ...routingHeaders };
 
-export const PREFETCH_MESSAGES_DEFAULT = 1000;
+export const prefetchMessagesDefault = 1000;
 /** Greater values are reduced to this one, because each unacknowledged message needs memory here. */
-const PREFETCH_MESSAGES_MAX = 65_535;
+const prefetchMessagesMax = 65_535;
 /** For clients that request no limit. In practice the byte limit is reached first. */
-const PREFETCH_MESSAGES_UNLIMITED = 1_000_000;
+const prefetchMessagesUnlimited = 1_000_000;
 
 /**
  * STOMP 1.2, SUBSCRIBE. In 1.0, where `id` is optional, the destination replaces it. The result says what the client asks
@@ -129,13 +129,13 @@ function toPrefetch(asked: RequestedHeaders): Pick<ParsedSubscribe, 'prefetchMes
   if (windowBytes === 0) return { prefetchMessages: 1, prefetchBytes: Infinity };
   const prefetchBytes = windowBytes === null || windowBytes === -1 ? Infinity : windowBytes;
   // A window in bytes replaces the default number.
-  const count = prefetchCount ?? (windowBytes === null ? PREFETCH_MESSAGES_DEFAULT : 0);
-  const unlimited = ackMode === 'auto' ? PREFETCH_MESSAGES_DEFAULT : PREFETCH_MESSAGES_UNLIMITED;
-  return { prefetchMessages: Math.min(count, PREFETCH_MESSAGES_MAX) || unlimited, prefetchBytes };
+  const count = prefetchCount ?? (windowBytes === null ? prefetchMessagesDefault : 0);
+  const unlimited = ackMode === 'auto' ? prefetchMessagesDefault : prefetchMessagesUnlimited;
+  return { prefetchMessages: Math.min(count, prefetchMessagesMax) || unlimited, prefetchBytes };
 }
 
 /** More than the delivery count of any message. */
-const UNLIMITED_DELIVERIES = 2 ** 31;
+const unlimitedDeliveries = 2 ** 31;
 
 /** Returns null if the subscription uses the defaults only. */
 function toConsumerAttributes(asked: SubscribeHeaders, exclusive: boolean): ConsumerAttributes | null | FrameError {
@@ -145,7 +145,7 @@ function toConsumerAttributes(asked: SubscribeHeaders, exclusive: boolean): Cons
   const attributes: ConsumerAttributes = {
     priority,
     exclusive,
-    maxDeliveries: maxDeliveries === 0 ? UNLIMITED_DELIVERIES : maxDeliveries,
+    maxDeliveries: maxDeliveries === 0 ? unlimitedDeliveries : maxDeliveries,
     redeliveryDelayMs,
     redeliveryBackoff,
     ackTimeoutMs,

@@ -128,7 +128,7 @@ export class Transaction {
 }
 
 /** `frameObjectBytes` includes a destination of this length. A list can be hundreds of times as long. */
-const USUAL_NAME_LENGTH = 64;
+const usualNameLength = 64;
 
 /** The open transactions of a session, within its limits and the node's budget. */
 export class OpenTransactions {
@@ -192,7 +192,7 @@ export class OpenTransactions {
       return new FrameError({ message, hint: hintOf('transactionBytes') });
     }
     const isNewPlan = plan !== undefined && plan !== transaction.plans.at(-1);
-    const nameBytes = isNewPlan ? 2 * Math.max(0, plan.destination.length - USUAL_NAME_LENGTH) : 0;
+    const nameBytes = isNewPlan ? 2 * Math.max(0, plan.destination.length - usualNameLength) : 0;
     const refused = this.#reserve(command, transaction, frameObjectBytes + nameBytes + bytes);
     if (refused !== null) return refused;
     transaction.frameCount++;
