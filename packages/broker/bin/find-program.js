@@ -8,11 +8,11 @@ export const bundleFolder = new URL('../../../build/program/', import.meta.url);
 const moduleFolder = new URL('../../cli/build/src/', import.meta.url);
 
 /** Stands for the time of a file that does not exist. Installers of reproducible images date files 1970, which is 0. */
-const MISSING = -1;
+const missingMs = -1;
 
 /** @param {URL} file */
 function modifiedMs(file) {
-  return statSync(file, { throwIfNoEntry: false })?.mtimeMs ?? MISSING;
+  return statSync(file, { throwIfNoEntry: false })?.mtimeMs ?? missingMs;
 }
 
 /** What determines the bundle besides the compiled modules: its configuration, and the versions of the libraries in it. */
@@ -23,7 +23,7 @@ const bundleInputs = [
   'pnpm-lock.yaml',
 ].map((path) => new URL(`../../../${path}`, import.meta.url));
 
-/** Returns when the newest module was compiled; `MISSING` in the published package, which has none. */
+/** Returns when the newest module was compiled; `missingMs` in the published package, which has none. */
 function compiledMs() {
   const packages = new URL('../../', import.meta.url);
   // The compiler writes these files whenever it has compiled something.
@@ -36,13 +36,13 @@ function compiledMs() {
 /** Whether the bundle exists, and nothing that it is built from has changed since. */
 export function isBundleCurrent() {
   const bundledMs = modifiedMs(new URL('main.js', bundleFolder));
-  return bundledMs !== MISSING && bundledMs >= Math.max(compiledMs(), ...bundleInputs.map(modifiedMs));
+  return bundledMs !== missingMs && bundledMs >= Math.max(compiledMs(), ...bundleInputs.map(modifiedMs));
 }
 
 /** Returns the folder of `main.js` and `reload-signal.js`, or null if nothing has been compiled. */
 export function findProgram() {
   /** @param {URL} folder */
-  const hasProgram = (folder) => modifiedMs(new URL('main.js', folder)) !== MISSING;
+  const hasProgram = (folder) => modifiedMs(new URL('main.js', folder)) !== missingMs;
   if (isBundleCurrent()) return bundleFolder;
   if (hasProgram(moduleFolder)) return moduleFolder;
   return hasProgram(bundleFolder) ? bundleFolder : null;

@@ -145,7 +145,7 @@ const uses: Partial<Record<keyof typeof wireSamples, (services: BrokerNode['serv
   browseQueue: ({ queueAdmin }) => queueAdmin.page(...wireSamples.browseQueue.args),
   describeQueue: ({ queueAdmin }) => queueAdmin.queue('/queue/q'),
   listQueues: ({ queueAdmin }) => queueAdmin.list(query),
-  removeJob: ({ jobs }) => jobs.remove('1'),
+  removeJob: ({ schedules }) => schedules.remove('1'),
   listConnections: ({ clients }) => clients.list('connections', { ...query, search: 'b' }),
   listSubscriptions: ({ clients }) => clients.list('subscriptions', { ...query, search: 'b' }),
   listTopics: ({ clients }) => clients.list('topics', query),
