@@ -23,11 +23,11 @@ export interface MissingMessage {
   readonly queue: string;
   readonly timestampMs: number;
   /**
-   * The SEND from which the message stems; null if that SEND had no duplicate id. `isOfJob` is true if the imported
+   * The SEND from which the message stems; null if that SEND had no duplicate id. `isOfSchedule` is true if the imported
    * message does not show the id and time of the SEND: the run of a schedule lacks the id, and a repeating schedule is
    * imported with the time of its next run.
    */
-  readonly send: { readonly id: string; readonly timestampMs: number; readonly isOfJob: boolean } | null;
+  readonly send: { readonly id: string; readonly timestampMs: number; readonly isOfSchedule: boolean } | null;
   /** The broker may have had the message, and nothing shows any more whether it has. */
   readonly isDoubtful: boolean;
 }
@@ -251,11 +251,12 @@ export class MissingMessages {
         const record = entry?.command ?? null;
         const doubt = isExact ? false : this.#findDoubt(log, lineage, record, shared.position);
         const run = record === null ? null : await runs.find(live, record, lineage);
-        const job = run?.job ?? 0;
-        // If `job` is set, the broker has the schedule at that position, but its own run has missed this queue. Having
+        const schedulePosition = run?.schedulePosition ?? 0;
+        // If `schedulePosition` is set, the broker has the schedule at that position, but its own run has missed this queue. Having
         // the schedule then does not count as having the message.
-        const origins = lineage.filter((one) => one.position !== job);
-        const has = (known: KnownLog): boolean => known.hasMessage(origins) && (job === 0 || !known.isHole(job));
+        const origins = lineage.filter((one) => one.position !== schedulePosition);
+        const has = (known: KnownLog): boolean =>
+          known.hasMessage(origins) && (schedulePosition === 0 || !known.isHole(schedulePosition));
         if (mayBeOwn && doubt === false && has(own)) continue;
         // A topic message is kept for a linked broker only if an earlier entry has stored that broker's interest. Any
         // earlier entry can be that one, so a log with a hole before the message may not have kept the message.
@@ -331,7 +332,7 @@ async function readSend(
     if (attributes === null || attributes.duplicateId === '') continue;
     const { duplicateId: id, schedule } = attributes;
     const repeats = schedule !== null && (schedule.repeat > 0 || schedule.cron !== '');
-    return { id, timestampMs, isOfJob: i > 0 || repeats };
+    return { id, timestampMs, isOfSchedule: i > 0 || repeats };
   }
   return lineage.length === 1 ? null : readSendOfRun(log, live, own);
 }
@@ -343,9 +344,9 @@ async function readSend(
 function readSendOfRun({ replica }: OldLog, live: LiveMessage, record: Uint8Array): MissingMessage['send'] {
   const run = readMessage(record, live);
   const [, id] = messageHeaders(run, false, 1).find(([name]) => name === 'duplicate-id') ?? [];
-  if (id === undefined || (run.job ?? 0) === 0) return null;
+  if (id === undefined || (run.schedulePosition ?? 0) === 0) return null;
   const use = { destination: run.topic ?? run.destination, id, timestampMs: run.timestampMs };
-  return { id, timestampMs: replica.state.duplicateIds.findResent(use) ?? run.timestampMs, isOfJob: true };
+  return { id, timestampMs: replica.state.duplicateIds.findResent(use) ?? run.timestampMs, isOfSchedule: true };
 }
 
 /**

@@ -41,11 +41,11 @@ export interface PlannedMessage extends MissingMessage {
   readonly sentTo: string | null;
   readonly isLastValue: boolean;
   /**
-   * Set for a run of a delayed topic message whose producer has repeated the SEND at the broker. `job` is the schedule
+   * Set for a run of a delayed topic message whose producer has repeated the SEND at the broker. `pending` is the schedule
    * that the repeated SEND has made there. If the import makes the subscription before that schedule is due, the
    * schedule's run reaches the subscription, and this message is left out.
    */
-  readonly repetition?: { readonly send: Omit<FurtherSend, 'messages'>; readonly job: PendingSchedule };
+  readonly repetition?: { readonly send: Omit<FurtherSend, 'messages'>; readonly pending: PendingSchedule };
 }
 
 /**
@@ -154,7 +154,7 @@ export class ImportPlan {
   /** See `ReconciliationOrder.furtherSends`. */
   get furtherSends(): readonly FurtherSend[] {
     const ofSchedules = this.messages.flatMap(({ send, sentTo }, number) =>
-      send?.isOfJob === true && sentTo !== null
+      send?.isOfSchedule === true && sentTo !== null
         ? [{ destination: sentTo, id: send.id, timestampMs: send.timestampMs, messages: [number] }]
         : [],
     );
@@ -166,7 +166,7 @@ export class ImportPlan {
   get delayedSends(): readonly DelayedSend[] {
     const all = this.messages.flatMap(({ repetition }, number) => {
       if (repetition === undefined) return [];
-      return [{ send: { ...repetition.send, messages: [number] }, job: repetition.job }];
+      return [{ send: { ...repetition.send, messages: [number] }, job: repetition.pending }];
     });
     return takeFitting(all.toSorted((one, other) => other.job.dueMs - one.job.dueMs));
   }
@@ -234,15 +234,15 @@ export class ImportPlan {
     const missed = new Set(
       [...resent].flatMap(([message, ms]) => ((boundMs.get(message.live.destination) ?? -1) >= ms ? [message] : [])),
     );
-    const delayed = [...missed].filter(({ send }) => send!.isOfJob);
+    const delayed = [...missed].filter(({ send }) => send!.isOfSchedule);
     const found = await this.#broker.findResentSchedules(shared, delayed.map(sendOf));
-    const jobs = new Map(delayed.map((message, i) => [message, found[i]]));
+    const pendingByMessage = new Map(delayed.map((message, i) => [message, found[i]]));
     return planned.flatMap((message) => {
       if (!resent.has(message)) return [message];
-      const job = jobs.get(message) ?? null;
-      if (missed.has(message) && job === null) return [{ ...message, sentTo: null }];
-      if (job !== null && boundMs.get(message.live.destination) === Infinity)
-        return [{ ...message, sentTo: null, repetition: { send: sendOf(message), job } }];
+      const pending = pendingByMessage.get(message) ?? null;
+      if (missed.has(message) && pending === null) return [{ ...message, sentTo: null }];
+      if (pending !== null && boundMs.get(message.live.destination) === Infinity)
+        return [{ ...message, sentTo: null, repetition: { send: sendOf(message), pending } }];
       this.leaveOut(message.live.destination, 'resent', 1);
       return [];
     });

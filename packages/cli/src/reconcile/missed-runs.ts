@@ -14,7 +14,7 @@ type Source = readonly [log: KnownLog, since: number];
 
 interface MissedRun {
   /** The position of the schedule that has made this run. */
-  readonly job: number;
+  readonly schedulePosition: number;
   /** The message of the run. Its `forLinks` names only the linked brokers that lack it. */
   readonly live: LiveMessage;
 }
@@ -65,16 +65,17 @@ export class MissedRuns {
     const queue = live.deadLetter?.originalDestination ?? live.destination;
     const message = readMessage(record, { position: live.position, destination: queue, deadLetter: null });
     const topic = message.topic ?? message.destination;
-    const job = lineage.find(({ position }) => position === message.job);
-    const source = job && this.#sources.find(([known]) => known.has(job));
+    const scheduleEntry = lineage.find(({ position }) => position === message.schedulePosition);
+    const source = scheduleEntry && this.#sources.find(([known]) => known.has(scheduleEntry));
     // A run cannot miss the stream of a topic: the broker binds that stream whenever the topic gets a message.
-    if (job === undefined || source === undefined || !isNamedTopic(topic) || isRetainedQueue(queue)) return null;
+    if (scheduleEntry === undefined || source === undefined || !isNamedTopic(topic) || isRetainedQueue(queue))
+      return null;
     const [known, since] = source;
     if (live.forLinks !== undefined) {
       if (this.#interests === null || since !== this.#shared) return null;
       const asking = this.#interests.filter(({ destination }) => topicMatcher(destination)(topic));
       const forLinks = live.forLinks.filter((name) => asking.every(({ broker }) => broker !== name));
-      return forLinks.length === 0 ? null : { job: job.position, live: { ...live, forLinks } };
+      return forLinks.length === 0 ? null : { schedulePosition: scheduleEntry.position, live: { ...live, forLinks } };
     }
     const { head, replica } = this.#log;
     const old = [...replica.state.declarations.matching(topic)].filter((one) => one.queue === queue);
@@ -86,6 +87,6 @@ export class MissedRuns {
     const isReached = this.#declared
       .get(topic)!
       .some((one) => one.declaration.queue === queue && (one.position <= since || one.usedMs < message.timestampMs));
-    return isReached ? null : { job: job.position, live };
+    return isReached ? null : { schedulePosition: scheduleEntry.position, live };
   }
 }

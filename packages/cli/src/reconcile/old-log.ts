@@ -100,13 +100,15 @@ export class OldLog {
   async lineageOf(position: number, entry: SavedEntry | null): Promise<readonly EntryId[]> {
     if (!entry?.command) return [entryIdAt(this.head, position)];
     const own = { position, termMin: entry.term, termMax: entry.term };
-    const [source, job] = sourcesOf(entry.command);
+    const [source, schedulePosition] = sourcesOf(entry.command);
     if (source === undefined) return [own];
     const earlier = await this.lineageOf(source, await this.read(source));
     return [
       own,
       ...earlier,
-      ...(job === undefined || earlier.length > 1 ? [] : await this.lineageOf(job, await this.read(job))),
+      ...(schedulePosition === undefined || earlier.length > 1
+        ? []
+        : await this.lineageOf(schedulePosition, await this.read(schedulePosition))),
     ];
   }
 

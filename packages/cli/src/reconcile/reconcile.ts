@@ -247,7 +247,7 @@ export async function importPlan(
 function orderOf({ basis }: BrokerView, plan: ImportPlan, logs: readonly LogExtent[]): ReconciliationOrder {
   const identified = new Map<string, number[]>();
   for (const [number, { send, sentTo }] of plan.messages.entries()) {
-    if (sentTo === null || send!.isOfJob) continue;
+    if (sentTo === null || send!.isOfSchedule) continue;
     if (!identified.has(sentTo)) identified.set(sentTo, []);
     identified.get(sentTo)!.push(number);
   }

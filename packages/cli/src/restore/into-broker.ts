@@ -150,10 +150,10 @@ async function findLacking(
   plan: ImportPlan,
 ): Promise<LogDifference | null> {
   const [messages, seen]: [MissingMessage[], Map<string, number>] = [[], new Map()];
-  const [jobs, nowMs] = [inHostOf(queue, scheduleQueue), systemPorts().clock.wallMs()];
+  const [queueOfSchedules, nowMs] = [inHostOf(queue, scheduleQueue), systemPorts().clock.wallMs()];
   let unreadable = 0;
   for (const listed of isForwardQueue(queue) ? log.replica.linkRecovery.topicMessages() : log.replica.messages()) {
-    const destination = listed.destination === jobs ? jobs : queue;
+    const destination = listed.destination === queueOfSchedules ? queueOfSchedules : queue;
     const live = selectForQueue(destination, listed.destination, listed);
     if (live === null) continue;
     const record = (await log.read(live.position))?.command ?? null;
@@ -161,12 +161,13 @@ async function findLacking(
     const message = record && exportMessage(live, record, new Map());
     if (record !== null && message === null && destination === queue) plan.leaveOut(queue, 'temporary', 1);
     if (message === null || (destination !== queue && message.queue !== queue)) continue;
-    const key = fingerprintOf(message, destination === jobs);
+    const key = fingerprintOf(message, destination === queueOfSchedules);
     const count = (seen.get(key) ?? 0) + 1;
     seen.set(key, count);
     if (count <= (present.get(key) ?? 0)) continue;
     present.set(key, count);
-    if (isOver(message, live, nowMs)) plan.leaveOut(destination, destination === jobs ? 'due' : 'expired', 1);
+    if (isOver(message, live, nowMs))
+      plan.leaveOut(destination, destination === queueOfSchedules ? 'due' : 'expired', 1);
     else
       messages.push({ log, live, queue: destination, timestampMs: message.timestampMs, send: null, isDoubtful: false });
   }

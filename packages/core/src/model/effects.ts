@@ -33,7 +33,7 @@ export interface Message {
   /** The topic to which a message in a virtual topic's queue was sent; null or absent: it is `destination`. */
   readonly topic?: string | null;
   /** Position of the schedule that has sent the message; 0 or absent: a client has sent it. */
-  readonly job?: number;
+  readonly schedulePosition?: number;
   /** True if another broker may have sent this topic message before, because a repair has lost its number. */
   readonly isRepeated?: boolean;
 }

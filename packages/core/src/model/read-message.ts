@@ -99,7 +99,7 @@ class StoredMessage implements Message {
     return (this.#body ??= this.#record.subarray(this.#headerTo));
   }
 
-  get job(): number {
+  get schedulePosition(): number {
     return schedulePositionOf(this.#record);
   }
 

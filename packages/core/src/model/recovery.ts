@@ -154,7 +154,7 @@ export interface PendingSchedule {
 /** A delayed SEND to a topic that its producer has repeated. Its messages are for subscriptions that the import makes. */
 export interface DelayedSend {
   readonly send: FurtherSend;
-  /** The schedule that the repeated SEND has made at the broker. */
+  /** The schedule that the repeated SEND has made at the broker. Released versions send it under this name. */
   readonly job: PendingSchedule;
 }
 
@@ -164,7 +164,7 @@ export interface DelayedSend {
  */
 export function finalOrder(
   { delayedSends = [], ...order }: ReconciliationOrder,
-  isWaiting: (job: PendingSchedule) => boolean,
+  isWaiting: (schedule: PendingSchedule) => boolean,
 ): ReconciliationOrder {
   const coming = delayedSends.filter(({ job }) => isWaiting(job)).map(({ send }) => send);
   return { ...order, furtherSends: [...order.furtherSends, ...coming] };

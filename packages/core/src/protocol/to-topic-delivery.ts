@@ -31,11 +31,11 @@ export function toTopicDelivery(
  */
 export function readRunMessage(position: LogPosition, record: Uint8Array, destination: string): Message | null {
   const stored = readMessage(record, { position, destination, deadLetter: null });
-  const { attributes, timestampMs, job = 0 } = stored;
+  const { attributes, timestampMs, schedulePosition = 0 } = stored;
   if (attributes !== null && attributes.schedule !== null) return null;
   return {
     ...toTopicDelivery(0, 0, { stored: position, destination, timestampMs, message: copyMessage(stored) }),
-    job,
+    schedulePosition,
     isRepeated: readIsRepeated(stored),
   };
 }

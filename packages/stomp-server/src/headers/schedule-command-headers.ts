@@ -4,7 +4,7 @@ import type { HeaderTable } from './header-rule.ts';
 
 export interface ScheduleCommandHeaders {
   readonly action: 'REMOVE' | 'REMOVEALL' | null;
-  readonly job: string | null;
+  readonly scheduleId: string | null;
 }
 
 /** Headers of a SEND to `/topic/ActiveMQ.Scheduler.Management`. */
@@ -14,7 +14,7 @@ export const scheduleCommandHeaders: HeaderTable<ScheduleCommandHeaders> = {
     choiceType(['REMOVE', 'REMOVEALL']),
     'To `/topic/ActiveMQ.Scheduler.Management`: deletes the schedule `scheduledJobId`, or all: see [schedules](../clients/queues.md#scheduled-and-repeated-messages).',
   ),
-  job: optionalHeader(
+  scheduleId: optionalHeader(
     'scheduledJobId',
     textType(),
     'With `AMQ_SCHEDULER_ACTION:REMOVE`: the schedule, as identified in its messages.',

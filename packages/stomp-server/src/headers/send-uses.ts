@@ -120,7 +120,7 @@ export const sendRows: readonly HeaderRow<SendKind>[] = [
   }),
   ...rowsOf<typeof scheduleCommandHeaders, SendKind>(scheduleCommandHeaders, {
     action: { example: 'REMOVEALL', treatments: scheduleCommand },
-    job: { example: '1', others: { AMQ_SCHEDULER_ACTION: 'REMOVE' }, treatments: scheduleCommand },
+    scheduleId: { example: '1', others: { AMQ_SCHEDULER_ACTION: 'REMOVE' }, treatments: scheduleCommand },
   }),
   ...rowsOf<typeof routingHeaders, SendKind>(routingHeaders, {
     routing: {

@@ -84,8 +84,8 @@ t.test('a duplicate-id that the client has replaced counts alone', async (t) => 
 });
 
 t.test('the message of a scheduled job can be sent back', async (t) => {
-  t.not(sent(received({ position: 9, job: 7, headerBlock: 'duplicate-id:d\n' })).key, 'd');
-  t.equal(received({ position: 9, job: 7 })['lockstep-copy-of'], undefined);
+  t.not(sent(received({ position: 9, schedulePosition: 7, headerBlock: 'duplicate-id:d\n' })).key, 'd');
+  t.equal(received({ position: 9, schedulePosition: 7 })['lockstep-copy-of'], undefined);
 });
 
 t.test('`lockstep-copy-of` has the checksums that earlier versions write and expect', async (t) => {

@@ -53,7 +53,7 @@ t.test('a MESSAGE has the expiry time in expires, except for dead letters', asyn
 });
 
 t.test('a MESSAGE contains the topic and the scheduled job that it came from', async (t) => {
-  const shown = message('1.2', 'auto', { position: 3, topic: '/topic/VirtualTopic.x', job: 17 });
+  const shown = message('1.2', 'auto', { position: 3, topic: '/topic/VirtualTopic.x', schedulePosition: 17 });
   t.match(shown, /\nscheduledJobId:17\noriginal-destination:\/topic\/VirtualTopic.x\n/);
 });
 

@@ -62,7 +62,10 @@ t.test('a subscriber that differs from the ones before gets its own frame', asyn
 });
 
 t.test('each subscriber of a message with a duplicate-id gets its own lockstep-copy-of', async (t) => {
-  for (const settings of [{ attributes: { duplicateId: 'k' } }, { job: 7, headerBlock: 'duplicate-id:k\n' }]) {
+  for (const settings of [
+    { attributes: { duplicateId: 'k' } },
+    { schedulePosition: 7, headerBlock: 'duplicate-id:k\n' },
+  ]) {
     const first = delivery('s' as SessionId, { volatileId: 'v1-1', destination: '/topic/t', ...settings }) as Delivery;
     const copies = ['a', 'b', 'c', 'd'].map((session) => {
       const subscriber = { ...usual, delivery: { ...first, session: session as SessionId } };

@@ -54,7 +54,7 @@ export interface DeliverySettings {
   readonly attributes?: Partial<MessageAttributes>;
   readonly deadLetter?: Message['deadLetter'];
   readonly topic?: string;
-  readonly job?: number;
+  readonly schedulePosition?: number;
 }
 
 export function delivery(session: SessionId, settings: DeliverySettings = {}): Effect {
@@ -76,7 +76,7 @@ export function delivery(session: SessionId, settings: DeliverySettings = {}): E
       attributes: settings.attributes === undefined ? null : { ...noAttributes, ...settings.attributes },
       deadLetter: settings.deadLetter ?? null,
       topic: settings.topic ?? null,
-      job: settings.job ?? 0,
+      schedulePosition: settings.schedulePosition ?? 0,
     },
     redelivered: settings.redelivered ?? false,
     deliveryCount: settings.deliveryCount ?? 1,

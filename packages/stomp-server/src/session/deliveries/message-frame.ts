@@ -82,8 +82,8 @@ export function writeMessageFrame(
   const expiresAtMs = message.deadLetter === null ? (message.attributes?.expiresAtMs ?? 0) : 0;
   if (expiresAtMs !== 0) writer.number('expires', expiresAtMs);
   if (message.attributes?.key !== undefined) writer.header('lockstep-message-key', message.attributes.key.name);
-  const { job = 0 } = message;
-  if (job !== 0) writer.number('scheduledJobId', job);
+  const { schedulePosition = 0 } = message;
+  if (schedulePosition !== 0) writer.number('scheduledJobId', schedulePosition);
   if (message.deadLetter !== null) {
     const { reason, error } = splitDeadLetterReason(message.deadLetter.reason);
     writer.header('dead-letter-reason', reason);
@@ -91,7 +91,8 @@ export function writeMessageFrame(
     writer.header('original-destination', plainName(message.deadLetter.originalDestination));
   } else if (message.topic) writer.header('original-destination', plainName(message.topic));
   const sentVersion = versionOf(message.envelope);
-  if (message.attributes !== null || job !== 0) writeCopyOf(writer, delivery, messageId, sentVersion, isBrowser);
+  if (message.attributes !== null || schedulePosition !== 0)
+    writeCopyOf(writer, delivery, messageId, sentVersion, isBrowser);
   const block = delivery.isGap === undefined ? message.headerBlock : withoutReaderLines(message.headerBlock);
   writer.headerBlock(transcodeHeaderBlock(block, sentVersion, version));
   writer.end(body);

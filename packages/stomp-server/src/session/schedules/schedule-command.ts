@@ -10,7 +10,7 @@ import type { Frame } from '../../codec/index.ts';
 
 const ACTION = 'AMQ_SCHEDULER_ACTION';
 const action = new HeaderSearch(ACTION);
-const job = new HeaderSearch('scheduledJobId');
+const scheduleId = new HeaderSearch('scheduledJobId');
 
 /** The schedules that the message deletes, by their positions in the log; null if it is not such a command. */
 export function schedulesDeletedBy({ headerBlock, envelope }: NewMessage): readonly number[] | 'all' | null {
@@ -18,7 +18,7 @@ export function schedulesDeletedBy({ headerBlock, envelope }: NewMessage): reado
   const asked = scheduleCommandHeaders.action.type.parse(action.valueIn(headerBlock, version) ?? '') ?? null;
   if (asked === null) return null;
   if (asked === 'REMOVEALL') return 'all';
-  const id = job.valueIn(headerBlock, version)?.trim() ?? '';
+  const id = scheduleId.valueIn(headerBlock, version)?.trim() ?? '';
   return /^\d{1,15}$/.test(id) ? [Number(id)] : [];
 }
 
@@ -30,7 +30,8 @@ export function refuseScheduleCommand(frame: Frame, destination: string): FrameE
   if (frame.header(ACTION) === undefined) return null;
   const asked = readHeaders(frame, scheduleCommandHeaders);
   if (asked instanceof FrameError) return asked;
-  if (asked.action === 'REMOVE' && asked.job === null) return missingHeader('SEND', 'scheduledJobId', frame.version);
+  if (asked.action === 'REMOVE' && asked.scheduleId === null)
+    return missingHeader('SEND', 'scheduledJobId', frame.version);
   const alone = 'Send it only to this topic.';
   if (destination !== scheduleCommandTopic)
     return unsupportedFeature('SEND', `${ACTION} to several destinations`, alone);

@@ -100,7 +100,7 @@ export function shownDuplicateId(message: Message, version: StompVersion): strin
   const key = message.attributes?.duplicateId ?? '';
   const end = key.indexOf(SEPARATOR);
   if (key !== '') return end === -1 ? key : key.slice(0, end);
-  if ((message.job ?? 0) === 0) return '';
+  if ((message.schedulePosition ?? 0) === 0) return '';
   // The runs of a schedule have the headers of its SEND, but are not checked for duplicates.
   return ID_HEADERS.map((search) => search.valueIn(message.headerBlock, version)).find(Boolean) ?? '';
 }
