@@ -38,8 +38,9 @@ export class BridgeMemory {
   /** The messages from an ActiveMQ that this broker has stored. ActiveMQ delivers one again if its ACK was lost. */
   readonly stored: RecentIds = new RecentIds();
   /**
-   * Messages that the remote broker has confirmed, but too late to tell the link. When the link hands one of them over
-   * again, the bridge confirms it without sending it.
+   * Messages that the remote broker has confirmed without the link learning of it: the link went down first, or had
+   * already taken the message back. When the link hands such a message over again, the bridge confirms it without
+   * sending it.
    */
   readonly confirmed: RecentIds = new RecentIds();
   /** The sessions of the link's connections. ActiveMQ reports their subscriptions like those of any client. */
@@ -49,7 +50,8 @@ export class BridgeMemory {
   /** Queues that are not fetched until they have room for a message of this size. */
   readonly full: Map<string, number> = new Map();
   /**
-   * By destination: a reduced prefetch, because the last subscription left messages that the remote broker took back.
+   * By queue: a reduced prefetch for the next subscription. It is set when a subscription ends with messages that this
+   * broker could not store, parse or hold in memory, so that the next one fetches fewer messages in vain.
    */
   readonly prefetch: Map<string, number> = new Map();
   /** Queues that are not fetched until an operator pauses or changes the link, each with the cause. */

@@ -8,7 +8,7 @@ export type BridgedMessage = Pick<ForwardedMessage, 'destination' | 'path' | 'or
 /** A message that the remote broker has delivered to one of the bridge's subscriptions. */
 export interface RemoteDelivery<M> {
   readonly subscription: string;
-  /** The id that its acknowledgement names. */
+  /** The id by which an ACK names this delivery. */
   readonly ack: string;
   /** Identifies the message across redeliveries, if the remote broker has such an id. */
   readonly id: string;
@@ -24,7 +24,10 @@ export interface RemoteDelivery<M> {
    * count.
    */
   readonly isCounted: boolean;
-  /** Its `path` comes from the header `lockstep-path`, and lacks the remote broker. `origin` and `to` are empty. */
+  /**
+   * The message's `path` comes from the header `lockstep-path`, and lacks the remote broker. `origin` and `to` are
+   * empty.
+   */
   readonly message: M;
   /** Size of header block and body. */
   readonly bytes: number;
@@ -44,7 +47,7 @@ export interface RemoteSubscription {
 
 /** What is known about the end of a connection. */
 export type ConnectionFault =
-  /** The remote broker wants another address for the destination. The next connection uses it. */
+  /** The remote broker wants another address for the destination. The next connection uses that address. */
   | 'address'
   /** The connection could not be opened, or the ERROR names the destination. No message is the cause. */
   | 'destination'

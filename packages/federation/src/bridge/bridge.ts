@@ -116,7 +116,7 @@ export class Bridge<M extends BridgedMessage> {
     );
   }
 
-  /** Whether the link should hand over such a message now. Otherwise it stays in its queue. */
+  /** Whether the link should hand over a message of this destination and size now. Otherwise it stays in its queue. */
   admits(destination: string, bytes: number, nowMs: number): boolean {
     return this.#sends.admits(destination, bytes, nowMs);
   }
@@ -292,7 +292,8 @@ export class Bridge<M extends BridgedMessage> {
 
   #receive(received: RemoteDelivery<M>, nowMs: number, out: BridgeAction<M>[]): void {
     const subscribed = this.#subscriptions.destinationOf(received.subscription);
-    // The remote broker takes the message back when the subscription has ended.
+    // The bridge has ended the subscription while this message was on its way. The remote broker takes the message
+    // back.
     if (subscribed === undefined) return;
     const { broker, peer, memory, product } = this.#options;
     const { path } = received.message;
@@ -317,7 +318,8 @@ export class Bridge<M extends BridgedMessage> {
     const { message } = delivery;
     const { destination } = message;
     if (isTopicDemand(destination)) {
-      // If its subscribers have left while it waited, this broker takes it and delivers it to nobody.
+      // If the topic's subscribers have left while the message waited in the bridge, the message is addressed to this
+      // broker, which delivers it to nobody.
       const targets = this.#targetsOf(delivery);
       const address = this.#topicNumbers.address(
         this.#options.peer,
@@ -350,7 +352,8 @@ export class Bridge<M extends BridgedMessage> {
     for (const outcome of outcomes) {
       const { delivery, refusal } = outcome;
       if (refusal === null) memory.drained.countStored(delivery.message.destination, nowMs);
-      // Other brokers may give a later message the same id. A topic delivers nothing again.
+      // Only the messages of ActiveMQ's queues are remembered, to detect redeliveries. Other products may give a later
+      // message the same id, and a topic delivers nothing again.
       if (refusal === null && product === 'activemq' && !isTopicDemand(delivery.message.destination))
         memory.stored.add(idOf(delivery));
       this.#subscriptions.handleReply(outcome, nowMs, out);
@@ -358,7 +361,7 @@ export class Bridge<M extends BridgedMessage> {
   }
 }
 
-/** Copies of one message in several queues have the same id. */
+/** Includes the destination, because the remote broker gives the same id to copies of one message in several queues. */
 function idOf({ id, contentDigest, headerDigest, message }: RemoteDelivery<BridgedMessage>): string {
   return `${message.destination} ${id} ${contentDigest} ${headerDigest}`;
 }

@@ -1,6 +1,9 @@
 const pauseMs = 1000;
 const pauseMsMax = 30_000;
-/** If a subscription has not failed again this long after its pause, it is no longer wanted. */
+/**
+ * The bridge subscribes again when a destination's pause ends. If no new failure follows within this time, the
+ * destination is not listed as failing any more.
+ */
 const staleMs = 5000;
 
 interface Failure {

@@ -51,7 +51,10 @@ export class FetchedMessages<M> {
     if (this.#isOpen) this.#send(number, out);
   }
 
-  /** Transfers everything after the log's progress again. Returns the results that the progress contains. */
+  /**
+   * Handles the link's report of how much of the series is committed. The link sends it in reply to `begin`, and when a
+   * transfer was lost. Sends all later transfers again, and returns the results that the report contains.
+   */
   handleSeriesProgress(progress: SeriesProgress, out: BridgeAction<M>[]): readonly TransferOutcome<M>[] {
     const order = compareSeries(progress.id, this.#series);
     if (order > 0) {

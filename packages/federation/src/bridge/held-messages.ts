@@ -19,7 +19,7 @@ interface FullDestination {
   /** Size of the first message that waits. */
   readonly bytes: number;
   readonly sinceMs: number;
-  /** When it last had room. */
+  /** When the destination last had room. */
   readonly roomMs: number;
 }
 
@@ -52,7 +52,10 @@ export class HeldMessages<M extends BridgedMessage> {
   bytes = 0;
   /** Queue messages that are too large. Each takes a place in the subscription's prefetch for good. */
   tooLargeCount = 0;
-  /** Why a message is too large, if the remote broker counts the deliveries of that message; else null. */
+  /**
+   * Set when a message is too large and the remote broker counts its deliveries: the limit that it exceeds. Fetching
+   * such a message again and again could make the remote broker drop it, so the bridge stops fetching the queue.
+   */
   countedCause: string | null = null;
   /** The number of messages that were stored since a message last had to wait for room. */
   storedInRow = 0;
@@ -104,7 +107,7 @@ export class HeldMessages<M extends BridgedMessage> {
     assert(this.inFlight > 0, 'each transfer has one reply');
     this.inFlight--;
     if (refusal === 'destination') {
-      // Another message has taken the room meanwhile.
+      // The queue had room when the transfer began, but another message has taken that room since.
       this.#refused.push(delivery);
       this.#notBeforeMs = nowMs + checkMs.max;
       return false;

@@ -13,7 +13,7 @@ export class QueueCopies {
   readonly #unacknowledged = new Map<string, string>();
   /** Like `#unacknowledged`, for first copies whose ACK is sent. The next copy may already be on its way then. */
   readonly #acknowledged = new RecentIds();
-  /** Queues whose later messages must not overtake a copy that was left. */
+  /** Queues of which a second copy was left unacknowledged. Their later messages are left too, to keep the order. */
   readonly #deferredQueues = new Set<string>();
   /** The first copies that those queues wait for. */
   readonly #awaited = new Set<string>();

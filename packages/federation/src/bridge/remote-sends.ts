@@ -12,13 +12,19 @@ const mebibyte = 1024 * kibibyte;
 
 /** Connections that send at a time, apart from stalled ones. Further destinations take turns. */
 const connectionsMax = 16;
-/** An older connection is closed when it is idle. RabbitMQ then creates queues again that were deleted meanwhile. */
+/**
+ * A connection above this age is closed when it is idle. If a queue at a RabbitMQ was deleted meanwhile, the first SEND
+ * on the next connection creates it again.
+ */
 const connectionAgeMsMax = 60_000;
 /** A destination is stalled after this time without a receipt, plus a millisecond for each kibibyte of a large message. */
 const stalledMs = 10_000;
 /** While more than this waits for a destination, the link hands over no more of its messages. */
 const waitingBytesMax = 16 * mebibyte;
-/** A message above this size goes alone, unless the remote broker has accepted one as large. */
+/**
+ * A message above this size is sent with no other message unconfirmed, so that a failure can be attributed to it. That
+ * does not apply once the remote broker has accepted a message at least as large.
+ */
 const untestedBytes = 64 * kibibyte;
 /** If a message fails that exceeds both this size and all accepted messages, its size counts as the cause. */
 const largeBytes = mebibyte;
@@ -112,7 +118,10 @@ export class RemoteSends<M extends BridgedMessage> {
   #count = 0;
   /** A destination waits for a connection. */
   #isContended = false;
-  /** The destinations for which `admits` has told the link to send nothing. `flush` tells the link when that ends. */
+  /**
+   * The destinations for which `admits` has told the link to send nothing. `flush` tells the link when they accept
+   * messages again.
+   */
   readonly #closed = new Set<string>();
   #reviewMs = Infinity;
 
@@ -129,7 +138,7 @@ export class RemoteSends<M extends BridgedMessage> {
     return nextMs;
   }
 
-  /** Whether the link should hand over such a message now. */
+  /** Whether the link should hand over a message of this destination and size now. */
   admits(destination: string, bytes: number, nowMs: number): boolean {
     const known = this.#destinations.get(destination);
     if (known === undefined) return true;
@@ -310,7 +319,7 @@ export class RemoteSends<M extends BridgedMessage> {
     this.#returnWaiting(destination, () => true);
   }
 
-  /** Transient messages can't return, and continue to wait. */
+  /** Returns waiting messages to their queue. Transient messages are not stored, so they continue to wait here. */
   #returnWaiting(destination: Destination<M>, isReturned: (outgoing: OutgoingMessage<M>) => boolean): void {
     const staying: OutgoingMessage<M>[] = [];
     for (const outgoing of destination.waiting) {

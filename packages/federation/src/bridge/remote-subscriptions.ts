@@ -39,7 +39,7 @@ const sharedConnectionsMax = 32;
 const returnedBytesMax = 64 * mebibyte;
 
 export interface WantedSubscription extends Pick<RemoteSubscription, 'selector' | 'prefetch'> {
-  /** It may share a connection with others. */
+  /** The subscription may share a connection with others. */
   readonly isShared: boolean;
 }
 
@@ -246,8 +246,8 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
   }
 
   /**
-   * Whether renewals have left too much in ActiveMQ's memory for this connection. It is then closed as soon as the link
-   * has answered the transfers of all its subscriptions.
+   * Whether renewals have left too much in ActiveMQ's memory for this connection. The connection is then closed as soon
+   * as the link has answered the transfers of all its subscriptions.
    */
   #isRetired(connection: number): boolean {
     return (this.#returnedBytes.get(connection) ?? 0) > returnedBytesMax;
@@ -266,8 +266,8 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
     const { id, connection, held } = subscription;
     const { transfer, isDuplicate, returnsOnUnsubscribe } = this.#options;
     if (subscription.state === 'open') {
-      // While a connection is not read, it brings nothing for its other destinations. Its held messages therefore go to
-      // the link without waiting for credit.
+      // The bridge stops reading a connection that holds too many bytes, which stops all destinations on that
+      // connection. To end this soon, the held messages go to the link without waiting for credit.
       const isUrgent = this.#unread.has(connection) || held.bytes > heldBytesMax.connection;
       if (!subscription.acknowledges) held.discard(isDuplicate);
       held.transfer(nowMs, (delivery) => transfer(delivery, isUrgent || delivery.isCounted, out));
@@ -310,13 +310,18 @@ export class RemoteSubscriptions<M extends BridgedMessage> {
     return true;
   }
 
-  /** `unreadable`: why a message could not be parsed; null: all could. */
+  /**
+   * Lowers the prefetch for the next subscription, after this one has lost its connection. `unreadable`: why a message
+   * could not be parsed; null: all could.
+   */
   #reducePrefetch(subscription: Subscription<M>, unreadable: string | null): void {
     const { destination, prefetch } = subscription;
     const { memory, returnsOnUnsubscribe } = this.#options;
     if (returnsOnUnsubscribe || isTopicDemand(destination)) return;
     if (unreadable !== null && prefetch === 1) memory.stopped.set(destination, unreadable);
-    // RabbitMQ reads neither heart-beats nor acknowledgements until it has written all that it has prefetched.
+    // The connection may have failed because the prefetch was more than the bridge holds in memory. The bridge then
+    // stops reading, and RabbitMQ reads neither heart-beats nor acknowledgements until it has written all that it has
+    // prefetched.
     const reduced = unreadable === null ? fittingCount(subscription) : 1;
     if (reduced < prefetch) memory.prefetch.set(destination, reduced);
   }

@@ -4,7 +4,10 @@ import type { BridgeObstacle } from './bridge-types.ts';
 const pauseMs = 1000;
 const destinationPauseMsMax = 16_000;
 const messagePauseMsMax = 60_000;
-/** If nothing has failed this long after the end of a pause, the bridge assumes that no message waits any more. */
+/**
+ * If nothing has failed this long after the end of a pause, the bridge assumes that the refused messages are gone, and
+ * stops reporting the obstacle.
+ */
 const staleMs = 5000;
 /** After a failure, messages go one at a time for this long, so that the next failure duplicates none. */
 const cautionMs = 60_000;
@@ -61,7 +64,7 @@ export class SendFailures {
     return nowMs < this.#cautiousUntilMs || this.#culprits.has(id);
   }
 
-  /** Whether no message of that size is sent now. */
+  /** Whether a pause keeps the bridge from sending a message of that size now. */
   refuses(bytes: number, nowMs: number): boolean {
     return nowMs < this.#pausedUntilMs || (nowMs < this.#withheld.untilMs && bytes >= this.#tooLargeBytes);
   }
@@ -101,8 +104,8 @@ export class SendFailures {
     this.#suspect = null;
     this.#reason = reason;
     this.#pausedUntilMs = nowMs + Math.min(pauseMs * 2 ** this.#count++, destinationPauseMsMax);
-    // An earlier message that counted as too large may really have failed for this reason. Later messages must then not
-    // overtake it.
+    // A large message that failed earlier counts as too large, and smaller ones overtake it. But the real cause may
+    // have been this failure of the whole destination, so the size limit is forgotten.
     this.#tooLargeBytes = Infinity;
     this.beCautious(nowMs);
     return { type: 'pause' };

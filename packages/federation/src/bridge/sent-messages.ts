@@ -4,8 +4,8 @@ import { assert } from '@lockstep/kernel';
 import type { BridgeAction } from './bridge-types.ts';
 
 /**
- * The link may always have this many bytes in flight to a bridge. It is more than to another broker, because one
- * destination that waits for a receipt must leave room for the others.
+ * The link may always have this many bytes in flight to a bridge. That is more than a link to another Lockstep broker
+ * gets, because one destination that waits for a receipt must leave room for the others.
  */
 export const bridgeWindowBytes: number = 16 * 1024 * 1024;
 
@@ -20,7 +20,7 @@ export class SentMessages<M> {
   #series: SeriesId | null = null;
   /** The link has replies up to this number. */
   #answered = 0;
-  /** Sizes of the later messages, in order. */
+  /** Sizes of the messages after `#answered`, in order. */
   #sizes: number[] = [];
   /** Replies beyond `#answered`: the id of a message that the remote broker has accepted, or null for a refusal. */
   readonly #outcomes = new Map<number, string | null>();
@@ -55,8 +55,8 @@ export class SentMessages<M> {
   }
 
   /**
-   * Notes a message that the link has handed over. Numbers before it may be missing: the link skips those that a reply
-   * of the previous connection has settled since `begin`.
+   * Notes a message that the link has handed over. Numbers before it may be missing. After a reconnect, a settlement
+   * from the previous connection can be committed later than `begin`, and the link then skips the settled numbers.
    */
   add(number: number, bytes: number): void {
     while (this.#answered + this.#sizes.length + 1 < number) {

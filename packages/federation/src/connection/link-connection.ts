@@ -86,7 +86,7 @@ export class LinkConnection {
     });
   }
 
-  /** Is told about everything sent and received. */
+  /** The connection tells `beats` whenever it sends or receives bytes. */
   set heartBeats(beats: LinkHeartBeats) {
     this.#beats = beats;
   }
@@ -184,7 +184,7 @@ export class LinkConnection {
       const reason = text === undefined ? 'the remote broker sent an ERROR' : `the remote broker says: ${text}`;
       return this.#abort(reason, Number.isSafeInteger(refused) ? refused : null);
     }
-    // Versions up to 0.4.0 announce all demand in one frame.
+    // Versions up to 0.4.0 announce all demand in one frame, and parsing such a frame could exhaust the heap.
     if (isControl && parsedBytesOf(frame.body) > this.#demandBytesMax)
       return this.#refuse(faultTexts['too-much-demand'], null);
     const message = frame.command === 'SEND' || frame.command === 'MESSAGE' ? readLinkMessage(frame) : null;

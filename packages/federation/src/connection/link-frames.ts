@@ -16,7 +16,7 @@ import { writeControl, readControl } from './write-control.ts';
 /** Destination of all frames that do not carry a broker message. */
 const controlDestination = '/link';
 
-/** Headers that the link adds. The sender's own headers stand between them. */
+/** Headers that the link adds. All other headers of a frame belong to the message that it carries. */
 const linkHeaders = new HeaderNameSet(['destination', 'content-length'], ['lockstep-']);
 
 /** The names that nearly every transfer has are encoded once. */

@@ -16,7 +16,9 @@ type Changes = Map<string, Map<string, DemandRoute | undefined>>;
 
 /** How far the announcements to a neighbour have come. Their batches are numbered from 1. */
 export interface AnnouncementProgress {
-  /** With this batch, the neighbour knows all subscriptions to topics that this broker knows now. */
+  /**
+   * Once it has the batch with this number, the neighbour knows all subscriptions to topics that this broker knows now.
+   */
   readonly awaitedBatch: number;
   /** The last batch that is announced in full. */
   readonly sentBatch: number;
@@ -30,7 +32,10 @@ export class Announcements implements AnnouncementProgress {
   readonly #temporary: string;
   /** By broker, then destination. */
   readonly #announced = new Map<string, Map<string, DemandRoute>>();
-  /** The changes that are being announced. Later ones wait, so that the first announcement comes to an end. */
+  /**
+   * The changes that are being announced. Later changes wait in `#changes`, so that a batch ends even while demand
+   * keeps changing.
+   */
   #batch: Changes = new Map();
   #changes: Changes = new Map();
   #batchNumber = 0;

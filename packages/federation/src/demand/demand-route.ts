@@ -31,8 +31,8 @@ export interface BrokerDemand extends Omit<LocalDemand, 'exclusive' | 'waitsForN
    */
   readonly links?: readonly LinkExit[];
   /**
-   * Only in a general route and in the demand for temporary destinations: see `LinkPort.foundedAs`. Absent: it is unknown,
-   * or a broker of version 0.6.0 or older is on the way.
+   * Only in a general route and in the demand for temporary destinations: the broker's first incarnation
+   * (`LinkPort.foundedAs`). Absent: it is unknown, or a broker of version 0.6.0 or older is on the way.
    */
   readonly founded?: number;
   /** Absent: no consumer asks to be exclusive, or a broker of version 0.2.0 or older is on the way. */

@@ -32,7 +32,7 @@ export interface NetworkDemandOptions {
 interface Neighbour {
   readonly peer: string;
   readonly filter: LinkFilter;
-  /** null: the neighbour gets none. */
+  /** null: the neighbour gets no announcements. */
   readonly announcements: Announcements | null;
   /** See `LinkHello.knowsCollectors`. */
   readonly knowsCollectors: boolean;
@@ -73,7 +73,10 @@ export class NetworkDemand {
   /** The topics whose local demand has ended, the earliest end first. The value is whether that demand was durable. */
   readonly #ended = new Map<string, boolean>();
   #changeCount = 0;
-  /** The queues that wait for a silent node, each with this broker's claim under its previous master, if that is known. */
+  /**
+   * After a change of master: the queues whose consumers may be at a node that has not attached yet. Each has this
+   * broker's exclusive claim under the previous master, if a neighbour has reported it.
+   */
   readonly #waiting = new Map<string, ExclusiveClaim | null>();
   #isComplete = true;
   /**
@@ -116,9 +119,9 @@ export class NetworkDemand {
   }
 
   /**
-   * A silent node of this broker may have consumers that are unknown here (ADR 0058). Until `complete`, announcements
-   * lack their last part and this broker's general route, so other brokers do not conclude that missing demand has
-   * ended.
+   * After a change of master, a node that has not attached yet may have consumers that are unknown here (ADR 0058).
+   * Until `complete`, announcements lack their last part and this broker's general route, so other brokers do not
+   * conclude that missing demand has ended.
    */
   beginIncomplete(): void {
     this.#isComplete = false;
@@ -197,8 +200,8 @@ export class NetworkDemand {
 
   /**
    * Whether a durable interest has ended, because a complete announcement could have named it and did not (ADR 0045).
-   * That is a later announcement of the interest's own broker or, for a passed-on interest, an announcement of the
-   * neighbour that passed it on.
+   * Two kinds of announcement count: one from the interest's own broker with a later stamp than the interest, and, for
+   * a passed-on interest, one from the neighbour that passed it on.
    */
   isWithdrawn({ broker, destination, since, via = [] }: RemoteInterest): boolean {
     if (this.#findAdmitting(broker, destination).some((route) => compareStamps(since, route.since) < 0)) return true;
@@ -315,8 +318,8 @@ export class NetworkDemand {
 
   /**
    * A route to that broker for any topic of the virtual host. The demand for temporary destinations stands in for the
-   * general route, which comes in the last part of an announcement. That also helps behind a broker of version 0.4.0,
-   * which keeps only one general route for all hosts and may never pass on that of this host.
+   * general route, which comes in the last part of an announcement. The stand-in is also needed behind a broker of
+   * version 0.4.0, which keeps only one general route for all hosts and may never pass on that of this host.
    */
   findAnyRoute(host: string, broker: string): FoundRoute | undefined {
     return this.findRoute(presenceIn(host), broker) ?? this.findRoute(inHost(host, temporaryDestinationDemand), broker);
@@ -535,7 +538,9 @@ export class NetworkDemand {
     return route.path.length < this.options.networkTtl ? this.#forwardRoute(route, best?.link) : undefined;
   }
 
-  /** `link`: the one that has announced the route. */
+  /**
+   * Returns the route as this broker announces it to its neighbours. `link`: the link over which the route has arrived.
+   */
   #forwardRoute(route: DemandRoute, link: string | undefined): DemandRoute {
     const known = this.#forwardedRoutes.get(route);
     if (known !== undefined) return known;

@@ -24,7 +24,7 @@ export interface OpenTransfers {
   readonly last: number;
 }
 
-/** If a lane has sent nothing this long after its pause, it counts as having no messages. */
+/** If a lane has sent nothing this long after the end of its pause, it counts as having no messages. */
 const staleMs = 5000;
 /** Shortest time between two searches for pauses that have ended. */
 const searchEveryMs = 20;
@@ -34,9 +34,9 @@ const searchEveryMs = 20;
  */
 const retriesPerPause = 50;
 /**
- * With more held lanes than this, retries take no turns, and a lane without messages is forgotten early. Only a retry
- * shows whether a lane's messages have expired. Without this limit, new topics could add lanes faster than the old
- * lanes end.
+ * With more held lanes than this, retries take no turns, and a lane without messages is forgotten after `staleMs`
+ * instead of after the longest pause. Only a retry shows whether a lane's messages have expired. Without this limit,
+ * new topics could add lanes faster than the old lanes end.
  */
 const crowdedFrom = 25_000;
 
@@ -131,7 +131,7 @@ export class HeldLanes {
     return this.#find(destination, addressee)?.left === 0;
   }
 
-  /** Whether the lane's next message, or the one that is being sent, is its retry. */
+  /** Whether the lane's next message, or the one that is being sent, is the lane's retry. */
   isRetrying(destination: string, addressee: string): boolean {
     return this.#find(destination, addressee)?.round === 1;
   }
@@ -185,7 +185,8 @@ export class HeldLanes {
   #beginRound(hold: Hold): Hold {
     let round = Math.max(1, 2 * hold.round);
     if (hold.round === 1 && hold.pauseMs === 0) {
-      // Its retry has passed at the first attempt, so it was another broker that lacked room.
+      // Only a copy for several brokers was refused, and this lane's own retry has passed at once. So it was another of
+      // those brokers that lacked room.
       this.#forget(hold);
     } else if (hold.round === 1) {
       round = hold.resumedRound;

@@ -128,8 +128,8 @@ export class GrantedCredit {
       this.#byKey.set(creditKey, known);
     }
     const stored = known.received - arriving;
-    // The stored messages that the clients have finished. A consumer that is not served yet has no free capacity
-    // although it holds no messages, so the difference can be negative.
+    // The stored messages that the clients have finished. A consumer that the dispatcher does not serve yet has no free
+    // capacity although it holds no messages, so the difference can be negative.
     const settled = Math.max(0, stored - (totalCapacity - freeCapacity));
     if (totalCapacity > 0 && freeCapacity * 2 >= totalCapacity && settled > known.sample.settled)
       known.sample.isShort = true;

@@ -55,8 +55,9 @@ export const faultTexts: Readonly<Record<LinkFault, string>> = {
  * Returns the highest incarnation that this broker believes when a neighbour reports one. No clock reaches the limit,
  * and the incarnations above it are still exact numbers.
  *
- * The limit rises with the time. If a neighbour reports an incarnation at the limit, this broker takes one just above
- * it. After this broker's next restore, its other neighbours report that higher incarnation, and must be believed.
+ * The limit rises with the time, because a fixed limit would fail in this case: a faulty neighbour reports an
+ * incarnation at the limit, and this broker takes the next higher incarnation. After this broker's next restore, its
+ * other neighbours report that higher incarnation, and must be believed.
  */
 function incarnationMaxAt(nowMs: number): number {
   return 2 ** 52 + Math.min(256 * nowMs, 2 ** 51);

@@ -61,7 +61,8 @@ export class Link<M> implements LinkCapacity {
     this.#downSinceMs = this.#nowMs = nowMs;
     const { statics: include } = options;
     this.#statics = include.length === 0 ? null : new LinkFilter({ include, exclude: [] }, options.filter.host);
-    // A bridge decides with `admits` how many messages follow a refusal.
+    // The lanes of a link to another product have no rounds: its bridge decides with `admits` how many messages follow
+    // a refusal.
     this.lanes = new HeldLanes(options.refusalPause, options.admits === undefined ? options.inFlightMax : 0);
     this.#rateLimit = new RateLimit(options.bytesPerSecondMax);
     this.#demand = demand;
@@ -160,7 +161,8 @@ export class Link<M> implements LinkCapacity {
     const { credit } = this.#outgoing;
     const available = Math.min(credit.availableFor(creditKey), this.#options.inFlightMax);
     if (backlog === null || available === 0) return available;
-    // One message may follow for each that leaves, so that a higher priority does not wait for the next grant.
+    // Messages wait here because the line is busy. For each of them that leaves, this broker accepts one more from
+    // other links, so that a message of a higher priority does not wait there for the next grant.
     return Math.max(0, Math.min(credit.lastGranted(creditKey), this.#options.inFlightMax) - backlog);
   }
 
@@ -324,7 +326,10 @@ export class Link<M> implements LinkCapacity {
     }
   }
 
-  /** Sends topic messages over another route as well. Receivers detect duplicates by number, so no reply is needed. */
+  /**
+   * Once the link has been down for `rerouteAfterMs`, its bound topic messages take another route as well. Receivers
+   * detect duplicates by number, so no reply is needed.
+   */
   #reroute(nowMs: number, out: LinkAction<M>[]): void {
     const series = this.#store.bound();
     if (this.#isRerouting || series === null || this.#downSinceMs === null) return;
@@ -416,8 +421,9 @@ export class Link<M> implements LinkCapacity {
       case 'demand':
         if (!this.#store.hasRoomFor(message.announcement)) return 'too-much-demand';
         this.#demand.applyAnnouncement(this.name, message.announcement);
-        // The link starts to send with the first part of the demand, because it drops transient messages until then.
-        // Bound messages whose demand is not in that part return to their queues.
+        // The link starts to send as soon as the first part of the demand arrives. Transient messages are dropped until
+        // it starts, so it does not wait for the last part. Bound messages whose demand is not in that part return to
+        // their queues.
         if (this.#options.sends && (message.announcement.isComplete || !this.#hasRemoteDemand))
           this.#outgoing.start(this.#store.receiverOf(peer), out);
         this.#hasRemoteDemand = true;

@@ -65,8 +65,8 @@ export type LinkMessage<M> =
    */
   | { readonly type: 'begin'; readonly series: SeriesId; readonly laterIncarnation?: number }
   /**
-   * The reply to `begin`: the sender continues after `received`. Also sent unasked when a transfer in between was not
-   * stored.
+   * The reply to `begin`: the sender continues after `received`. The receiver also sends it unasked when its log has
+   * not committed a transfer in time, so that the sender repeats that transfer.
    */
   | { readonly type: 'progress'; readonly progress: SeriesProgress }
   | {
@@ -77,7 +77,7 @@ export type LinkMessage<M> =
       readonly settled: number;
       /** The destination or pattern whose credit the message uses; null: none. */
       readonly creditKey: string | null;
-      /** It is the oldest message of a refused lane, which the receiver opens again. */
+      /** The message is the oldest of a refused lane, so the receiver opens that lane again. */
       readonly isRetry?: boolean;
       readonly message: M;
     }
@@ -88,8 +88,8 @@ export type LinkMessage<M> =
   /** From the sender: takes back the messages that the receiver has not stored. */
   | { readonly type: 'end'; readonly series: SeriesId; readonly laterIncarnation?: number }
   /**
-   * The receiver has committed that it accepts no more of the series. `progress` belongs to a later series if this one
-   * ended long ago.
+   * The receiver has committed that it accepts no more of the series. If the sender was restored from a backup,
+   * `progress` can belong to a later series.
    */
   | { readonly type: 'ended'; readonly series: SeriesId; readonly progress: SeriesProgress }
   /**

@@ -248,7 +248,7 @@ export class OutgoingMessages<M> {
       const number = ++this.#sentUpTo;
       const message = series.at(number);
       assert(message !== undefined || number <= series.settled, 'a number is skipped only if it is settled');
-      // Settled since: the receiver already had it.
+      // The receiver had this message from an earlier connection, and its settlement has just been committed.
       if (message === undefined) continue;
       const { creditKey, size = 0 } = message;
       this.window.noteSent(number, size);
@@ -265,9 +265,9 @@ export class OutgoingMessages<M> {
 }
 
 /**
- * Whether a new connection must take all messages back, and begin again with the oldest. The receiver refuses messages
- * that would overtake a refused one. But it knows the closed lanes only in its master's memory, and its master may have
- * changed since the last connection.
+ * Whether a new connection must take all messages back, and begin again with the oldest. Normally the receiver refuses
+ * messages that would overtake a refused one. But only the memory of the receiver's master has the closed lanes, and
+ * that master may have changed since the last connection.
  */
 function couldOvertakeRefused(series: BoundSeries<BoundMessage>, { refused }: SeriesProgress): boolean {
   return series.size > 0 && refused.some(({ reason }) => reason === 'destination');

@@ -38,7 +38,10 @@ export class SendWindow {
   readonly #confirmed = new Fifo<{ readonly atMs: number; readonly bytes: number }>();
   #confirmedBytes = 0;
   #roundTripMs = 0;
-  /** When a message entered the empty window. That message waits behind no other, so it measures the round trip. */
+  /**
+   * The time at which a message entered the empty window. That message waits behind no other, so it measures the round
+   * trip.
+   */
   #probeMs: number | null = null;
   /** The last measurement of the round trip, even if it is implausibly long. */
   #lastProbeMs = 0;
@@ -100,12 +103,13 @@ export class SendWindow {
     while (this.#confirmed.peek()!.atMs < nowMs - spanMs) this.#confirmedBytes -= this.#confirmed.shift()!.bytes;
     if (this.#adaptsMin) this.#watchDelay(upTo, nowMs);
     this.#bytesPerMs = Math.max(this.#bytesPerMs, this.#confirmedBytes / spanMs);
-    // A message can take longer than the span, and the next one must still follow it without a gap.
+    // On a slow line, one message can take longer than the span. Adding the bytes just confirmed lets the next message
+    // follow without a gap.
     const carriedBytes = this.#bytesPerMs * spanOf(this.#lastProbeMs) + bytes;
     this.#limit = Math.max(Math.min(this.#limitMin, carriedBytes), this.#confirmedBytes);
   }
 
-  /** Notices when the minimum makes messages wait in the line. */
+  /** Notices when the line is too slow even for `bytesMin`, and then lets the window drain: steps 1 and 2 above. */
   #watchDelay(upTo: number, nowMs: number): void {
     const last = this.#sent.at(this.#sent.size - 1);
     if (last === undefined) {

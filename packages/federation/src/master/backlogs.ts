@@ -60,7 +60,8 @@ export function purgeBacklog(
   for (const one of port.state.interests())
     if (one.broker === broker) queues.add(forwardQueueName(one.destination, broker));
   for (const one of port.forwards.queues()) if (one.broker === broker) queues.add(one.name);
-  // The copies on links that are down return to the queues. They stay bound too, until `release` deletes them.
+  // The copies on links that are down return to the queues. Rerouting also leaves them bound to their links, until
+  // `release` deletes them.
   for (const link of [...port.state.boundLinks()].filter((one) => !isOpen(one))) {
     const copy = [...reroutableCopies(port, link)].find(({ to }) => to.some(([one]) => one === broker));
     if (copy !== undefined && port.propose({ type: 'reroute', series: port.state.bound(link)!.id }))

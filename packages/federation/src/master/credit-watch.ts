@@ -136,7 +136,7 @@ function takeDue(watched: WatchedKeys): ReadonlySet<string> {
   };
   take(changed, examinedPerTurnMax);
   take(polled, examinedPerTurnMax);
-  // One in each turn, so that a limit that an operator has raised is noticed.
+  // No event tells that an operator has raised a queue's limit, so each turn also examines one busy credit key.
   take(busy, 1);
   watched.isBehind = watched.all !== null || changed.size > 0;
   return due;

@@ -39,7 +39,8 @@ export class DemandExchange {
   /** Call it once all nodes have reported their demand, or were given up. */
   #complete(): void {
     const { port, demand } = this.#context;
-    // A broker that was away may not have heard of these ends from the previous master.
+    // The log lists the topics whose durable subscriptions have ended. A broker that was away at the time has not heard
+    // of that from the previous master.
     for (const topic of port.state.endedTopics()) {
       if (port.localDemand.demandFor(topic) === null) demand.endDemand(topic);
     }
@@ -95,7 +96,7 @@ export class DemandExchange {
     // The announcement is applied now, and not at the end of the turn, for three reasons:
     //
     // - Its interests must enter the log after the links that were just noted, and before the link's next message.
-    // - The next announcement may remove the routes with which this one reports ended demand.
+    // - If this announcement reports that some demand has ended, the next one may remove the route that says so.
     // - The memory check of the next announcement must count the interests of this one.
     this.applyRemoteDemand();
     if (completesDemand(announcement)) port.dispatch.handleLinkUp(link);

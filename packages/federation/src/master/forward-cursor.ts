@@ -21,7 +21,7 @@ const prunedFrom = 64;
 export class ForwardCursor {
   /** The first position that the link has not examined. */
   from = 0;
-  /** The messages up to this position are kept for a former cluster of the broker; 0: none are. */
+  /** The messages up to this position are kept for a former cluster of the broker (`ReplacedBrokers`); 0: none are. */
   readonly keptThrough: number;
   /** Since when messages have waited at the cursor without a break; null: none do. */
   behindSinceMs: number | null = null;
@@ -34,8 +34,8 @@ export class ForwardCursor {
   #isAllChanged = false;
   #pruneAt = prunedFrom;
   /**
-   * The topics and paths for which the cursor has moved back. `#frontier` is where it stood before. Up to there, only
-   * their messages remain to be examined.
+   * The topics and paths for which the cursor has moved back. `#frontier` is where it stood before. Up to `#frontier`,
+   * only the messages of these topics and paths remain to be examined.
    */
   readonly #reopened = new Set<string>();
   #frontier = 0;

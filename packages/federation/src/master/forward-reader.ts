@@ -16,7 +16,10 @@ import { OversizedForwards } from './oversized-forwards.ts';
 const examinedPerTurnMax = 2500;
 /** While a broker catches up with a backlog, one of this many steps is for the other brokers behind its link. */
 const stepsPerCurrent = 4;
-/** A queue has a backlog when its link has not reached its end for this long. Its origins then take turns. */
+/**
+ * A queue has a backlog when its link has not reached its end for this long. The brokers at which its messages were
+ * published, their *origins*, then take turns.
+ */
 const backlogAfterMs = 1000;
 /** Topics that `OriginTurns` may remember beyond twice the queue's messages. */
 const staleTopicsMax = 1000;
@@ -88,7 +91,7 @@ export class ForwardReader {
     return Math.min(this.#dueMs, this.oversized.dueMs);
   }
 
-  /** The messages for these demands may take other links now. */
+  /** Routes have changed, so topic messages that a link has passed over may take that link now. */
   handleDemandChanges(changes: readonly DemandChange[]): void {
     if (this.#cursors.size === 0) return;
     for (const { broker, destination } of changes) {
@@ -223,7 +226,9 @@ export class ForwardReader {
     return this.#turns.get(link)!;
   }
 
-  /** Drops the cursors of empty queues and removed links, and tells the others if the network has changed. */
+  /**
+   * Drops the cursors of empty queues and removed links, and tells the remaining cursors if the network has changed.
+   */
   #updateCursors(): void {
     const { links } = this.#context;
     this.#cursors = new Map(this.#queues.map(({ name }) => [name, this.#cursors.get(name) ?? new Map()]));

@@ -71,14 +71,14 @@ export class LinkReleases {
     const { port, links } = this.#context;
     // A link of this broker stays in `NetworkLinks` as long as the settings have it.
     if (!isIncomingLink(link)) return links.has(link);
-    // The link of another broker may return, and be the only way around a filter. So it stays in `NetworkLinks` until an
-    // operator releases it a second time.
+    // The link of another broker may return, and be the only way around a filter. If it can be such a way, an
+    // operator's first release only ends its series, and a second release deletes it from `NetworkLinks`.
     return hadSeries && affectsFilters(port, link);
   }
 
   /**
-   * Ends the series that have arrived over the link, because the other broker may have removed it. If that broker still
-   * has the link, it opens new series when it connects.
+   * Ends the series that have arrived over the link, because the other broker may have removed the link. If that broker
+   * still has the link, it opens new series when it connects.
    */
   #endReceivedSeries(link: string): void {
     const { port, links } = this.#context;

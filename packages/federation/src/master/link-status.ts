@@ -62,8 +62,9 @@ export function affectsFilters(port: LinkPort, link: string): boolean {
 
 /**
  * Whether the release of a removed link could lose or repeat a message if the link returns. A release deletes the link
- * from `NetworkLinks`. The filter of a later link would then drop the messages that wait for the removed link. And the
- * messages that the removed link's own filter stops would fill the forward queues.
+ * from `NetworkLinks`. This broker then knows neither the way over that link nor the link's filter. If another link
+ * with a narrower filter is added, messages that wait for the removed link count as stopped on every way, and are
+ * dropped. And messages that the removed link's own filter stops would fill the forward queues.
  */
 export function isStillNeeded(port: LinkPort, route: LinkList): boolean {
   if (canBeDetour(port, route) || (port.state.bound(route.name)?.size ?? 0) > 0 || port.isSeriesChanging(route.name))

@@ -272,7 +272,7 @@ export class MasterLinks {
     return this.#forwards.oversized.discard(broker);
   }
 
-  /** Ends the interests in a virtual host that has no links any more. Repeat it until none is left. */
+  /** Ends the interests in a virtual host that has no links any more. Repeat the call until no interest is left. */
   discardHost(host: string): void {
     const { interests, proposals } = this.#context;
     if (!proposals.isEmpty) return;

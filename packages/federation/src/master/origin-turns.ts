@@ -111,7 +111,8 @@ export class OriginTurns {
 
   /**
    * A message for several brokers waits in several forward queues, and one copy on the link can serve them all. If the
-   * message overtakes in another queue, this queue shares the copy only if the message is the oldest of its group here.
+   * link sends the message ahead of older ones in another queue, this queue shares the copy only if the message is the
+   * oldest of its group here.
    */
   hasAsOldest(message: WaitingForward): boolean {
     const group = this.#groupOfOrigin.get(originOf(message));

@@ -25,9 +25,9 @@ interface Group {
 
 /**
  * Topic messages that are too large for a link or a broker. They cannot become dead letters, so they stay in their
- * queue while later ones overtake them. After a pause, one message of each topic is tried again. As long as none comes
- * back, each further attempt has twice as many. A new master does not know these messages, and finds them again when it
- * tries to send them.
+ * queue while later ones overtake them. After a pause, one message of each topic is tried again. As long as no message
+ * returns as too large, each further attempt has twice as many messages. A new master does not know these messages, and
+ * finds them again when it tries to send them.
  */
 export class OversizedForwards {
   readonly #port: ForwardPort;

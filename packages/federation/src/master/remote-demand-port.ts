@@ -141,7 +141,8 @@ export class RemoteDemandPort implements RemoteDemandSource {
   choose(message: OfferedMessage, name: string): ChosenLinkCredit | number | null {
     const [link, nowMs] = [this.#parts.links.get(name), this.#parts.now()];
     if (link?.window.isOpen !== true) return null;
-    // The message was stored before the broker's clock was set back, so it counts as old.
+    // An arrival time far in the future means that the broker's clock has been set back since. Such a message counts as
+    // old.
     const offered = message.arrivedMs > nowMs + clockDifferenceMsMax ? { ...message, arrivedMs: -Infinity } : message;
     this.#lastServed.set(name, message.destination);
     return this.#parts.router.routeQueueMessage(offered, link, nowMs);

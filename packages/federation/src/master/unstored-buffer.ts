@@ -47,8 +47,8 @@ export class UnstoredBuffer {
   }
 
   /**
-   * Returns the number of the last message that may leave before that log position; null: earlier calls have already
-   * released all such messages.
+   * Releases the messages whose place in the order is before that log position, up to the first one that is still
+   * `pending`. Returns the number of the last released message; null: this call has released none.
    */
   release(beforePosition: number): number | null {
     const from = (this.#released = Math.max(this.#released, this.#taken));

@@ -49,8 +49,8 @@ export function isCutOff(forwards: ForwardPort, demand: NetworkDemand, interest:
   const { destination, broker, via = [] } = interest;
   const host = hostOf(destination);
   const isAway = (name: string): boolean => demand.findRoute(presenceIn(host), name) === undefined;
-  // A broker on the interest's path may have passed the interest on, and gone away before it announced the link over
-  // which the interest came. So an absent broker on that path may lead anywhere.
+  // Suppose that Nice has passed Lyon's interest on to this broker, and has gone away before announcing its link to
+  // Lyon. That way to Lyon exists, but is unknown here. So an absent broker on the interest's path may lead anywhere.
   return (
     !isAway(broker) && forwards.routes.stops(destination, broker, via.filter(isAway)) && forwards.exitsIn(host) !== null
   );

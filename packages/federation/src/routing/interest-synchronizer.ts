@@ -38,7 +38,8 @@ export class InterestSynchronizer {
 
   /**
    * `interests`: those in the replicated state when the mastership begins. They have no routes until links announce
-   * demand. `isKept`: no announcement changes or ends that interest.
+   * demand. `isKept`: the interest is of a former cluster of its broker (`ReplacedBrokers`), so no announcement changes
+   * or ends it.
    */
   constructor(
     demand: NetworkDemand,

@@ -114,7 +114,7 @@ export class MessageRouter {
     if (this.#demand.findAnyRoute(hostOf(message.destination), broker) === undefined) return 'link-down';
     const link = this.linkTo(message, broker);
     if (link === undefined) return 'link-refused';
-    // A route leads back only if a link further on has failed.
+    // If the route leads back to a broker that the message has passed, a link further on has failed.
     return link.isSending && !message.path.includes(link.peer) ? 'link-full' : 'link-down';
   }
 
@@ -148,7 +148,8 @@ export class MessageRouter {
 
   #takesStatic(link: LinkCapacity, queue: string, bytes: number, nowMs: number): boolean {
     if (!link.isStatic(queue) || link.windowAvailable(nowMs) <= 0 || !link.passes(queue, bytes)) return false;
-    // If the queue there was full, the credit of its consumers tells when it has room.
+    // After a refusal, the remote queue was full. If it has consumers, the link sends only for their credit, which
+    // tells when the queue has room again.
     return !link.hasRefusedLately(queue) || !this.#hasDemand(queue, link.name);
   }
 
@@ -159,8 +160,8 @@ export class MessageRouter {
   linkTo({ destination, bytes, path }: RoutedMessage, broker: string): LinkCapacity | undefined {
     const host = hostOf(destination);
     const general = this.#demand.findAnyRoute(host, broker);
-    // Without a general route, only a part of the broker's routes may be known, and their topics would overtake the
-    // others.
+    // While a broker's announcement is still arriving, only some of its routes are known. The link waits for `general`,
+    // because the topics of those routes would otherwise overtake the other topics.
     if (general === undefined) return undefined;
     const routes = this.#demand.routesFor(destination);
     const first = this.#demand.findRoute(inHost(host, temporaryDestinationDemand), broker);

@@ -27,7 +27,7 @@ export function isKeptInterest(
   return kept.size > 0 && durable && since[0] < (kept.get(forwardQueueName(destination, broker))?.incarnation ?? 0);
 }
 
-/** The end of former subscriptions is reported for this long. */
+/** `listEnded` reports a broker for this long. */
 const reportedMs = 600_000;
 
 /** A broker that has started without its data while nothing waited for it, so its durable subscriptions have ended. */
@@ -98,7 +98,8 @@ export class ReplacedBrokers {
 
   /**
    * Lets the new cluster have the kept messages that it durably wants now. Returns the number of its topics and patterns.
-   * A new master keeps the messages that have not left yet.
+   * Only this master remembers the hand-over: after a fail-over, the messages that have not left yet are kept back
+   * again.
    */
   handOver(queue: string): number {
     const kept = this.#forwards.kept.get(queue);
@@ -112,7 +113,9 @@ export class ReplacedBrokers {
     return wanted.length;
   }
 
-  /** Lists the brokers whose subscriptions have ended in this way within the last ten minutes. */
+  /**
+   * Lists the brokers that have started without their data within the last ten minutes, while nothing waited for them.
+   */
   listEnded(nowMs: number): readonly EndedSubscriptions[] {
     return [...this.#newClusters.values()].flatMap(({ ended, atMs }) =>
       ended !== null && nowMs - atMs < reportedMs ? [ended] : [],
