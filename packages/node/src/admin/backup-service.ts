@@ -56,7 +56,10 @@ export class BackupService {
     for (const { timer } of this.#backupsInProgress.values()) timer.cancel();
   }
 
-  /** Returns null if there is no master, because then nobody knows what has been acknowledged. */
+  /**
+   * Returns null if there is no master. A backup must include every message whose producer has a RECEIPT, and only the
+   * master knows how far the log has come.
+   */
   async begin(content: BackupContent = {}): Promise<Backup | null> {
     const { node, requests, records, isMaster, isWitness } = this.#ports;
     const { reply: applied, failure } = await requests.appliedPosition.ask();
@@ -154,7 +157,7 @@ async function* backupCopy(
     await sleep(clock, pollMs);
   }
   const read = async (positions: readonly LogPosition[]): Promise<Uint8Array[]> => {
-    // Records in memory are returned within the same turn.
+    // Lets the broker process messages in between. `readPayloads` alone does not, if the records are in memory.
     await sleep(clock, 0);
     const found = await records.readPayloads(positions);
     return found.map((record, i) => {
@@ -163,8 +166,8 @@ async function* backupCopy(
       return record;
     });
   };
-  // The records must stay readable until the backup ends. The log can release the record of a message that still waits,
-  // because the run of a schedule, or a copy, replaces that record.
+  // The records must stay readable until the backup ends. Meanwhile the broker goes on, and the log can release even
+  // the record of a message that still waits: the run of a schedule, or a copy of the message, replaces that record.
   const unpin = records.pinRecords();
   try {
     const [copy, live] = [new Replica(), new LiveSet()];

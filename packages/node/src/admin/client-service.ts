@@ -34,7 +34,7 @@ export interface LocalConnection {
 export interface ClientServicePorts extends AskingNode {
   readonly clock: Clock;
   readonly pager: Pager;
-  /** Connections of this node's clients. Both lists are read over several turns. */
+  /** Connections of this node's clients. They and the `subscriptions` are read over several turns. */
   readonly connections: () => Iterable<LocalConnection>;
   readonly subscriptions: () => RowSource<SubscriptionDetails>;
   /** Absent: this node reports none. */
@@ -179,14 +179,18 @@ export class ClientService {
    * does not count as an attempt. Returns false if no node that answers has the connection.
    */
   async close(connection: string): Promise<boolean> {
-    // The client may reconnect at once, to any node, so all nodes first drop the cached login of its user.
+    // An operator may close a connection because its user has lost access. The client may reconnect at once, to any
+    // node, so all nodes first drop the cached login of its user.
     const user = (await this.all('connections', connection)).items.find(({ id }) => id === connection)?.user ?? null;
     if (user !== null) await this.forgetLogins(user);
     const { items } = await this.#ports.requests.closeConnection.collect({ close: connection });
     return items.length > 0;
   }
 
-  /** All nodes that answer ask the directory at the next login of this user, or with null of every user. */
+  /**
+   * Makes all nodes that answer drop the cached login of this user, or with null of every user. At the next login, they
+   * ask the external user directory again.
+   */
   async forgetLogins(user: string | null): Promise<void> {
     await this.#ports.requests.closeConnection.collect({ close: '', forget: user });
   }

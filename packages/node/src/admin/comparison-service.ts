@@ -7,7 +7,7 @@ import type { NodeRequests } from '../requests/node-requests.ts';
 import type { ComparisonOutcome } from './comparison-types.ts';
 import { findResentSchedules } from './resent-schedules.ts';
 
-/** The longest list of a query, so that its answer takes one short turn. */
+/** The most items that each list of a `ComparisonQuery` may have, so that answering it takes one short turn. */
 export const comparedAtOnceMax = 500;
 
 export interface ComparisonServicePorts {
@@ -35,7 +35,7 @@ export class ComparisonService {
 
   async compare(query: ComparisonQuery | null): Promise<ComparisonOutcome> {
     const { log, requests } = this.#ports;
-    // A node that has just started knows neither the master nor the level.
+    // A node that has just started knows neither the master nor the feature level.
     if ((log.status.raft?.leader ?? null) === null) return noMaster;
     if (log.level < featureLevels.reconciliations) return { done: true, basis: null, answers: null };
     return (await requests.comparison.ask(query)).reply ?? noMaster;

@@ -89,8 +89,9 @@ export class EffectService {
   }
 
   /**
-   * Asks the master for the losses when no preview has included them. If the master does not answer, this node
-   * estimates the losses without knowing the consumers.
+   * Asks the master which messages the new policies would remove. Normally the master's preview says so, but a master
+   * of an earlier version has no preview. If the master does not answer, this node estimates the losses without knowing
+   * the consumers.
    */
   async #askForLosses(change: RulesChange): Promise<LossForecast> {
     const { reply } = await this.#parts.requests.forecastLosses.ask(change);

@@ -34,7 +34,7 @@ export interface NodeEffects {
   readonly access: readonly AccessEffect[];
   /** Values of `host` that lead to the default host now, and would lead nowhere. */
   readonly aliases: readonly string[];
-  /** Only the master answers this. */
+  /** The messages that the change would destroy or make dead letters. Only the master reports them. */
   readonly losses?: LossForecast;
 }
 

@@ -27,7 +27,10 @@ export interface HostRemovalPorts {
   readonly nodeLinks: Pick<NodeLinks, 'discardHost'>;
 }
 
-/** Clients of a removed host can still send while the nodes close their connections. */
+/**
+ * Clients of a removed host can still send while the nodes close their connections. So a deletion first waits for the
+ * connections to close, with this many checks, `closingCheckMs` apart.
+ */
 const closingChecksMax = 20;
 const closingCheckMs = 100;
 const roundsMax = 10;
@@ -52,13 +55,14 @@ export class HostRemovals {
   }
 
   /**
-   * Whether a revision can record the hosts that it removes. If not, call `deleteContents` after adding the revision.
+   * Whether the feature level lets a revision record the hosts that it removes. If not, call `deleteContents` after
+   * adding the revision.
    */
   get areRecorded(): boolean {
     return this.#ports.level() >= featureLevels.removingHosts;
   }
 
-  /** Costs less than `countMessages`. */
+  /** False: the host has no messages. This costs less than `countMessages`. */
   mayHaveMessages(host: string): boolean {
     const { replica } = this.#ports.broker;
     return replica.usageOf(host).messages > 0 || replica.state.links.linksWithCopies(host).length > 0;
@@ -85,8 +89,8 @@ export class HostRemovals {
 
   /**
    * Deletes all that the log holds of a removed host, and works on any node. Returns false if something remains. With
-   * `keepsMessages`, the deletion stops if the host has messages. Messages can still arrive: unless the state records
-   * the removal, the master accepts them until the host's last connection is closed.
+   * `keepsMessages`, the deletion stops if the host has messages. That can happen even if the host was empty at its
+   * removal: unless `areRecorded` is true, the master accepts messages until the host's last connection is closed.
    */
   async deleteContents(
     host: string,
@@ -175,8 +179,8 @@ export class HostRemovals {
     const isWanted = (): boolean => broker.mastershipNumber !== 0 && broker.replica.removingHosts.includes(host);
     // `continue` is called while the log applies entries, so the work begins after a pause.
     for (await this.#pause(0); isWanted(); await this.#pause(retryMs)) {
-      // A listed host can still exist: a node's file can have it, or a repair can have lost the end of an earlier
-      // removal. The messages of such a host stay.
+      // A host in `removingHosts` can still exist: a node's configuration file can define it, or a repair can have lost
+      // the end of an earlier removal. The messages of such a host stay.
       if (!hasHost(host) && !(await this.deleteContents(host, { isWanted }))) continue;
       if (this.#isClosed) return;
       if (typeof (await work.proposeAndWait((admin) => admin.endHostRemoval(host))) !== 'number') continue;

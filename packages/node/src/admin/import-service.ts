@@ -60,7 +60,7 @@ interface RunningImport {
   number: number;
   outcome: Promise<ImportOutcome>;
   silence: Timer;
-  /** The messages are visible. The state is kept to answer repeated requests. */
+  /** The import is complete, and its messages are visible. This object is kept to answer repeated requests. */
   isOver: boolean;
 }
 
@@ -192,7 +192,7 @@ export class ImportService {
     return this.#ports.clock.setTimer(silenceMs, () => this.#drop(id));
   }
 
-  /** Drops an import. Its messages become void with the next entry in the log that starts a mastership. */
+  /** Drops an import. If it is unfinished, beginning an empty import voids the messages that it has stored so far. */
   #drop(id: string): void {
     if (this.#running?.id !== id) return;
     const { silence, isOver } = this.#running;
@@ -204,8 +204,8 @@ export class ImportService {
   async #store(running: RunningImport, { text, last }: ImportBlock): Promise<ImportOutcome> {
     const failure =
       (await this.#addLines(running, text)) ?? (await (last ? this.#end(running) : this.#prepareEnd(running)));
-    // The end of a reconciliation drops the messages that the broker has got by another way meanwhile, so the state has
-    // the true count.
+    // While a reconciliation runs, the broker may get some of its messages by another way. The reconciliation's last
+    // command drops those messages, so only the replicated state has the true count.
     const { reconciliations } = this.#ports.broker.replica.state.recoveries;
     const reconciled = last && running.messages.order !== null ? reconciliations.at(-1) : undefined;
     if (failure === null)
@@ -302,8 +302,9 @@ export class ImportService {
   }
 
   /**
-   * Declares the import's subscriptions early if the export's closing line arrives before the last block. With
-   * `import --settings`, the settings change before the last block, and that change may open links.
+   * Declares the import's subscriptions as soon as the export's closing line has arrived, without waiting for the last
+   * block. With `import --settings`, the settings change between the two. That change may open links, whose messages
+   * must find the subscriptions.
    */
   async #prepareEnd(running: RunningImport): Promise<Failure | null> {
     if (!running.reader.hasEnded) return null;
@@ -313,8 +314,8 @@ export class ImportService {
   }
 
   /**
-   * Finds the limited queues whose last message is newer than the imported ones. Imported messages must not displace
-   * newer messages.
+   * Protects the queues that have a size limit and whose last message is newer than the imported ones. Imported
+   * messages must not displace newer messages.
    */
   async #protectNewer({ messages }: RunningImport): Promise<void> {
     const newer: string[] = [];

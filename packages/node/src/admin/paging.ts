@@ -11,7 +11,9 @@ export interface ListQuery {
   /** Name of the field by which the list is sorted. */
   readonly sort: string;
   readonly descending: boolean;
-  /** The caller reads all pages at once. They may be cut from one reading of the list. */
+  /**
+   * The caller reads all pages, one right after the other. They may be cut from one sorted copy of the list (`Pager`).
+   */
   readonly readsAll?: boolean;
   /** Only rows of these virtual hosts; absent: of all. With a single host, `prefixes` apply to its plain names. */
   readonly hosts?: readonly string[];
@@ -19,7 +21,7 @@ export interface ListQuery {
   readonly prefixes?: readonly string[];
 }
 
-/** A query that goes to no other node. */
+/** A query that this node answers itself. It is never sent to another node, so it can contain a function. */
 export interface LocalListQuery extends ListQuery {
   /** Selects the rows that count as matched, but are on no page. `value` is the value by which the row is sorted. */
   readonly omits?: (key: string, value: string | number) => boolean;

@@ -57,7 +57,7 @@ export interface QueueServicePorts extends Pick<QueueWorkPorts, 'records'> {
   readonly pager: Pager;
 }
 
-/** How often, and at which interval, the master is asked. */
+/** How often the master is asked for one step of a request, with `retryMs` between the attempts. */
 const attemptsMax = 12;
 const countWarning =
   'the request is complete, but the count may be too low, because the master did not confirm one step in time';
@@ -113,7 +113,8 @@ export class QueueService {
       const left = `left ${formatQuantity(bound, 'message')} on the way to another broker`;
       return { ...result, warning: `${left}: \`lockstep links release\` returns those of a link that is down` };
     }
-    // A retry can return dead letters to a queue that does not exist any more, so that case needs no warning.
+    // An unknown queue name gets a warning, because it may be misspelt. But a retry that has returned dead letters had
+    // the right name: the queue had only ceased to exist when its last message left.
     if (unknownQueue === undefined || (order.type === 'retry' && result.messages > 0)) return result;
     const { name, nearest: ofAll } = unknownQueue;
     const nearest =
@@ -189,8 +190,8 @@ export class QueueService {
   }
 
   /**
-   * Returns a page of the queues as the master sees them, or as this node does if the master can't be asked. This node
-   * may know no consumers.
+   * Returns a page of the queues as the master sees them, or as this node does if the master can't be asked. Only the
+   * master knows the consumers of queues.
    */
   async list(query: ListQuery): Promise<Page<QueueStatus>> {
     const page = (await this.#ports.requests.listQueues.ask(query)).reply ?? (await this.#listHere(query));

@@ -93,8 +93,9 @@ export class QueueWork {
   }
 
   /**
-   * Continues at `cursor`. Without a cursor, a request for many messages only gets its first cursor. Any step can then
-   * be repeated, also under another master, without reaching messages that have arrived since.
+   * Carries out one step of the request, from `cursor` on. For a request that concerns many messages, the first call
+   * has no cursor and changes nothing: it returns a cursor with the log's present position. Any later step can then be
+   * repeated, also under another master, without reaching messages that have arrived since the request began.
    */
   async carryOut(order: QueueAdminRequest, cursor: QueueAdminCursor | null): Promise<QueueAdminStep> {
     const unknownQueue = cursor === null ? this.#findUnknown(order) : null;
@@ -116,7 +117,10 @@ export class QueueWork {
     return target === null || target.nearest === null || target.nearest === order.queue ? null : target;
   }
 
-  /** Waits until the non-persistent messages whose producers have their RECEIPTs are in their queues. */
+  /**
+   * The producer of a non-persistent message can get its RECEIPT before the log has applied the message. This waits
+   * until such messages are in their queues, so that an operator's request finds every confirmed message.
+   */
   async awaitAnswered(): Promise<void> {
     const { master, replica, mastershipNumber } = this.#ports.broker;
     const through = master?.queueAdmin?.answeredThrough;
@@ -125,8 +129,8 @@ export class QueueWork {
   }
 
   /**
-   * Waits until the messages that clients have just returned or rejected are in their queues. A failure shows in the
-   * step that follows.
+   * Waits until the messages that clients have just returned or rejected are in their queues. A timeout or a change of
+   * master is not reported here, but by the step that follows.
    */
   async #awaitEarlierCommands(): Promise<void> {
     const { clock, broker } = this.#ports;
@@ -140,8 +144,8 @@ export class QueueWork {
 
   async #continue(order: QueueAdminRequest, cursor: QueueAdminCursor | null): Promise<QueueAdminStep> {
     const { clock, hasHost } = this.#ports;
-    // The node that asks may have stalled while another master finished the removal of the host. The host that exists
-    // now is then a new one, and keeps its queues.
+    // The node that asks may have stalled while another master finished the removal of the host, and an operator added
+    // a host of the same name. That new host keeps its queues.
     if (order.type === 'delete' && order.ofRemovedHost === true && hasHost(hostOf(order.queue)))
       return { done: false, why: 'refused', reason: `the virtual host of ${order.queue} exists`, messages: 0 };
     if (order.type === 'delete' && isWholeHostName(order.queue))
@@ -182,8 +186,8 @@ export class QueueWork {
     }
     if (order.type === 'delete')
       return this.#runFinalStep((queueAdmin) => queueAdmin.forget(order.queue, through), messages);
-    // A repeated step skips the messages whose commands are still in flight, so the request ends only when these
-    // commands are applied.
+    // If a step has timed out, its commands may still be in flight, and the repeated step skips their messages. So the
+    // request ends only when all commands in flight are applied.
     const last = await this.#runFinalStep((queueAdmin) => queueAdmin.inFlight, messages);
     return last.done ? progress(null) : last;
   }
@@ -196,7 +200,7 @@ export class QueueWork {
     await this.#awaitEarlierCommands();
     const arriving = countArriving();
     // An earlier move or import is still copying messages into the queue, so the request is refused. If the copying
-    // makes no progress, the request goes ahead, because the copies may wait for the room that it frees.
+    // makes no progress, the request goes ahead, because the copies may wait for the room that this request frees.
     if (arriving > 0 && arriving < before) {
       const reason = `${order.queue} is still getting ${formatQuantity(arriving, 'message')} from an earlier move or import: try again in a moment`;
       return { done: false, why: 'busy', reason, messages: 0 };
@@ -209,7 +213,7 @@ export class QueueWork {
   }
 
   #refusal(order: QueueAdminRequest): Failure | null {
-    // No list shows the queue of schedules, so nobody would see why the schedules have stopped.
+    // Pausing or moving the queue of schedules would stop them. No list shows that queue, so nobody would see why.
     if ((order.type === 'pause' || order.type === 'move') && isScheduleQueue(order.queue)) {
       const reason = `${order.queue} holds the schedules, and is no queue to ${order.type}: \`lockstep jobs\` lists and deletes them`;
       return { done: false, why: 'refused', reason };

@@ -14,7 +14,7 @@ import type { NewRevision, SettingsChange } from './types.ts';
 
 export interface SettingsAnswer<Value> {
   readonly value: Value;
-  /** False: no master has answered, and the value is the one of this node. */
+  /** False: no master has answered, and the value is what this node knows. */
   readonly confirmed: boolean;
 }
 
@@ -114,7 +114,10 @@ export class SettingsService {
     return { items: [...(isWitness ? [] : this.#check(document)), ...items.flat()], missing };
   }
 
-  /** Asks the reachable witnesses for their local users, who can administer the broker. A witness gets no document. */
+  /**
+   * Asks the reachable witnesses for their local users, who can administer the broker. A witness does not use the
+   * broker's settings, so it is asked to check an empty document.
+   */
   async checkWitnesses(): Promise<readonly SettingsCheck[]> {
     const { node, members, requests } = this.#ports;
     const witnesses = members().filter(({ id, part, alive }) => part === 'witness' && (alive === true || id === node));

@@ -72,7 +72,7 @@ export class StatisticsService implements StatisticsSource {
         yield checkCost;
       }
     }
-    // The list lacks the queues that are empty again.
+    // The list of queues lacks those that have become empty. Their accounts still count the messages that passed.
     function* addEmptied(): Steps {
       for (const name of Array.from(status.accountNames())) {
         if (!found.has(name) && isWanted(name)) found.set(name, toFigures(name, emptyQueue, status.accountOf(name)));

@@ -243,8 +243,8 @@ export interface ImportBlock {
   /** Id of the import, chosen by the client. */
   readonly id: string;
   /**
-   * Blocks are numbered from 0. A block can arrive twice, the second time at another master. So that a repeated import
-   * is recognized, the first block is never the last.
+   * Blocks are numbered from 0. After a fail-over, a block can arrive a second time, at the new master. The first block
+   * is never the last, because the new master would take it for a new import, and import its messages twice.
    */
   readonly number: number;
   readonly text: string;

@@ -5,7 +5,7 @@ import type { AlarmCondition } from './types.ts';
 
 /** Changes below this are the small steps by which NTP adjusts a clock. */
 const jumpMs = 1000;
-/** How long the alarm lasts. */
+/** How long the alarm `clock-jump` lasts after a jump. */
 const alarmMs = 600_000;
 /**
  * Allowed difference between the broker's time and a node's clock. The broker's time moves towards the master's clock

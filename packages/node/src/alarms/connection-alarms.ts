@@ -4,9 +4,15 @@ import type { LogMemberStatus, MembersView } from '@lockstep/raft-log';
 import type { MembersAnswer } from '../status/status-types.ts';
 import type { Alarm, AlarmCondition } from './types.ts';
 
-/** Nodes notice renewed files within 5 s, and not all at the same moment. */
+/**
+ * How long two members may distrust each other without an alarm. After certificates or the secret are replaced, the
+ * nodes notice the new files within 5 s, and not all at the same moment.
+ */
 const distrustMs = 10_000;
-/** A member that restarts can have a new address, and name servers may return the old one for this long. */
+/**
+ * How long a running member may be unreachable without an alarm. A member that restarts can have a new address, and
+ * name servers may return the old address for this long.
+ */
 const silenceMs = 30_000;
 
 export const distrustRemedy =

@@ -48,8 +48,9 @@ export function storeAlarms(usage: StoreUsage): readonly AlarmCondition[] {
     const reason = `the index of waiting messages takes ${indexBytes} bytes; SENDs are refused at limits.indexBytes (${indexBytesMax})`;
     findings.push({ code: 'index-filling', severity: 'warning', reason, ...common });
   }
-  // Refused producers may have given up, so the store also counts as full if an average message would not fit. That size
-  // is capped, because a few very large messages say nothing about the next message.
+  // `refusing` shows only recent refusals, and the refused producers may have given up since. So the store also counts
+  // as full if a message of average size would not fit. That size is capped, because a few very large messages say
+  // nothing about the next message.
   const nextBytes = recordOverheadBytes + Math.min(usage.messageBytes ?? 0, storeBytesMax / 10);
   if ((refusing.has('store-full') || storeBytes + nextBytes > storeBytesMax) && disk.pressure !== 'hard') {
     const reason = `SENDs are refused: waiting messages have reached journal.hardLimitBytes (${formatByteCount(storeBytes)} of ${formatByteCount(storeBytesMax)})`;

@@ -7,9 +7,9 @@ import { reachableVoters } from '../status/node-status.ts';
 import { distrustRemedy } from './connection-alarms.ts';
 import type { AlarmCondition } from './types.ts';
 
-/** An election takes less time. */
+/** A node may be without a master this long without an alarm. An election takes less time. */
 const masterlessMs = 3000;
-/** A new connection may take this long. */
+/** A member may be unreachable this long without an alarm, which covers the time for a new connection. */
 const downMs = 5000;
 /** A slave this far behind needs some time before it could take over. */
 const behindEntries = 10_000;
@@ -25,7 +25,7 @@ export interface MemberAlarmInput {
   readonly holder?: NodeId | undefined;
   /** See `ReplicatedLogStatus.awaited`. */
   readonly awaited?: readonly NodeId[] | undefined;
-  /** It has the alarm `two-takeovers`. */
+  /** This node has the alarm `two-takeovers`. */
   readonly hasRival?: boolean;
   readonly isWitness?: boolean;
   /** Null unless this node was removed from the broker. */
@@ -41,8 +41,8 @@ export function memberAlarms(input: MemberAlarmInput): readonly AlarmCondition[]
   const duplicates = input.members.flatMap(({ id, duplicate }) =>
     duplicate === undefined ? [] : [runsTwice(id, duplicate, id === input.node)],
   );
-  // If this node runs twice, the other members refuse this process, and all seem to be down. That needs no further
-  // alarms.
+  // If this process is a second one with this node's id, the other members refuse it, so they all seem to be down.
+  // Alarms about them would mislead.
   const isRefused = duplicates.some(({ about }) => about === input.node);
   if (isRefused) return duplicates;
   return [...duplicates, ...availabilityAlarms(input), ...(input.awaited ?? []).map((id) => notJoined(id, input))];

@@ -33,8 +33,8 @@ interface GrownQueue extends QueueCounters {
 
 /**
  * Raises the alarms about queues, on the master. Every ten seconds, it reads the queues that have changed. It reports
- * backlogs that grow without a consumer, and new dead letters. `StalledQueues` finds all other alarms, and its alarm wins
- * if both have one for a queue.
+ * backlogs that grow without a consumer, and new dead letters. `StalledQueues` finds all other alarms. If both classes
+ * have an alarm for a queue, only that of `StalledQueues` is raised.
  */
 export class QueueAlarms {
   readonly #ports: QueueAlarmsPorts;

@@ -158,7 +158,8 @@ export class LastingReasons {
       const goesOn =
         before !== undefined && (isGrowing || level >= (before.hasLasted ? before.firstLevel : before.lastLevel));
       const sinceMs = goesOn ? before.sinceMs : nowMs;
-      // When the growth has ended, the first progress ends the alarm.
+      // While the backlog grows, `firstLevel` follows the level. Once the growth has ended, any fall below the last
+      // level therefore ends the alarm.
       const firstLevel = goesOn && !isGrowing ? before.firstLevel : level;
       const hasLasted = goesOn && nowMs - sinceMs >= waitMs && (isGrowing || !mustRise || level > firstLevel);
       waits.set(found.alarm, { sinceMs, firstLevel, lastLevel: level, goesOn, hasLasted });

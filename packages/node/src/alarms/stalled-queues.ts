@@ -29,7 +29,7 @@ const namedMax = 20;
 /** A busy queue has these reasons at any moment, each time for other messages or consumers. */
 const passingCodes: ReadonlySet<Reason['code']> = new Set(['settling', 'consumer-joining']);
 
-/** A queue has one alarm: the first in this list that applies, because its problem can cause the later alarms. */
+/** A queue has one alarm: the first in this list that applies, because each problem can cause those below it. */
 const causeOrder: readonly AlarmCode[] = [
   'queue-paused',
   'queue-blocked',
@@ -113,7 +113,7 @@ export class StalledQueues {
     return [...this.#suspects.values()].flatMap(({ findings }) => findings);
   }
 
-  /** Takes a change from a `QueueFeed`. */
+  /** Notes that a queue has changed. `queue` is undefined if it is gone. */
   observe(name: string, queue: QueueCounters | undefined): void {
     const waits = queue !== undefined && queue.depth > 0 && (!queue.isStream || queue.isPaused === true);
     const own = !waits ? null : queue.consumers > 0 || countBacklog(queue) >= backlogMin ? this.#inUse : this.#unused;
@@ -190,7 +190,8 @@ export class StalledQueues {
     const { queue, reasons, nowMs: wallMs } = explainer.examineQueue(name, suspect.clients ?? []);
     const kinds: AlarmCode[] = [];
     const measure = (found: AlarmingReason): ProgressMeasure | null => {
-      // Dead letters wait for an operator, and have an alarm of their own.
+      // A dead letter queue is expected to have no consumer: its messages wait for an operator, and have an alarm of
+      // their own.
       if (found.alarm === 'no-consumer' && isForDeadLetters(name)) return null;
       const progress = measureProgress(found, queue, times, wallMs);
       if (progress !== null) kinds.push(found.alarm);
@@ -290,8 +291,9 @@ function stuckSinceMs(
 ): number {
   if (longestSinceMs === null) return Infinity;
   if (!times.hasLimit) return Math.max(longestSinceMs, settledAtMs);
-  // An earlier master delivered the message at an unknown time. The consumer counts as stuck already, so that a
-  // fail-over does not restart the wait of a long `alarmAfter`.
+  // A delivery time close to the start of the mastership means that an earlier master delivered the message, at an
+  // unknown time. The consumer counts as stuck already, so that a fail-over does not restart the wait of a long
+  // `alarmAfter`.
   return longestSinceMs < masterSinceMs + takeoverMs ? -Infinity : longestSinceMs;
 }
 

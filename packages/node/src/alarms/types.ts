@@ -119,7 +119,10 @@ export function formatLargestQueues({ queues = [] }: Pick<AlarmCondition, 'queue
     : `. The largest ${named.length === 1 ? 'queue is' : 'queues are'} ${formatList(named)}`;
 }
 
-/** For users who may not see all queues. They learn no logins of other virtual hosts either. */
+/**
+ * Returns the alarm for a user who may not see all queues: without the largest queues and, for `memory-low`, without
+ * the largest clients, whose logins may belong to other virtual hosts.
+ */
 export function withoutLargestQueues({ queues, ...alarm }: Alarm): Alarm {
   if (alarm.code === 'memory-low') return { ...alarm, reason: alarm.reason.replace(/; the largest users [^]*/, '') };
   return queues === undefined ? alarm : { ...alarm, reason: alarm.reason.replace(/\. The largest queue[^]*/, '') };

@@ -104,7 +104,8 @@ export class LogEvents {
     role.setSite(status);
     if (status.site?.standby?.hasCaughtUp === true) {
       appliedSettings.update(true);
-      // Asks now which members have users, because the first site may be lost before the next regular request.
+      // This standby member has just caught up. It asks at once which members have users, because it needs the answer
+      // after a takeover, and the serving site may be lost before the next regular request.
       void services.memberUsers?.ask();
     }
     role.updateClientListeners();

@@ -46,7 +46,10 @@ export interface BrokerNodeOptions {
   readonly disk: Disk;
   readonly network: Network;
   readonly log: Logger;
-  /** Absent: the node shares its process, and uses the bytes that it counts. */
+  /**
+   * Measures the memory of the process. Absent if the node shares its process with other code, as an embedded or
+   * simulated node does. The node then estimates its memory from its messages and clients.
+   */
   readonly memoryGauge?: MemoryGauge;
   readonly listeners: readonly ListenerOptions[];
   /** Authentication and authorisation; absent: any client may do anything. */
@@ -125,14 +128,16 @@ export interface NodeAccess {
   mayJoin?(queue: string, topics: string): boolean;
   /** The virtual hosts besides the default one, by name. A limit of 0 is none. Absent: there are none. */
   readonly virtualHosts?: ReadonlyMap<string, { readonly maxConnections: number; readonly maxBytes: number }>;
-  /** Caches the logins of a directory's users. With null, it forgets those of all users. */
+  /**
+   * The cache of logins that an external user directory has confirmed. `forgetLogins(null)` forgets those of all users.
+   */
   readonly external?: { forgetLogins(user: string | null): void };
   /** Calls `listener` whenever permissions change. */
   onChange(listener: () => void): void;
   readonly hasUsers: boolean;
   /**
-   * A digest that is equal on nodes with the same users and permissions; null without users. It must not leave this
-   * node: see `UserAlarms`.
+   * A digest that is equal on nodes with the same users and permissions; null without users. The digest must not leave
+   * this node as it is: see `UserAlarms`.
    */
   readonly usersDigest: string | null;
   /** Compares this node with the other members: a node without users refuses clients while another member has users. */
@@ -168,13 +173,13 @@ export interface ClusterOptions {
   /** Whether this node joins as a witness: a member without a state. */
   readonly witness?: boolean;
   /**
-   * Whether a member is considered dead, so that an election starts at once, when its connection was reset and it
-   * refuses a new one.
+   * If true, a member counts as dead when its connection was reset and its address refuses a new connection. If that
+   * member is the master, an election then starts at once.
    */
   readonly refusedMeansDead: boolean;
   /**
-   * Time without a message from the master after which a slave starts an election. Each time is drawn between this
-   * value and twice this value.
+   * Time without a message from the master after which a slave starts an election. The actual timeout is drawn at
+   * random, between this value and twice this value.
    */
   readonly electionMs: number;
   readonly heartbeatMs: number;

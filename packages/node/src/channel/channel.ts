@@ -160,8 +160,8 @@ export class Channel<Outgoing, Incoming> {
   }
 
   #data(chunk: Uint8Array): void {
-    // A closing connection delivers its last bytes even while it is paused. These bytes can be ignored, because the
-    // connection is lost anyway.
+    // The connection is paused while a long message is read in steps. Bytes arrive during that pause only if the
+    // connection is closing, so they can be ignored.
     if (this.#isClosed || this.#isReading) return;
     this.#reader.push(chunk);
     this.#read();

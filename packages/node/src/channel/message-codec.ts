@@ -132,8 +132,9 @@ const consumerTerms: Fields<Omit<ConsumerRequest, 'consumer' | 'client' | 'desti
 };
 
 /**
- * Encodes a consumer's request. From feature level 8 on, the client can precede the destination, and an empty text
- * announces it. The number 0 stands for the client `worker`, because no session has that key.
+ * Encodes a consumer's request. From feature level 8 on, the request can have a `client`. The frame then has an empty
+ * text, the client and the destination, where it otherwise has only the destination. The number 0 stands for the client
+ * `worker`, because no session has that key.
  */
 function consumerRequest<Rest>(
   rest: FrameField<Rest>,

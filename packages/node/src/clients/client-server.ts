@@ -21,11 +21,14 @@ import type { BrokerNodeOptions, ListenerKind, ListenerOptions } from '../assemb
 import type { BoundListener } from '../assembly/running-node.ts';
 import type { HostLimits } from '../limits/host-limits.ts';
 
-/** How long a stop waits for a consumer that sends nothing. The operating system delivers the rest after the exit. */
+/**
+ * How long a stop waits for a consumer that has unread output and sends nothing. After the process has exited, the
+ * operating system still delivers the output that it has accepted.
+ */
 const quietReadersWaitMs = 5000;
 /**
- * How long a stop waits for a consumer that sends heart-beats or frames. After the exit, its next bytes would make the
- * operating system reset the connection.
+ * How long a stop waits for a consumer that sends heart-beats or frames. After the process has exited, the consumer's
+ * next bytes would make the operating system reset the connection, and discard the unread output.
  */
 const sendingReadersWaitMs = 25_000;
 const readersCheckMs = 1000;
@@ -34,8 +37,8 @@ const readersCheckMs = 1000;
 const excessWaitMs = 1500;
 
 /**
- * A client that connects while memory is short must subscribe or send within this time. Otherwise it is closed, to
- * leave its place to a worker.
+ * A client that connects while memory is short must subscribe or send within this time. Otherwise it is closed, because
+ * the node then admits only a few connections, and workers need them to drain the queues.
  */
 const spareIdleMs = 5000;
 
@@ -76,7 +79,10 @@ export class ClientServer {
   #reportedUnfitReason: string | null = null;
   /** Whether the node's role lets it serve clients. */
   #takesClients = true;
-  /** Whether the node has been able to serve clients recently. Some libraries die if a CONNECT gets no answer. */
+  /**
+   * False while `portsWithoutMaster: closed` keeps the ports closed for lack of a master. That option is for client
+   * libraries that crash if a CONNECT gets no answer.
+   */
   #hasMaster: boolean;
   #outageTimer: Timer | null = null;
   #isClosed = false;
@@ -164,8 +170,8 @@ export class ClientServer {
     };
     this.#outageTimer?.cancel();
     if (isServing || this.#parts.runner.isStalled) return setHasMaster(isServing);
-    // The ports close well before the node closes its connections, because the clients of these connections reconnect
-    // at once.
+    // The node has lost its master, and closes its connections after `masterWaitMs`. Their clients then reconnect at
+    // once, and must find the ports closed, so the ports close after half that time.
     this.#outageTimer = clock.setTimer(cluster.masterWaitMs / 2, () => setHasMaster(false));
   }
 

@@ -31,7 +31,7 @@ export interface ConsumerDescription {
   readonly bytesMax: number;
   /** How long it has held its oldest unacknowledged message; null if it holds none. */
   readonly longestMs: number | null;
-  /** Whether `longestMs` is a lower bound, because it held the message when this master's term began. */
+  /** Whether `longestMs` is a lower bound, because the consumer already held the message when this mastership began. */
   readonly orLonger: boolean;
   readonly unsentBytes: number | null;
 }

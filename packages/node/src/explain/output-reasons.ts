@@ -3,15 +3,15 @@ import type { ConsumerDescription } from './consumer-text.ts';
 import type { Reason, SubscriptionsInput } from './types.ts';
 import { formatDuration, formatQuantity } from './wording.ts';
 
-/** A message can wait this long in a busy node whose clients all read. */
+/** A shorter wait for the output pool is not reported: it also occurs in a busy node whose clients all read. */
 const noticeableMs = 250;
 
 /** These reasons say that a consumer holds messages, although those messages may not have left the node yet. */
 const holderCodes: ReadonlySet<Reason['code']> = new Set(['windows-full', 'all-held', 'held']);
 
 /**
- * Adds a reason for each node whose output pool keeps messages from clients that would read them. It replaces the reasons
- * that blame these clients.
+ * Adds a reason for each node whose output pool keeps messages from clients that would read them. The added reason
+ * replaces those that blame these clients for holding messages.
  */
 export function withOutputReasons(reasons: readonly Reason[], { nodes }: SubscriptionsInput): readonly Reason[] {
   const starved = new Set<string | null>();

@@ -124,7 +124,7 @@ function keepsUp(
   if (consumers.some(({ longestSinceMs }) => longestSinceMs !== null && nowMs - longestSinceMs >= hangMs)) return false;
   const flow = flowOf(queue, consumers);
   const backlog = countBacklog(queue);
-  // At low rates, a single message makes one rate exceed the other.
+  // With so few messages, the rates prove nothing: a single message makes one rate exceed the other.
   if (backlog <= consumers.length) return true;
   // A burst that the consumers finish within a second is no backlog either.
   if (backlog <= flow.outPerSecond && flow.inPerSecond <= 2 * flow.outPerSecond) return true;
@@ -173,8 +173,8 @@ export function pausedReason({ name, paused, depth }: QueueDetails): readonly Re
 }
 
 /**
- * Messages that expire or are displaced say nothing about the speed of the consumers. A delayed message counts as
- * arriving when it becomes due.
+ * Returns the rates by which the consumers' speed is judged. Messages that expire or are displaced do not count as
+ * leaving, and a delayed message counts as arriving when it becomes due.
  */
 function flowOf(queue: QueueWithTrend, consumers: readonly ConsumerDetails[]): QueueFlow {
   const { growth, delayedPerSecond = 0, consumedPerSecond: outPerSecond = queue.outPerSecond } = queue;
@@ -419,7 +419,7 @@ function hasRoom({ state, isFull }: ConsumerDetails): boolean {
 /** Maximum number of causes in the text. */
 const causesMax = 5;
 
-/** Follows text such as "3 of /queue/orders". */
+/** Why messages became dead letters. Each text follows words such as "3 of /queue/orders". */
 const causes: Readonly<Record<string, string>> = {
   'max-deliveries': 'returned as often as maxDeliveries allows',
   rejected: 'rejected by a consumer',
@@ -447,7 +447,10 @@ export function deadLetterReasons({ name }: QueueDetails, { looked, counts }: De
   return [{ code: 'dead-letters', text, messages, causes: counts }];
 }
 
-/** Messages that were in the queue `name` are dead letters in another one, which holds `counts`. */
+/**
+ * Reports the messages of the queue `name` that are dead letters in `deadLetterQueue`. `counts` covers all dead letters
+ * there.
+ */
 export function diedReasons(
   name: string,
   deadLetterQueue: string,

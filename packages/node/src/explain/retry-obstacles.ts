@@ -20,7 +20,10 @@ export function retryObstacleText({
   }
 }
 
-/** Says what `lockstep retry QUEUE` does with these dead letters. `all` names them in the text, if the command returns every one. */
+/**
+ * Says what `lockstep retry QUEUE` does with these dead letters. `all`: the words that follow "returns" if the command
+ * returns every dead letter, such as "it" or "them".
+ */
 export function retryText(queue: string, counts: DeadLetterCounts['counts'], all: string): string {
   const retry = `Retry (${formatCommand('retry', queue)})`;
   const left = counts.filter(({ obstacle }) => obstacle !== undefined);

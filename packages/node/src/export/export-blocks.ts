@@ -100,7 +100,8 @@ export async function* exportBlocks(source: ExportSource): AsyncGenerator<Export
 /** The messages of all queues, and then those of topics that wait for linked brokers. */
 function* exportedMessages(replica: ExportSource['replica']): Generator<LiveMessage, void> {
   yield* replica.messages();
-  // Below feature level 6, the file must be readable for earlier versions.
+  // The state has an origin from feature level 6 on. Below that level, earlier versions must be able to import the
+  // file, and they know no messages for linked brokers.
   if (!replica.state.messages.streams.hasOrigin) return;
   for (const live of replica.linkRecovery.topicMessages()) if (isSingleTopic(live.destination)) yield live;
 }
@@ -143,9 +144,10 @@ function* batches(messages: Iterable<LiveMessage>): Generator<readonly LiveMessa
 }
 
 /**
- * An import puts a message into a subscription's queue only if the message's topic matches the subscription, here
- * `bound`. Returns such a topic. The topic that the message was `published` to may not match: an earlier import may
- * have lost it, or the subscription may have changed while the message was a dead letter.
+ * Returns a topic for the message that matches `bound`, the topics of its subscription. An import puts the message into
+ * the subscription's queue only if its topic matches. Usually the result is `published`, the topic that the message was
+ * sent to. But an earlier import may have lost that topic, or the subscription may have changed while the message was a
+ * dead letter. The result is then made up from `bound`.
  */
 function importableTopic(published: string, bound: string): string {
   if (isSingleTopic(published) && (published === bound || topicMatcher(bound)(published))) return published;

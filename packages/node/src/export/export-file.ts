@@ -58,7 +58,10 @@ import type { ExportedStream } from './export-streams.ts';
  * stores and restores.
  */
 const exportVersion = 1;
-/** Earlier versions refuse an export with streams or virtual hosts, which they would import as queues of the default host. */
+/**
+ * The version of an export with streams or virtual hosts. Earlier programs refuse this version; otherwise they would
+ * import both as queues of the default host.
+ */
 const extendedVersion = 2;
 /**
  * The version of a file that has the lines of a log. Earlier programs refuse this version; otherwise they would report
@@ -217,7 +220,10 @@ function isBrokerList(value: unknown): value is readonly string[] {
   return Array.isArray(value) && value.length > 0 && value.every(isName);
 }
 
-/** Returns the message, or a description of the problem. `soleTopics`: of durable subscriptions to a single topic. */
+/**
+ * Returns the message, or a description of the problem. `soleTopics`: by queue, the topic of each durable subscription
+ * that has only one topic.
+ */
 function parseMessage(fields: Fields, soleTopics: ReadonlyMap<string, string>): ImportedMessage | string {
   const { queue, topic = null, timestamp, deliveries = 0, envelope, forLinks } = fields;
   // A scheduled message may be sent to a topic.
@@ -246,7 +252,8 @@ function parseMessage(fields: Fields, soleTopics: ReadonlyMap<string, string>): 
   if (isOfTopic && schedule !== null && (schedule.repeat > 0 || schedule.cron !== '')) {
     return '`attributes.schedule` cannot repeat a message that a subscriber has already received';
   }
-  // Versions before 0.3.0 do not write `originalTopic`.
+  // Versions before 0.3.0 do not write `originalTopic`. For a dead letter from a subscription to a single topic, the
+  // field defaults to that topic.
   const { originalTopic = soleTopics.get(deadLetter?.originalDestination ?? '') } = fields;
   if (originalTopic !== undefined && !isSingleTopic(originalTopic)) return '`originalTopic` must be /topic/NAME';
   const isScheduleMessage = schedule !== null && (schedule.repeat > 0 || schedule.cron !== '' || isNamedTopic(queue));
@@ -356,7 +363,7 @@ export class ExportFileReader {
     const message = parseMessage(fields, this.#soleTopics);
     if (typeof message === 'string') this.#fail(message);
     const { queue, topic } = message;
-    // Without a binding, the broker would drop the message.
+    // A message of a topic needs a binding of its queue to that topic. Otherwise the broker would drop the message.
     if (topic !== null && !this.#isRedirected && this.#bindings.get(queue)?.(topic) !== true) {
       this.#fail(`no line before it binds ${queue} to ${topic}`);
     }

@@ -7,7 +7,8 @@ import { isHistory, termOfPayload } from '@lockstep/raft-log';
 import type { History, LiveSet } from '@lockstep/raft-log';
 
 /*
- * A backup is an export that also has the replicated state and its records (ADR 0047), where an import ignores them:
+ * A backup is an export that also has the replicated state and its records (ADR 0047). They are in fields and lines
+ * that an import ignores:
  *
  *   {"lockstep":"export",…,"cluster":"…","position":9,"term":2}
  *   {"queue":"/queue/a",…,"entry":[7,2,1234,"…"]}             position, term and CRC-32 of the record, and its bytes
@@ -102,7 +103,7 @@ const indexField = '{"lockstep":"log","index":';
 
 /** Returns the position of the record in a line; 0: it has none. */
 export function positionInLine(line: string): number {
-  // Within strings, JSON escapes the quotation marks.
+  // A message's headers or body cannot imitate these fields, because JSON escapes the quotation marks within strings.
   const field = line.endsWith('"]}') ? entryField : indexField;
   const at = field === entryField ? line.lastIndexOf(field) : line.startsWith(field) ? 0 : -1;
   return at === -1 ? 0 : Number.parseInt(line.slice(at + field.length, at + field.length + 17)) || 0;

@@ -33,8 +33,9 @@ const lateness = 1.5;
 /**
  * Returns the trend of a backlog; null: it does not grow. `samples`: the oldest first.
  *
- * Between two batches every backlog shrinks, so this function compares the lowest levels in three successive periods. With 1,000
- * messages each minute and a worker that takes 600, they are 400, 800 and 1,200. After a single batch they are 0, 400 and 0.
+ * If producers send in batches, even a growing backlog shrinks between two batches. So this function compares the
+ * lowest levels in three successive periods. With a batch of 1,000 messages each minute and a worker that takes 600 a
+ * minute, the levels are 400, 800 and 1,200. After a single batch they are 0, 400 and 0.
  */
 export function findGrowth(samples: readonly DepthSample[], nowMs: number): BacklogGrowth | null {
   for (const periodMs of periodsMs) {

@@ -53,7 +53,10 @@ interface SeenQueue extends QueueCounters {
 }
 
 const intervalMs = 10_000;
-/** A slave asks for a sample this long after the master takes it. Without a master, it asks again after the same time. */
+/**
+ * A slave asks for a sample this long after the master takes it. If no master answers, the slave waits this long before
+ * it asks again.
+ */
 const delayMs = 1000;
 /** The rates of a queue cover this time. */
 const rateSpanMs = 5000;
@@ -246,7 +249,7 @@ export class BrokerHistory {
   /** All nodes keep to the same rhythm, so that a copy is never much older than its original. */
   #untilNextMs(offsetMs: number): number {
     const leftMs = intervalMs - ((this.#ports.clock.wallMs() - offsetMs) % intervalMs);
-    // A timer can fire a little early.
+    // If the timer has fired just before the end of an interval, that end is skipped, so that it gets no second sample.
     return leftMs < delayMs / 2 ? leftMs + intervalMs : leftMs;
   }
 }

@@ -102,7 +102,8 @@ export class SampleStore {
   /** Returns the index of a sample to merge with the next one, or -1. */
   #findMerge(nowMs: number): number {
     const samples = this.#samples;
-    // The first sample holds the state at the beginning of the day.
+    // Samples that are more than a day old are merged into the first one, which holds the state at which the history
+    // begins.
     if (samples.length > 1 && samples[1]!.toMs <= nowMs - keptMs) return 0;
     let best = -1;
     let bestCost = Infinity;

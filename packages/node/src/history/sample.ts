@@ -40,8 +40,8 @@ export function keyOf(name: string): number {
 
 /**
  * The key of a second row, for the messages that left the queue without being consumed: `inPerSecond` has the messages
- * that went to another queue, and `outPerSecond` the destroyed ones. Nodes that do not know such rows keep and merge
- * them.
+ * that went to another queue, and `outPerSecond` the destroyed ones. Nodes of earlier versions treat such a row like
+ * that of any queue, so they keep and merge it correctly.
  */
 export function unconsumedKeyOf(key: number): number {
   return key + 2 ** 48;

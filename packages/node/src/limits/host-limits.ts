@@ -21,7 +21,10 @@ export interface HostLimitsPorts {
   readonly level: () => number;
 }
 
-/** SENDs are refused a little before the limit, by the size of their message. */
+/**
+ * The share of a limit from which a host has the alarm `host-full`. A host rarely reaches the limit itself, because a
+ * SEND is refused if its message would exceed it.
+ */
 const nearlyFull = 0.9;
 const unlimited = { maxConnections: 0, maxBytes: 0 };
 
@@ -48,7 +51,10 @@ export class HostLimits {
     );
   }
 
-  /** Adds the limit of connections to the access control of one connection. Call `release` when that has closed. */
+  /**
+   * Adds the limit of connections to the access control of one connection. Call `release` when the connection has
+   * closed.
+   */
   guard(control: AccessControl): AccessControl & { release(): void } {
     let counted: string | null = null;
     const decide = (admission: Admission, answer: (admission: Admission) => void): void => {

@@ -70,7 +70,8 @@ const heapBytesMin = 64 * mebibyte;
 const heapShares = { demand: 0.1, caches: 0.01 } as const;
 /**
  * The share of the memory for unsettled messages of queues. Together with the program's own heap, this share stays
- * below the first of `memorySteps`. A smaller share would stop more workers that acknowledge in large batches.
+ * below the first of `memorySteps`. A smaller share would stop more of the workers that wait for a large batch of
+ * messages before they acknowledge any.
  */
 const deliveriesShare = 0.45;
 

@@ -126,7 +126,8 @@ export class BridgeConnection implements LinkTransport {
       ['ack', 'auto'],
       ['transformation', 'jms-advisory-json'],
     ]);
-    // A receipt for the subscription itself would change how ActiveMQ starts its deliveries.
+    // An empty transaction requests the receipt. If the SUBSCRIBE requested it, ActiveMQ would start the deliveries in
+    // a second step, which does not work for a pattern (see `RemoteConnection.#subscribe`).
     this.#first.write('BEGIN', [['transaction', probe]]);
     this.#first.write('ABORT', [
       ['transaction', probe],

@@ -33,8 +33,9 @@ export class HostTransport implements LinkTransport {
   readonly #events: LinkTransportEvents;
   readonly #inner: LinkTransport;
   /**
-   * The value of `separatesHosts` at the first message. If it changes, the connection ends, because a series can change
-   * its key only when it is begun or ended.
+   * The value of `separatesHosts` at the first message. The value changes when the feature level rises. The connection
+   * then ends, because the value decides under which key the log keeps the other broker's series, and a series can
+   * change its key only when it is begun or ended.
    */
   #separatesHosts: boolean | null = null;
   #isClosed = false;
@@ -61,7 +62,8 @@ export class HostTransport implements LinkTransport {
   readonly #toCanonical: Rename = (name) => (isPresence(name) ? presenceIn(this.host) : inHost(this.host, name));
 
   /**
-   * Removes the mark of the host. A name of another host would then look like a name of this host, so it ends the link.
+   * Removes the mark of the host. A name of another host would then look like a name of this host, so such a name ends
+   * the link's connection.
    */
   readonly #toPlain: Rename = (name) => {
     if (hostOf(name) !== this.host) this.#break(foreignName);

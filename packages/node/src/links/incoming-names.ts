@@ -15,7 +15,7 @@ export interface IncomingNamesPorts {
 
 /**
  * Names the links that other brokers open. Any broker can state any id, so links of different virtual hosts may ask for
- * the same name. If another host already uses the name, the link's own host is appended to it.
+ * the same name. If a link of another host already uses the name, the new link's host is appended to the name.
  */
 export class IncomingNames {
   readonly #ports: IncomingNamesPorts;

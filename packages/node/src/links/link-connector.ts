@@ -106,7 +106,8 @@ export class LinkConnector {
     });
     const ports = {
       clock,
-      // The other addresses of the URI may belong to brokers with other queues and consumers.
+      // All further connections go to the address of the first one. The other addresses of the URI may belong to
+      // brokers with other queues and consumers.
       dial: async () => dial(link, client.broker),
       rabbit: options.product === 'rabbitmq' ? state.queues : null,
       marks: options.product === 'activemq' ? this.#ports.random : null,

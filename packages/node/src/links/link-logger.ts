@@ -54,7 +54,7 @@ export class LinkLogger {
       this.#log.info(`link ${name}: connected with broker ${peer ?? ''}`, { link: name, peer });
       return this.#publishAdvisory(name, peer, 'started', '');
     }
-    // Only a failure is worth logging while the link connects.
+    // A link that is still making its first attempt to connect has no reason yet, and is not logged.
     const reason = state === 'paused' ? 'paused' : (lastError?.reason ?? this.#describeOrphan(name, bound));
     if (reason === undefined) return;
     const reasons = before?.isUp === false ? before.reasons : new Set<string>();

@@ -9,7 +9,7 @@ export interface LinkObstacle extends BridgeObstacle {
 /** Cause and remedy in words. `isOutgoing`: the messages wait here, not at the other broker. */
 export function describeObstacle(obstacle: LinkObstacle): { isOutgoing: boolean; reason: string; remedy: string } {
   const { link, destination, kind } = obstacle;
-  // This broker's refusals begin with the destination.
+  // If the cause is a refusal of this broker, it begins with the destination, which the texts below name themselves.
   const cause = obstacle.cause.replace(/^\/\S*: /, '').replace('; try again later', '');
   const incoming = (what: string, remedy: string): ReturnType<typeof describeObstacle> => {
     return { isOutgoing: false, reason: `link ${link} ${what} (${cause})`, remedy };

@@ -21,7 +21,9 @@ const replayDelayMsMax = 60_000;
 /** After this time, subscribers behind a broken link miss messages. Durable subscriptions miss none. */
 const holdMs = 60_000;
 const inFlightMax = 4000;
-/** A bridge decides itself how long a destination pauses. */
+/**
+ * The pause after a refusal is short and fixed for a link to another product, because its bridge has its own pauses.
+ */
 const bridgeRefusalPause = { ms: 500, msMax: 500 };
 
 /** Options of a configured link. */
@@ -77,7 +79,7 @@ export function bridgeOptions(
   const reportsConsumers = peer === 'activemq';
   const product = productOf(link, remote);
   return {
-    // No broker of the network can have such an id.
+    // The id of a Lockstep broker has no colon, so this id is unique in the network.
     peer: `${peer}:${name}`,
     link: name,
     product,

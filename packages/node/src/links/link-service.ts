@@ -81,7 +81,7 @@ export class LinkService {
     const { options, log, requests } = this.#node;
     const outcome = (await requests.commandLink.ask(order)).reply ?? noLeader;
     if (!outcome.done || order.type === 'release') return outcome;
-    // Every member must know about it, because any of them may become the master.
+    // Every member must know that the link is paused or resumed, because any member may become the master.
     const others = log.status.members.filter(({ id, alive }) => id !== options.node && alive);
     await Promise.all(others.map(({ id }) => requests.noteLinkCommand.ask(id, order)));
     this.#applyPause(order);

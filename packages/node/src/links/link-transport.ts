@@ -17,7 +17,7 @@ export interface LinkTransport {
 
 export interface LinkTransportEvents {
   message(end: LinkTransport, message: LinkMessage<ForwardedMessage>): void;
-  /** The last call, made once. `refused`: the number of the transfer that caused it. */
+  /** The last call, made once. `refused`: the number of the transfer that has ended the connection; null: none. */
   lost(end: LinkTransport, reason: string, refused: number | null): void;
 }
 

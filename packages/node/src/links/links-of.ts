@@ -89,8 +89,8 @@ export function createNodeLinking(node: LinkedNode): NodeLinking {
 }
 
 function localStore(broker: Broker, link: string, host: string): LocalStore {
-  // `countDropped` keeps the present port. A bridge also counts dropped messages after that port has closed, and
-  // reading `master.links` would then open a new port.
+  // `countDropped` uses the `LinkPort` from the time at which the bridge was created. When the links close, a bridge
+  // counts its dropped messages after that port has closed, and reading `master.links` would then open a new port.
   const port = broker.master?.links;
   return {
     countDropped: ({ destination, to }, cause) =>

@@ -19,10 +19,13 @@ interface Question {
   readonly answer: (id: number | null) => void;
 }
 
-/** Operators wait for the answer, and the master must answer them within 3 s. */
+/**
+ * How long the remote broker may take to reply. An operator's `explain` waits for the reply, and the master must answer
+ * that request within 3 s.
+ */
 const timeoutMs = 1000;
 
-/** Asks the remote broker of a link which id a message has there, and answers the same question. */
+/** Asks the remote broker of a link which id a message has there, and answers such questions from remote brokers. */
 export class MessageLocator {
   readonly #ports: MessageLocatorPorts;
   /** Links whose remote broker answers. */

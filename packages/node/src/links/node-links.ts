@@ -86,8 +86,9 @@ export class NodeLinks implements ConnectionPort {
   readonly #locator: MessageLocator;
   #links: BrokerLinks | null = null;
   /**
-   * The links of this mastership are still to be opened. Once an attempt has failed, the master collects changes for
-   * the links, so the attempts must continue.
+   * The links of this mastership are still to be opened. From the first attempt on, the master collects changes for the
+   * links, and these pile up until the links are open. So the attempts continue until one succeeds, even if no link is
+   * configured any more.
    */
   #isOpening = false;
   readonly #connections = new Map<string, LinkTransport>();
@@ -427,7 +428,8 @@ export class NodeLinks implements ConnectionPort {
     }
     if (message.broker === this.#ports.broker) {
       this.#unnamed.delete(connection);
-      // The hello tells the other side what is wrong, so that it retries only at the longest interval.
+      // The other broker has this broker's id. It notices that from the hello in reply, and then retries only at the
+      // longest interval.
       connection.send({ ...message, sends: message.takes, takes: message.sends });
       return connection.close(faultTexts['same-id']);
     }

@@ -18,7 +18,7 @@ const conflictPattern = /(?:inequivalent arg '[^']*' for|exclusive access to loc
 const missingPattern = /no queue '(.*)' in vhost/;
 const namedPattern = /(?:queue|exchange|topic) '.*' in (?:vhost|exchange)/;
 
-/** How long new connections rely on a queue's existence. */
+/** After RabbitMQ has reported such a conflict, new connections assume for this long that the queue exists. */
 const predeclaredMs = 60_000;
 
 /** The pattern of the queues here that stand for the reply queues of that link's RabbitMQ. */
@@ -46,7 +46,7 @@ export class RabbitQueues {
     return isKnown ? declaredQueueAddress(destination) : address;
   }
 
-  /** A `reply-to` as RabbitMQ must get it; null: it accepts no such value. */
+  /** A `reply-to` as RabbitMQ must get it; null: RabbitMQ accepts no such value. */
   remoteReplyTo(replyTo: string): string | null {
     const address = this.#toAddress(replyTo);
     const name = parseReplyQueueAddress(address);

@@ -6,7 +6,8 @@ const usualSilenceMs = 2000;
 /** The part of the lease that a node relies on. The rest is for the transit of the master's last message. */
 const silenceShare = 0.9;
 /**
- * The longest suspension, as a part of the lease. After a shorter suspension, the node has time to read its sockets.
+ * If the process is suspended for more than this part of the lease, the lease may have expired. After a shorter
+ * suspension, the node has time to read its sockets before the lease ends.
  */
 const suspensionShare = 0.5;
 

@@ -109,8 +109,8 @@ export class MasterService {
   handleNodeMessage(node: string, message: NodeMessage): boolean {
     const { master, replica } = this.#options.broker;
     if (master === null) return false;
-    // A producer has got answers for messages that the log has not applied yet. A sync that blocks the event loop would
-    // slow this producer to the pace of the disk (ADR 0026).
+    // A producer of non-persistent messages gets its RECEIPTs before the log has applied the messages. A disk sync that
+    // blocks the event loop would slow such a producer to the pace of the disk (ADR 0026).
     if (message.type === 'askAccepted' && master.proposer.answeredThrough > replica.applied)
       this.#options.avoidBlocking();
     if (!master.handleNodeMessage(node, message)) return false;

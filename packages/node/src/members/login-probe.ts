@@ -2,7 +2,7 @@ import type { Clock, Network, NodeId } from '@lockstep/kernel';
 import { openNodeConnection, parseBrokerUri, StompClientError } from '@lockstep/client/connection';
 
 const timeoutMs = 1000;
-/** Configurations rarely change, and each probe adds a line to the other node's log. */
+/** How long a result is reused. Configurations rarely change, and each probe adds a line to the other node's log. */
 const validMs = 60_000;
 
 export interface LoginProbePorts {

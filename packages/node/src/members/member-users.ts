@@ -5,7 +5,8 @@ import { parseCheckedJson, readFile, writeCheckedJson } from '@lockstep/raft-log
 import type { AskingNode } from '../requests/node-requests.ts';
 
 /**
- * Interval between the requests to other members. A client without a login is disconnected after at most this time.
+ * Interval between the requests to other members. When another member gets users, this node disconnects its clients
+ * without a login after at most this time.
  */
 const everyMs = 10_000;
 
@@ -106,7 +107,7 @@ export class MemberUsers {
     const { hasMaster, hasUsers, changed } = this.#ports;
     // The answers only matter to a node without users.
     if (hasUsers()) {
-      // If the node loses its users, it must ask before it admits anybody.
+      // If a later configuration removes this node's users, the node must ask again before it admits anybody.
       this.#isKnown = false;
       return this.#answers.clear();
     }

@@ -78,7 +78,10 @@ function describeUnknown({ share, usedBytes, clientBytes }: MemoryPressure, stat
   return `; ${formatByteCount(unknownBytes)} of ${formatByteCount(Math.round(usedBytes))} have no known user`;
 }
 
-/** The connections of a login count together, and so do the anonymous ones of a machine. */
+/**
+ * Names the clients that take the most memory. The connections of one login count together, and so do the anonymous
+ * connections from one machine.
+ */
 function describeUsers(memory: MemoryPressure): readonly string[] {
   const sums = new Map<string, { connections: number; bytes: number }>();
   for (const { outbox, bytes } of memory.listUsers()) {

@@ -11,7 +11,7 @@ import { ProducerWait, waitMsMax } from './producer-wait.ts';
 export interface MemoryOptions {
   /** What the node's live objects and buffers may take. */
   readonly limit: MemoryAmount;
-  /** Absent: the node shares its process, and uses the bytes that it counts. */
+  /** Absent if the node shares its process with other code. The node then estimates its memory (`#count`). */
   readonly gauge?: MemoryGauge | undefined;
   /** The number of nodes that serve clients. */
   readonly countNodes: () => number;
@@ -45,7 +45,10 @@ const closedShare = 1 / 8;
  * ones are refused from the first of `memorySteps` on.
  */
 const crowdedShare = 1 / 4;
-/** A subscription to a pattern that matches this many queues takes less memory than the gauge can notice. */
+/**
+ * With up to this many queues, the node keeps no memory free for a subscription to a pattern (`#unmatchedQueues`),
+ * because that subscription would take less memory than the gauge can notice.
+ */
 const fewQueues = 100;
 /**
  * The memory that a subscription to a pattern takes for a moment, besides its consumer, to deliver the first message of
@@ -234,16 +237,17 @@ export class MemoryPressure {
     if (this.#reading!.number === this.#relievedAt) return effects;
     this.#relievedAt = this.#reading!.number;
     const keptBytes = harmlessShare * this.#limitBytes;
-    // The share includes the first deliveries of a future subscription to a pattern that drains the queues. If that
-    // subscription itself brought the node to the last step, its client would be the largest, and be closed.
+    // A worker may soon subscribe to a pattern in order to drain all queues, so the memory for its first deliveries is
+    // counted in advance. Otherwise that subscription could bring the node to the step `closing`, and the worker, as
+    // the largest client, would be closed.
     const share = this.share + (this.#unmatchedQueues * firstDeliveryBytes) / this.#limitBytes;
     const users = share >= memorySteps.closing ? this.listUsers() : [];
     const bytes = sumBytes(users);
     const isDueToTopics = users.reduce((sum, one) => sum + one.topicBytes, 0) > bytes / 2;
     const hasLasted = clock.monotonicMs() - this.#slowingSinceMs >= waitMsMax;
     broker.edge.relieveTopics(isDueToTopics ? 'all' : hasLasted ? 'lagging' : 'stalled', keptBytes, effects);
-    // No step refuses workers, so they can take more memory until the next reading than `closedShare` would free. The
-    // node therefore frees all that exceeds the step `refusing`, if that is more.
+    // No step refuses workers, so between two readings they can take more memory than `closedShare` frees. The node
+    // therefore frees the larger of two amounts: `closedShare`, and the memory above the step `refusing`.
     const excessBytes = Math.min((share - memorySteps.refusing) * this.#limitBytes, bytes - keptBytes);
     let left = isDueToTopics || bytes <= keptBytes ? 0 : Math.max(closedShare * bytes, excessBytes);
     for (const { outbox, bytes: own } of users) {

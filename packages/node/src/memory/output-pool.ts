@@ -100,8 +100,8 @@ export class OutputPool {
   /** `bytes`: the size of the session's next message. */
   hasRoomFor(outbox: SessionOutbox, bytes: number): boolean {
     if (!this.isEmpty) return this.hasSharedRoom || this.isBelowShare(outbox);
-    // Small messages always pass, whatever other sessions have borrowed. Together these messages take at most as much
-    // again as the reserve.
+    // Small messages always pass, whatever other sessions have borrowed. The limit is such that the small messages of
+    // all sessions together are no larger than the reserve.
     if ((outbox.heldBytes + bytes) * this.#outboxes.size <= reserveShare * this.#options.bytesMax) return true;
     return bytes <= this.loanBytesMax && this.mayBorrow(outbox);
   }
@@ -167,7 +167,10 @@ export class OutputPool {
     }
   }
 
-  /** A worker can be busy for long with messages that it has read before. Its settlements count like reading. */
+  /**
+   * A worker can be busy for long with messages that it has read before. So a settlement shows, like reading, that the
+   * worker has not stalled.
+   */
   #noteSettlements(outbox: SessionOutbox): void {
     const { hasConsumedQueue, settlementCount } = outbox.endpoint;
     if (!hasConsumedQueue || settlementCount === outbox.seenSettlements) return;

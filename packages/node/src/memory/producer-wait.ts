@@ -12,8 +12,9 @@ const growthShare = 1 / 20;
 /**
  * Decides whether the producers of a node wait for its memory. They wait only for memory that their waiting frees.
  *
- * For example, idle clients take 72 %. Producers wait for five seconds, and then go on. A burst to a topic brings the node
- * to 78 %, so they wait until the subscribers have read enough. When the node is below 70 %, it forgets the 72 %.
+ * For example, idle clients take 72 % of the memory, which is above the step `slowing` at 70 %. Producers wait for five
+ * seconds, which frees nothing, so they go on, and the node remembers the 72 %. A burst to a topic brings the node to
+ * 78 %, so the producers wait until the subscribers have read enough. When the node is below 70 %, it forgets the 72 %.
  */
 export class ProducerWait {
   isOn = false;

@@ -45,8 +45,9 @@ export const settingsMs = 2000;
  * The requests between the nodes of a broker. Each row gives the server (`MasterRequest` or `NodeRequest`), the types
  * of the arguments and of the reply, the JSON of the request, and the check of the reply.
  *
- * Released versions send and expect this JSON, so a row can only gain optional fields. They decline a new row. A reply
- * is never `null`, which declines: a reply that says "there is none" is `'none'` or an empty list.
+ * Released versions send and expect this JSON, so a row can only gain optional fields. Those versions decline the
+ * request of a new row. On the wire, `null` means "declined", so no reply may be `null`: a reply that says "there is
+ * none" is `'none'` or an empty list.
  */
 export class NodeRequests extends RequestRouter {
   // Queues and schedules
@@ -99,7 +100,7 @@ export class NodeRequests extends RequestRouter {
     fixedAt('topicRates'),
     arrayOf(check.isTopicRates),
   );
-  /** The beginning of the list. Only earlier versions ask for it. */
+  /** The first connections of a node, without paging. Only earlier versions send this request and the next. */
   readonly firstConnections: NodeRequest<[], readonly admin.ConnectionView[]> = this.toNode(
     fixedAt('clients', 'connections'),
     arrayOf(check.isConnection),

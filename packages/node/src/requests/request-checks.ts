@@ -92,7 +92,7 @@ export function pageOf<Row>(isRow: JsonCheck<Row>): JsonCheck<Page<Row>> {
 
 // Queues and schedules
 
-/** The name goes into the log, where all nodes rely on it. */
+/** Accepts only a valid canonical name, because the name goes into the log, where all nodes rely on it. */
 function isQueueName(json: unknown): json is string {
   const parsed = isText(json) ? parseDestination(json) : null;
   return parsed?.kind === 'queue' && parsed.name === json;

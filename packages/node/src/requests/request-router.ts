@@ -8,7 +8,7 @@ import type { LogMemberStatus, MemberQuestions, QuestionOutcome } from '@lockste
  * - `no-master`: this node knows no master.
  * - `silent`: the other node has not replied in time.
  * - `declined`: its version does not know the request, it is not the master any more, or it can't serve the request
- *   now. All three are `null` between nodes.
+ *   now. On the wire, the reply is `null` in all three cases.
  * - `malformed`: its reply does not have the expected form.
  */
 export type RequestFailure = 'no-master' | 'silent' | 'declined' | 'malformed';
@@ -110,7 +110,7 @@ abstract class RequestKind<Args extends Arguments, Reply> {
     try {
       return this.handler === null ? declined : await this.handler(...args);
     } catch (error) {
-      // The state of this node can't be trusted, whatever the request was.
+      // After a failed assertion, the state of this node can't be trusted, so that error must end the process.
       if (error instanceof AssertionError) throw error;
       this.ports.log.error(`could not serve the request ${this.form.name}: ${String(error)}`);
       return declined;

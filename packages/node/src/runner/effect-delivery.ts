@@ -145,7 +145,7 @@ export class EffectDelivery {
       this.pool.closeStalled();
       this.activateBlocked();
       if (!this.pool.isEmpty) return;
-      // A client that has stalled long ago may borrow again.
+      // A client may borrow from the reserve again some time after its last stall, and no event reports that moment.
       this.#offerReserveToAll();
       this.#checkPoolLater();
     });
@@ -184,8 +184,9 @@ export class EffectDelivery {
   }
 
   /**
-   * Whether the session should still get the message. An unwanted message returns to its queue when the subscription
-   * ends. A client that browses a queue always gets its messages, because it would not notice a missing one.
+   * Whether the session should still get the message. False if the session has stopped receiving, or the node is
+   * stopping. The message then returns to its queue when the subscription ends. A client that browses a queue always
+   * gets its messages, because it would not notice a missing one.
    */
   #isWanted({ endpoint }: SessionOutbox, { attachment }: StoredDelivery): boolean {
     return attachment === localAttachment || (endpoint.isReceiving && !this.#isStopping);
@@ -264,7 +265,8 @@ export class EffectDelivery {
 
   /** Takes the records of waiting deliveries from memory, and notes which ones have to be read from the disk. */
   #requestRecords(outbox: SessionOutbox): void {
-    // Effects behind a record that has to be read wait for it anyway, and their records are mostly on the disk too.
+    // Once one record has to be read from the disk, the later records are not looked up in memory. Their effects wait
+    // behind that record anyway, and they are mostly on the disk too.
     let isReading = false;
     for (let next = outbox.nextToRequest; next !== undefined; next = outbox.nextToRequest) {
       const { effect } = next;

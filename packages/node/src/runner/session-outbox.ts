@@ -27,7 +27,7 @@ export class SessionOutbox implements WatchedSession {
   readonly traffic: SessionTraffic = new SessionTraffic();
   /** When the session began, by the monotonic clock. */
   readonly sinceMs: number;
-  /** Its part of the `OutputPool`. */
+  /** The session's part of the `OutputPool`. */
   heldBytes = 0;
   /** The part of `heldBytes` that is requested but not delivered. */
   requestedBytes = 0;

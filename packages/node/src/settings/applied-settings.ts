@@ -150,7 +150,10 @@ export class AppliedSettings {
     this.#isCaughtUp = isWitness;
   }
 
-  /** Call it when the log is open. The data of an earlier version have neither the file nor settings. */
+  /**
+   * Call it when the log is open. After an upgrade from a version without settings, the log has entries but the file is
+   * missing. The node then knows its settings all the same: there are none.
+   */
   begin(status: () => ReplicatedLogStatus): void {
     this.#level = () => status().level;
     const { raft, level } = status();
@@ -158,7 +161,10 @@ export class AppliedSettings {
     this.update();
   }
 
-  /** A standby member without the file reads its own log, because a takeover needs the users and no master may return. */
+  /**
+   * A standby member without the file reads the settings from its own log. It cannot wait for a master: the serving
+   * site may be lost, and the operator's takeover needs the users.
+   */
   async readFromLog(log: Pick<ReplicatedLog, 'replayStandbyLog'>): Promise<void> {
     if (this.#isKnown) return;
     const replica = new Replica();
@@ -191,8 +197,8 @@ export class AppliedSettings {
   }
 
   /**
-   * Call it when the replicated state has changed. `isCurrent`: this node is a standby member that has caught up. Such
-   * a member has no entry of its own by which to tell that.
+   * Call it when the replicated state has changed. `isCurrent`: this node is a standby member that has caught up. Other
+   * nodes notice that they have caught up when they apply an entry of their own, but a standby member proposes none.
    */
   update(isCurrent = false): void {
     const { replica } = this.#broker;

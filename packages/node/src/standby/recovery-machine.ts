@@ -6,7 +6,7 @@ import type { LivePositionSource, RecoveryMachine } from '@lockstep/raft-log';
 const discardBatchMax = 10_000;
 
 export interface RecoveryLosses extends LogLosses {
-  /** True if a lost entry may have been the only trace of a delivery. A lost end implies it. */
+  /** True if a lost entry may have been the only trace of a delivery. `isEndLost` implies this. */
   readonly mayHideDeliveries?: boolean;
   /** See `LinkRecovery.broker`. */
   readonly broker?: string;

@@ -7,14 +7,14 @@ export interface SiteRolePorts {
   readonly monotonicMs: () => number;
   /** Ends the sessions in order, and resolves when the master has answered them or after `boundMs`. */
   readonly endSessions: (boundMs: number) => Promise<void>;
-  /** Tells the sessions' host which master to attach to. */
+  /** Tells the `BrokerRunner` which master to attach to. */
   readonly follow: (leadership: Pick<LeadershipState, 'leading' | 'leader'>) => void;
 }
 
 /**
- * The master waits for all attached nodes to confirm a topic message, so a standby member must not attach to it. In a
- * planned switch, a voter becomes a standby member while it has clients. It stays attached until it has ended their
- * sessions, so that their unacknowledged messages return to the queues at once.
+ * Keeps a standby member from attaching to the master, because the master waits for all attached nodes to confirm each
+ * topic message. In a planned switch of sites, a voter becomes a standby member while it has clients. That node stays
+ * attached until it has ended their sessions, so that their unacknowledged messages return to the queues at once.
  */
 export class SiteRole {
   readonly #ports: SiteRolePorts;

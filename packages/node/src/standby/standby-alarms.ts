@@ -4,7 +4,7 @@ import type { LogMemberStatus, ReplicatedLogStatus, SiteStatus } from '@lockstep
 import type { AlarmCondition } from '../alarms/types.ts';
 import { formatDuration, formatList, formatQuantity } from '../explain/wording.ts';
 
-/** A new connection may take this long. */
+/** A standby member may be unreachable this long without an alarm, which covers the time for a new connection. */
 const downMs = 5000;
 /** All members have usually heard of a takeover after this time. */
 const takeoverMs = 10_000;

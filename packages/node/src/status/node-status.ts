@@ -79,7 +79,8 @@ export function unfitFor(log: ReplicatedLogStatus | null): string | null {
 export function nodeStatus(inputs: StatusInputs): NodeStatus {
   const { options, log, leadership, connections, producers, droppedReplies, failover, waiting, disk, leaders } = inputs;
   const { raft } = log;
-  // `log.leading` becomes false before this node is notified. The status must not say master while `/readyz` says no.
+  // When a master loses its majority, `log.leading` becomes false before `leadership` is updated. `/readyz` goes by
+  // `log.leading`, and the status must not say master while `/readyz` says no.
   const role = siteRoleOf(log) ?? nodeRole(raft, log.leading ? leadership : null, ownMemberRole(log));
   const master =
     role === 'master' ? options.node : role === 'candidate' || role === 'replaced' ? null : (raft?.leader ?? null);
@@ -118,7 +119,8 @@ export function memberStatus(member: LogMemberStatus, master: NodeId | null): Cl
   const { id, part, standing, alive } = member;
   const address = member.address === null ? '' : formatAddress(member.address);
   const role = id === master ? 'master' : roleByPart(part, standing);
-  // A new master assumes 0 until the member answers. For a member that is down, that would look like an empty disk.
+  // A new master assumes a `matchIndex` of 0 until the member answers. For a member that is down, that would look like
+  // an empty disk.
   const isUnknown = alive === false && member.matchIndex === 0;
   const [matchIndex, lagEntries] = isUnknown ? [null, null] : [member.matchIndex, member.lag];
   const lag = member.lagMs === undefined ? {} : { lagSeconds: member.lagMs / 1000 };

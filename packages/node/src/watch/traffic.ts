@@ -132,7 +132,7 @@ export class Traffic {
       traffic.countDelivered(this.#rateTime);
       if (isNamedTopic(destination)) this.#topicsDelivered.count(destination, this.#rateTime);
     } else if (effect.type === 'reply' && watched.length > 0 && effect.token >= watched[0]!.token) {
-      // The reply to a topic message may overtake earlier ones.
+      // The reply to a topic's SEND may overtake the replies to earlier SENDs, so its sample need not be the first.
       let at = 0;
       while (at < watched.length && watched[at]!.token !== effect.token) at++;
       if (at === watched.length) return;
