@@ -111,7 +111,7 @@ export class DriverContext {
   get leading(): boolean {
     if (!this.isLeadershipReported || this.isStopped || this.isFenced) return false;
     this.elapse();
-    // A node that serves is the leader.
+    // `isServing` is true only on the leader, so the role needs no check.
     return this.raft!.isServing;
   }
 
@@ -170,7 +170,7 @@ export class DriverContext {
     this.requestTurn();
   }
 
-  /** Sends a message without the loop, which a node has only when it is a member. */
+  /** Sends a message at once. Unlike `send`, this also works before the node is a member and has a `RaftLoop`. */
   sendNow(to: NodeId, message: PeerMessage): void {
     this.transport?.send(to, message);
     this.transport?.flush();

@@ -11,8 +11,9 @@ const pool: Buffer[] = [];
 const inUse: WeakSet<ArrayBufferLike> = new WeakSet();
 
 /*
- * Buffers that carry records between members are pooled. Each few megabytes of memory outside the heap otherwise
- * trigger a full garbage collection: when gigabytes were transferred, that took a third of the time and caused pauses.
+ * Buffers that carry records between members are pooled. Otherwise every few megabytes of memory outside the heap would
+ * trigger a full garbage collection. In a transfer of gigabytes, these collections take a third of the time and cause
+ * pauses.
  */
 
 /** Returns a buffer of this many bytes, with arbitrary content. */

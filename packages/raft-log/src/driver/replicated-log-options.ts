@@ -41,7 +41,7 @@ export interface ReplicatedLogOptions {
   readonly recoveryMachine?: () => RecoveryMachine;
   /** Returns the clusters whose logs the state of `machine` continues. Left out: only those of takeovers count. */
   readonly formerClusters?: () => readonly string[];
-  /** The caller carries out an offline repair. All others are refused while a repair is unfinished. */
+  /** The caller carries out an offline repair. While a repair is unfinished, the log opens for no other caller. */
   readonly isRepairing?: boolean;
   /** The caller is a command that serves no clients. A restored node stays as it is: waiting, or closed. */
   readonly isOffline?: boolean;
@@ -77,8 +77,9 @@ export interface ReplicatedLogSettings {
    */
   readonly refusedMeansDead: boolean;
   /**
-   * A node with a peer listener waits this long before it founds a cluster. A site that has taken over from it may greet
-   * it meanwhile (`Greeter`).
+   * An empty node with a peer listener waits this long before it founds a cluster. The node may have lost its disk, and
+   * a standby site may have taken over from it. That site then has the time to dial the node (`Greeter`), and to keep
+   * it from founding a second broker.
    */
   readonly foundingWaitMs: number;
   readonly segmentBytes: number;
@@ -167,7 +168,7 @@ export interface ReplicatedLogStatus {
   /** The nodes in the configuration of a restored node that have not joined it yet. */
   readonly awaited?: readonly NodeId[];
   /**
-   * Set while this restored node serves nobody. `closedBy`: another restored node, to which this node has given way;
+   * Set while this restored node serves nobody. `closedBy`: another restored node, which serves instead of this one;
    * null: this node still asks whether there is such a node.
    */
   readonly gate?: { readonly closedBy: NodeId | null };
@@ -245,8 +246,8 @@ export interface MemberStatus {
   /** For a standby member, on the leader: how long ago the oldest entry that it lacks was committed. */
   readonly lagMs?: number;
   /**
-   * Why it cannot take part, which also blocks a membership change that waits for it, and the remedy; left out: no
-   * problem is known.
+   * Why the member cannot take part in the cluster, and the remedy. Such a problem also blocks a membership change that
+   * waits for the member. Left out: no problem is known.
    */
   readonly obstacle?: string;
   /** Two processes run as this member: says which one is refused. Left out: only one is known. */

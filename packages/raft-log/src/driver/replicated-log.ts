@@ -165,8 +165,8 @@ export class ReplicatedLog {
   }
 
   /**
-   * Keeps the records that are live now readable until the returned function is called. The hard limit of the disk and
-   * a snapshot from the leader override this.
+   * Keeps the records that are live now readable until the returned function is called. The records may go all the same
+   * if the disk reaches its hard limit, or if this node installs a snapshot from the leader.
    */
   pinRecords(): () => void {
     return this.#loop?.snapshots.taker.pinRecords() ?? (() => {});
@@ -216,7 +216,10 @@ export class ReplicatedLog {
     };
   }
 
-  /** Its last entry is the one that the state machine has applied last. Null while a snapshot is being installed. */
+  /**
+   * This member's history, up to the last entry that the state machine has applied. Null while a snapshot is being
+   * installed.
+   */
   get appliedHistory(): History | null {
     const { appliedIndex: index, raft, history } = this.#context;
     const term = raft?.termAt(index) ?? null;
@@ -259,7 +262,7 @@ export class ReplicatedLog {
 
   /**
    * While this member leads, it notifies these members of each commit immediately instead of with the next entries or
-   * at the next tick: clients there wait for it.
+   * at the next tick, because clients of these members wait for the commits.
    */
   notifyCommits(members: ReadonlySet<NodeId>): void {
     this.#context.input({ type: 'notifyCommits', peers: members });
@@ -305,7 +308,7 @@ export class ReplicatedLog {
     return this.#context.members.holders;
   }
 
-  /** True: this member leads, and has not heard from that one for an election timeout. */
+  /** True: this node leads, and has not heard from `member` for an election timeout. */
   isSilent(member: NodeId): boolean {
     return this.raft?.isSilent(member) === true;
   }
@@ -408,8 +411,8 @@ export class ReplicatedLog {
   #tick(): void {
     const { clock, settings, transport, members } = this.#context;
     const now = clock.monotonicMs();
-    // After a stall of this process, data that the peers sent meanwhile has not been read yet: only one tick of it
-    // counts as their silence.
+    // After a stall of this process, data that the peers sent meanwhile has not been read yet. So at most one tick of
+    // the stall counts as their silence.
     transport!.tick(Math.min(now - this.#tickedAtMs, this.#ticks.delayMs + settings.tickMs));
     this.#tickedAtMs = now;
     this.#loop?.tick();

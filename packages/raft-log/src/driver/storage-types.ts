@@ -35,7 +35,7 @@ export interface Identity extends TakeoverIdentity {
    */
   readonly admitted?: readonly NodeId[];
   readonly restore?: Exclude<RestorePhase, 'none'>;
-  /** The other restored node to which this node has given way (`RestoreGate`). */
+  /** The other restored node that serves instead of this one, so that this node stays closed (`RestoreGate`). */
   readonly closedBy?: NodeId;
 }
 
@@ -63,8 +63,8 @@ export interface StorageOptions {
    */
   readonly alone?: boolean;
   /**
-   * What happens if the journal of the only member has lost its end since a crash. `accept`: the identity gets `lostEnd`.
-   * Left out: `committed` is not compared with the journal.
+   * What happens if the journal of the only member has lost its end since a crash. `accept`: the identity gets
+   * `lostEnd`. Left out: the journal is not compared with the history file `committed`, so such a loss goes unnoticed.
    */
   readonly lostEnd?: 'accept' | 'refuse';
   /** Damage in entries that the snapshot covers is no error, even if `alone`: the caller gives up their records. */

@@ -63,7 +63,7 @@ export interface MachineFormats {
    * command is in `bytes` from `from` up to `end`, by default all of them.
    */
   unknownInCommand(bytes: Uint8Array, from?: number, end?: number): string | null;
-  /** The same for a snapshot, given its first chunk. */
+  /** Like `unknownInCommand`, for a snapshot, given its first chunk. */
   unknownInSnapshot(beginning: Uint8Array): string | null;
 }
 
@@ -95,7 +95,9 @@ export interface RecoveryMachine extends StateMachine {
   ): void;
   /** Called just before `snapshot`: the log continues after this position. */
   skipTo(position: LogPosition): void;
-  /** The number of these records that hold waiting messages, unlike the parts of an open transaction. */
+  /**
+   * Counts the records at these positions that hold waiting messages. The parts of an open transaction do not count.
+   */
   countMessages(positions: readonly LogPosition[]): number;
 }
 
@@ -106,9 +108,9 @@ export interface SnapshotRestore {
 }
 
 /**
- * `leading`: this member leads, has applied everything that was committed before its term, and accepts proposals. If this
- * member has led before, and a proposal of that time has not been applied by now, the state machine never learns its
- * outcome.
+ * `leading`: this member leads, has applied everything that was committed before its term, and accepts proposals. If
+ * this member has also led in an earlier term, a proposal from that term may still be open. Unless it has been applied
+ * by the time that `leading` is true, the state machine never learns its outcome.
  */
 export interface LeadershipState {
   readonly leading: boolean;

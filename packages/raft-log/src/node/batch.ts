@@ -79,8 +79,9 @@ export interface ReadConfirmed {
 /** All that the driver hands to the Raft node, except proposals. */
 export type RaftInput =
   /**
-   * Time has passed since the last tick input: `ticks` is greater than 1 after a stall. `unread`: messages that arrived
-   * in this many last ticks may not have been read yet, so silence during them does not count; default 0.
+   * Time has passed since the last tick input: `ticks` is greater than 1 after a stall. `unread`: the number of ticks
+   * since the process last read from its peers; default 0. Messages may have arrived during these ticks, so the ticks
+   * do not count as a peer's silence.
    */
   | { readonly type: 'tick'; readonly ticks: number; readonly unread?: number }
   | { readonly type: 'receive'; readonly message: RaftMessage }

@@ -50,7 +50,8 @@ function checkMessage(member: Member, message: RaftMessage): void {
   // A pre-vote request and its reply name the term of a planned campaign, which no member has entered.
   if (message.type === 'preVoteRequest' || message.type === 'preVoteReply') return;
   assert(message.term <= term, 'a member sends only in terms that it has entered');
-  // The member has entered a later term since, in the same turn.
+  // The member has queued this message, and then entered a later term in the same turn. Its present state says nothing
+  // about the message.
   if (message.term < term) return;
   if (message.type === 'append') checkAppend(member, message);
   else if (message.type === 'voteRequest') assert(votedFor === id, 'a candidate has voted for itself');

@@ -146,8 +146,9 @@ export class Configurations {
   readonly #onChange: (inUse: ConfigurationAt) => void;
 
   /**
-   * `recovered`: oldest first. Unless its first configuration is the snapshot's, a truncation can restore the founding
-   * one. `onChange` is called whenever another configuration may have come into use.
+   * `recovered`: oldest first. If the snapshot holds no configuration, `founding` is put before the recovered ones,
+   * because a truncation may remove them all. `onChange` is called whenever another configuration may have come into
+   * use.
    */
   constructor(
     founding: Configuration,
@@ -174,8 +175,10 @@ export class Configurations {
   }
 
   /**
-   * The oldest configuration with voters; null while it may be uncommitted. A node that has joined does not know the
-   * founding one. A leader appends a configuration only when the previous one is committed.
+   * The oldest configuration with voters; null while it may be uncommitted. On a node that has joined an existing
+   * cluster, the list begins with a configuration without voters, because the node does not know the founding members.
+   * A configuration that has a successor is committed even above `commitIndex`: a leader appends a configuration only
+   * when the previous one is committed.
    */
   oldestCommitted(commitIndex: number): ConfigurationAt | null {
     const oldest = this.#list.find((one) => one.configuration.voters.length > 0) ?? this.current;

@@ -12,7 +12,10 @@ const staggerTicks = 2;
 const yieldTicks = 3;
 /** After this many failed attempts in a row, the normal election timeout applies again. */
 const quickTriesMax = 4;
-/** Number of election timeouts for which a member does not campaign after a leadership without progress. */
+/**
+ * Number of election timeouts for which a witness does not campaign after it has led and could bring no other voter up
+ * to date (`LeaderState.canHelpNobody`).
+ */
 const standBackTimeouts = 4;
 
 /**
@@ -24,19 +27,21 @@ const standBackTimeouts = 4;
  * requests leave only when its own vote and its whole log are on disk, because the others judge that log, and its own
  * vote counts from then on.
  *
- * A vote does not depend on the candidate's membership: a more complete log may contain members that this peer does not
- * know yet (thesis §4.2.2). A candidate ignores votes of members that are not voters in its own configuration.
+ * A member votes even for a candidate that is not in its configuration, because the candidate may have been added by an
+ * entry that the voter lacks (thesis §4.2.2). A candidate ignores votes of members that are not voters in its own
+ * configuration.
  *
  * The survivors of a dead leader must not split their votes. So they campaign in order of rank, and a member that has
  * granted a pre-vote waits a little. Failed attempts are repeated after a short random delay, since there is no leader
  * to disturb; the delay grows.
  *
- * A leader that heard from this member just before a restart still counts it, and serves. So for `ledTicks` after its
- * start, a member behaves as if it had just heard from a leader, unless all possible leaders are known to be dead.
+ * A leader that heard from this member just before the member restarted still counts it towards a majority, and serves.
+ * So for `ledTicks` after its start, a member behaves as if it had just heard from a leader, unless all possible
+ * leaders are known to be dead.
  */
 export class Elections {
   readonly #member: Member;
-  /** Called at once when the election is won, with the members that voted for this peer. */
+  /** Called at once when the election is won, with the voters that have elected this member. */
   readonly #won: (voters: ReadonlySet<NodeId>) => void;
   #phase: 'none' | 'preVote' | 'vote' = 'none';
   readonly #granted = new Set<NodeId>();
@@ -201,7 +206,7 @@ export class Elections {
     this.#campaignAt = Math.min(this.#campaignAt, this.#member.now + this.#retryDelay());
   }
 
-  /** Stops campaigning for a while, because this member's leadership brought no progress. */
+  /** Stops campaigning for a while, because this witness has led and could bring no other voter up to date. */
   pauseCampaigns(): void {
     const { now, options } = this.#member;
     this.#standsBackUntil = now + standBackTimeouts * options.electionTicks;

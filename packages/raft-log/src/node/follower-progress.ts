@@ -41,7 +41,7 @@ export class FollowerProgress {
    * repeatedly.
    */
   probeWithoutEntries = false;
-  /** The round in progress when the follower was first heard to abstain. */
+  /** The heartbeat round in progress when the follower was first heard to abstain. */
   abstainingSince: number | null = null;
   admitIndex: number | null = null;
   /** First index of the read in progress. */
@@ -55,15 +55,21 @@ export class FollowerProgress {
   isHeldBack = false;
   /** The driver is sending a snapshot and has not reported the end. */
   isSendingSnapshot = false;
-  /** When the shape without a reply was sent to a witness. */
+  /** For a witness: when it was sent the shape of a snapshot, which it has not acknowledged yet. */
   shapeSentAt: number | null = null;
   /** The follower needs a snapshot of the state, which this leader, a witness, does not have. */
   needsState = false;
   /** The entry that removes the follower from the configuration, and when it was appended. */
   removedAt: { readonly index: number; readonly since: number } | null = null;
-  /** A learner's last round was short enough, and the current one has not taken too long yet. */
+  /**
+   * A learner catches up in rounds, each of which brings it the entries that the leader had when the round began. True:
+   * the last round took less than an election timeout, and so has the current one so far.
+   */
   caughtUp = false;
-  /** The current round (thesis §4.2.1). `target`: the last index when it began. */
+  /**
+   * The current round of catching up (thesis §4.2.1), which is not a round of heartbeats. `target`: the last index when
+   * it began.
+   */
   #round: { readonly target: number; readonly since: number };
   #inFlight: InFlightAppend[] = [];
   #inFlightBytes = 0;

@@ -153,7 +153,9 @@ export class FollowerState {
   /** On a witness: the index up to which it may drop its log, if that has risen; otherwise null. */
   takeRelease(): number | null {
     const { log } = this.#member;
-    // The release must not exceed the persisted log, whose later entries may still belong to another term.
+    // The witness may know that entries are committed before it has written them. Above `persistedIndex`, its disk then
+    // lacks these entries, or still holds the replaced entries of an earlier leader. So the release stops at
+    // `persistedIndex`.
     const index = Math.min(this.#releasedIndex, log.persistedIndex);
     if (index <= Math.max(this.#reportedReleaseIndex, log.snapshotIndex)) return null;
     this.#reportedReleaseIndex = index;
@@ -218,11 +220,12 @@ export class FollowerState {
     assert(role === 'follower', 'a leader never removes entries from its log');
     assert(index > commitIndex, 'a committed entry is never removed');
     log.truncateFrom(index);
-    // A term can have two leaders if a member has forgotten its vote, and the second may replace validated entries.
+    // A term can have two leaders if a member has forgotten its vote, for example because it was started from an old
+    // copy of its disk. The second leader may then replace entries that the first one has validated.
     this.#validatedIndex = Math.min(this.#validatedIndex, index - 1);
   }
 
-  /** The entries up to here are known to be committed, from this run or an earlier one. */
+  /** The entries up to here are known to be committed, by this process or by the one before a restart. */
   get #keptIndex(): number {
     return Math.max(this.#member.commitIndex, this.#member.options.committedIndex ?? 0);
   }

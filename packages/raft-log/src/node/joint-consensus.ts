@@ -105,7 +105,7 @@ export function changeConfiguration(configuration: Configuration, change: Member
   const voters = [
     ...intended.filter((id) => stays(id) && !demote.includes(id)),
     ...add.filter(({ role }) => role === 'voter').map(({ id }) => id),
-    // Members that are already waited for stay in the list.
+    // A promoted learner may be in `votersNext` already, from an earlier change. It must not be listed twice.
     ...promote.filter((id) => !intended.includes(id)),
   ];
   const witnesses = [...configuration.witnesses, ...add.filter(({ witness }) => witness).map(({ id }) => id)];

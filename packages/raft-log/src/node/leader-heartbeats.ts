@@ -44,7 +44,8 @@ export class LeaderHeartbeats {
 
   /**
    * Begins a round. A reply to it proves that the follower had not accepted a later leader when the round began. Unless
-   * `asksAll`, the followers of a healthy cluster take turns: as many are asked for a reply as a majority needs.
+   * `asksAll`, the followers of a healthy cluster take turns with their replies: all get the heartbeat, but only as
+   * many as a majority needs are asked to reply.
    */
   beginRound(asksAll: boolean): void {
     const { now, options } = this.#member;
@@ -81,9 +82,10 @@ export class LeaderHeartbeats {
   }
 
   /**
-   * Runs after the appends, which carry the commit index themselves. All followers learn at once that an entry of this
-   * term is committed, because from then on the leader serves. So do members whose removal is committed.
-   * `firstOwnIndex`: the first entry of this term.
+   * Sends a notice to each follower that must learn about a commit at once, and has not learned of it from an append of
+   * this batch. These are the followers in `notifiedPeers`, and the members that are being removed. The first commit of
+   * this term goes to all followers, because from then on the leader serves. `firstOwnIndex`: the first entry of this
+   * term.
    */
   notifyCommits(firstOwnIndex: number): void {
     const { notifiedPeers } = this.#member;
@@ -110,8 +112,8 @@ export class LeaderHeartbeats {
   }
 
   /**
-   * The index up to which a witness may drop its log: it keeps entries that some member with a state machine lacks, or
-   * that may still be replaced. 0 while a configuration is not committed.
+   * The index up to which a witness may drop its log. The witness keeps the entries that some member with a state
+   * machine lacks, and those that are not committed. 0 while a configuration is not committed.
    */
   #releasedFor(peer: FollowerProgress): number {
     const { commitIndex } = this.#member;

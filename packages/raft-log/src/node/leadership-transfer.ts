@@ -19,7 +19,8 @@ interface TransferState {
  * replaces it, unless the caller has named the successor.
  *
  * A successor that has been told may campaign at any later time, and the others vote for it although they hear this
- * leader. Their replies then prove nothing, so the leader never serves in this term again.
+ * leader. Their replies to heartbeats then do not prove that this member still leads, so it never serves in this term
+ * again.
  */
 export class LeadershipTransfer {
   readonly #member: Member;

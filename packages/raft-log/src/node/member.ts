@@ -51,7 +51,9 @@ export class Member {
     this.commitIndex = recovered.snapshotIndex;
     this.#use(this.log.configurations.current);
     this.appliedIndex = recovered.snapshotIndex;
-    // The only member starts even if its hard state is older than its log. Terms must not fall within the log.
+    // If the hard state has lost its last write, its term may be lower than that of the last entry. A node without
+    // other members starts all the same (`openStorage`). It continues in the term of its last entry, because terms must
+    // not fall within the log.
     this.#term = Math.max(recovered.hardState.term, this.log.lastTerm);
     this.#votedFor = recovered.hardState.votedFor;
     this.#standing = recovered.hardState.standing;
@@ -73,8 +75,9 @@ export class Member {
 
   /**
    * True for voters, and for a member that has lost its vote by an entry which is not known to be committed. That
-   * member may be the only one that holds the entry. The remaining voters then still need its vote, and it refuses them
-   * because their logs are older. So it must be able to lead itself (thesis §4.2.2, figure 4.6).
+   * member may be the only one that holds the entry. The remaining voters then still use the previous configuration, in
+   * which they may need that member's vote. The member refuses its vote, because their logs are older than its own. So
+   * it must be able to lead itself (thesis §4.2.2, figure 4.6).
    */
   get canLead(): boolean {
     if (this.isVoter(this.id)) return true;
@@ -141,8 +144,8 @@ export class Member {
   }
 
   /**
-   * The member counts as having voted for the leader that it follows, because it may have done so before its disk was
-   * lost.
+   * Ends this member's abstention. The member counts as having voted for the leader that it follows, because it may
+   * have done so before its disk was lost.
    */
   becomeVoterUnder(leader: NodeId): void {
     this.#standing = 'voter';

@@ -15,7 +15,7 @@ export class Peers {
   hasQuorumWithinTwoHeartbeats = false;
   /** Whether a majority has replied to a round that began within the last election timeout. */
   hasQuorumForRecentRound = false;
-  /** The ticks at which these three end, unless more replies arrive. */
+  /** The ticks at which the three `hasQuorum…` flags become false, unless more replies arrive. */
   #votersHeardUntil = 0;
   #heardUntil = 0;
   #confirmedUntil = 0;
@@ -71,7 +71,10 @@ export class Peers {
     return peer.heardAt !== null && now - peer.heardAt < options.electionTicks;
   }
 
-  /** Whether this member's log can't bring any live member up to date that could lead. */
+  /**
+   * For a witness that leads: whether each live voter with a state machine is too far behind for the log. These voters
+   * need a snapshot of the state, which a witness does not have.
+   */
   get allNeedState(): boolean {
     const { configuration } = this.#member.configuration;
     const candidates = this.all.filter(
@@ -118,7 +121,7 @@ export class Peers {
     });
   }
 
-  /** Whether the member is alive and holds everything that it has acknowledged. */
+  /** Whether the member is alive, and is known not to abstain. */
   couldVote(id: NodeId): boolean {
     const peer = this.#byId.get(id);
     if (peer === undefined) return id === this.#member.id;
@@ -126,8 +129,8 @@ export class Peers {
   }
 
   /**
-   * Whether the next voters could decide without the others. Learners among them count as able to vote, because the
-   * change waits for them. This must hold before the leader enters a joint configuration: if its new half has no
+   * Whether a majority of `votersNext` is able to vote. Learners in that list count as able, because the change waits
+   * until they have caught up. This must hold before the leader enters a joint configuration: if its new half has no
    * majority, the configuration can be neither committed nor reverted.
    */
   couldDecide({ votersNext, learners }: Configuration): boolean {

@@ -149,8 +149,8 @@ export class RaftLog {
   }
 
   /**
-   * Notes a durable snapshot that covers everything up to `index`. Of the covered entries, only those since the
-   * previous snapshot can still be read.
+   * Notes a durable snapshot that covers everything up to `index`. The entries that the previous snapshot covers are
+   * dropped. Those between the two snapshots can still be sent to followers.
    */
   snapshotTaken(index: number): void {
     if (index <= this.snapshotIndex) return;

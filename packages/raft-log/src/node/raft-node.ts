@@ -57,7 +57,7 @@ export class RaftNode {
     return role === 'leader' && isWitnessItself ? 'candidate' : role;
   }
 
-  /** Never a witness. */
+  /** The leader; null: none is known, or the leader is a witness. */
   get leader(): NodeId | null {
     const { leader } = this.#member;
     return leader !== null && this.#member.isWitness(leader) ? null : leader;
@@ -85,7 +85,7 @@ export class RaftNode {
     return this.#member.commitIndex;
   }
 
-  /** Entries above this index wait for others (see `propose`). */
+  /** Entries above this index wait to share a write with later proposals (see `canWait` at `propose`). */
   get dueIndex(): number {
     return this.#member.log.dueIndex;
   }
@@ -140,7 +140,7 @@ export class RaftNode {
     return this.#member.log.configurations.at(index);
   }
 
-  /** True: this member leads, and has not heard from that one for an election timeout. */
+  /** True: this node leads, and has not heard from `member` for an election timeout. */
   isSilent(member: NodeId): boolean {
     return this.#roles.leadership?.isSilent(member) === true;
   }

@@ -15,8 +15,9 @@ const standbyTimeouts = 60;
  * Sends the log to one follower (Raft §5.3; pipelining and back-off: thesis §10.2, §5.3). Appends are built when a
  * batch is taken, not when a command is proposed, so all entries of a turn share an append.
  *
- * Appends and heartbeats carry the commit index, so it takes no message of its own. Only followers that learn about
- * commits at once (`notifyCommits`) get a notice with the same batch, if no append is due. They do not answer it.
+ * Appends and heartbeats carry the commit index, so it takes no message of its own. The exception is a follower that
+ * must learn about commits at once (`notifyCommits`). If no append is due to it in the batch that commits an entry, it
+ * gets a notice: a heartbeat that needs no reply.
  */
 export class Replication {
   readonly #member: Member;
@@ -85,8 +86,8 @@ export class Replication {
   }
 
   /**
-   * Handles entries read from the journal. If a truncation has replaced them since, the last one's term reveals it (log
-   * matching).
+   * Handles entries that were read from the journal for this follower. They are dropped if a truncation has replaced
+   * them during the read. Comparing the term of the last entry is enough to detect that (log matching).
    */
   onRead(peer: FollowerProgress, from: number, entries: readonly Entry[]): void {
     if (peer.readingFrom !== from) return;
@@ -96,8 +97,8 @@ export class Replication {
     if (last === undefined) {
       if (from <= log.snapshotIndex) log.dropBelow(log.snapshotIndex + 1);
       peer.becomeProbe(peer.nextIndex);
-      // Above the snapshot the journal has no gaps, so the entries will exist soon: wait instead of reading again at
-      // once.
+      // The read has found no entries. Above the snapshot the journal has no gaps, so the entries will be readable
+      // soon. The next probe waits for a heartbeat's reply (`resume`), instead of causing another read at once.
       if (from > log.snapshotIndex) peer.probedAt = now;
       return;
     }
@@ -206,8 +207,8 @@ export class Replication {
     const isAlive = peer.heardAt !== null && now - peer.heardAt < options.electionTicks;
     if (log.snapshotIndex === 0 || peer.isSendingSnapshot || !isAlive) return;
     const toWitness = this.#member.isWitness(peer.id);
-    // A witness that leads has no state to send to this follower. It may still bring another member with a state
-    // machine up to date from its log.
+    // This member is a witness that leads, so it has no snapshot of the state for this follower. Its log may still be
+    // enough for a different follower (`Peers.allNeedState`).
     if (!toWitness && this.#member.isWitnessItself) {
       peer.needsState = true;
       return;

@@ -139,8 +139,8 @@ export class RoleTransitions {
   }
 
   /**
-   * Handles the fact that `leader` leads `term`, which a message proves. Returns false if this can't be, because this
-   * member leads that term.
+   * Handles the fact that `leader` leads `term`, which a message proves. Returns false, and changes nothing, if this
+   * member leads that term itself.
    */
   acceptLeader(leader: NodeId, term: number): boolean {
     const member = this.#member;

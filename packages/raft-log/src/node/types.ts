@@ -128,8 +128,9 @@ export interface RaftOptions {
   readonly heartbeatTicks: number;
   /**
    * For this many ticks after its start, a restarted node behaves as if it had just heard from a leader, and takes part
-   * in no election, because a leader that heard from it before still counts it. Together with `electionTicks`, this
-   * ensures that at most one member at a time considers itself a leader with a majority. Default 0.
+   * in no election. A leader that heard from the node just before the restart still counts the node towards its
+   * majority. Together with `electionTicks`, this ensures that at most one member at a time considers itself a leader
+   * with a majority. Default 0.
    */
   readonly ledTicks?: number;
   /**
@@ -138,15 +139,15 @@ export interface RaftOptions {
    */
   readonly isNewCluster?: boolean;
   /**
-   * Limits for one append and for the appends in flight to one follower, in record bytes. A single entry may exceed the
-   * first.
+   * Limits for one append and for the appends in flight to one follower, in record bytes. A single entry may exceed
+   * `appendBytesMax`.
    */
   readonly appendBytesMax: number;
   readonly inflightBytesMax: number;
   readonly inflightAppendsMax: number;
   /**
    * Limits for the entries that one follower is sent in a turn, so that the turn stays short while a follower catches
-   * up. The last append of a turn may exceed the second.
+   * up. The last append of a turn may exceed `turnBytesMax`.
    */
   readonly turnEntriesMax: number;
   readonly turnBytesMax: number;
@@ -161,7 +162,7 @@ export interface RaftOptions {
   readonly checksInvariants?: boolean;
   /** Creates an entry with its record. The function must copy `payload` before it returns. */
   readonly makeEntry: (index: number, term: number, kind: EntryKind, payload: Uint8Array) => Entry;
-  /** The same for a configuration, which the entry also carries. */
+  /** Like `makeEntry`, for a configuration entry. The function must also set `Entry.configuration`. */
   readonly makeConfigurationEntry: (index: number, term: number, configuration: Configuration) => Entry;
 }
 
@@ -176,8 +177,9 @@ export interface RaftOptions {
  */
 export interface MembershipChange {
   /**
-   * `voter`: votes as soon as it has caught up. The disk of an added member is empty (its standing is then
-   * `abstaining`) or its own from an earlier membership, in which it must have had the same `witness` value.
+   * `voter`: votes as soon as it has caught up. An added member has either an empty disk, and then abstains at first,
+   * or its own disk from an earlier membership. In the second case, its `witness` value must be the same as in that
+   * membership.
    */
   readonly add?: readonly {
     readonly id: NodeId;
@@ -214,7 +216,8 @@ export type ChangeRefusal =
 export type ProposeRefusal =
   | { readonly reason: 'not-leader'; readonly leader: NodeId | null }
   /**
-   * `transferring`: leadership is being transferred. `no-quorum`: no majority has confirmed it within `electionTicks`.
+   * `transferring`: leadership is being transferred. `no-quorum`: no majority has confirmed this leader within
+   * `electionTicks`.
    */
   | { readonly reason: 'transferring' | 'no-quorum' }
   | { readonly reason: 'too-much-uncommitted' };

@@ -11,8 +11,8 @@ import type { Survey } from './survey.ts';
  * Surveys all data of a node, including journal files that it has set aside.
  *
  * A member that starts with a damaged journal cuts the journal at the damage, keeps the old files in `damaged/`, and
- * expects the rest from a leader. If no leader has sent that much, the old files have more entries. The returned disk
- * then shows them in place of the cut journal.
+ * expects the rest from a leader. Until a leader has sent all entries that were cut off, the old files reach further
+ * than the journal. The returned disk then shows the old files in place of the cut journal.
  */
 export async function surveyWithCutOffFiles(
   disk: ReadableDisk,
@@ -32,7 +32,10 @@ export async function surveyWithCutOffFiles(
   return before.term >= now.term && before.index >= now.index ? { disk: uncut, survey: earlier } : { disk, survey };
 }
 
-/** Puts the files of a survey with `isUncut` back. After a crash, the survey finds the same files. */
+/**
+ * Moves the old files from `damaged/` back into the journal, for a survey with `isUncut`. If a crash interrupts this,
+ * the next survey sees the same journal files as the one before.
+ */
 export async function restoreCutOffFiles(disk: Disk): Promise<void> {
   const copies = await listCopies(disk);
   await acceptMissingSegments(disk);

@@ -41,7 +41,7 @@ export type OnProgress = (done: number, total: number) => void;
 /** Damage whose entries are determined only after all records have been found. */
 export interface FoundDamage {
   readonly damage: Damage;
-  /** The first row after it if it lies among records, else null. */
+  /** For damage among the journal's records: the row of the next intact record in the `RecordTable`. Otherwise null. */
   readonly row: number | null;
   /** Whether it has the size of exactly one record. */
   readonly single: boolean;

@@ -22,7 +22,9 @@ export interface SavedState {
   readonly index: number;
   readonly term: number;
   readonly chunks: Iterable<Uint8Array>;
-  /** The records that the state refers to, in ascending order. Each batch becomes a file. Some may be missing. */
+  /**
+   * The records that the state refers to, in ascending order; some records may be missing. Each batch becomes a file.
+   */
   readonly records: AsyncIterable<readonly SavedRecord[]>;
 }
 

@@ -118,12 +118,12 @@ function reportLostEnd({ snapshot, segments, records, ends }: SurveyedFiles, fou
 
 /** Files that are missing between two segments of the log, or between the snapshot and the first segment. */
 export interface MissingSegments {
-  /** Number of the segment before them; -1: there is none. */
+  /** Place in `segments` of the segment before the missing files; -1: there is none. */
   readonly after: number;
   readonly sequences: { readonly from: number; readonly to: number };
-  /** The entries that only they held; `to` is lower than `from` if there are none. */
+  /** The entries that only the missing files held; `to` is lower than `from` if there are none. */
   readonly entries: { readonly from: number; readonly to: number };
-  /** Term of the entry before them. */
+  /** Term of the entry before `entries`. */
   readonly term: number;
 }
 
@@ -154,8 +154,8 @@ export function findMissingSegments({ segments, records, snapshot }: SurveyedLog
 }
 
 /**
- * Reports files that are missing between others, or after the snapshot. Files that the snapshot covers may leave the
- * log, but never one between two others.
+ * Reports files that are missing between others, or after the snapshot. A node removes files that the snapshot covers,
+ * but always the oldest first, so a gap between two files is damage.
  */
 export function reportMissingSegments(survey: SurveyedLog, found: FoundDamage[]): void {
   for (const { sequences, entries } of findMissingSegments(survey)) {

@@ -10,7 +10,7 @@ import type { Survey } from './survey.ts';
 import type { RecordStoreFile } from './survey-records.ts';
 
 /**
- * Replaces the damaged files of the record store with store files that hold their intact records. A crash leaves the
+ * Replaces the damaged files of the record store with store files that hold only the intact records. A crash leaves the
  * old file, the new one, or both.
  * @param keep is called before a file is removed.
  */

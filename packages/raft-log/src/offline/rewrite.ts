@@ -108,14 +108,18 @@ async function restoreEntries(
     term = next.header?.previousTerm || term;
     fillGapUpTo(next.previousIndex);
   }
-  // Fill a lost end of the log, so that its indices are not assigned to other entries.
+  // If the damage has destroyed the last entries of the log, they get placeholders too. Otherwise new entries would
+  // reuse their indices.
   for (const { file, entries: held } of survey.damages) {
     if (file === survey.paths[number] && held !== null && held.from > last) fillGapUpTo(held.to);
   }
   return entries;
 }
 
-/** Accepts that the newest segments, or the end of the last one, are missing: the journal continues after the rest. */
+/**
+ * Makes the hard state forget where the journal has ended. If the newest segments or the end of the last one are
+ * missing, the next start then reports no damage, and continues after the entries that are left.
+ */
 export async function acceptMissingSegments(disk: Disk): Promise<void> {
   const file = await HardStateFile.open(disk);
   await file?.writeNewestSegment(0);

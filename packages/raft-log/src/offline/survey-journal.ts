@@ -128,7 +128,10 @@ function findDataEnd(bytes: Buffer, from: number, to: number): number {
   return end;
 }
 
-/** `isPadded`: zeros may be padding. Otherwise they are lost records, because the write's header counts them. */
+/**
+ * `isPadded`: the range may end in padding, so zeros are no damage. Otherwise the write's header says that the whole
+ * range holds records, and zeros in it are lost records.
+ */
 function scanRecords(bytes: Buffer, from: number, to: number, isPadded: boolean, sink: RecordSink): void {
   let last: Entry | null = null;
   for (let at = from; at < to;) {

@@ -43,7 +43,7 @@ export interface Survey {
   readonly configuration: ConfigurationAt | null;
   /** Whether no other member holds this node's data. */
   readonly alone: boolean;
-  /** Whether no other member votes, so that none can restore this node's data. */
+  /** Whether this node is the only voter. No other member can then become the leader and restore this node's data. */
   readonly isOnlyVoter: boolean;
   /** The journal is shown as it was before a start cut it at damage: see `surveyWithCutOffFiles`. */
   readonly isUncut: boolean;
@@ -81,7 +81,8 @@ export async function surveyData(disk: ReadableDisk, onProgress: OnProgress, isU
   reportSegmentHeaders(segments, found);
   const snapshotPath = await findNewestSnapshot(disk);
   const committedIndex = (await readHistory(disk)).last.index;
-  // After a clean stop, the hard state tells more exactly where the journal has ended.
+  // After a clean stop, the hard state records where the journal ends. That is more exact than the last committed
+  // entry, which is then not used.
   const leastIndex = findLeastIndex(identity, snapshotPath, (votes?.journalEnd ?? 0) > 0 ? 0 : committedIndex);
   const recordFiles = await listRecordFiles(disk);
   const snapshotPaths = snapshotPath === null ? [] : [snapshotPath];

@@ -25,8 +25,8 @@ interface PeerView {
 
 const repeatMs = 500;
 /**
- * How long a silent node keeps this one from founding a cluster (`hold`). A node that this one refuses dials again
- * within 2 s, so after this long a silence it has stopped.
+ * A node with data keeps an empty node from founding a cluster (`hold`), and goes on doing so for this long after it
+ * has fallen silent. Even a refused node dials again within 2 s, so a node that is silent for this long has stopped.
  */
 const holdMs = 10_000;
 const logAgainMs = 30_000;
@@ -66,7 +66,8 @@ export class ClusterBootstrap {
    */
   rejoin: RejoinFile | null = null;
   /**
-   * The nodes with data that count this node as a member, and until when each of them keeps it from founding a cluster.
+   * The nodes with data that count this empty node as a member. Each keeps this node from founding a cluster until the
+   * given time.
    */
   readonly #heldUntilMs: Map<NodeId, number> = new Map();
 
@@ -97,7 +98,7 @@ export class ClusterBootstrap {
     return (this.state === 'founded' ? this.#context.storage.identity : this.#identity)?.clusterId ?? null;
   }
 
-  /** Founding members that have not connected yet, or had data and are gone. */
+  /** Founding members that have not connected yet, or that were members of a cluster and are unreachable now. */
   get missingMembers(): readonly NodeId[] {
     return this.#others.filter((id) => {
       const view = this.#views.get(id);
@@ -145,8 +146,8 @@ export class ClusterBootstrap {
 
   /**
    * Called when a leader treats this node as a member. An empty node joins a cluster only on such a sign of a leader.
-   * In a cluster without one, the node could neither catch up nor vote. If that cluster is lost for good, its stored id
-   * would only keep the node from founding or joining another cluster.
+   * In a cluster without a leader, the node could neither catch up nor vote. And if that cluster were lost for good,
+   * the node would have stored the cluster's id, which would keep it from founding or joining another cluster.
    */
   followLeader(leader: NodeId): void {
     const view = this.#views.get(leader);
@@ -237,7 +238,8 @@ export class ClusterBootstrap {
 
   /**
    * Called when this node becomes a member. While it was empty, it accepted connections with the members of any
-   * cluster. It ends those with other clusters, so that a new handshake judges them again.
+   * cluster. This method ends the connections with members of other clusters, so that a new handshake judges these
+   * nodes again.
    */
   #disconnectOtherClusters(): void {
     for (const [node, { state, clusterId }] of this.#views) {
@@ -376,8 +378,9 @@ export class ClusterBootstrap {
   }
 
   /**
-   * Sends this node's state to all peers; also called when the configuration has changed, for a node that waits until
-   * the leader contacts it.
+   * Sends this node's state, configuration and history to all peers. It is also called after each change of the
+   * configuration: a joining node has no log yet, and learns the addresses of the other members from these
+   * announcements.
    */
   announce(): void {
     for (const id of this.#context.members.peers.keys()) this.#announceTo(id);
@@ -385,7 +388,8 @@ export class ClusterBootstrap {
 
   #announceTo(id: NodeId): void {
     const { members, storage } = this.#context;
-    // Until it has the snapshot of a takeover, a member knows only the members of the replaced cluster.
+    // A standby member that has followed a takeover keeps the configuration of the replaced cluster until it has
+    // received the takeover's snapshot. It does not announce that outdated configuration.
     const isOutdated =
       storage.lastIndex < (storage.identity?.takeover?.formers.at(-1)?.position ?? -Infinity) + skippedEntries;
     const inUse = isOutdated ? null : members.configuration;

@@ -172,7 +172,8 @@ export class Cluster {
     const { raft, members } = this.#context;
     if (raft === null) this.bootstrap.tick();
     else if (this.#transferWait.isPending) {
-      // A leader commits an entry of its term as soon as it can, and accepts proposals from then on.
+      // The new leader accepts proposals once it has committed an entry of its term. This node sees that in its own
+      // log.
       const serves = raft.leader !== null && raft.termAt(raft.commitIndex) === raft.term;
       // When a whole cluster is stopped, its leader does not wait for members that have already ended.
       const isAlone = [...members.peers.keys()].every((id) => this.dead.has(id) || members.standby.includes(id));

@@ -6,8 +6,8 @@ import type { Divergence, History } from '../history.ts';
 
 /**
  * Compares this member's history with those that the others announce. Members whose histories contradict each other
- * ignore each other's messages, so that neither replaces the other's entries. A member stops when the others go on
- * without it, or when too few are left for a majority.
+ * ignore each other's messages, so that neither replaces the other's entries. This member stops if a contradicting
+ * member serves as the leader, or if the members that do not contradict it are too few for a majority.
  */
 export class DivergentPeers {
   readonly #context: DriverContext;

@@ -41,8 +41,9 @@ export class LeadershipTransferWait {
   }
 
   /**
-   * Called periodically. A new leader counts once it `serves`, unless that takes too long: if this member stopped
-   * earlier, clients would have no master. `alone`: no other member is left to take over.
+   * Called periodically. The wait ends when the new leader `serves`, or when that takes too long. Its election alone is
+   * not enough: this member may stop right after the transfer, and clients would then have no master until the new
+   * leader serves. `alone`: no other member is left to take over.
    */
   check(leader: NodeId | null, serves: boolean, alone: boolean): void {
     if (this.#pending === null) return;

@@ -38,8 +38,8 @@ export function sumOf(uses: readonly RecordFileUsage[], field: 'bytes' | 'liveBy
  * Selects neighbouring files to rewrite next into one place, with about one segment of live records at most, so that
  * each step is short and needs little space. Null when no rewrite is needed. `uses` is sorted by first position.
  *
- * This keeps the bound: while the files exceed `compactionThreshold`, on average less than two thirds of a file is
- * live, so rewriting the sparsest one frees at least a third of its bytes.
+ * These steps keep the record store near `compactionThreshold`: while the files exceed `compactionThreshold`, on
+ * average less than two thirds of a file is live, so rewriting the sparsest one frees at least a third of its bytes.
  */
 export function planRewrite(uses: readonly RecordFileUsage[], segmentBytes: number): RewritePlan | null {
   const dead = uses.filter(({ liveBytes }) => liveBytes === 0);
@@ -99,8 +99,8 @@ function withNeighbours(uses: readonly RecordFileUsage[], middle: number, segmen
 }
 
 /**
- * Selects files with overlapping positions, which result from crashes and from fetched records. Records in both take
- * space twice, and each lookup searches both files.
+ * Selects files with overlapping positions, which result from crashes and from fetched records. A record that is in two
+ * files takes space twice, and each lookup in the overlap searches both files.
  */
 function planOverlapping(uses: readonly RecordFileUsage[], segmentBytes: number): RewritePlan | null {
   let group: RecordFileUsage[] = [];
@@ -131,7 +131,8 @@ function planSmall(uses: readonly RecordFileUsage[], segmentBytes: number): Rewr
   let bytes = 0;
   for (const use of uses) {
     const isTooFar = run.length > 0 && use.lastPosition - run[0]!.firstPosition >= storeDistanceMax;
-    // No later file will join this run.
+    // This file and all later ones are too far from the run to share a store file with it (`storeDistanceMax`). The run
+    // cannot grow, so it is merged although it has few files.
     if (isTooFar && run.length > 1) return { why: 'small', ids: run.map(({ id }) => id) };
     if (isTooFar || !isSmall(use, segmentBytes) || bytes + use.liveBytes > segmentBytes) {
       run = [];

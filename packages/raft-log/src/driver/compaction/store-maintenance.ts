@@ -41,7 +41,7 @@ export class StoreMaintenance {
     this.#repair = async (positions) => {
       // Other members may never reply.
       await Promise.race([readPayloads(positions), stopped]);
-      // Compaction replaces the damaged file.
+      // Wakes compaction, which replaces the damaged file.
       this.wake();
     };
   }

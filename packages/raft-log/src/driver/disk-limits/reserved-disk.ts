@@ -59,8 +59,8 @@ export class ReservedDisk implements Disk {
   }
 
   /**
-   * Allocates the reserve: writes the file in pieces, in place of a compressible one. Returns false when there is not enough space for it, or
-   * when the space was needed meanwhile.
+   * Allocates the reserve by writing its file in pieces. A compressible reserve is removed first. Returns false when
+   * there is not enough space for the file, or when another write has found the disk full meanwhile.
    */
   async allocate(pace: (bytes: number) => Promise<void>): Promise<boolean> {
     this.#allocating = this.#allocate(pace).finally(() => (this.#allocating = null));

@@ -61,7 +61,8 @@ export class ProposalDelay {
   /** Appends the payloads to the leader's log, and decides when they are due. See `ReplicatedLog.propose`. */
   propose(payloads: readonly Uint8Array[], bytes: number, waitMs: number): number | ProposeRefusal {
     const context = this.#context;
-    // Without followers, the storage gathers proposals while it writes.
+    // A node without followers does not delay the proposals that clients wait for. Its storage already groups the
+    // proposals that arrive during a write.
     const isBatched = waitMs === 0 && context.members.holders.length > 0;
     if (isBatched) this.measureCommits();
     const isSmall = this.#waitingBytes + bytes < batchBytes;
@@ -77,8 +78,9 @@ export class ProposalDelay {
     }
     const nowMs = context.clock.monotonicMs();
     this.#dueMs = Math.min(this.#dueMs, nowMs + delayMs);
-    // Setting a timer for each proposal is expensive, so a timer that fires too early is left running. A needless
-    // wake-up is more expensive still, so that timer is replaced when it is about to fire.
+    // The timer may still be set for earlier proposals, and so fire before these are due. Setting a timer for each
+    // proposal is expensive, so it is left running. A needless wake-up is more expensive still, so the timer is set
+    // again when it is about to fire.
     const isNear = this.#timerMs < this.#dueMs && this.#timerMs - nowMs < (this.#dueMs - nowMs) / 2;
     if (this.#dueMs < this.#timerMs || isNear) this.#setTimer(nowMs);
     return first;
@@ -97,7 +99,8 @@ export class ProposalDelay {
     if (this.#sent === 0 || this.#raft.commitIndex < this.#raft.dueIndex) return;
     const isMore = this.#sent + this.#waiting > this.#usuallyOpen;
     this.#usuallyOpen *= isMore ? 1 + commitShare : 1 - commitShare;
-    // If nothing arrived during the commit, the clients probably waited for it, and a delay would slow them down.
+    // If no proposal arrived during the commit, all clients probably waited for that commit, and a delay would slow
+    // them down. The size of the next batch is then rounded down.
     const round = this.#waiting === 0 ? Math.floor : Math.round;
     this.#batchSize = round(this.#usuallyOpen * batchShare);
     const tookMs = Math.min(2 * commitMsMin, this.#context.clock.monotonicMs() - this.#sentMs);

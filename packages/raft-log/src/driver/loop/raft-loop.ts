@@ -232,8 +232,8 @@ export class RaftLoop {
     const isSameLeadership = before.role === 'leader' && role === 'leader' && before.term === term;
     const { isFenced } = context;
     if (isSameLeadership && before.leading && !isFenced) return;
-    // A leader's first entry of its term follows everything committed before, so once it is applied, so is the rest
-    // (Raft §8).
+    // A leader's first entry follows all entries that were committed before its term. So once an entry of this term is
+    // applied, all of those are applied too (Raft §8).
     const leading = !isFenced && role === 'leader' && raft.isServing && raft.termAt(context.appliedIndex) === term;
     const leader = isFenced ? null : raft.leader;
     if (before.leading === leading && before.role === role && before.leader === leader && before.term === term) return;

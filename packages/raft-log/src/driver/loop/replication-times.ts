@@ -6,8 +6,8 @@ import type { RaftBatch } from '../../node/index.ts';
 export type OnReplicated = (member: NodeId, tookMs: number) => void;
 
 /**
- * Limit of remembered appends. Beyond it every other one is dropped, so that the rest still reaches back to the start,
- * however far a member is behind.
+ * Limit of remembered appends. At the limit, every second append is forgotten instead of the oldest ones, so that even
+ * a member that is far behind is measured.
  */
 const marksMax = 1024;
 

@@ -152,7 +152,7 @@ function isReplaced({ takeover, clusterId }: LocalIdentity): boolean {
 
 /**
  * Judges a hello with `replaces`. Its sender leads a cluster that has replaced this node's cluster, lists this node as
- * a member, and tells it to give way: to set its data aside and join.
+ * a member, and tells this node to *give way*: to set its data aside and join the sender's cluster.
  */
 function judgeOrder({ local, identity }: OwnSide, { node, replaces, clusterId }: PeerHello): readonly MeetingEffect[] {
   const { clusterId: formerClusterId, address } = replaces!;
@@ -166,8 +166,9 @@ function judgeOrder({ local, identity }: OwnSide, { node, replaces, clusterId }:
 function judgeAsEmptyNode({ type, hello, isPeer }: HelloMeeting): readonly MeetingEffect[] {
   const { kind, state, clusterId, takeover, condition } = hello;
   if (state !== 'founded') return [{ type: 'releaseFounding' }];
-  // The other node's cluster stems from a takeover, and this is no ordinary connection between peers. So the takeover
-  // has replaced this empty node's site.
+  // The other node's cluster stems from a takeover, and this is no ordinary connection between peers. It is typically a
+  // greeting, which goes to the members that the takeover has left behind (`Greeter`). So the takeover has replaced
+  // this empty node's site.
   if (takeover?.clusterId === clusterId && !(isPeer && kind === 'raft')) {
     const { leader, formers } = takeover;
     const addresses = leader === undefined ? {} : { [leader.id]: leader.address };
@@ -180,7 +181,10 @@ function judgeAsEmptyNode({ type, hello, isPeer }: HelloMeeting): readonly Meeti
   return [{ type: 'holdFounding', endsWithSilence: condition?.role === 'leaderless' && !condition.isStandby }];
 }
 
-/** Decides whether one of the two clusters gives way. The other node may also be empty, or of this cluster. */
+/**
+ * Decides whether the cluster of one of the two nodes has replaced that of the other, or whether they are rivals. The
+ * other node may also be empty, or of this cluster.
+ */
 function judgeClusters(own: OwnSide, { type, hello }: HelloMeeting): readonly MeetingEffect[] {
   const kept = keptPosition(hello.takeover, own.local.clusterId);
   if (kept !== null && !isFromRemovedMember(own, hello, kept)) return [judgeTakeover(own, hello.takeover!, kept)];
@@ -222,7 +226,8 @@ function mustGiveWay(own: OwnSide, hello: PeerHello): boolean {
   if (!own.members.includes(hello.node) || !areOfTwoClusters(local, hello)) return false;
   if (hello.condition?.restore === 'closed') return local.condition?.restore === 'open';
   if (keptPosition(identity.takeover, hello.clusterId) !== null) return true;
-  // The first site had lost its disks, and its empty nodes had founded a new cluster, when this node took over.
+  // This node's takeover has left the other node behind, but the notice does not name that node's cluster. That happens
+  // if the first site had lost its disks before the takeover, and its empty nodes had founded a new cluster.
   if (hello.takeover === undefined && isLeftBehind(own, hello)) return true;
   return own.formerClusters.includes(hello.clusterId!);
 }

@@ -31,7 +31,8 @@ export class Meetings {
 
   meet(node: NodeId, meeting: Meeting): MeetingVerdict {
     const verdict = judgeMeeting(this.#describeOwnSide(), meeting);
-    // A node that is changing its cluster meets all others again afterwards.
+    // While this node stores the id of the cluster that a takeover has made, it acts on no verdict. It connects to all
+    // peers again afterwards, and judges those meetings anew (`SiteWatch.join`).
     if (this.#context.isStopped || this.#parts.site.isJoining) return verdict;
     for (const effect of verdict.effects) this.#carryOut(node, effect);
     return verdict;

@@ -9,8 +9,9 @@ const askAgainMs = 200;
 const silentRoundsMax = 5;
 
 /**
- * Keeps a restored node from serving until it has asked its configured members whether they were restored too. Each node
- * listens before it asks, so of two that can reach each other, at least one finds the other.
+ * Keeps a restored node from serving until it has asked its configured members whether they were restored too. Each
+ * node opens its listener before it asks, so of two restored nodes that can reach each other, at least one finds the
+ * other.
  */
 export class RestoreGate {
   readonly #context: DriverContext;
@@ -25,7 +26,7 @@ export class RestoreGate {
 
   get phase(): RestorePhase {
     const { restore, admitted } = this.#context.storage.identity ?? {};
-    // Version 0.6 stores no phase.
+    // A restore by version 0.6 stores `admitted` but no phase. Such a node counts as `open`.
     return restore ?? (admitted === undefined ? 'none' : 'open');
   }
 
@@ -34,7 +35,8 @@ export class RestoreGate {
     const { options, members } = this.#context;
     if (options.isOffline === true || this.phase === 'none' || this.phase === 'open') return;
     this.#context.isGated = true;
-    // Version 0.6 ignores the phase, and may have added members after a rollback.
+    // An operator may have run version 0.6 on this directory meanwhile. That version ignores the phase, so the node may
+    // have served and added members although its stored phase is not `open`.
     const hasServed = members.members.length > 1;
     if (hasServed || (this.phase === 'waiting' && this.#others.length === 0)) await this.#open();
   }

@@ -58,7 +58,7 @@ interface Hint {
 /** How long connections to a removed member stay open, so that it learns of its removal. */
 const partingMs = 5000;
 
-/** How long to try one address of a member before its other one. */
+/** A member's address in the log can differ from the configured one. This node tries each for this long in turn. */
 const tryOthersMs = 500;
 /** How long a node must have been without a leader before it puts a node on trial (`beginTrial`). */
 const trialAfterMs = 5000;
@@ -83,7 +83,7 @@ export class MemberDirectory {
   /** See `beginTrial`. False: the trial has ended. */
   readonly #trials: Map<NodeId, boolean> = new Map();
   #leaderlessSinceMs = Number.POSITIVE_INFINITY;
-  /** Changes only in `#update`, because every write to the log needs it. */
+  /** Cached, because every write to the log reads it. `#update` computes it again. */
   #known: KnownMembers;
   #triedOthersAtMs = Number.NEGATIVE_INFINITY;
   #removed = false;
@@ -191,7 +191,7 @@ export class MemberDirectory {
 
   /**
    * Whether the node is a peer only so that its open connections tell it of its removal. A new connection is refused,
-   * which tells a node that was down meanwhile.
+   * and a node that was down during its removal learns of the removal from that refusal.
    */
   hasLeft(id: NodeId): boolean {
     return this.#isCommitted && this.#parting.has(id) && !this.#hinted.has(id);
@@ -225,8 +225,8 @@ export class MemberDirectory {
     if (this.#configuration !== null && !membersOf(configuration).includes(this.#options.node)) return;
     if (membersOf(configuration).includes(this.#options.node))
       this.#isAnnouncedStandby = standbyOf(configuration).includes(this.#options.node);
-    // A node without a configuration also hears clusters that it will not join. Their indexes say nothing about the log
-    // that it will get, so its hints have the index 0.
+    // While this node has no configuration, it also hears announcements of clusters that it will not join. Their commit
+    // indexes say nothing about the log that this node will get, so it stores the hints with the index 0.
     this.#addHints(configuration.addresses, this.#configuration === null ? 0 : committedIndex);
   }
 
@@ -346,8 +346,8 @@ export class MemberDirectory {
   }
 
   /**
-   * Ends the connections with members that were removed `partingMs` ago. The leader is exempt: it has been added again, or
-   * is about to transfer its leadership.
+   * Ends the connections with members that were removed `partingMs` ago. The connection with a removed member that
+   * leads stays open: either that member has been added again, or it is about to transfer its leadership.
    */
   #part(leader: NodeId | null): void {
     const now = this.#ports.clock.monotonicMs();
@@ -394,8 +394,9 @@ export class MemberDirectory {
   }
 
   /**
-   * Returns a change that logs the configured address of a leader without other members, because joining nodes would
-   * not find it at the old one. With other members, the logged address applies: they have reached it there.
+   * An operator may give the only member of a cluster a new address. Nodes that join later would still look for that
+   * member at the address in the log. So this returns a change that logs the configured address; null: no change is
+   * due. In a cluster with other members, a logged address stays, because those members have reached this node there.
    */
   correctOwnAddress({ configuration: { configuration }, configurationCommitted }: RaftStatus): MembershipChange | null {
     const localAddress = this.#ownAddress(configuration);
@@ -409,8 +410,9 @@ export class MemberDirectory {
   #ownAddress(configuration: Configuration): string | null {
     const { node, listens } = this.#options;
     const localAddress = this.#configured.get(node);
-    // A restored node may have a second member but no logged address of its own, if an operator has added the member
-    // early.
+    // The configured address applies if this node is the only member. It also applies if the log has no address for
+    // this node. That happens when an operator adds a second member right after a restore, before the restored node has
+    // logged its own address.
     const overrides = membersOf(configuration).join() === node || configuration.addresses[node] === undefined;
     return listens && localAddress !== undefined && overrides ? formatAddress(localAddress) : null;
   }
@@ -427,14 +429,16 @@ export class MemberDirectory {
   /** Logs differences between the operator's configuration and the members of the cluster. */
   tellDifferences(): void {
     const { node, configured } = this.#options;
-    // The files of one site need not name the other site.
+    // With standby members, the configuration files at one site need not list the members of the other site. A
+    // different list is then no reason for a warning.
     const hasStandby = this.members.some(({ part }) => part === 'standby');
     const members = this.members.map(({ id }) => id);
     const named = configured.map(({ id }) => id);
     const { log } = this.#ports;
     if (named.length !== members.length || !named.every((id) => members.includes(id))) {
       const alone = named.length === 1 && named[0] === node;
-      // A configuration that names only this node is normal after the founding.
+      // A file that lists only this node is normal too: the node has founded the cluster alone, and an operator has
+      // added the other members since.
       const tell = alone || hasStandby ? log.info : log.warn;
       tell(
         `the configuration lists the members ${named.join(', ')}, but the cluster has ${members.join(', ')}: the configured list is ignored`,
@@ -443,7 +447,8 @@ export class MemberDirectory {
     for (const { id, address } of configured) {
       const said = this.#configuration?.addresses[id];
       if (said === undefined || said === formatAddress(address)) continue;
-      // Nobody uses the address of a node without other members. If it gets some, `correctOwnAddress` has logged it.
+      // The only member of a cluster needs no warning: no other node uses its logged address, and `correctOwnAddress`
+      // replaces that address with the configured one.
       if (id === node && members.length === 1) continue;
       log.warn(
         `the configuration gives node ${id} the address ${formatAddress(address)}, but the cluster uses ${said}: the configured address is ignored`,

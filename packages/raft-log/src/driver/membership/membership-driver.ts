@@ -13,7 +13,10 @@ import type { KnownMember } from './member-directory.ts';
 
 /** Interval of the leader's checks of the configuration, once the highest feature level is in use. */
 const checkEveryMs = 500;
-/** A refused process connects again within this time, unless it has been stopped. */
+/**
+ * How long a second process of a member is reported. The process is refused, and connects again within this time unless
+ * it has been stopped.
+ */
 const duplicateMs = 5000;
 
 const witnessText =
@@ -116,7 +119,8 @@ export class MembershipDriver {
   get removedEntries(): RemovedEntries | null {
     if (!this.removed) return null;
     const { history, members, options } = this.#context;
-    // A node that has its committed removal has the same log as the others. A witness has no state to save.
+    // If this node has received and committed the entry that removes it, its log is a part of the others' log. A
+    // witness has no state to save.
     if (members.removed || options.witness === true) return { kind: 'replicated' };
     const others = this.#believedRefusals.flatMap((refusal) => refusal.history ?? []);
     return findRemovedEntries(history, others);
@@ -167,7 +171,8 @@ export class MembershipDriver {
     if (status !== null && status.leader !== null && this.#refusals.size > 0) this.#refusals.clear();
     if (status?.configurationCommitted === true && status.configuration.index > this.#committedAt) {
       this.#committedAt = status.configuration.index;
-      // The members are then known even if log and snapshot become unreadable. The storage reports failures itself.
+      // The identity file gets the members, so that they are known even if log and snapshot become unreadable. The
+      // storage reports failures itself.
       storage.updateIdentityMembers(status.configuration).catch(() => {});
     }
     this.#reportRemoval();

@@ -88,7 +88,7 @@ const isChange = withFields<MembershipChange>({
   promote: orAbsent(arrayOf(isNodeId)),
   demote: orAbsent(arrayOf(isNodeId)),
   addresses: orAbsent((json): json is Record<string, string> => isObject(json) && Object.values(json).every(isText)),
-  // Only the leader knows which level all members support.
+  // A forwarded change must not set the feature level: only the leader knows which level all members support.
   level: (json) => json === undefined,
 });
 const isChangeResult = either(
@@ -194,7 +194,8 @@ export class OperatorRequests {
     const waiting: Pending[] = [];
     for (const pending of this.#pending) {
       const isLeading = raft.role === 'leader' && raft.term === pending.term;
-      // A leader that removes itself can commit all steps and resign between two ticks.
+      // A leader that removes itself can commit all steps of the change and resign between two ticks. The change has
+      // then succeeded, although this member no longer leads.
       const isInLog = isLeading || raft.termAt(pending.index) === pending.term;
       if (isInLog && raft.commitIndex >= pending.index) pending.resolve({ done: true });
       else if (!isLeading) pending.resolve(outcomeUnknown);
@@ -203,7 +204,10 @@ export class OperatorRequests {
     this.#pending = waiting;
   }
 
-  /** `isReopening`: the node goes on, so its callers need their outcomes. */
+  /**
+   * `isReopening`: the log closes for a takeover, and the process goes on. Requests to other members then end as if
+   * they had timed out, instead of never being answered.
+   */
   stop(isReopening = false): void {
     if (isReopening) this.#requests.expire();
     this.#requests.stop();
@@ -305,7 +309,7 @@ export class OperatorRequests {
   /** Pings the members that seem alive, because one may have died since its last heartbeat. Even a refusal counts as an answer. */
   async #findSilentMembers(): Promise<ReadonlySet<NodeId>> {
     const { node } = this.#context.options;
-    // Members of the first level answer no questions.
+    // Programs that support only feature level 1 answer no pings.
     if (this.#context.members.level < configurationLevel) return new Set();
     const asked = this.#membership.statuses.filter(({ id, alive }) => id !== node && alive);
     const answers = await Promise.all(asked.map(({ id }) => this.#requests.ask(id, { type: 'ping' }, pingMs)));

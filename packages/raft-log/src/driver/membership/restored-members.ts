@@ -31,7 +31,8 @@ export class RestoredMembers {
   /** Adds an awaited node, unless that is not possible at the moment. */
   add(id: NodeId, witness: boolean): void {
     const { options, members, log } = this.#context;
-    // The addition waits until this node's own address is in the log, from which the new member learns it.
+    // The addition waits until this node's own address is in the log, because the new member takes the address from
+    // there.
     if (this.#isAdding || members.configuration?.addresses[options.node] === undefined) return;
     const configured = options.members.find((one) => one.id === id)!;
     this.#isAdding = true;

@@ -36,8 +36,8 @@ export class FrameReader {
   readonly #isReleased: (start: Uint8Array) => boolean;
 
   /**
-   * `isReleased` tells from the first bytes of a body whether its user will call `releaseLargeBuffer`. Any other body gets
-   * memory of its exact size, because those who keep it count only its length.
+   * `isReleased` tells from the first bytes of a body whether its user will call `releaseLargeBuffer`. Any other body
+   * gets memory of its exact size, because the code that keeps such a body counts only its length as used memory.
    */
   constructor(bodyBytesMax: number, isReleased: (start: Uint8Array) => boolean = () => false) {
     this.#bodyBytesMax = bodyBytesMax;

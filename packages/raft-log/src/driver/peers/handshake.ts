@@ -72,8 +72,8 @@ export class DialHandshake implements Handshake {
   #answer: PeerHello | null = null;
 
   /**
-   * `nonce` must be fresh. `version`: the layout of the hello; a peer that only reads an older one refuses with
-   * `version`.
+   * `nonce` must be fresh. `version`: the layout of the hello; a peer that reads only an older layout answers with the
+   * refusal code `version`.
    */
   constructor(
     local: LocalIdentity,

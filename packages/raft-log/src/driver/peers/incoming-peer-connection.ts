@@ -111,7 +111,8 @@ export class IncomingPeerConnection implements ConnectionHandlers {
     }
     if (!this.#isSameCluster) {
       const local = this.#ports.local();
-      // An empty node has no Raft node yet, and joins on this message.
+      // An empty node is in no cluster yet. A leader's append or heartbeat is passed on all the same, because that
+      // message makes the node join (`ClusterBootstrap.followLeader`).
       if (local.state !== 'founded' && isFromLeader(message)) return this.#events.message(message);
       const areMembers = local.state === 'founded' && this.#state === 'founded';
       this.#isSameCluster = areMembers && local.clusterId === this.#clusterId;

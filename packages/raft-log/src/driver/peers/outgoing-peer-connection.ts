@@ -104,8 +104,8 @@ export class OutgoingPeerConnection {
       (error: unknown) => {
         this.#isProbing = false;
         if (this.#state !== 'up') return;
-        // Whatever the cause, data on the old connection would wait for TCP's next retransmission, which may be minutes
-        // away.
+        // The probe could not connect, so the open connection is probably broken too. Data on it would wait for TCP's
+        // next retransmission, which may be minutes away.
         this.reconnect();
         if (isRefused(error)) this.#events.connectionRefused();
       },
@@ -181,7 +181,7 @@ export class OutgoingPeerConnection {
       return;
     }
     this.#closedHandshakes = 0;
-    // The peer may come back with a newer program.
+    // The next connection tries the newest layout of the hello again, because the peer may have been upgraded by then.
     this.#helloVersion = null;
     this.#state = 'up';
     this.#connection = connection;

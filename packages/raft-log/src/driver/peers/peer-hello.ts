@@ -36,8 +36,9 @@ export type ChannelKind = 'sessions' | 'link' | 'host-link';
 export type PeerConnectionKind = 'raft' | ChannelKind;
 
 /**
- * `none`: the node's cluster stems from no restore. `waiting`: the node still asks whether it may serve (`RestoreGate`).
- * `closed`: it may not. `open`: it may, or it has joined such a node.
+ * `none`: the node's cluster stems from no restore. `waiting`: the node still asks whether it may serve
+ * (`RestoreGate`). `closed`: it may not. `open`: it may serve, or it has joined the cluster of a restored node that
+ * may.
  */
 export type RestorePhase = 'none' | 'waiting' | 'closed' | 'open';
 
@@ -121,8 +122,8 @@ export type HandshakeFrame =
 
 const states: readonly MemberState[] = ['blank', 'founding', 'founded'];
 /**
- * Kinds by their number on the wire. The second is reserved: it carried a client's bytes from slaves that did not serve
- * clients themselves, and is refused.
+ * Kinds by their number on the wire. Number 1 is reserved, and refused. Earlier programs, whose slaves did not serve
+ * clients themselves, used it to relay a client's bytes.
  */
 const kinds: readonly (PeerConnectionKind | null)[] = ['raft', null, 'sessions', 'link', 'host-link'];
 const codes: readonly RefusalCode[] = [

@@ -205,7 +205,10 @@ export class PeerTransport {
     for (const peer of this.#peers.values()) peer.outgoing.flush();
   }
 
-  /** Counts `ms` of elapsed time. After a stall the caller passes less, because received data has not been read yet. */
+  /**
+   * Counts `ms` of elapsed time. After a stall of this process, the caller passes less than the real time: data that
+   * has arrived meanwhile is still unread, and the peers would seem silent.
+   */
   tick(ms: number): void {
     for (const peer of this.#peers.values()) {
       peer.idleMs += ms;
@@ -234,7 +237,8 @@ export class PeerTransport {
   async greet(address: Address, replaces?: PeerHello['replaces']): Promise<void> {
     const validate = (hello: PeerHello, connection: Connection): HelloRefusal | null => {
       const refusal = this.#validate(hello, connection, hello.node);
-      // The other side reads this node's hello only if the handshake goes on.
+      // The other side judges this node's hello only after this node's proof. So this node goes on with the handshake,
+      // although the other side is of another cluster or is no peer.
       return refusal?.code === 'cluster' || refusal?.code === 'node'
         ? null
         : (refusal ?? { code: 'not-ready', text: 'it is a peer' });
@@ -381,8 +385,8 @@ export class PeerTransport {
   }
 
   /**
-   * A process that connects again after another had replaced it was running all the time: two processes run as one
-   * node.
+   * Detects two processes that run as one node. Usually a new process of a node means that the earlier process has
+   * ended. If the earlier process connects again, both are running, and the newer one is refused.
    */
   #detectDuplicate({ node, run }: PeerHello, remote: Address): HelloRefusal | null {
     const peer = this.#peers.get(node);
@@ -474,7 +478,8 @@ export class PeerTransport {
  */
 function dropEarlierProcess(peer: Peer, { run }: PeerHello): void {
   const { incoming, runs } = peer;
-  // A process that has connected before is not newer than the connected one.
+  // If the process of this hello has connected before, the incoming connection belongs to the same process or to a
+  // newer one, and stays.
   if (incoming === null || run === '' || runs.includes(run)) return;
   peer.incoming = null;
   incoming.drop();

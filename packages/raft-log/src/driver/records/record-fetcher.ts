@@ -32,13 +32,16 @@ const countMax = 16_384;
 const fileBytes = 16 * 1024 * 1024;
 /** Silence of a member after which the next one is asked. */
 const answerMs = 2000;
-/** A download does without members that have not answered for this long, except the leader. */
+/**
+ * The download of a snapshot's records stops waiting for members that have not answered for this long. It always waits
+ * for the leader.
+ */
 const skipMs = 3000;
 /** An attempt ends after this time even if members are unreachable, because a consumer may wait for the message. */
 const giveUpMs = 15_000;
 /**
- * The pause before another attempt doubles between these limits. Two members that lack the same record request it from
- * each other, and each request makes the other one search for it too.
+ * The pause before another attempt doubles between these limits. Otherwise two members that lack the same record would
+ * flood each other with requests: a request for a missing record makes the asked member fetch that record too.
  */
 const delayMinMs = 250;
 const delayMaxMs = 8000;
@@ -151,7 +154,10 @@ export class RecordFetcher {
     this.#proceed();
   }
 
-  /** Requests to that member are lost, and it may have records that were unavailable before. */
+  /**
+   * Called when a member has connected again. The requests that were in flight to it are lost, and it may have records
+   * that were unavailable before.
+   */
   onReconnect(peer: NodeId): void {
     this.#recall((sent) => sent.peer === peer, false);
     for (const request of this.#waiting) request.asked.delete(peer);
@@ -206,7 +212,10 @@ export class RecordFetcher {
     this.#waiting.push({ ...range, withoutCopy, asked: new Set(), createdAtMs, delayMs, deadAtIndex });
   }
 
-  /** The request loop. Waiting requests come before new ones of the download, so that a repair never waits for it. */
+  /**
+   * The request loop. Waiting requests are sent before the download makes new ones, so that a repair never waits for
+   * the whole download.
+   */
   #proceed(): void {
     if (this.#context.isStopped) return;
     const sources = orderSources(this.#context, this.#download?.leader ?? null, this.#unhelpful);

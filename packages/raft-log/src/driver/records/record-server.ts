@@ -130,7 +130,8 @@ export class RecordServer {
 
   /**
    * Without a state, a witness cannot tell whether a record is live, so it reports every record that it lacks as
-   * missing. It helps when only one other member has a record and that copy is damaged.
+   * missing. A witness's copy is needed when only one member with a state has the record, and that member's copy is
+   * damaged.
    */
   async #readLog(from: number, last: number, bytesMax: number): Promise<LiveRead> {
     const { storage } = this.#context;

@@ -20,7 +20,7 @@ export class LevelLogger {
     this.#announcedMax = (id) => announcedLevels.get(id)?.max ?? recordsLevel;
   }
 
-  /** Called when this member, as the leader, sends that one a snapshot whose state refers to `live` records. */
+  /** Called when this member, as the leader, sends `peer` a snapshot whose state refers to `live` records. */
   checkPeer(peer: NodeId, live: number): void {
     const max = this.#announcedMax(peer);
     if (live === 0 || max >= recordsLevel) return;

@@ -67,7 +67,8 @@ export class SnapshotDownload {
 
   tick(): void {
     const incoming = this.#incoming;
-    // The log has caught up with the snapshot meanwhile, for example through another leader.
+    // The download is abandoned if this node has applied the snapshot's entries meanwhile, for example because another
+    // leader has sent them.
     if (incoming === null || this.#isBusy || incoming.receiver.index > this.#context.appliedIndex) return;
     void this.#runExclusively(() => this.#abandon());
   }
@@ -80,7 +81,8 @@ export class SnapshotDownload {
   }
 
   #handleOffer(offer: SnapshotOffer, from: NodeId): void {
-    // Without a reply, the leader repeats the offer less often.
+    // An offer of the unreadable snapshot gets no reply. After a refusal the leader would soon offer the snapshot
+    // again, whereas without a reply it waits for `offerAgainMs`.
     if (this.#unreadable !== null && isSame(this.#unreadable, offer, from)) return;
     const current = this.#incoming;
     const same = current !== null && isSame(current, offer, from);
@@ -193,7 +195,7 @@ export class SnapshotDownload {
         `${lacking.length} live records are damaged on all reachable members; the first is entry ${lacking[0]!}`,
       );
     }
-    // Until `concluded`.
+    // The download stays busy until the snapshot's new owner calls `concluded`.
     this.#isBusy = true;
     this.#onArrived({ receiver, from, term: incoming.offer.term, restore, live, ...result });
   }

@@ -26,7 +26,8 @@ export class SnapshotTaker {
   #capturedIndex: number;
   /**
    * Size of the records that the newest snapshot refers to and the current state does not: only another snapshot allows
-   * compaction to remove them. Later records are not counted, because the growth of the log makes one due for them.
+   * compaction to remove them. Released records above the snapshot's index are not counted, because they already count
+   * as growth of the log.
    */
   #reclaimableBytes = 0;
   /** On a witness: entries up to this index are no longer needed. Null on other members. */
@@ -45,7 +46,9 @@ export class SnapshotTaker {
     this.durableSnapshot = { index: context.appliedIndex, live: context.live.freeze() };
   }
 
-  /** `durableSnapshot` with the pinned records. No other records below it need to stay on disk. */
+  /**
+   * `durableSnapshot` with the pinned records added. No other record up to the snapshot's index needs to stay on disk.
+   */
   get kept(): DurableSnapshot {
     const { index, live } = this.durableSnapshot;
     return { index, live: this.#withPinned(live) };
@@ -82,10 +85,14 @@ export class SnapshotTaker {
   }
 
   /**
-   * Takes a snapshot if the log has grown enough since the last one, if another one would free as many bytes, or if the
-   * last one's file is damaged, since the state in memory is intact. Beyond a disk limit, also when the state refers to
-   * at most half as many records as the last snapshot: compaction deletes files by the newest snapshot, and the log may
-   * hardly grow until it has. A witness replaces the released part of its log with an empty snapshot, a shape.
+   * Takes a snapshot if the log has grown enough since the last snapshot, or if a new snapshot would let compaction
+   * free that many bytes. It also replaces a snapshot whose file is damaged, since the state in memory is intact.
+   *
+   * While a disk limit is exceeded, producers are slowed or refused, so the log hardly grows. But compaction deletes
+   * only records that are dead in the newest snapshot. So a snapshot is then also due when the state refers to at most
+   * half as many records as the last snapshot does.
+   *
+   * A witness replaces the released part of its log with an empty snapshot, a shape.
    */
   takeIfDue(): void {
     const { appliedIndex, live, diskLimits, settings, storage } = this.#context;
@@ -158,7 +165,7 @@ export class SnapshotTaker {
       const configuration = this.#raft.configurationAt(index);
       // Without a configuration in the log, the members are the founding ones, which every identity file names.
       const stored = configuration.index === 0 ? null : configuration;
-      // Both are captured now: later commands change neither.
+      // The live records and the state are captured before the first `await`. Later commands change neither copy.
       const [frozen, chunks] = [live.freeze(), machine.snapshot()];
       const reclaimedBytes = this.#reclaimableBytes;
       this.#capturedIndex = index;

@@ -26,8 +26,9 @@ export class Snapshots {
   /** A complete snapshot from a leader. The Raft node decides in this turn whether to install it. */
   received: DownloadedSnapshot | null = null;
   /**
-   * A witness is installing a shape, and no batch may be taken. The batch's writes must follow the shape, which the
-   * storage does not know yet, and the batch may bring the next shape.
+   * A witness is installing a shape, and the loop must take no batch from the Raft node meanwhile. The entries of the
+   * next batch continue after the shape, which the storage does not know until the shape's file is written. And the
+   * next batch might ask for another installation.
    */
   isInstallingShape = false;
   readonly #context: DriverContext;
@@ -40,7 +41,7 @@ export class Snapshots {
   readonly #download: SnapshotDownload;
   readonly #levelLogger: LevelLogger;
   readonly #maintenance: StoreMaintenance;
-  /** A snapshot was sent, and the log that was kept for its receiver may still be there. */
+  /** This node has begun to send a snapshot, and may still keep old segments of the log for the receiver. */
   #hasSent = false;
   #wasLogHeld = false;
   /** The search for missing records begins when this entry is applied; Infinity: it has begun. */
@@ -69,8 +70,8 @@ export class Snapshots {
     this.#maintenance = new StoreMaintenance(context, () => this.taker.kept, repair);
     storage.setLogRetention(() => this.#heldIndex);
     this.#maintenance.start();
-    // A single node first applies its whole log. After a repair, the last entries remove the messages whose records the
-    // node lacks, and these records must not be reported as missing.
+    // A node without other members applies its whole log before it searches for missing records. After a repair, the
+    // last entries remove the messages whose records the node lacks, and these records must not be reported as missing.
     this.#recoveryIndex = members.peers.size === 0 ? storage.recovered.lastIndex : 0;
     this.#recoverIfDue();
   }
@@ -203,8 +204,8 @@ export class Snapshots {
   get #heldIndex(): number | null {
     const index = Math.min(this.#sender.heldIndex ?? Infinity, this.#retention.index ?? Infinity);
     const { pressure } = this.#context.diskLimits.state;
-    // The soft limit slows producers. They must not wait for a standby member, so with standby members the log is given
-    // up at the soft limit already.
+    // At the disk's soft limit, producers are slowed. That must not happen for the sake of a standby member. So in a
+    // cluster with standby members, the log is no longer kept for followers from the soft limit on.
     const isShort = pressure === 'hard' || (pressure !== 'none' && this.#context.members.standby.length > 0);
     return index === Infinity || isShort ? null : index;
   }

@@ -46,7 +46,10 @@ export async function readLaterEntries(
   return piece.length === 0 ? null : piece.toString('base64');
 }
 
-/** Returns the entries that follow this node's log, as far as `ask` gets them. They end before a change of the members. */
+/**
+ * Returns the entries that follow this node's log, as far as `ask` gets them. The result ends before the first
+ * configuration entry.
+ */
 export async function fetchLaterEntries(
   { raft }: DriverContext,
   ask: (question: EntriesQuestion) => Promise<unknown>,

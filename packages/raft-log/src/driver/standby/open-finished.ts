@@ -73,7 +73,8 @@ export async function openFinishedDirectory(
   }
   const abandoned = !isTakingOver && hasNeverLed(storage) ? await findRefusal(options, storage) : null;
   if (abandoned === null) return directory;
-  // The decision is stored: a supervisor starts the node again and again, and a later start may not reach the first site.
+  // The decision to abandon the takeover is stored. A supervisor restarts the node again and again, and a later start
+  // that can't reach the first site would otherwise let the takeover take effect.
   try {
     await storage.changeIdentity((stored) => ({ ...stored, abandoned }));
   } finally {
@@ -113,7 +114,7 @@ function hasNeverLed({ identity, recovered }: Storage): boolean {
   // This node may have taken over once, become a standby member again, and then followed the takeover of another
   // member. Its `leftBehind` is then left from its own earlier takeover, and the notice names the other member.
   if ((identity.takeover.leader?.id ?? identity.node) !== identity.node) return false;
-  // The entry after the position is the new configuration.
+  // The takeover has appended one entry after the kept position, the new configuration, and then skipped positions.
   return recovered.lastIndex === identity.takeover.formers.at(-1)!.position + 1 + skippedEntries;
 }
 

@@ -10,7 +10,7 @@ import type { AsideOrder, RejoinFile } from './takeover-notice.ts';
 const nodeFiles =
   /^(?:journal|records|snapshot|hard-state|committed|damaged|samples|(?:settings|standby|formats)\.json)$/;
 
-/** This node was added to a cluster that has replaced its own. */
+/** This node still has the data of a replaced cluster, and was added to the cluster that has replaced it. */
 export class OutdatedDataError extends Error {
   override readonly name = 'OutdatedDataError';
   constructor(master: string) {
@@ -34,7 +34,7 @@ export function orderSetAside({ storage, members }: DriverContext, known: Partia
  */
 export async function finishSetAside(disk: Disk, log: Pick<Logger, 'warn'>): Promise<string | null> {
   const names = await disk.list('.');
-  // The start reports an identity that can't be read.
+  // An identity that can't be read is ignored here. The node reports it when it opens its log.
   const identity = await readIdentity(disk, names).catch(() => null);
   const order = identity && findOrder(identity);
   if (identity === null || order === null) return null;

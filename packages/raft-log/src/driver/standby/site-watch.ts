@@ -15,10 +15,13 @@ const askMs = 5000;
 const rivalMs = 30_000;
 /**
  * Replaces `rivalMs` if the rival is a member that this cluster's takeover has left behind. Such a member is greeted
- * every 400 ms, and usually gives way at once.
+ * every 400 ms, and usually stops serving at once.
  */
 const unreplacedMs = 5000;
-/** A takeover that begins at all does so well within this time after its followers have agreed. */
+/**
+ * The time after which a member may forget its agreement to follow a takeover (`#dropVoidAgreement`). The leader of a
+ * takeover begins much sooner after the agreement, or not at all.
+ */
 const agreementMs = 20_000;
 /** The least time between two greetings that tell a member to set its data aside. */
 const tellMs = 1000;
@@ -29,8 +32,8 @@ const findUnsavedMs = 5000;
  * the notice in a hello, perhaps much later. `judgeMeeting` decides what a notice means, and this class keeps the result.
  *
  * A node of the replaced cluster joins the new one if it has agreed to that takeover beforehand. Any other node never
- * serves again with its data. A voter that starts cannot know what has happened meanwhile, so it does not serve until it
- * has heard each standby member, has found a leader that serves, or has waited for 5 s.
+ * serves again with its data. A voter that starts cannot know what has happened meanwhile, so it does not serve until
+ * it has heard from each standby member, has found a leader that serves, or has waited for 5 s.
  *
  * Example: a, b and c vote, and d and e are standby members. The first site loses its power, and d takes over at entry
  * 4711. Node e has agreed, so it stores the new cluster id when it meets d (`join`). An hour later a starts, and waits for
@@ -122,8 +125,8 @@ export class SiteWatch {
 
   /**
    * Another node reports the takeover that has made its cluster. This node may lack that notice, because it was added
-   * later or has lost its disk. It stores the notice once it belongs to that cluster, and from then on its own hellos
-   * tell the replaced nodes of the takeover.
+   * after the takeover or has lost its disk. It stores the notice once it belongs to that cluster, and from then on its
+   * own hellos tell the replaced nodes of the takeover.
    */
   noteTakeover(takeover: TakeoverNotice): void {
     this.#heard = takeover;
@@ -264,7 +267,8 @@ export class SiteWatch {
     );
     this.#replacedBy = takeover;
     this.#stopAsking([]);
-    // The caller is in the middle of a handshake. The hellos of the new connections carry the notice to this site's members.
+    // This node connects to its peers again, so that its hellos carry the notice to the other members of its site. That
+    // waits until the end of the turn, because the caller is in the middle of a handshake.
     clock.atTurnEnd(() => this.#reconnect());
     await this.#store((identity) => ({ ...identity, takeover }));
     if (!this.#context.isStopped) this.report(raft?.status ?? null);

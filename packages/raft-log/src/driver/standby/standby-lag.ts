@@ -37,7 +37,8 @@ class OpenMarks {
 
 /**
  * Measures in time how far standby members are behind. Entries carry no time, so the leader notes its commit index
- * periodically, and sends these marks to them. Only entries on a member's disk count, not a snapshot on its way.
+ * periodically, and sends these marks to them. A member reaches a mark when the marked entry is on its disk. A snapshot
+ * that it is still receiving does not count.
  *
  * Example: the leader marks entry 100 at 12:00:00, and entry 180 at 12:00:01. A member with 150 entries has reached the
  * first mark, so a takeover would keep all that was confirmed until 12:00:00. At 12:00:04, the leader reports it as 3 s
@@ -70,7 +71,7 @@ export class StandbyLag {
     const stored = await readStandbyFile(options.disk, 'standby');
     if (stored === null || stored.index > storage.recovered.lastIndex) return;
     this.reached = this.#stored = stored;
-    // Only the wall clocks span a restart.
+    // The monotonic clock begins anew with each process, so the age of the stored mark is taken from the wall clock.
     this.#reachedAtMs = clock.monotonicMs() - Math.max(0, clock.wallMs() - stored.atMs);
   }
 
@@ -107,7 +108,7 @@ export class StandbyLag {
   #lead({ peers, commitIndex }: RaftStatus): void {
     const { clock, members } = this.#context;
     const seenAtMs = clock.monotonicMs();
-    // Only a leader with a majority knows that nothing later is committed.
+    // A mark says that no entry above its index is committed. Only a leader that hears a majority knows that.
     const isDue = seenAtMs - this.#markedAtMs >= markEveryMs && this.#context.leading;
     if (isDue) this.#markedAtMs = seenAtMs;
     for (const id of this.#ofMembers.keys()) if (!members.standby.includes(id)) this.#ofMembers.delete(id);
@@ -127,9 +128,10 @@ export class StandbyLag {
     const { clock, options, log, appliedIndex, storage } = this.#context;
     const { lastIndex, hardState } = storage.recovered;
     const isAdmittedSinceStart = standing === 'voter' && (lastIndex === 0 || hardState.standing !== 'voter');
-    // `#firstIndex` is the entry that this member must apply to count as caught up, and usually comes with the leader's
-    // first mark. A member that has started with an empty or damaged disk abstains at first, and the leader may be lost
-    // after it has ended the abstention and before it has sent a mark. The leader ends an abstention only when the
+    // This member counts as caught up once it has applied the entry `#firstIndex`, which usually comes with the first
+    // mark from the leader. A member that has started with an empty or damaged disk may never get a mark: the leader
+    // ends its abstention, and the first site is lost before the next mark is due. The member would then never count as
+    // caught up, and so would not know the users who may order a takeover. The leader ends an abstention only when the
     // member has caught up, so the commit index at that moment serves instead of the mark.
     if (isAdmittedSinceStart) this.#firstIndex = Math.min(this.#firstIndex, commitIndex);
     this.hasCaughtUp ||= appliedIndex >= this.#firstIndex;

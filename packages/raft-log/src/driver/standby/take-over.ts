@@ -44,7 +44,8 @@ export interface TakeoverOrder {
  * or not, become valid, and the log continues at a much higher position. Returns the new cluster id.
  *
  * With an `order`, which only a running standby member gets, the nodes of the old cluster stop serving when they meet
- * the new one. Without one, they are left alone, because the directory may be a copy.
+ * the new one. Without an `order`, as in a restore, the nodes of the old cluster go on serving, because the directory
+ * may be a copy.
  *
  * The takeover is decided once the new identity is on disk. If the process crashes after that, the next start or
  * another call finishes the takeover.
@@ -77,7 +78,10 @@ export async function takeOver(
   return clusterId;
 }
 
-/** Takes the steps of a takeover that are left. @throws CorruptionError, NewerFormatError, DiskError */
+/**
+ * Takes the remaining steps of a takeover whose new identity is on disk. @throws CorruptionError, NewerFormatError,
+ * DiskError
+ */
 export async function finishTakeover(ports: ClosedLogPorts, machine: RecoveryMachine): Promise<void> {
   await withStorage(ports, async (storage) => {
     if (storage.recovered.lastIndex <= storage.identity!.unfinished!.position) await appendConfiguration(storage);
@@ -96,7 +100,8 @@ export async function finishTakeover(ports: ClosedLogPorts, machine: RecoveryMac
         await storage.changeIdentity((identity) => ({ ...identity, lacking }));
       }
       machine.loseEnd(missing, lastIndex as LogPosition, live, describeFormer(storage, live));
-      // Other members recognize the snapshot of a takeover by its position.
+      // After a takeover, the log skips exactly `skippedEntries` positions, so that other members can recognize the
+      // takeover's snapshot by its position. After a restore, the position also depends on the clock.
       const isTakeover = leftBehind !== undefined;
       const position = isTakeover ? lastIndex + skippedEntries : positionAfterLoss(lastIndex, ports.clock.wallMs());
       await skipTo(position, storage, machine, live);
@@ -179,7 +184,8 @@ function describeTakeover(storage: Storage, order: TakeoverOrder, nowMs: number)
   const { node, clusterId: formerId, takeover: known } = storage.identity!;
   const { lastIndex: position, configurations } = storage.recovered;
   const configuration = configurations.at(-1)?.configuration;
-  // The node may have been replaced or promoted while its log was being closed.
+  // While this node was closing its log for the takeover, another takeover may have replaced its cluster, or the node
+  // may have become a voter. It must then not announce that it has replaced the old cluster.
   const isReplaced = known !== undefined && known.clusterId !== formerId;
   if (isReplaced || configuration === undefined || siteOf(configuration, node).length === 0)
     return keepNotice(storage.identity!, order);

@@ -1,12 +1,15 @@
 import type { NodeId } from '@lockstep/kernel';
 
-/** A cluster that a takeover has replaced. Its successor has its entries up to `position`. */
+/** A cluster that a takeover has replaced. The new cluster has kept the entries up to `position`. */
 export interface FormerCluster {
   readonly clusterId: string;
   readonly position: number;
 }
 
-/** The takeover from which a cluster stems. Its members send this in each hello, and so do the nodes that it replaced. */
+/**
+ * Describes the takeover from which a cluster stems. The members of that cluster send the notice in each hello, and so
+ * do the nodes of the replaced cluster once they have heard of the takeover.
+ */
 export interface TakeoverNotice {
   /** Counts the takeovers of the broker. */
   readonly number: number;
@@ -26,8 +29,9 @@ const positionsFromMs = 1_764_547_200_000;
 /** How fast `positionAfterLoss` grows with the clock: faster than a broker writes entries on average. */
 const positionsPerMs = 200;
 /**
- * The limit for a position that comes from the clock, which reaches it in 2048. Without the limit, a wrong clock could
- * lead to positions near 2^48, and the numbers from there on are reserved (see `renumberedFrom` in `core`).
+ * The limit for a position that comes from the clock. A correct clock reaches the limit in 2048. If a node is restored
+ * while its clock is set far into the future, the limit keeps its positions far below 2^53, the end of the safe
+ * integers.
  */
 const clockPositionMax = 2 ** 47;
 
@@ -80,9 +84,11 @@ export function sharedPosition(one: TakeoverNotice, other: TakeoverNotice): numb
 /** All that is left in the data directory of a node that has set its data aside. */
 export interface RejoinFile {
   readonly formerClusterId: string;
-  /** Of the members that may have taken over. The node's own configuration need not name them. */
+  /**
+   * The addresses of the members that may have taken over. The node's own configuration need not name these members.
+   */
   readonly addresses: Readonly<Record<string, string>>;
-  /** The cluster whose leader has told this node to give way. */
+  /** The cluster whose leader has told this node to set its data aside and join. */
   readonly successorId?: string;
   /** The node may return as a voter. Otherwise it expects to be added as a standby member. */
   readonly mayVote?: boolean;
@@ -97,7 +103,10 @@ export type AsideOrder = Omit<RejoinFile, 'unsaved'> & { readonly isSaved: boole
 export interface TakeoverIdentity {
   /** The takeover from which this node's cluster stems, or the one that has replaced it. */
   readonly takeover?: TakeoverNotice;
-  /** The members that the takeover left behind, with their addresses. They are told until `untilMs` (wall clock). */
+  /**
+   * The members that the takeover left behind, with their addresses. This node dials them until `untilMs` (wall clock),
+   * to tell them of the takeover.
+   */
   readonly leftBehind?: { readonly addresses: Readonly<Record<string, string>>; readonly untilMs: number };
   /**
    * The cluster that this standby member has agreed to join if a takeover makes it. Usually the member joins only if

@@ -55,7 +55,10 @@ export interface StandbyReport {
   readonly reachedMs: number | null;
   /** The id of the cluster that a takeover by this process makes. */
   readonly nextClusterId: string;
-  /** The first entry that it can give to the leader. Versions before 0.6 leave this and the next field out. */
+  /**
+   * The first entry that the member can send to the leader of the takeover. Versions before 0.6 leave this and the next
+   * field out.
+   */
   readonly firstIndex?: number | undefined;
   /** By its own log, it is a voter of a cluster that no takeover has replaced. */
   readonly isVoter?: boolean | undefined;
@@ -77,8 +80,9 @@ export const isStandbyReport: JsonCheck<StandbyReport> = withFields<StandbyRepor
 });
 
 /**
- * The members that can take over together with `node`; empty: it can't take over. In the middle of a planned switch
- * they are voters already, but can't decide without the first site.
+ * The members that can take over together with `node`; empty: it can't take over. If the first site is lost in the
+ * middle of a planned switch, the former standby members are voters already, in a joint configuration. They can't
+ * decide anything without the first site, so they may still take over.
  */
 export function siteOf(configuration: Configuration, node: NodeId): readonly NodeId[] {
   const { standby = [], voters, votersOutgoing } = configuration;
@@ -136,7 +140,7 @@ export function chooseLeader(
   );
 }
 
-/** Returns the member that has most of the entries which follow the leader's log. */
+/** Returns the donor: the member that can send the leader the most entries beyond the end of the leader's log. */
 export function chooseDonor(leader: StandbyReport, reports: readonly StandbyReport[]): StandbyReport | undefined {
   return findAhead(leader, reports)
     .filter(({ firstIndex = Infinity }) => firstIndex <= leader.position + 1)

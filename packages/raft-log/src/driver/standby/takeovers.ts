@@ -71,7 +71,10 @@ export class Takeovers {
   readonly #startedMs: number;
   /** Members that run, although no connection to them is accepted. */
   readonly #rejectedAtMs = new Map<NodeId, number>();
-  /** The id of the cluster that a takeover by this process makes. It is fixed, so two operators at once make one takeover. */
+  /**
+   * The id of the cluster that a takeover by this process makes. It is chosen once, so if two operators ask at the same
+   * time, both order the same takeover.
+   */
   #nextClusterId: string | null = null;
 
   constructor(context: DriverContext, parts: TakeoverParts) {
@@ -123,8 +126,8 @@ export class Takeovers {
   }
 
   /**
-   * See `TakeoverPlan.lacking`. It also checks the snapshot, and waits for a new one if that is damaged: the takeover must
-   * read a snapshot, and only the running node can still write one from its state.
+   * See `TakeoverPlan.lacking`. It also checks the snapshot, and waits for a new snapshot if the file is damaged: the
+   * takeover must read a snapshot, and only the running node can still write one from its state.
    */
   async #countLacking(): Promise<number | null> {
     const context = this.#parts.current();
@@ -233,7 +236,8 @@ export class Takeovers {
         async (id) => context.isReachable(id) && (await this.#parts.requests.ask(id, { type: 'ping' }, pingMs)),
       ),
     );
-    // On a slow line the answers wait behind entries, which are a sign of life too.
+    // On a slow line, the answer to a ping may wait behind log entries and time out. So a member also counts as
+    // answering if any bytes have just arrived from it.
     const isHeard = (id: NodeId): boolean => (context.transport!.silenceOf(id) ?? Infinity) < pingMs / 3;
     const isRejected = (id: NodeId): boolean => askedAtMs - (this.#rejectedAtMs.get(id) ?? -Infinity) < rejectedMs;
     return others.filter(
@@ -271,7 +275,8 @@ export class Takeovers {
         ? identity.takeover!.formers.at(-1)!.position
         : null,
     );
-    // The leader closes its connections when it begins, so only a refusal is sure to arrive.
+    // The chosen leader closes its connections when it begins the takeover, so its positive answer may never arrive.
+    // Only a refusal is sure to arrive.
     const answer = await Promise.race([this.#ask(plan.leader, { lead: order }), outcome]);
     return isText(answer) ? refusal(answer) : outcome;
   }

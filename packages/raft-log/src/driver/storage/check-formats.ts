@@ -62,7 +62,8 @@ export async function checkFormatsOutsideJournal(
   for (const name of await listSnapshots(disk)) {
     configuration = await unlessDamaged(checkSnapshot(disk, `${snapshotDirectory}/${name}`, machine));
   }
-  // A missing or damaged table will be rebuilt from the records, so these are checked instead.
+  // If the table of a record file is missing or damaged, recovery rebuilds it from the file's records. So the formats
+  // of these records are checked here.
   const scanner = new SegmentScanner(machine);
   const paths = new Set((await disk.list(recordsDirectory)).map((name) => `${recordsDirectory}/${name}`));
   for (const segment of await listSegments(disk, recordsDirectory)) {

@@ -58,9 +58,9 @@ export function refuseUnknownFormats({ formats }: FormatsFile, machine: MachineF
 }
 
 /**
- * Stores the formats that this program may write. Resolves when the file is on disk, which must be before the first
- * byte in a format that it did not name before. A format of a feature level above `level` is left out unless the
- * file has it already, so that the node can return to an older program.
+ * Stores the formats that this program may write. Resolves when the file is on disk. The file must name a format before
+ * any data is written in that format. A format of a feature level above `level` is left out unless the file has it
+ * already, so that the node can return to an older program.
  */
 export async function writeStoredFormats(
   disk: Disk,

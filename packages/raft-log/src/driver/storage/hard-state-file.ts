@@ -114,7 +114,7 @@ function decodeSlot(bytes: Buffer, offset: number): Slot | null {
 
 async function readNewestSlot(file: DiskFile): Promise<Slot> {
   const bytes = await readPart(file, 0, slotDistance + slotBytes);
-  // Both slots are checked, so that a newer one is recognized even if the other is damaged.
+  // Both slots are checked first, so that a slot in a newer format is recognized even if the other slot is damaged.
   for (const offset of [0, slotDistance]) refuseNewerSlot(bytes, offset);
   const even = decodeSlot(bytes, 0);
   const odd = decodeSlot(bytes, slotDistance);
@@ -188,7 +188,7 @@ export class HardStateFile {
     return this.#write({ ...this.#newest, state });
   }
 
-  /** `journalEnd`: its length, if nothing more is written to it. */
+  /** `journalEnd`: at a clean stop, the length of the newest segment; otherwise 0. */
   writeNewestSegment(newestSegment: number, journalEnd = 0): Promise<void> {
     return this.#write({ state: this.state, newestSegment, journalEnd });
   }

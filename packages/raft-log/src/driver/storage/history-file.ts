@@ -34,8 +34,8 @@ const startsOffset = 512;
  */
 const writeEveryMs = 10;
 /**
- * A commit that comes this long after the previous commit is written at once too: waking the process for it later would
- * cost more.
+ * A commit that comes at least this long after the previous commit is written at once, even within `writeEveryMs`. At
+ * such a low rate, a timer that wakes the process for the write would cost more than the write itself.
  */
 const pauseMs = 4;
 /** The file is synced at this interval. A power failure forgets the commits since the last sync. */
@@ -59,7 +59,10 @@ function decodeBlock(bytes: Buffer): readonly number[] {
   return Array.from({ length }, (_, i) => Number(bytes.readBigUInt64LE(16 + 8 * i)));
 }
 
-/** Reads the file of a stopped node. The log may no longer hold all of it. @throws DiskError */
+/**
+ * Reads the file of a stopped node. The history may name entries that the log has lost since (see `limitToLog`).
+ * @throws DiskError
+ */
 export async function readHistory(disk: ReadableDisk): Promise<History> {
   const isThere = (await disk.list('.')).includes(historyPath);
   const bytes = (isThere ? await unlessUnreadable(readFile(disk, historyPath), null) : null) ?? Buffer.alloc(0);
@@ -101,8 +104,9 @@ export class HistoryFile implements History {
     this.#writtenLast = this.last;
     this.#writtenStarts = stored.starts.length === this.starts.length ? this.starts : stored.starts;
     this.#learnedInTerm = learnedInTerm;
-    // The stored index is not used if the node learned of the commit in a later term than its hard state has. The node
-    // would then still follow a leader of an earlier term, which may rightly lack those entries.
+    // This file is written independently of the hard state. After a crash, it may thus hold a commit that the node
+    // learned of in a later term than its hard state has. The stored index is not used then: the node would still
+    // follow a leader of an earlier term, which may rightly lack those entries.
     this.recoveredCommitIndex = learnedInTerm <= log.hardState.term && index > 0 ? Math.min(index, this.last.index) : 0;
   }
 

@@ -34,9 +34,10 @@ export function writeIdentity(disk: Disk, identity: Identity): Promise<void> {
  * change is not complete (joint consensus).
  *
  * The identity keeps the members so that they survive damage. The snapshot may be the only other file that lists them.
- * If it becomes unreadable, the node must still know whether it is the only member, or has other members to ask. A node
- * that is a witness stays one even if the configuration does not name it, because it has been removed or is about to be
- * added: its disk holds no state.
+ * If it becomes unreadable, the node must still know whether it is the only member, or has other members to ask.
+ *
+ * The configuration may not name this node, because the node has been removed or is about to be added. If the node is a
+ * witness, the identity still lists it as one, because its disk holds no state.
  */
 export function identityWithMembers(identity: Identity, { index, configuration }: ConfigurationAt): Identity | null {
   const members = membersOf(configuration);

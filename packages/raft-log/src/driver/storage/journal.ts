@@ -57,8 +57,8 @@ export class Journal {
 
   /**
    * Writes entries in this order. An entry whose index is not above the last one replaces the entry at that index and
-   * all later ones. The entries are on disk only after `sync`, which follows at once if `isSynced`: then it may be part
-   * of the write. Makes one write per segment.
+   * all later ones. The entries are on disk only after `sync`. `isSynced`: the caller calls `sync` right afterwards, so
+   * this method may write and sync in one operation. Makes one write per segment.
    */
   async append(entries: readonly Entry[], isSynced: boolean): Promise<void> {
     assert(!this.#closed, 'nothing is appended to a closed journal');
@@ -84,8 +84,8 @@ export class Journal {
 
   /**
    * Counts the next write, and returns how many zeros should be written at its place first. A sync is faster if the
-   * file's length and blocks stay the same (ADR 0002). The zeros are never more than the small writes so far, so that
-   * little is wasted when large ones follow.
+   * file's length and blocks stay the same (ADR 0002). It never plans more zeros than the latest run of small writes
+   * had bytes, so that little is wasted when large writes follow.
    */
   #planZeros({ end }: Segment, writeBytes: number): number {
     const isSmall = writeBytes <= smallWriteBytesMax;

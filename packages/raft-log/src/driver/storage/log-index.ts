@@ -24,7 +24,10 @@ export interface LogBeforeDamage {
   readonly lastIndex: number;
 }
 
-/** The newest segments keep their files open. As many files of older ones stay open after they were read. */
+/**
+ * This many of the newest segments keep their files open. Older segments open their files to be read, through a pool of
+ * the same size.
+ */
 const openSegmentsMax = 8;
 
 /** Index, location and term of each entry in the journal. In memory only. */
@@ -96,8 +99,8 @@ export class LogIndex {
 
   /**
    * The oldest segments that never held an entry above `index`, as long as the remaining ones have `retainBytes` or
-   * more. Only the oldest may go, so that the sequence has no gap. Replaced entries count too: a crash may undo the
-   * write that replaced them.
+   * more. Only the oldest may go, so that the sequence has no gap. A segment also stays if its entries above `index`
+   * have been replaced, because a crash may undo the write that replaced them.
    */
   findRemovableSegments(index: number, retainBytes: number): Segment[] {
     let remainingBytes = this.segments.reduce((sum, segment) => sum + segment.end, 0);

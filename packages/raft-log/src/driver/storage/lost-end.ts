@@ -59,7 +59,8 @@ export async function findLostEnd(disk: Disk, snapshot: LogBase, replayed: Repla
 
 /**
  * Notes the loss in the identity, and ends the journal at the damage. Intact entries after it can't be applied without
- * the missing ones, so they are kept in a folder that `lockstep export` reads. After a crash, the next start repeats it.
+ * the missing ones, so they are kept in a folder that `lockstep export` reads. After a crash, the next start repeats
+ * these steps.
  */
 export async function acceptLostEnd(
   { disk, log }: { readonly disk: Disk; readonly log: Logger },

@@ -77,7 +77,8 @@ async function recoverAlone(options: StorageOptions, found: FoundData): Promise<
   const { identity, replayed, lostEnd } = found;
   if (lostEnd === null) return recoverStorage(options, found);
   if (options.lostEnd !== 'accept') throw lostEnd.damage;
-  // An earlier start has cut the journal, and did not get further.
+  // An earlier start has accepted the loss and cut the journal, and then crashed before it had skipped the lost
+  // positions.
   if (identity!.lostEnd !== undefined && !lostEnd.hasRest) return recoverStorage(options, found);
   const segments = replayed.index.segments.map(({ path }) => path);
   await replayed.close();
@@ -105,14 +106,15 @@ async function recoverStorage(options: StorageOptions, found: FoundData): Promis
   opened.push(hardState);
   const beforeLoss = async (damage: CorruptionError): Promise<void> => {
     reportLoss(damage);
-    // Persisted before anything is truncated: like a node whose disk was lost, this one may have acknowledged what it
-    // is about to remove.
+    // The node may have acknowledged the entries that it is about to remove, so it abstains, like a node whose disk was
+    // lost. That standing is on disk before anything is truncated.
     if (hardState.state.standing === 'voter') await hardState.write({ ...hardState.state, standing: 'abstaining' });
     // Recovery may delete the newest segment.
     if (hardState.newestSegment > 0) await hardState.writeNewestSegment(0);
   };
-  // A voter among several members has got the lost entries back from the others, so the copies of its damaged files can
-  // go. A node that became the only member never got those entries, and keeps the copies.
+  // An earlier start may have cut the journal at damage, kept copies of the damaged files, and made this node abstain.
+  // If the node is a voter among several members again, it has got the lost entries back, so the copies can go. If it
+  // votes because it has become the only member, it never got those entries, and keeps the copies.
   if (hardState.state.standing === 'voter' && (identity?.members.length ?? 0) > 1) await removeDamagedCopies(disk);
   const snapshots = await SnapshotStore.open(disk, snapshot, beforeLoss);
   await disk.makeDirectory(journalDirectory);
@@ -142,7 +144,8 @@ async function recoverStorage(options: StorageOptions, found: FoundData): Promis
   const ports = { disk, log, records, hardState, beforeTruncation: beforeLoss, beforeSkip, beforeReset };
   const { journal, configurations: inLog } = await recoverJournal(ports, options.segmentBytes, base, replayed);
   const { sequence } = journal.index.active;
-  // The journal changes from now on.
+  // The hard state may record the journal's length at the last clean stop. That length is cleared, because the journal
+  // is about to change.
   if (hardState.newestSegment !== sequence || hardState.journalEnd > 0) await hardState.writeNewestSegment(sequence);
   const term = journal.index.termAt(journal.index.lastIndex) ?? 0;
   // A term is stored before any entry of that term. A hard state that is older than the log has therefore lost its last
@@ -151,8 +154,8 @@ async function recoverStorage(options: StorageOptions, found: FoundData): Promis
     const detail = `it knows no term above ${hardState.state.term}, but the log has entries of term ${term}`;
     await beforeLoss(new CorruptionError('hard-state', 0, detail));
   }
-  // A replaced hard state must not have a lower term than the log. (A crash at an earlier start may have left it that
-  // way.)
+  // `openHardState` replaces a damaged or missing hard state with one of term 0, which must rise to the term of the
+  // log. The replacement may also stem from an earlier start that crashed before it got here.
   if (hardState.state.standing === 'abstaining' && hardState.state.term < term) {
     await hardState.write({ term, votedFor: null, standing: 'abstaining' });
   }

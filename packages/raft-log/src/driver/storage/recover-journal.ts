@@ -36,10 +36,11 @@ interface RecoveryPorts {
 }
 
 /**
- * Truncates a torn write, and removes files that are no longer part of the
- * journal. The recovered journal is entirely on disk. A journal that ends before the snapshot or disagrees with it was
- * left by an interrupted installation of that snapshot, and is void. A node without other members installs only
- * snapshots that skip entries; with any other, its journal has lost its end.
+ * Truncates a torn write, and removes files that are no longer part of the journal. The recovered journal is entirely
+ * on disk. A journal that ends before the snapshot or disagrees with it was left by an interrupted installation of that
+ * snapshot, and is void. A node without other members gets no snapshot from a leader. It installs only the snapshots
+ * with which a takeover, restore or repair skips positions (`skippedEntries`). If its journal ends before any other
+ * snapshot, the journal has lost its end.
  *
  * `ReplayedJournal` defines the consequences of damage that no crash explains. Intact committed records before the damage
  * go to the record store. Damage below the snapshot changes nothing else: the damaged file stays as it is until it
@@ -167,8 +168,8 @@ export async function truncateJournal(disk: Disk, paths: readonly string[], end:
 }
 
 /**
- * Copies of journal files from which recovery has removed entries. The other members should have these entries. If they
- * turn out to be lost, the copies are the last ones.
+ * Copies of journal files from which recovery has removed entries. The other members should have these entries. If no
+ * member has them after all, they can be saved only from these copies.
  */
 export const copiesDirectory = 'damaged';
 

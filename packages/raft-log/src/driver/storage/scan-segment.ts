@@ -72,8 +72,9 @@ const blockBytes = 4096;
  * The only reader of the writes in segment files. It reads each byte once, and changes nothing. It passes writes and
  * damage to a visitor, refuses unknown formats, and collects configurations.
  *
- * A damaged write is torn when no later write marks it as synced and one of its sectors is missing that the writer
- * had filled. Nobody was told that it was on disk, so the visitor gets neither it nor the writes after it.
+ * A damaged write is torn when no later write marks it as synced and one of its sectors is missing that the writer had
+ * filled. Nobody was told that a torn write was on disk, so the visitor gets neither that write nor the writes after
+ * it.
  */
 export class SegmentScanner {
   /**
@@ -159,7 +160,8 @@ export class SegmentScanner {
       const isSynced = Math.max(syncedTo, write.header?.syncedTo ?? 0) > write.offset;
       if (!isSynced && visitor.mayBeTorn() && lacksSectors(write)) {
         place.syncedTo = Math.max(place.syncedTo, write.header?.syncedTo ?? 0);
-        // The formats and configurations of later writes count all the same.
+        // The visitor does not get the writes after a torn one. They are still scanned, to refuse unknown formats and
+        // to collect configurations.
         const rest = { offset: write.offset + write.bytes.length, syncedTo };
         while ((write = this.#nextDamagedWrite(segment, ignoreWrites, rest)) !== null)
           rest.offset += write.bytes.length;
@@ -240,7 +242,7 @@ export class SegmentScanner {
       }
       length = recordLengthAt(bytes, at);
       if (this.#machine === null || bytes[at + 24] !== entryKind.command) continue;
-      // A view of each command would cost more than the check.
+      // The command is passed as a range of `bytes`, because creating a view of it would cost more than the check.
       const unknown = this.#machine.unknownInCommand(bytes, at + recordHeaderBytes, at + length);
       if (unknown !== null) throw new NewerFormatError(path, unknown);
     }
@@ -268,9 +270,10 @@ function lacksSectors({ offset, header, bytes }: DamagedWrite): boolean {
 }
 
 /**
- * Whether the place of this write still holds the zeros that the journal writes ahead of its end. A copy of a running
- * node's file can look like that, because it reads the file in several steps. These zeros begin right where the
- * previous write ends, whereas a faulty disk loses whole sectors or one block.
+ * Whether the place of this write still holds the zeros that the journal writes ahead of its end. That can happen when
+ * a running node's file is copied: the copying program reads this place before the node fills it, and later places
+ * after the node has filled them. Such zeros begin right where the previous write ends, whereas a faulty disk loses
+ * whole sectors or one block.
  */
 export function isUnwritten({ offset, header, bytes }: DamagedWrite): boolean {
   const zeros = offset % sectorBytes === 0 ? blockBytes + sectorBytes : sectorBytes - (offset % sectorBytes);

@@ -81,7 +81,10 @@ export class Segment implements ByteSource {
     this.#count = count;
   }
 
-  /** Drops all entries from the table. The file alone does not show which of its entries are current. */
+  /**
+   * Drops all entries from the table, when recovery restarts the log after damage. They stay in the file, so they count
+   * as replaced (`hasReplacedEntries`).
+   */
   dropEntries(): void {
     this.#count = 0;
     this.#replaced = true;

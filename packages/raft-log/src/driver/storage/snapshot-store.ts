@@ -69,8 +69,8 @@ export class SnapshotStore {
   }
 
   /**
-   * The newest snapshot's file is damaged, so another snapshot is due. `Storage.saveSnapshot` then also accepts its
-   * index.
+   * The newest snapshot's file is damaged, so another snapshot is due. `Storage.saveSnapshot` then also accepts a
+   * snapshot with the same index as the damaged one.
    */
   get isDamaged(): boolean {
     return this.#isDamaged;
@@ -199,7 +199,7 @@ export async function listSnapshots(disk: Pick<Disk, 'list'>): Promise<string[]>
   return (await disk.list(snapshotDirectory)).filter((name) => /^\d{16}-\d+\.snap$/.test(name)).sort();
 }
 
-/** Returns its path; null when there is no snapshot. */
+/** Returns the path of the newest snapshot; null when there is no snapshot. */
 export async function findNewestSnapshot(disk: Pick<Disk, 'list'>): Promise<string | null> {
   const newest = (await listSnapshots(disk)).at(-1);
   return newest === undefined ? null : `${snapshotDirectory}/${newest}`;

@@ -136,8 +136,8 @@ export class Storage {
   async #followMembers(configuration: ConfigurationAt): Promise<void> {
     const next = this.#identity === null ? null : identityWithMembers(this.#identity, configuration);
     if (next === null) return;
-    // Sync first: the identity must not be newer than the log, because a start takes the founding configuration from
-    // it.
+    // Sync first, so that the identity never has the members of a configuration that a crash could still remove from
+    // the log. A start that finds no configuration in the log takes the identity's members for the founding ones.
     await this.#journal.sync();
     await this.#writeIdentity(next);
   }
@@ -281,8 +281,8 @@ export class Storage {
   /** Runs in the queue, so all writes that were queued before have completed. */
   async #adoptSnapshot(ready: ReadySnapshot): Promise<void> {
     const { index, configuration } = ready.info;
-    // A snapshot from the leader may have been installed meanwhile. One of the same index is replaced only if it is
-    // damaged.
+    // A snapshot from the leader may have been installed meanwhile. A stored snapshot with the same index as the new
+    // one is replaced only if it is damaged.
     const newest = this.snapshot?.index ?? 0;
     if (index < newest || (index === newest && !this.snapshots.isDamaged)) return this.snapshots.discard(ready);
     // The journal may hold the only copy of the message bodies, so it must be on disk before the snapshot.
@@ -312,8 +312,9 @@ export class Storage {
   }
 
   /**
-   * Removes the segments from the log that `setLogRetention` kept when the newest snapshot was taken. `index` and
-   * `live` are that snapshot's; does nothing when a newer snapshot exists.
+   * When a snapshot is saved, `setLogRetention` may keep old segments in the log for a follower that catches up. This
+   * method removes those segments once the follower no longer needs them. `index` and `live` are those of the saved
+   * snapshot; does nothing when a newer snapshot exists.
    */
   async retireSegments(index: number, live: LivePositions): Promise<void> {
     try {
@@ -341,8 +342,8 @@ export class Storage {
     this.#installing = index;
     this.#unwritten.clear();
     this.#replacements++;
-    // The installation takes its place in two orders now, before any `await`: in the writer's queue, so that later
-    // writes follow it, and among the moves of segments.
+    // The installation joins two queues before the first `await`: the writer's queue, so that later writes follow the
+    // installation, and the queue of `#segmentMoves`.
     const segmentMove = this.#segmentMoves.lock();
     const installed = this.#writer.runTask(async () => {
       await segmentMove;

@@ -39,7 +39,9 @@ export class WriteAssembler {
       large.add(zeros.subarray(0, end - recordsEnd));
       pieces = large.take();
     }
-    // The sector with the header never counts as zeros. The padding ends in the sector of the last record.
+    // The header holds the number of all-zero sectors, so they are counted before the header is encoded. A byte that is
+    // not zero stands in for the header, so that its sector is not counted. The padding ends in the sector of the last
+    // record, and so does not change the count.
     block[0] = 1;
     encodeWriteHeader(block, sequence, offset, { syncedTo, byteCount, zeroSectors: countZeroSectors(pieces, offset) });
     return pieces;

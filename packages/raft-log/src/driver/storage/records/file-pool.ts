@@ -1,7 +1,11 @@
 import type { Disk, DiskFile } from '@lockstep/kernel';
 import { RWLock } from '@rocicorp/lock';
 
-/** `RWLock` remembers every read until the next write, so that an empty write has to end the list now and then. */
+/**
+ * `RWLock` keeps a list of all read locks until the next write lock, and a file takes the write lock only to close. So
+ * that the list does not grow without limit, `SharedFile` takes the write lock after this many reads, and does nothing
+ * with it.
+ */
 const rememberedReadsMax = 1000;
 
 /** An open file that closes only after all reads in progress have ended. */
@@ -31,8 +35,8 @@ export class SharedFile {
 }
 
 /**
- * Keeps files open for reading, at most `openMax` of them, and those that are still being read when their turn to be
- * closed comes.
+ * Keeps at most `openMax` files open for reading, and closes the least recently used ones. A file that is being read
+ * closes only after its reads have ended, so more files may be open for a moment.
  */
 export class FilePool {
   readonly #disk: Disk;

@@ -26,7 +26,8 @@ export const recordsDirectory = 'records';
 
 /**
  * Opens the files of the record store without reading their records. A missing or damaged table is rebuilt from the
- * records that are still readable; unreadable ones are not listed, and neither is a file without any.
+ * records that are still readable; the table leaves out the unreadable records. A file without a readable record is not
+ * returned.
  * @throws NewerFormatError, DiskError
  */
 export async function openRecordFiles(disk: Disk, log: Logger, pool: FilePool): Promise<RecordFile[]> {
@@ -84,8 +85,8 @@ async function findRetiredTable(
   await new SegmentScanner(null).scan(file, { path, sequence }, { onRecords, onDamage, mayBeTorn: () => false });
   const table = slots.build(end);
   log.warn('rebuilt the missing or damaged table of a retired segment', { path, records: table.count });
-  // A retired segment has no gaps. If damage left some, do not store the table, so that the next start finds the
-  // missing records too.
+  // The positions in a retired segment are consecutive, and a sidecar can describe nothing else. If damage has left
+  // gaps, the table is not stored, and the next start scans the segment again.
   if (table.deltas === null && table.count > 0) {
     await createAtomically(disk, `${path}${sidecarEnding}`, [encodeSidecar(sequence, table)]);
   }

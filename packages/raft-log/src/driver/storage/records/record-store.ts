@@ -137,7 +137,8 @@ export class RecordStore {
     for (let slot = 0; slot < table.count; slot++) {
       const position = table.positionOf(slot);
       if (!wanted(position) || this.fileIndex.find(position) !== null) continue;
-      // The other copy may have been found damaged since.
+      // The store has no intact copy of this record. That is no bug only if a read has found the new copy damaged since
+      // it was written.
       assert(this.fileIndex.damageOf(position) !== null, 'a file is deleted only after its live records are copied');
     }
   }
@@ -220,7 +221,8 @@ export class RecordStore {
     for (const { path, kind } of files) {
       await this.#pool.closeFile(path);
       await this.#disk.remove(path);
-      // Remove the sidecar after its segment: a start removes a sidecar without one.
+      // Remove the sidecar after its segment. If a crash comes in between, the next start removes the sidecar that is
+      // left.
       if (kind === 'segment') await this.#disk.remove(`${path}${sidecarEnding}`);
     }
     if (files.length > 0) await this.#disk.syncDirectory(recordsDirectory);
