@@ -30,9 +30,9 @@ export function memoryKnownToRuntime(): number {
 }
 
 /**
- * Returns the memory of the machine, or the lowest limit of the process's group and of those above it, such as a systemd
- * slice. Node.js reads only the process's own group. With cgroup v1, it also takes the soft limit, which is a
- * reservation that the process may exceed.
+ * Returns the memory of the machine, or the lowest limit of the process's group and of those above it, such as a
+ * systemd slice. Node.js reads only the process's own group. With cgroup v1, Node.js also mistakes the soft limit for a
+ * limit, although it is a reservation that the process may exceed.
  */
 export function usableMemory(read: ReadFile = readIfPresent): number {
   const lowestOf = (paths: readonly string[]): number =>
@@ -51,7 +51,7 @@ export function usableMemory(read: ReadFile = readIfPresent): number {
 /** Returns the memory that the kernel holds in the sockets of the process's own group; 0: it is not reported. */
 export function socketBytesOfGroup(read: ReadFile = readIfPresent): number {
   const folder = controlGroupFolders(read).at(-1)!;
-  // The root group of a machine counts all its sockets, and lacks these files.
+  // The root group would report the sockets of the whole machine. It is recognized by its lack of these two files.
   if (read(`${folder}/memory.max`) === '' && read(`${folder}/memory.current`) === '') return 0;
   return Number(/^sock (\d+)$/m.exec(read(`${folder}/memory.stat`))?.[1] ?? 0);
 }

@@ -36,7 +36,7 @@ export class DataLockedError extends Error {
   }
 }
 
-/** Another process has taken the directory from this one, which it believed to be dead. */
+/** Another process has taken the directory, because it believed this process to be dead. */
 export class DataLockLostError extends DiskError {
   constructor(directory: string) {
     super('ELOCKED', 'lock', directory);
@@ -102,7 +102,7 @@ export class DataLock {
   async release(): Promise<void> {
     if (this.#state === 'released') return;
     this.#state = 'released';
-    // If this fails, the next start of the node names the file that it cannot read.
+    // A failure is ignored: if a file still belongs to root, the node names that file at its next start.
     await returnFilesToOwner(this.#directory).catch(() => {});
     clearInterval(this.#timer);
     this.#watcher?.close();
@@ -199,7 +199,8 @@ async function writeLock(path: string, describe: (hasFlock: boolean) => string):
     await file.chmod(0o644).catch(() => {});
     const content = describe((await flock(file.fd, 'exclusive')) === 'locked');
     await file.writeFile(content);
-    // Other machines must be able to read it while it stays open.
+    // On a network file system, other machines must be able to read the content although this process keeps the file
+    // open.
     await file.datasync();
     return [file, content];
   } catch (error) {

@@ -23,7 +23,8 @@ export class GarbageCollector {
     // Without a spare core, the helper threads of a minor collection only wait for each other and delay the disk's threads.
     // Freeing buffers on the main thread likewise takes less CPU time.
     if (cores <= 2) setFlagsFromString('--no-parallel-scavenge --no-concurrent-array-buffer-sweeping');
-    // If many messages are in flight at one collection, V8 would create all later ones in the old generation.
+    // Without this flag, one collection that finds many messages in flight would make V8 create all later messages in
+    // the old generation.
     setFlagsFromString('--no-allocation-site-pretenuring');
     // From 80 % of the heap on, V8 would end the process after a few collections that free little. The node's own
     // `memorySteps` let the heap grow beyond that.
@@ -77,8 +78,9 @@ export class GarbageCollector {
 
 /**
  * Returns by how many percent the heap may grow until a full collection; 0 selects V8's heuristic. A small heap grows
- * by a fixed amount, if the memory has that much room. V8 counts buffers too: with bodies of 64 KiB it would run ten
- * full collections per second, which takes a third of the CPU time (`pnpm measure bench --only large-64k`).
+ * by a fixed amount, if the memory has that much room. V8 counts buffers too: with bodies of 64 KiB, its own heuristic
+ * would run ten full collections per second, which takes a third of the CPU time
+ * (`pnpm measure bench --only large-64k`).
  */
 export function growthPercent(liveBytes: number, roomBytes: number): number {
   if (liveBytes >= headroomBytes && roomBytes >= (ownGrowthMax - 1) * liveBytes) return 0;

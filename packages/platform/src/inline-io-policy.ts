@@ -5,7 +5,8 @@ const shortMsMax = 4;
 /** The credit that each sync without a hiccup earns. It is less than the time that a worker thread would add. */
 const earnedUs = 100;
 /**
- * The most credit. Hiccups block the event loop for this long, and one more sync, before a worker thread takes over.
+ * The maximum credit. Before a worker thread takes over, hiccups can block the event loop for this long in total, plus
+ * the duration of the sync that uses up the credit.
  */
 const creditUsMax = 50_000;
 /** Number of small syncs that run on a worker thread after a call of `avoidBlocking`. */

@@ -5,17 +5,25 @@ import { connectionKey, readTcpTable } from './tcp-table.ts';
 import type { UnacknowledgedData, TcpTable } from './tcp-table.ts';
 
 const defaultMs = 60_000;
-/** Linux refuses a longer time before the first probe, and keeps the previous one. */
+/**
+ * The longest time before the first probe that Linux accepts. It refuses a longer time, and keeps the previous setting.
+ */
 const systemIdleMsMax = 32_767_000;
 /** Number of checks within the keep-alive time. */
 const checksPerPeriod = 4;
-/** Unanswered retransmissions that prove a dead peer. A connection with occasional packet loss is answered earlier. */
+/**
+ * Unanswered retransmissions that prove a dead peer. With only occasional packet loss, a live peer answers before that
+ * many.
+ */
 const unansweredMin = 5;
 
 /** Parameters of `isAnswering`, which probes a peer immediately. */
 const probeAfterMs = 1000;
 const probeCheckMs = 250;
-/** A busy connection always has unacknowledged data. After this time, lost packets have been retransmitted. */
+/**
+ * A busy connection always has unacknowledged data, so such data does not prove a dead peer. If the peer were dead, the
+ * data would have been retransmitted by this time. So without a retransmission, the peer counts as answering.
+ */
 const probeFlowingMs = 1500;
 const probeSilentMs = 3000;
 const probeUnansweredMin = 3;

@@ -39,7 +39,7 @@ export class UnreadableLockError extends Error {
   override readonly name = 'UnreadableLockError';
 }
 
-/** Stands for a namespace whose processes `/proc` does not show by their ids. */
+/** Stands for a process namespace that is unknown, because `/proc` is missing or belongs to another namespace. */
 const unknownNamespace = '?';
 
 function readOrEmpty(path: string): Promise<string> {
@@ -66,7 +66,8 @@ export async function isRunning(pid: number, started: string): Promise<boolean> 
 }
 
 /**
- * Looks for the holder among the processes of other containers that are visible from here, as they are from the host.
+ * Looks for the holder among the processes of other containers. They are visible if this process runs on the
+ * containers' host.
  */
 async function isRunningInContainer({ pid, started }: Holder): Promise<boolean> {
   for (const name of await readdir('/proc').catch(() => [])) {

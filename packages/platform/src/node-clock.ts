@@ -7,7 +7,10 @@ export const longestDelayMs = 0x7fffffff;
 /** Maximum number of chained turn-end callbacks before input is read again. */
 const chainedStepsMax = 3;
 const notAtTurnEnd = -1;
-/** From this delay on, a timer may be a millisecond late, which saves waking up twice for it. */
+/**
+ * A timer that Node.js fires too early must be set again, which wakes the process twice. To avoid that, a timer with at
+ * least this delay is set a millisecond late.
+ */
 const roundedDelayMs = 20;
 
 /** `resolved.then` queues a microtask, at a fraction of the cost of `queueMicrotask`. */
@@ -80,9 +83,10 @@ export class NodeClock implements Clock {
    * Runs the callback after the poll phase, when all readable sockets have been read.
    *
    * A callback that is requested at the end of a turn still runs at that end, up to `chainedStepsMax` in a row.
-   * Otherwise a receipt would wait for the loop to poll once more (bench `latency`). If another turn-end callback
-   * requests it, it runs as a microtask, so that work started before it, such as a disk write, is already in progress.
-   * If a promise's handler requests it, as after a write on the event loop, it runs when no microtask is left.
+   * Otherwise a receipt would wait for the loop to poll once more (bench `latency`). If the request comes from another
+   * turn-end callback, the new callback runs as a microtask, so that work that was started earlier, such as a disk
+   * write, is already in progress. If the request comes from a promise's handler, as after a write on the event loop,
+   * the new callback runs when no microtask is left.
    */
   atTurnEnd(callback: () => void): void {
     const step = this.#step + 1;

@@ -47,7 +47,7 @@ export class NodeConnection extends SocketStream<NetworkError> implements Connec
   override write(chunk: Uint8Array, onFlushed?: () => void): boolean {
     if (!this.socket.writable) return true;
     this.#writtenBytes += chunk.length;
-    // Also called when the socket is destroyed, because the bytes are then no longer needed.
+    // `onFlushed` is also called when the socket is destroyed, because the bytes are then no longer needed.
     const callback = onFlushed === undefined ? this.#onWritten : () => (onFlushed(), this.#onWritten());
     const hasCapacity = this.socket.write(chunk, callback);
     this.#countSent();
@@ -60,7 +60,10 @@ export class NodeConnection extends SocketStream<NetworkError> implements Connec
     this.#countSent();
   }
 
-  /** Returns whether the count has grown. A write that has failed or was cancelled also leaves the socket's buffer. */
+  /**
+   * Updates `sentBytes`, and returns whether it has grown. The bytes of a failed or cancelled write also leave the
+   * socket's buffer, so nothing is counted once the socket has failed or is destroyed.
+   */
   #countSent(): boolean {
     const { socket } = this;
     const sentBytes = this.#writtenBytes - socket.writableLength;

@@ -45,8 +45,9 @@ async function withDiskErrors<T>(operation: string, path: string, work: () => Pr
 }
 
 /**
- * Linux counts blocks in `frsize`, which not every version of Node.js reports. `bsize` is the best size of a transfer,
- * and is much larger in the shared folders of virtual machines.
+ * Returns the unit of the block counts of `statfs`. On Linux that is `frsize`, which not every version of Node.js
+ * reports. `bsize` is the best size of a transfer. It is usually the same, but much larger in the shared folders of
+ * virtual machines. So if `bsize` is unusually large, the program `stat` is asked for `frsize`.
  */
 function findBlockBytes(directory: string, bsize: number): Promise<number> {
   if (process.platform !== 'linux' || bsize <= usualBlockBytes) return Promise.resolve(bsize);

@@ -96,7 +96,7 @@ export class NodeNetwork implements Network {
       if (tls !== undefined) server.on('connection', (socket: Socket) => this.#slots.admit(socket));
       const onError = (error: Error): void => reject(toNetworkError(error, operation));
       server.once('error', onError);
-      // Otherwise the workers of `node:cluster` would share the port, although each has a broker of its own.
+      // Without `exclusive`, the workers of `node:cluster` would share the port, although each has a broker of its own.
       server.listen({ host: address.host, port: address.port, backlog: listenBacklog, exclusive: true }, () => {
         server.off('error', onError);
         // A failed accept (no file descriptors left) must not end the process. The client notices it and can retry.
@@ -150,7 +150,10 @@ export class NodeNetwork implements Network {
   }
 }
 
-/** A machine that is down is given up soon. One that answers may be busy or far away, and gets more time for TLS. */
+/**
+ * Limits the TCP handshake of a TLS connection to `timeoutMs`, so that a machine that is down is given up soon. A
+ * machine that answers may be busy or far away, and gets more time for the TLS handshake.
+ */
 function limitTcpHandshake(socket: Socket, timeoutMs: number): void {
   const timer = setTimeout(() => {
     socket.destroy(Object.assign(new Error(`no answer within ${timeoutMs} ms`), { code: 'ETIMEDOUT' }));
@@ -164,7 +167,7 @@ function secureServer(tls: ListenTls, keepAlive: KeepAlive, onConnection: (conne
     if (error.code === 'untrusted') tls.onUntrusted(remoteOf(socket), error);
     socket.destroy();
   };
-  // Otherwise Node.js would close untrusted connections without a reason for the log.
+  // With `rejectUnauthorized`, Node.js would close untrusted connections itself, without a reason for the log.
   const options = { ...secureContext(tls), ...SOCKET, requestCert: true, rejectUnauthorized: false };
   const server = createTlsServer({ ...options, handshakeTimeout: handshakeMs }, (socket) => {
     const error = explainDistrust(socket);
@@ -186,7 +189,8 @@ class NodeListener implements Listener {
   }
 
   close(): Promise<void> {
-    // The callback of Node.js also waits for the connections, but the port is free immediately.
+    // The port is free immediately. The callback of `close` is not used, because it waits until all connections have
+    // ended.
     this.#closed ??= new Promise((resolve) => {
       this.#server.close();
       setImmediate(resolve);

@@ -24,7 +24,10 @@ export interface ProcessMemoryPorts {
 }
 
 const steps = Object.values(memorySteps);
-/** The memory must grow by this share of its limit to be measured again, so a reading can be too low by as much. */
+/**
+ * The memory is measured again only after it has grown by this share of its limit. So a reading can be too low by this
+ * share.
+ */
 const resolution = 1 / 20;
 /** From this share of the budget on, resident memory is high. */
 const residentShare = 0.85;
@@ -33,15 +36,18 @@ const socketShare = 1 / 8;
 /** The young generation stops doubling at this share of the budget. */
 const youngShare = 1 / 16;
 /**
- * No load allocates faster than this. So the room below the first of `memorySteps` tells how long the next sample can
- * wait.
+ * No load allocates faster than this. So the memory that is left until the first step of `memorySteps` tells how long
+ * the next sample can wait.
  */
 const bytesPerMsMax = 4 * 1024 * 1024;
 const sampleMs = { min: 2, max: 100 } as const;
 /** Under pressure, a measurement is repeated after this many times its duration, to notice that memory is free again. */
 const repeatFactor = 20;
 const repeatMs = { min: 250, max: 10_000 } as const;
-/** A collection that blocks takes about a millisecond for each MiB. With more live heap, it could cause an election. */
+/**
+ * A collection that blocks takes about a millisecond for each MiB. With more live heap than this, the pause could cause
+ * an election.
+ */
 const blockingHeapBytesMax = 128 * 1024 * 1024;
 /** A collection in steps that has not ended by then is started again. */
 const stepwiseMsMax = 10_000;
@@ -82,7 +88,10 @@ export class ProcessMemory implements MemoryGauge {
     this.#reading = { ...this.#collected, number: 0, isResidentHigh: false };
   }
 
-  /** Starts the gauge of this process, with samples also while no client makes the node read it, as during its start. */
+  /**
+   * Starts the gauge of this process. The node reads the gauge in its turns. A timer takes samples too, because the
+   * memory can also grow without such turns, as during the node's start.
+   */
   static start(budgetBytes: number, limit: MemoryAmount, collector: GarbageCollector): ProcessMemory {
     const monotonicMs = (): number => performance.now();
     const ports = { collector, monotonicMs, sample, residentBytes, socketBytes: socketBytesOfGroup };

@@ -54,7 +54,10 @@ export interface ListenerLayers {
     readonly anonymous: boolean;
     readonly messageBytesMax: number;
   } | null;
-  /** Maximum duration of a connection's handshakes, in milliseconds. It starts again when TLS has its turn. */
+  /**
+   * Maximum duration of a connection's handshakes, in milliseconds. The time that a connection waits for the start of
+   * its TLS handshake (`tlsStartsPerTurn`) does not count, and the limit begins anew after that wait.
+   */
   readonly handshakeMs: number;
 }
 
@@ -190,7 +193,7 @@ class ClientListener {
     return new Promise((resolve, reject) => {
       const onError = (error: Error): void => reject(toNetworkError(error, operation));
       server.once('error', onError);
-      // Otherwise the workers of `node:cluster` would share the port, although each has a broker of its own.
+      // Without `exclusive`, the workers of `node:cluster` would share the port, although each has a broker of its own.
       const options = { host: ip, port: address.port, backlog: listenBacklog, exclusive: true, reusePort };
       server.listen(options, () => {
         server.off('error', onError);
@@ -296,7 +299,7 @@ class ClientListener {
       // `handshakeMs` is the only limit.
       handshakeTimeout: longestDelayMs,
       requestCert: clientCertificates !== 'none',
-      // Otherwise Node.js would close untrusted connections without a reason for the log.
+      // With `true`, Node.js would close untrusted connections itself, without a reason for the log.
       rejectUnauthorized: false,
     };
     const server = createTlsServer(options, (socket) => {

@@ -106,7 +106,10 @@ export class WebSocketConnection implements Connection {
   #sentBytes = 0;
   /** The socket had unsent output before the present write, or before it was corked. */
   #hasBacklog = false;
-  /** Messages that count as sent before their writes have been reported. */
+  /**
+   * The number of messages that `writeMessage` has already counted as sent, because the operating system accepted them
+   * at once, and for which `#onWritten` has not been called yet.
+   */
   #earlyCounts = 0;
   #isSentScheduled = false;
   /** The WebSocket is closing without a call of `end`. No more messages arrive, and none counts as sent. */
@@ -136,7 +139,8 @@ export class WebSocketConnection implements Connection {
     if (options.certifiedNames !== undefined) this.certifiedNames = options.certifiedNames;
     this.#share = options.budget === null ? null : this.#createReservation(options.budget);
     this.#pings = new WebSocketPings(webSocket, socket, options.keepAlive, () => {
-      // The ping may wait behind output that the peer is still reading, and which a reset would discard.
+      // A silent peer gets a Close frame instead of a reset. The peer may only be slow: the ping may wait behind output
+      // that the peer is still reading, and a reset would discard that output.
       webSocket.close(goingAway, 'no answer to pings');
       this.#checkClosing();
     });
@@ -148,7 +152,8 @@ export class WebSocketConnection implements Connection {
       this.#checkClosing();
     });
     webSocket.on('close', () => this.#onClosed());
-    // `ws` has no event for the start of a close. Its own listeners have run before these.
+    // `ws` has no event for the start of a close, so its state is checked after each event of the socket. The listeners
+    // of `ws` were added first, and have already handled the event.
     socket.on('data', (chunk: Uint8Array) => {
       this.#countPending(chunk.length);
       this.#checkClosing();

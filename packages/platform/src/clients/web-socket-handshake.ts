@@ -70,7 +70,7 @@ export class WebSocketHandshake {
   /** Takes ownership of the socket, before any byte was read from it. */
   handle(socket: Socket): void {
     this.#http.emit('connection', socket);
-    // A reader of the first bytes may have paused the socket.
+    // The code that reads a PROXY protocol header leaves the socket paused.
     if (socket.isPaused()) socket.resume();
   }
 }

@@ -23,7 +23,9 @@ export class WebSocketPings {
   readonly #timer: NodeJS.Timeout;
   #bytesRead = 0;
   #bytesWritten = 0;
-  /** Checks that must find the peer silent after a ping, so that it has `keepAlive` to answer. */
+  /**
+   * The number of checks after a ping that must find the peer silent. The peer thus has `keepAlive.afterMs` to answer.
+   */
   readonly #checksToAnswer: number;
   #silentChecks = 0;
 

@@ -2,8 +2,9 @@
 export const exitCodes = { fine: 0, failed: 1, usage: 2, unreachable: 3 } as const;
 
 /**
- * A node exits this long after the request to stop: more than the wait for slow consumers. Ending earlier is safe, because
- * confirmed messages are on disk. `pnpm run manifests` takes the time that the files in `deploy` allow from here.
+ * A node exits at the latest this long after the request to stop. That is longer than it waits for slow consumers. An
+ * exit before the orderly stop has finished is safe, because confirmed messages are on disk. `pnpm run manifests`
+ * derives the stop timeouts of the files in `deploy` from this value.
  */
 export const stopMsMax = 28_000;
 

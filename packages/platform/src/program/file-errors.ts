@@ -22,8 +22,8 @@ export function fileErrorText(error: unknown, directory: string | null = null): 
     case 'EISDIR':
       return `${place} is a directory, but must be a file: move it away`;
     case 'ENOTDIR':
-      // Only a `DiskError` names the offending file. An error of Node.js names a path below that file, so it gets no
-      // text.
+      // A part of the path is a file instead of a directory. Only a `DiskError` names that file. An error of Node.js
+      // names a longer path, for which this text would be wrong.
       return error instanceof DiskError ? `${place} is a file, but must be a directory: move it away` : null;
     case 'EIO':
       return `${place} cannot be read or written: its disk reports an error; see the kernel log`;

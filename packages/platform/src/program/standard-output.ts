@@ -78,7 +78,8 @@ export async function writeOutputFile<T>(
   path: string,
   fill: (write: (text: string) => Promise<void>) => Promise<T>,
 ): Promise<T> {
-  // Another command may be writing the same file, or may have been killed while it did.
+  // The temporary name is random, because another command may be writing the same file, or may have been killed and
+  // left its temporary file behind.
   const temporary = `${path}.${randomBytes(4).toString('hex')}.part`;
   const signals = ['SIGINT', 'SIGTERM'] as const;
   const interrupt = (signal: NodeJS.Signals): void => {

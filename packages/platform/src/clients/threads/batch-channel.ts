@@ -109,7 +109,7 @@ export class BatchChannel {
       let content: unknown;
       if ((type & hasAttachment) !== 0) content = parts[++attachments];
       else if ((type & hasBytes) !== 0) {
-        // With a view, a few bytes that one connection keeps would keep the whole batch.
+        // The bytes are copied. With a view, a connection that keeps a few bytes would keep the whole batch in memory.
         content = copyOf(new Uint8Array(records, at, value));
         at += value;
       }

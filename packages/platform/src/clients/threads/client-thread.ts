@@ -11,8 +11,9 @@ import type { Accepted, ListenRequest, ListenResult, Refused, ThreadStart } from
 import { ThreadConnection } from './thread-connection.ts';
 
 /**
- * The bundles have the program of the thread in their code: an application may bundle the library without its files,
- * and the files of a running node may be replaced by another version.
+ * The published bundles of Lockstep contain the thread's program as a string, instead of loading it from a file: an
+ * application may bundle the library without its files, and the files of a running node may be replaced by another
+ * version.
  */
 declare const BUNDLED_CLIENT_WORKER: string | undefined;
 

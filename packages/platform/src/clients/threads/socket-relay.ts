@@ -3,14 +3,20 @@ import type { Connection, NetworkError } from '@lockstep/kernel';
 import type { BatchChannel } from './batch-channel.ts';
 import { readAheadBytes, ToMain, ToThread } from './records.ts';
 
-/** Input that a busy connection may send ahead of the main thread, and all busy connections of a thread together. */
+/**
+ * A connection is *busy* while more than `readAheadBytes` of its input wait for the main thread. These are the limits
+ * for the excess: of one connection, and of all connections of a thread together.
+ */
 const busyBytesMax = 1024 * 1024;
 const allBusyBytesMax = 8 * 1024 * 1024;
 
 /** What the relays of a client thread have in common. */
 export interface RelayGroup {
   readonly channel: BatchChannel;
-  /** The input beyond `readAheadBytes` of each connection that the main thread has not consumed. */
+  /**
+   * The input that the main thread has not consumed, summed over all connections. The first `readAheadBytes` of each
+   * connection do not count.
+   */
   busyBytes: number;
   /** Calls the relay's `reportOutput` at the end of the turn, when the socket has taken what it can. */
   reportLater(relay: SocketRelay): void;

@@ -8,7 +8,10 @@ import type { Accepted, ErrorData } from './records.ts';
 /** Data, its end, or the unit in which a message is too long. */
 type Input = Uint8Array | 'end' | 'bytes' | 'fragments';
 
-/** A paused socket of Node.js reads about this much, and notices a reset only if no more input comes before it. */
+/**
+ * A paused socket of Node.js still reads about this many bytes. It notices a reset only if less input than that comes
+ * before the reset. A paused `ThreadConnection` behaves in the same way.
+ */
 const pausedReadBytes = 16 * 1024;
 /** Unsent output from which `write` reports back pressure. It covers the round trip to the thread. */
 const highWaterBytes = 256 * 1024;
