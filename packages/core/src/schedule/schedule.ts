@@ -34,8 +34,9 @@ export function findNamesake(
 }
 
 /**
- * Adds a schedule that was sent at that time. One that `followsClock` is due at once, so that the master can calculate
- * its first time. False: it is not kept, because it only removes the schedule of its name, or equals that schedule.
+ * Adds a schedule that was sent at that time. A schedule that `followsClock` is due at once, so that the master can
+ * calculate the time of its first run. False: the new schedule is not kept, because it only removes the existing
+ * schedule of its name, or equals that schedule.
  */
 export function addSchedule(
   messages: MessageStore,

@@ -12,7 +12,7 @@ const zones = new Map<string, TimeZone>();
 
 /**
  * A zone of the IANA database, by the data of this process. Nodes can have different data, so applying a command must
- * not use it. A local time is a number too: the time at which a clock in UTC shows the same.
+ * not use it. A local time is written as a number: 09:00 in any zone has the number of 09:00 UTC on that date.
  */
 export class TimeZone {
   readonly #format: Intl.DateTimeFormat;
@@ -34,12 +34,14 @@ export class TimeZone {
   }
 
   /**
-   * Like `Cron.after`, by the clocks of this zone. A time that they skip is due when they change, and one that they
-   * repeat is due the first time. A crontab for every hour just follows the clocks.
+   * Like `Cron.after`, by the clocks of this zone. When summer time begins or ends, the clocks skip or repeat some
+   * local times. A skipped time is due at the moment of the change, and a repeated time is due only once, the first
+   * time. The exception is a crontab for every hour, which is due whenever the clocks show a matching time.
    */
   after(cron: Cron, timeMs: number): number | null {
     let firstMs = Infinity;
-    // The clocks may soon show a local time again that has passed.
+    // If the clocks are about to be set back, they will repeat local times that have passed, so the search begins
+    // before those.
     const fromMs = timeMs + Math.min(this.#offsetAt(timeMs), this.#offsetAt(timeMs + setBackMaxMs));
     for (let localMs = cron.after(fromMs); localMs !== null; localMs = cron.after(localMs)) {
       const shown = this.#timesOf(localMs);
@@ -81,8 +83,8 @@ export function isTimeZone(name: string): boolean {
 }
 
 /**
- * True for an abbreviation that `Intl` knows, and that people use for another time too. `BST` is Dhaka there, `AST` is
- * Alaska, and `EST` has no summer time.
+ * True for an abbreviation that `Intl` knows, but that people also use for a different zone. For `Intl`, `BST` is
+ * Dhaka, `AST` is Alaska, and `EST` has no summer time.
  */
 export function isAmbiguousTimeZone(name: string): boolean {
   return /^(?:ACT|ART|AST|BST|CST|ECT|EST|IST|MIT|MST|NST|PST|SST)$/i.test(name);

@@ -6,8 +6,8 @@ import { TimeZone } from './time-zone.ts';
 export const repeatForever: number = Number.MAX_SAFE_INTEGER;
 
 /**
- * Maximum delay in milliseconds for which an endless series is caught up. Its missed runs before that are combined into
- * one.
+ * If an endless series has missed runs, as during an outage, it catches up on the runs of this many milliseconds. All
+ * earlier missed runs are combined into one.
  */
 const arrearsMaxMs = 60_000;
 
@@ -16,7 +16,7 @@ export function nextRun(schedule: MessageSchedule, sentMs: number, dueMs: number
   const { delayMs, periodMs, repeat, cron: text, named } = schedule;
   if (named !== undefined) return firstRun(schedule, Math.max(dueMs, nowMs - arrearsMaxMs));
   const cron = text === '' ? null : Cron.parse(text);
-  // With a crontab, a new series begins at each matching time and ends with the next one.
+  // With a crontab, a new series of repetitions begins at each matching time, and ends at the next matching time.
   const beganMs = cron === null ? sentMs : (cron.upTo(dueMs - delayMs) ?? sentMs);
   const nextBeginMs = cron?.after(beganMs) ?? null;
   const done = periodMs === 0 ? repeat : Math.round((dueMs - beganMs - delayMs) / periodMs);

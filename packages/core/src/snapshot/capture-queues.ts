@@ -21,8 +21,9 @@ export interface CapturedQueue {
 }
 
 /**
- * The messages of a queue; null: it has none. The usual queue has a single chunk, and keeps no new object alive. Objects
- * for each of 200,000 queues would make each minor collection take 50 ms.
+ * The messages of a queue; null: it has none. Most queues have a single chunk, and the capture then refers to that
+ * chunk directly, without wrapping it in lists. With new objects for each of 200,000 queues, each minor garbage
+ * collection would take 50 ms.
  */
 type Content = MessageChunk | readonly CapturedList[] | null;
 
@@ -34,17 +35,21 @@ const noMessages: readonly CapturedList[] = [{ priority: defaultPriority, chunks
 const queuesPerBin = 32;
 
 /**
- * The queues as they were at its construction. It captures them in steps, because there may be too many for one turn. A
- * queue that changes before its step is saved first.
+ * Captures all queues for a snapshot, as they were when this object was constructed. `advance` captures them in steps,
+ * because there may be too many for one turn. If a queue is about to change before `advance` has reached it, the queue
+ * calls `save`, which keeps its unchanged messages.
  */
 export class QueueCapture {
   readonly #store: MessageStore;
   readonly #queues: readonly Queue[];
-  /** Of the first queues, which are captured. */
+  /** The messages of the queues that `advance` has reached so far, by their index in `#queues`. */
   readonly #contents: Content[] = [];
   readonly #flags = new Map<Queue, QueueFlags>();
   readonly #saved = new Map<QueueMessages, Content>();
-  /** Indexes of queues. All hashes of a bin are below those of the next one. */
+  /**
+   * Indexes into `#queues`, grouped by the hash of the queue's name so that `sorted` can sort one small bin at a time.
+   * All hashes of a bin are below those of the next bin.
+   */
   readonly #bins: number[][];
   #isDone = false;
 
@@ -86,7 +91,7 @@ export class QueueCapture {
     this.advance(Infinity);
   }
 
-  /** The queues that had messages or were paused: by hash, which avoids sorting all names at once, and then by name. */
+  /** Yields the queues that had messages or were paused, ordered by hash and then by name. */
   *sorted(): Generator<CapturedQueue, void> {
     this.finish();
     for (const bin of this.#bins)
@@ -107,7 +112,7 @@ function contentOf(messages: QueueMessages): Content {
   return lists.length === 1 && lists[0]!.chunks.length === 1 ? lists[0]!.chunks[0]! : lists;
 }
 
-/** The default priority comes first, so that it need not be written. */
+/** The list of the default priority comes first, because a snapshot names only the priorities of the further lists. */
 function listsOf(messages: QueueMessages): CapturedList[] {
   const lists = [{ priority: defaultPriority, chunks: messages.list(defaultPriority)?.capture() ?? [] }];
   if (!messages.hasPriorities) return lists;

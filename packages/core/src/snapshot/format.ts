@@ -25,7 +25,7 @@ export const sectionType = {
   declarations: 20,
   /** The agreed state with other brokers: see `captureLinkState`. Absent for a broker without links. */
   links: 30,
-  /** Present if copies are enabled, without content or with messages: see `PendingCopies`. */
+  /** The `PendingCopies`. The section is present once they are enabled, even if it has no messages. */
   copies: 45,
   /** A piece of a revision of the broker's settings, and then the last piece of that revision. From feature level 4. */
   settingsPiece: 70,
@@ -51,7 +51,11 @@ export const sectionType = {
   deliveryBound: 140,
 } as const;
 
-/** The lowest bits of a number that also contains the counted deliveries, `nonPersistentFlag` and the lost connections, times `countScale`. */
+/**
+ * Each message has one number with these flags in its lowest bits. The higher bits hold the rest of
+ * `MessageChunk.counts`, multiplied by `countScale`: the counted deliveries, `nonPersistentFlag` and the lost
+ * connections.
+ */
 export const messageFlag = {
   dead: 1,
   /**

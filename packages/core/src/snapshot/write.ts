@@ -34,8 +34,8 @@ const chunkSlots = 32_768;
 /** A queue counts as this many slots. */
 const queueSlots = 8;
 /**
- * Queues that are captured for each chunk. The accounts are written before the queues, with about half this number in a
- * chunk, so all queues are captured by the time that they are written.
+ * Queues that are captured for each chunk. The accounts, one for each queue, are written before the queues, and a chunk
+ * holds about half this many accounts. So all queues are captured before the first queue is written.
  */
 const queuesPerChunk = 4000;
 
@@ -139,7 +139,7 @@ export class StateSnapshot implements Iterable<Uint8Array> {
     }
   }
 
-  /** Written in their order, which is significant. */
+  /** Writes the ids oldest first, because a state forgets them in that order. */
   *#duplicateIds(ids: CapturedDuplicateIds): Generator<Uint8Array, void, undefined> {
     const section = this.#section;
     const writer = new IdWriter(ids);
@@ -236,7 +236,8 @@ export class StateSnapshot implements Iterable<Uint8Array> {
     }
     this.#beginMessages();
     for (const chunk of chunks) {
-      // A section ends by its size and not with the chunk, because replicas may divide their chunks differently.
+      // A section ends by its size and not with a `MessageChunk`, because replicas may divide their messages into
+      // chunks differently.
       for (let slot = 0; slot < chunk.used;) {
         slot = this.#messages(chunk, slot);
         if (this.#section.length < sectionBytes) continue;

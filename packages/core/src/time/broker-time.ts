@@ -5,7 +5,10 @@ const slew = 0.1;
  * master may itself be slowing down.
  */
 const followingSlew = 0.2;
-/** A clock that is further ahead was wrong, so its time is set back at once and not slowly. */
+/**
+ * If the broker's time is ahead by more than this, it came from a wrong clock, and is set back at once instead of
+ * slowly.
+ */
 const aheadMaxMs = 600_000;
 /**
  * A new master's time is at most this far behind the last master's, unless the time was set or follows a cold start.
@@ -39,8 +42,9 @@ export interface MastershipGap {
  * time follows its monotonic clock, with a slow correction towards its wall clock; the other nodes follow the master's
  * messages. So a new master whose clock is a day ahead expires no messages. Only after a cold start, when the length of
  * the outage is unknown, the wall clock is used directly. The time decreases only through `setToWallClock`, and at a
- * cold start if it was more than ten minutes ahead, which corrects an earlier wrong clock. The other nodes follow that
- * at once. A node that is known to be ahead of its master drops that lead when it takes over.
+ * cold start if it was more than ten minutes ahead, which corrects an earlier wrong clock. The other nodes follow such
+ * a decrease at once. If a slave knows that its time is ahead of its master's, it subtracts the difference when it
+ * becomes master.
  */
 export class BrokerTime {
   readonly #clocks: BrokerClocks;
@@ -114,7 +118,8 @@ export class BrokerTime {
 
   /** Starts a mastership. `openedMs`: start of the previous mastership; `loggedMs`: the latest time in the log. */
   startMastership(openedMs: number, loggedMs: number = openedMs): MastershipGap {
-    // With this node's lead, delays and times to live would end early.
+    // As a slave, this node may have been ahead of the last master. If it kept that lead, delays and times to live
+    // would end too soon.
     const nowMs = this.now() - Math.floor(this.#sureLeadMs);
     this.#sureLeadMs = 0;
     const wasKnown = this.#isKnown;

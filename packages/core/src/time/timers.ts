@@ -2,7 +2,10 @@ import { alignedDelay } from '@lockstep/kernel';
 
 import { Heap } from '../model/heap.ts';
 
-/** Each queue and each consumer can have a timer, and all of them can be due together. */
+/**
+ * The most timers that one call of `run` runs. Each queue and each consumer can have a timer, and all of them can be
+ * due together.
+ */
 const timersPerRun = 1000;
 
 interface Timer {

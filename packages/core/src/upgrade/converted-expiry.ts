@@ -15,8 +15,8 @@ interface Expiring {
 }
 
 /**
- * Removes the expired messages that have entered forward queues below feature level 7. Only their records have their
- * expiry, so each master reads those that are left.
+ * Removes the expired messages that have entered forward queues below feature level 7. The state does not know when
+ * these messages expire, so each new master reads the expiry from the records of the remaining ones.
  */
 export class ConvertedExpiry {
   readonly records: MasterRecordReader;

@@ -17,7 +17,7 @@ export interface EarlyPublicationsOptions {
  * Keeps topic messages that a master forwards while nodes are not attached: after its start, and when the connection
  * to a node is lost. These nodes have subscribers that were connected all the time; they receive these messages in
  * order when they attach. A node ignores messages that it has received before. Only used below feature level 3, where
- * the log can't supply them.
+ * the log can't supply topic messages.
  */
 export class EarlyPublications {
   readonly #options: EarlyPublicationsOptions;
@@ -56,8 +56,8 @@ export class EarlyPublications {
   }
 
   /**
-   * Sends the kept messages to a node that has attached with its subscriptions. `wants`: whether they cover the
-   * destination.
+   * Sends the kept messages to a node that has attached with its subscriptions. `wants`: whether these subscriptions
+   * cover the destination.
    */
   sendKept(connection: EdgeConnection, wants: (destination: string) => boolean): void {
     if (!this.#absent.delete(connection.node)) return;

@@ -33,8 +33,9 @@ interface RefusedCopy {
 /**
  * The refused messages of one topic that a series has to transfer again, and that later ones must not overtake.
  *
- * The origin's numbers tell which message is later. The order of the transfers does not: when a branch returns, its old
- * messages follow newer ones for the other brokers, and one message can come for several brokers together or apart.
+ * The origin's numbers tell which message is later. The order of the transfers does not. When a broker behind this one
+ * becomes reachable again, its old messages follow newer ones for the other brokers. A message for several brokers can
+ * also come in one transfer or in several.
  */
 export class RefusedOrder {
   readonly series: SeriesId;
@@ -92,7 +93,7 @@ export class RefusedOrder {
     }
   }
 
-  /** A refusal that the sender knows holds nothing back any more. */
+  /** Forgets the refusals that the sender has learned of, because they hold back no further transfer. */
   #forgetSettled({ settled }: ReceivedTransfer): void {
     if (settled <= this.#settled) return;
     this.#settled = settled;

@@ -72,8 +72,8 @@ export function forgetHost(state: ReplicatedState, host: string, position: numbe
 }
 
 function noteRemoval({ accounts, hostRemovals }: ReplicatedState, host: string, position: number): void {
-  // Snapshots can hold removals from feature level 5 on. The state knows that level by the accounts, which begin with
-  // it.
+  // Snapshots can hold removals only from feature level 5 on. The accounts begin at that level, so they show whether
+  // the log has reached it.
   if (!accounts.isEnabled) return;
   hostRemovals.delete(host);
   hostRemovals.set(host, position);
@@ -92,7 +92,10 @@ function removeDeclaration(state: ReplicatedState, stored: Stored): void {
   state.accounts.end(stored.queue);
 }
 
-/** Other brokers are asked for the topics of a declared queue, and not for its messages. */
+/**
+ * Tells the links that the demand has changed for the declaration's topics and for its queue: once a queue is bound,
+ * this broker asks other brokers for the topics instead of the queue's messages.
+ */
 function noteChangedDemand({ links }: ReplicatedState, declaration: Declaration): void {
   const topics = isTopicSource(declaration) ? splitComposite(declaration.topic) : [];
   for (const name of [...topics, declaration.queue]) links.changes?.topics.add(name);

@@ -57,7 +57,10 @@ export class Declarations {
     return this.#byKey.values();
   }
 
-  /** Returns a copy, ordered by position. The log and snapshots set them in this order, which saves a long sort. */
+  /**
+   * Returns a copy, ordered by position. The log and snapshots usually set the declarations in this order, and no sort
+   * is needed then.
+   */
   inOrder(): readonly Stored[] {
     const all = [...this.#byKey.values()];
     return this.#lastPosition === Infinity ? all.sort((one, other) => one.position - other.position) : all;
@@ -168,7 +171,7 @@ export class Declarations {
     return this.#sources.find(topic);
   }
 
-  /** True if no declaration has this name as its `endedTopicOf`, or matches it. */
+  /** True if no binding or collector matches the topic, and no other declaration has it as its `endedTopicOf`. */
   hasEnded(topic: string): boolean {
     return this.matching(topic).size === 0 && !this.#byEndedTopic.has(topic);
   }

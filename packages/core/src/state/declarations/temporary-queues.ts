@@ -9,13 +9,16 @@ interface Owner {
   readonly sequence: ProposalSequenceState;
   /** See `ownerEntry`. */
   readonly entry: string;
-  /** Null: it has registered below feature level 6. */
+  /** The owner's virtual host; null: the owner has registered below feature level 6. */
   readonly host: string | null;
   /** The owner's queues that have received a message. */
   readonly queues: Set<string>;
 }
 
-/** How the log and snapshots name an owner. Neither part can contain a line break. A host needs `hostedOwners`. */
+/**
+ * How the log and snapshots name an owner. Neither the name nor the host can contain a line break. An entry with a host
+ * needs the feature `hostedOwners`.
+ */
 export function ownerEntry(owner: string, host: string | null): string {
   return host === null ? owner : `${owner}\n${host}`;
 }

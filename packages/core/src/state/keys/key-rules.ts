@@ -1,4 +1,4 @@
-// What a request does with its key (ADR 0057). `queue` undefined: it has no messages.
+// What a request does with its key (ADR 0057). In all functions, `queue` is undefined if the queue has no messages.
 import type { KeyNames, KeyResult, MessageKey } from '../../model/message-key.ts';
 import type { Queue } from '../queues/queue.ts';
 import type { MessageKeys } from './message-keys.ts';
@@ -22,7 +22,7 @@ export function findUnchanged(keys: MessageKeys, queue: Queue | undefined, key: 
   return { outcome: 'kept', alias: queue.list.found.key!.alias };
 }
 
-/** Frees the names for a SEND that changes the queue. */
+/** Takes the key's name and alias from the messages that have them, before a SEND changes the queue. */
 export function freeKey(keys: MessageKeys, queue: Queue | undefined, key: MessageKey): void {
   if (queue === undefined) return;
   while (findCurrent(queue, key)) {
@@ -33,7 +33,10 @@ export function freeKey(keys: MessageKeys, queue: Queue | undefined, key: Messag
   }
 }
 
-/** Gives the key to a new message, if that has entered this ordinary queue and the names are free. */
+/**
+ * Gives the key to a new message, if the message has entered the queue, the queue is no stream, and no current message
+ * has the key.
+ */
 export function giveKey(keys: MessageKeys, queue: Queue | undefined, position: number, key: MessageKey): void {
   if (queue === undefined || queue.isStream) return;
   const { name, alias, action } = key;

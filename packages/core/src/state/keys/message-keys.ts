@@ -10,9 +10,12 @@ import { KeyIndex } from './key-index.ts';
 export class MessageKeys {
   /** The queues that have outdated messages. */
   readonly outdatedQueues: Set<Queue> = new Set();
-  /** Tells the master. It must not search the queue's list. */
+  /** Tells the master that a message has become outdated. The callback must not search the queue's list. */
   onOutdated: ((queue: Queue, position: number) => void) | null = null;
-  /** A lost entry of the log may have removed the messages below this position. Part of the replicated state. */
+  /**
+   * The position of the last entry that a repair has lost while messages had keys. That entry may have removed any
+   * message below this position. Part of the replicated state.
+   */
   doubtfulBelow = 0;
   readonly #costs: CostAccount;
   #indexes = 0;

@@ -13,7 +13,10 @@ import {
   unqueuedHeapBytes,
 } from './costs.ts';
 
-/** What an owner keeps, or what a request would add to that. `costs.ts` has the prices. */
+/**
+ * The space that one part of the state takes, such as a virtual host, or that a request would add to that part.
+ * `costs.ts` has the prices.
+ */
 export class Cost {
   /** Messages in queues. */
   messages = 0;
@@ -35,7 +38,10 @@ export class Cost {
     return isSameSize && this.messages === messages && this.indexBytes === indexBytes && this.heapBytes === heapBytes;
   }
 
-  /** `overheadBytes`: of each message. `queues`: 1 if `queue` becomes filled. Negative numbers subtract. */
+  /**
+   * `bytes` is the size of all these messages, and `overheadBytes` applies to each. `queues` is 1 if they are the first
+   * messages of `queue`. Negative numbers subtract.
+   */
   addMessages(messages: number, bytes: number, overheadBytes: number, queues: number, queue: string = ''): void {
     this.messages += messages;
     this.bytes += bytes;
@@ -54,7 +60,10 @@ export class Cost {
     this.heapBytes += messages * forwardHeapBytes + records * forwardRecordHeapBytes + ways * forwardWayHeapBytes;
   }
 
-  /** Adds messages that wait for a copy of their record. */
+  /**
+   * Adds `PendingCopies`: messages that cannot enter their queue until the master has written them to the log again,
+   * under a new position. An example is a dead letter whose new queue already has a message at its position.
+   */
   addUnqueued(messages: number, bytes: number): void {
     this.bytes += bytes;
     this.overheadBytes += messages * recordOverheadBytes;
@@ -72,9 +81,9 @@ export class Cost {
 }
 
 /**
- * The cost of everything that clients make the broker keep, by owner (ADR 0035). Each thing belongs to the broker and to
- * its virtual host, and some also to the streams, the forward queues or the declarations. The account follows from the
- * state, and is not stored.
+ * The cost of everything that clients make the broker keep, by owner (ADR 0035). An owner is a part of the state whose
+ * cost has a limit. Each thing belongs to the broker and to its virtual host, and some also to the streams, the forward
+ * queues or the declarations. The account follows from the state, and is not stored.
  */
 export class CostAccount {
   /** In `all` and `forwards`, a shared record counts once. For all other owners it counts once for each queue. */
@@ -111,7 +120,7 @@ export class CostAccount {
     return cost;
   }
 
-  /** The first forward queue has got a record of that size (1), or the last one has lost it (-1). */
+  /** Counts a record of that size when it enters its first forward queue (1), or leaves its last one (-1). */
   addForwardRecord(sign: 1 | -1, size: number): void {
     this.all.addForwards(0, sign, 0);
     this.forwards.addForwards(0, sign, 0);
@@ -123,7 +132,9 @@ export class CostAccount {
       cost.addForwards(0, 0, ways);
   }
 
-  /** See `Cost.addUnqueued`. The caller counts the record. */
+  /**
+   * See `Cost.addUnqueued`. The size of the shared record is in `all` already, so only the virtual host counts it here.
+   */
   addUnqueued(destination: string, sign: 1 | -1, size: number): void {
     this.all.addUnqueued(sign, 0);
     this.ofHost(hostOf(destination)).addUnqueued(sign, sign * size);

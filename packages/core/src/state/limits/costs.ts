@@ -29,17 +29,23 @@ export function memoryBytesOf(message: { readonly headerBlock: Uint8Array; reado
 
 /** The state may take this share of the heap at every node, because a slave cannot refuse what its master has admitted. */
 export const stateHeapShare = 0.55;
-/** `heapShareBytes` takes a smaller heap for one of this size, so such a heap lowers only the limit of the state. */
+/**
+ * `heapShareBytes` treats a smaller heap as if it had this size. A very small heap therefore lowers only the limit of
+ * the state, and not the other shares.
+ */
 const heapBytesMin = 54 * 1024 * 1024;
 
-/** Returns that share of the whole heap. Its size follows from `stateBytesMax` (`BrokerOptions.heapBytesMax`). */
+/**
+ * Returns `share` of the whole heap, in bytes. The size of the heap follows from `stateBytesMax`
+ * (`BrokerOptions.heapBytesMax`).
+ */
 export function heapShareBytes(share: number, stateBytesMax: number): number {
   return share * Math.max(heapBytesMin, stateBytesMax / stateHeapShare);
 }
 
 /** The consumer that a pattern has for one queue, at its node and at the master. */
 const matchHeapBytes = 2048;
-/** 16 bytes in its chunk and 8 for the dispatcher's notes, if any; chunks are seldom full. */
+/** The memory for a message: 16 bytes in its chunk and 8 for the dispatcher's notes, if any; chunks are seldom full. */
 const messageIndexBytes = 32;
 /** What a queue with messages counts towards `limits.indexBytes`. */
 const queueIndexBytes = 1536;
@@ -57,9 +63,11 @@ export const forwardHeapBytes = 8;
 export const forwardRecordHeapBytes = 48;
 /** An entry of `ForwardWays`. */
 export const forwardWayHeapBytes = 168;
-/** A message that waits for a copy of its record. */
+/** An entry of `PendingCopies`. */
 export const unqueuedHeapBytes = 256;
-/** A schedule, besides its place in the index: the master may keep its due time and its place in a line. */
+/**
+ * A schedule, besides its place in the index: the master may keep its due time, and its entry in `WaitingSchedules`.
+ */
 export const scheduleHeapBytes = 128;
 
 /** Approximate memory in bytes for an entry of `ScheduleNames`. */
@@ -92,7 +100,10 @@ export function indexBytesOf(messages: number, queues: number): number {
   return messages * messageIndexBytes + queues * queueIndexBytes;
 }
 
-/** A level of a pattern in a `DestinationIndex`. The price of a name includes the first ones, which many patterns share. */
+/**
+ * A level of a pattern in a `DestinationIndex`. The first `includedLevels` cost nothing extra, because many patterns
+ * share them.
+ */
 const levelBytes = 256;
 const includedLevels = 3;
 

@@ -149,7 +149,10 @@ export class LinkCommands {
     return isNew;
   }
 
-  /** Returns the copy for the further brokers of a received message; null: none of them gets it. */
+  /**
+   * A received message may also be addressed to brokers behind this one. Returns the copy for them; null: none of them
+   * gets it.
+   */
   #relay(
     { destination, position, size, attributes }: TransactionPart,
     { origin, path, arrivedMs, to: all }: Pick<TopicCopy, 'origin' | 'path' | 'arrivedMs' | 'to'>,

@@ -28,7 +28,10 @@ type SharedRecord = Pick<BoundCopy, 'position' | 'size'>;
 
 const noFurtherLosses: LogLosses = { isEndLost: false, records: new Set() };
 
-/** True for a topic copy for no broker, which holds the number of a lost message. It is never sent. */
+/**
+ * True for a placeholder that fills the number of a lost message in a series. It has the form of a topic copy for no
+ * broker, and is never sent.
+ */
 export function isGap({ forward }: BoundCopy): boolean {
   return forward?.to.length === 0;
 }
@@ -79,7 +82,10 @@ export class LinkRecovery {
     return this.#isActive && (this.#hasLinkEntries || this.#state.links.hasLinked);
   }
 
-  /** Positions of topic messages that the log sends to a broker for which the state does not keep them. */
+  /**
+   * Positions of topic messages that an entry binds to a link, although no forward queue has them in the repaired
+   * state.
+   */
   get unforwarded(): ReadonlySet<number> {
     return this.#unforwarded;
   }
@@ -135,8 +141,8 @@ export class LinkRecovery {
       let lastUnknown = isEndLost ? applied + 1 : 0;
       for (const position of this.#unknown) lastUnknown = Math.max(lastUnknown, position);
       this.#markQueued(lastUnknown, isTopicBacklog);
-      // A receiver normally recognizes a repeated topic message by its number, but not if it was restored as well. So
-      // these messages leave as redelivered. Storing that mark needs feature level 6, which `hasOrigin` shows.
+      // A receiver normally recognizes a repeated topic message by its number, but not if the receiver was restored
+      // too. So these messages leave as redelivered. Storing that mark needs feature level 6, which `hasOrigin` shows.
       if (this.#state.messages.streams.hasOrigin)
         links.doubtfulThrough = Math.max(links.doubtfulThrough, lastUnknown - 1);
       for (const link of links.bound.keys()) {

@@ -49,7 +49,10 @@ export interface BoundCopy {
 /** The messages bound to a link. */
 export interface BoundLink {
   readonly series: BoundSeries<BoundCopy>;
-  /** Topic copies up to this number were also sent by other links. */
+  /**
+   * If the link stays down, its topic copies return to their forward queues, so that other links can send them. This
+   * has happened to the copies up to this number.
+   */
   reroutedUpTo: number;
 }
 
@@ -62,7 +65,10 @@ export interface LinkChanges {
    * broker has refused the message for its size.
    */
   readonly late: { readonly queue: string; readonly position: number; readonly isOversized: boolean }[];
-  /** Messages that could not be bound, because they were gone or settled. */
+  /**
+   * Messages that the master has proposed to bind, and that were not bound when the entry was applied, usually because
+   * they had left their queue.
+   */
   readonly missed: { readonly link: string; readonly creditKey: string | null }[];
   /** Messages that the remote broker refused individually and that were returned. */
   readonly refused: { readonly queue: string; readonly position: number; readonly broker: string }[];
@@ -134,7 +140,8 @@ export class ReplicatedLinkState {
   owningLinks: Map<string, OwningLink> = new Map();
   /** Not part of the replicated state; null: this node is not the master, or has no links. */
   changes: LinkChanges | null = null;
-  /** Topic messages up to this position leave as redelivered, because a receiver may have forgotten them; 0: none. */
+  /** Topic messages up to this position leave as redelivered, because a receiver may have had them and forgotten their numbers, as after a restore; 0: none.
+   */
   doubtfulThrough = 0;
   /** Added to the numbers that this broker assigns to topic messages. 0, except in a damaged log (`LinkRecovery`). */
   numberOffset = 0;
@@ -158,7 +165,7 @@ export class ReplicatedLinkState {
     return this.#separatesHosts();
   }
 
-  /** Continues the history of `earlier`, which this state replaces. It comes from a snapshot made at `applied`. */
+  /** Takes over the history of the state that this one replaces. This state comes from a snapshot made at `applied`. */
   continueHistory(
     { sentHistory: left, receivedHistory: came, owningLinks }: ReplicatedLinkState,
     applied: number,

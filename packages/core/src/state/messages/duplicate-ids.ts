@@ -6,7 +6,10 @@ import { duplicateIdBytesOf } from '../limits/costs.ts';
 import { eachId, hashOfId, hashOfName, IdHistory } from './id-history.ts';
 import type { CapturedDuplicateIds, IdKey } from './id-history.ts';
 
-/** The size of `ReplicatedState.committedTopicIds`: more than clients have without a RECEIPT when their node fails. */
+/**
+ * The size of `ReplicatedState.committedTopicIds`: more than the number of messages for which clients still await a
+ * RECEIPT when their node fails.
+ */
 export const committedTopicIdsMax = 20_000;
 
 /**
@@ -48,7 +51,7 @@ export class DuplicateIds {
   readonly #byHost = new Map<string, IdHistory>();
   readonly #costs: CostAccount;
   readonly #onSecondHost: () => void;
-  /** The id of the present call. */
+  /** The id that the present call examines. The object is reused. */
   readonly #key: IdKey = { destination: '', bytes: noBytes, from: 0, length: 0, hash: 0 };
   /** What follows from the destination of `#key`. Consecutive ids mostly have the same one. */
   #host = hostOf('');
@@ -114,7 +117,9 @@ export class DuplicateIds {
     return this.#isRecent(this.#lastUseOf(known), known.timestampMs);
   }
 
-  /** Returns the time of another SEND than this one that has used the id; null: none has. */
+  /**
+   * Returns the time at which a different SEND, one with another timestamp, has recently used the id; null: none has.
+   */
   findResent(known: StoredDuplicateId): number | null {
     const usedMs = this.#lastUseOf(known);
     return this.#isRecent(usedMs, known.timestampMs) && usedMs !== known.timestampMs ? usedMs : null;

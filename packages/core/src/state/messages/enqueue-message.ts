@@ -12,8 +12,8 @@ import type { ReplicatedState } from '../replicated-state.ts';
 const noNames: readonly string[] = [];
 
 /**
- * Adds a new message to its queue, or to each queue of a composite destination or topic, and to the brokers with demand
- * for the topic, unless `brokers` names them. False: nobody receives it.
+ * Adds a new message to its queue, or to each queue of a composite destination or topic. A topic message also goes to
+ * the linked brokers with demand for the topic, or instead to `brokers` if that is given. False: nobody receives it.
  */
 export function enqueueMessage(
   state: ReplicatedState,
@@ -64,8 +64,8 @@ export function enqueueMessage(
 }
 
 /**
- * Like `enqueueMessage`, for the named queues and (not null) other brokers. `isOfTopic`: the message was sent to a
- * topic, so its expiry does not include the time to live of the queues.
+ * Like `enqueueMessage`, for the queues in `names`, and for the linked brokers in `forward` unless that is null.
+ * `isOfTopic`: the message was sent to a topic, so its expiry does not include the time to live of the queues.
  */
 export function enqueueInto(
   state: ReplicatedState,
@@ -106,7 +106,7 @@ export function enqueueInto(
   return queues.length > 0 || forward !== null;
 }
 
-/** The time begins with the first possible delivery. Dead letters never expire. */
+/** The time to live begins with the first possible delivery. Dead letters never expire. */
 function withTimeToLive(traits: MessageTraits | null, timestampMs: number, lifeMs: number): MessageTraits | null {
   const given = traits ?? noTraits;
   if (given.deadLetter !== null) return traits;
@@ -114,18 +114,24 @@ function withTimeToLive(traits: MessageTraits | null, timestampMs: number, lifeM
   return { ...given, expiresAtMs: Math.min(given.expiresAtMs || Infinity, latestMs) };
 }
 
-/** Returns the bound queues that receive a message with that route. */
+/**
+ * Returns the bound queues that receive a topic message. `route`: its topic, perhaps with a choice of queues
+ * (`encodeTopicRoute`).
+ */
 export function boundQueues({ declarations }: ReplicatedState, route: string): readonly string[] {
   return selectRoutedQueues(route, declarations.queuesOf(readRouteTopic(route)));
 }
 
-/** Returns those of the brokers whose forward queues receive a message with that route. */
+/** Returns `brokers` without those whose forward queues were too full for the message (`encodeMissingRoute`). */
 export function routedBrokers(route: string, brokers: readonly string[]): readonly string[] {
   if (brokers.length === 0 || !route.includes(',')) return brokers;
   return brokers.filter((broker) => !routeMisses(route, forwardQueueName(route, broker)));
 }
 
-/** The entry that stores a message also determines the brokers that receive it, independent of later masters. */
+/**
+ * Returns the copy of a message for linked brokers; null: none gets it. The brokers are chosen while the message's
+ * entry is applied, so a later master cannot choose differently.
+ */
 function forwardOf(
   { links }: ReplicatedState,
   route: string,

@@ -84,11 +84,11 @@ export interface CapturedDuplicateIds {
 }
 
 /**
- * Ids in the order of their use, with a hash table. Each message of Lockstep's client has one, so they are neither
- * strings nor objects, which the garbage collector would have to move.
+ * Ids in the order of their use, with a hash table. Each message of Lockstep's client has an id, so there are very
+ * many. They are therefore neither strings nor objects, which the garbage collector would have to move.
  *
- * The ids are numbered. A bucket has the number of its newest id, and each id that of the next older one. A search ends
- * at a number that is forgotten, so forgetting changes no bucket.
+ * The ids are numbered. A bucket has the number of its newest id, and each id that of the next older one. A search
+ * stops when it reaches the number of a forgotten id, so no bucket has to change when an id is forgotten.
  */
 export class IdHistory {
   /** The first one has the oldest id. */
@@ -108,7 +108,7 @@ export class IdHistory {
     return this.timestampAt(0);
   }
 
-  /** When the id was used that has this many older ones. */
+  /** Returns when the id at `index` was used. The oldest id has the index 0. */
   timestampAt(index: number): number {
     const offset = this.#oldest - this.#base + index;
     return this.#chunks[Math.floor(offset / chunkLength)]!.timestampOf(offset % chunkLength);
@@ -172,7 +172,9 @@ export class IdHistory {
   }
 }
 
-/** Writes the ids for a snapshot, oldest first. Each snapshot has all of them, so it allocates nothing for one. */
+/**
+ * Writes the ids for a snapshot, oldest first. Each snapshot contains all ids, so the writer allocates nothing per id.
+ */
 export class IdWriter {
   readonly #ids: CapturedDuplicateIds;
   #next: number;

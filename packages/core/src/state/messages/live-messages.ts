@@ -20,9 +20,9 @@ export interface LiveMessage extends MessageReference {
 }
 
 /**
- * Lists every live message by queue name. Messages in flight to other brokers or waiting for a copy of their record
- * come first, then the others in queue order. The messages of streams come last, in the order of the log. Those of
- * forward queues are left out: see `LinkRecovery.topicMessages`.
+ * Lists every live message by queue name. Messages in flight to other brokers or waiting in `PendingCopies` come first,
+ * then the others in queue order. The messages of streams come last, in the order of the log. Those of forward queues
+ * are left out: see `LinkRecovery.topicMessages`.
  */
 export function* liveMessages(state: ReplicatedState): Iterable<LiveMessage> {
   const { queues, links, copies: pending } = state;

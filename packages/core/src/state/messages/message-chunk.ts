@@ -27,7 +27,7 @@ export const persistentFlag = 0x2000;
  */
 export const nonPersistentFlag = 0x1_0000;
 
-/** In `counts`: one of the counted deliveries has ended with a lost connection. There is room for `deliveriesMax`. */
+/** Added to `counts` for each counted delivery that has ended with a lost connection, up to `deliveriesMax` times. */
 export const lostConnectionUnit = 0x2_0000;
 
 /** Bytes per slot: position, size, count. */
@@ -155,7 +155,7 @@ export class MessageChunk {
       earliestMs = Math.min(earliestMs, expiresAtMs);
       if (expiresAtMs <= nowMs && this.holder(slot, mastership) === 0) expired.push(this.positions[slot]!);
     }
-    // Only the bound becomes more exact, so this is allowed even if a snapshot has the chunk.
+    // This only makes `earliestExpiryMs` more exact, so it is allowed even if a snapshot shares the chunk.
     traits.earliestExpiryMs = earliestMs;
   }
 
@@ -185,7 +185,7 @@ export class MessageChunk {
     this.#traits?.setNotBefore(slot, timeMs);
   }
 
-  /** For `counts` see the column. The same applies to the methods below. */
+  /** `counts`: see the field of that name. The same applies to the methods below. */
   append(position: number, size: number, counts: number, traits: MessageTraits | null): void {
     assert(this.used < this.capacity, 'a message is appended to a full chunk');
     this.#put(this.used++, position, size, counts, traits);
@@ -244,7 +244,8 @@ export class MessageChunk {
       if (size === removedSlot) continue;
       this.append(from.positions[i]!, size, from.counts[i]!, from.traits(i));
       if (keys?.[i] !== undefined) this.setKey(this.used - 1, keys[i]);
-      // A message that was never delivered has a holder too while an operator's command or its expiry is in flight.
+      // The holder is checked as well as the number, because a message that was never delivered has a holder while an
+      // operator's command or its expiry is in flight.
       if (hasNotes && (notes.holders[i] !== 0 || notes.deliveryNumbers[i] !== 0)) {
         this.noteDelivery(this.used - 1, notes.mastership, notes.holders[i]!, notes.deliveryNumbers[i]!);
       }

@@ -74,8 +74,9 @@ export class MessageCommands {
   }
 
   /**
-   * Applies a SEND with a key, whose record is retained. `id`: the place of its duplicate id in `bytes`. A SEND that
-   * changes the queue leaves its id, so a duplicate knows the result of its original.
+   * Applies a SEND with a key, whose record is retained. `id`: the place of its duplicate id in `bytes`. The id is
+   * remembered only if the SEND changes the queue. So if the id of a repeated SEND is known, the original has changed
+   * the queue, and the repetition reports that result.
    */
   #applyKeyed(part: TransactionPart, key: MessageKey, bytes: Uint8Array, id: ByteRange): KeyResult {
     const { messages, duplicateIds } = this.#state;
@@ -119,7 +120,10 @@ export class MessageCommands {
     this.#state.messages.retain(position);
   }
 
-  /** Returns its parts. Null: the transaction has no effect, because it is incomplete or a message that it settles is gone. */
+  /**
+   * Ends a transaction, and returns its parts. Null: the transaction has no effect, because it is incomplete or a
+   * message that it settles is gone.
+   */
   endTransaction(
     sequence: ProposalSequenceState | null,
     position: LogPosition,
@@ -195,7 +199,8 @@ export class MessageCommands {
       const { links } = this.#state;
       const named = links.hasLinked ? readRouteBrokers(part.destination) : [];
       const brokers = named.filter((broker) => broker !== links.self.broker);
-      // A consumer, a reader or a linked broker may have had the message from the lost site.
+      // If the import is a reconciliation, a consumer, a reader or a linked broker may have had the message from the
+      // lost site, so the message is marked as redelivered.
       if (brokers.length > 0) links.doubtfulThrough = Math.max(links.doubtfulThrough, part.position);
       const mark = end === null ? 0 : returnedFlag;
       if (this.#enqueuePart(part, deliveries + mark, traits, isLocal ? brokers : undefined)) end?.count();
@@ -213,8 +218,8 @@ export class MessageCommands {
     }
     while (next < parts.length) enqueueNext(0, partTraits(parts[next]!));
     end?.finish(position);
-    // The messages of an import may wait for copies of their records, and there can be very many. So later messages of
-    // other producers may overtake them, except where `isLastValue` forbids it.
+    // Imported messages for streams may wait in `PendingCopies`, and there can be very many. So later messages of other
+    // producers may overtake the imported ones, except where `isLastValue` forbids it.
     const { ordered } = this.#state.messages.streams;
     if (ordered.size === 0) return;
     for (const [number, part] of parts.entries()) if (end?.isLastValue(number) !== true) ordered.delete(part.position);
@@ -273,8 +278,8 @@ export class MessageCommands {
 }
 
 /**
- * The id that a `remove` leaves if it finds no message. It differs from the sender's id, so that a repetition gets the
- * answer `absent` again. No header contains a NUL.
+ * The duplicate id that is remembered for a `remove` which finds no message. It differs from the sender's id, so that a
+ * repetition gets the answer `absent` again. No header contains a NUL.
  */
 function vainRemovalId(bytes: Uint8Array, { from, length }: ByteRange): string {
   return `${decodeText(bytes.subarray(from, from + length))}\0`;

@@ -24,14 +24,15 @@ import type { StoredKey } from '../../model/message-key.ts';
  */
 export interface Epochs {
   /**
-   * Increases with each snapshot. Chunks of an earlier epoch belong to a snapshot too, and are copied before a change.
+   * Increases with each snapshot. Chunks of an earlier epoch are shared with a snapshot, and are copied before a
+   * change.
    */
   snapshot: number;
   /** Increases with each mastership, which invalidates the dispatcher's earlier notes. */
   mastership: number;
 }
 
-/** A list for those who change no replicated part of it. */
+/** A `MessageList` without the methods that change the replicated state. */
 export type MessageListView = Omit<
   MessageList,
   'insert' | 'removeFound' | 'setCount' | 'setKey' | 'setNotBefore' | 'setReturned' | 'countLostConnection'
@@ -39,7 +40,7 @@ export type MessageListView = Omit<
 
 const firstCapacity = 8;
 const capacityMax = 512;
-/** A merged chunk keeps some room, or one message that returns would split it again. */
+/** A merged chunk keeps some room. Otherwise the insertion of one older message would split it again. */
 const mergedMax = 448;
 /** A chunk with no more messages than this looks for a neighbour to merge with. */
 const sparseMax = mergedMax / 2;
@@ -243,14 +244,17 @@ export class MessageList {
     return Infinity;
   }
 
-  /** Like `findExpired`, for the messages of one chunk that wait for their first delay. */
+  /** Like `findExpired`, for the messages of one chunk that were sent with a delay and are not due yet. */
   findDelayed(nowMs: number, from: number, delayed: number[]): number {
     const index = this.#chunkIndex(from);
     this.#chunks[index]!.findDelayed(nowMs, delayed);
     return this.#chunks[index + 1]?.positions[0] ?? Infinity;
   }
 
-  /** It takes one step for each chunk, and reads the chunks in which a delivery time has changed or come. */
+  /**
+   * Counts the messages that are not due. It takes one step for each chunk, and reads the chunks in which a delivery
+   * time has changed or come.
+   */
   countDelayed(nowMs: number): DelayedCount {
     return this.#chunks.reduce((sum, chunk) => addDelayed(sum, chunk.countDelayed(nowMs)), noneDelayed);
   }
@@ -339,8 +343,8 @@ export class MessageList {
   }
 
   /**
-   * Merges a chunk with few messages into a neighbour that has room for them. Messages that stay while others pass then
-   * fill their chunks nearly as well as messages side by side.
+   * Merges a chunk with few messages into a neighbour that has room for them. Without this, scattered messages that
+   * stay in the queue while the others are consumed would each keep a nearly empty chunk alive.
    */
   #mergeSparse(index: number): void {
     const left = this.#fitsWithNext(index - 1) ? index - 1 : index;

@@ -49,7 +49,10 @@ const forwardUnit = 2 ** 24;
  * replicated state.
  */
 class SharedRecords {
-  /** The holders, and `forwardUnit` for each that is a forward queue. A second map would double the memory. */
+  /**
+   * By position: the number of holders, plus `forwardUnit` for each holder that is a forward queue. A second map for
+   * the forward queues would double the memory.
+   */
   readonly #references = new Map<number, number>();
 
   get isEmpty(): boolean {
@@ -132,7 +135,7 @@ export class MessageStore {
   onVirtualQueueFilled: ((queue: Queue) => void) | null = null;
   /** Tells the master that an empty queue, which its policy may make a stream, gets a message. */
   onQueueFilled: ((queue: Queue) => void) | null = null;
-  /** Tells the master that an empty queue, whose messages may be meant for another one, gets a message. */
+  /** Tells the master that an empty queue gets a message, which `AliasForwarder` may have to move to another queue. */
   onPossibleAliasFilled: ((queue: string) => void) | null = null;
 
   /** See `ReplicatedState.onRareChange` and `ReplicatedState.applied`. */
@@ -167,8 +170,9 @@ export class MessageStore {
   }
 
   /**
-   * Adds a message to a queue at its position. If it is new there, the caller counts it with `accounts.enter`. `counts`: counted deliveries and the flags of `MessageChunk.counts`. A
-   * record in several queues has `sharedFlag` in each of them, and the caller counts each with `retainShared`.
+   * Adds a message to a queue at its position. If the message is new to that queue, the caller counts it with
+   * `accounts.enter`. `counts`: counted deliveries and the flags of `MessageChunk.counts`. A record in several queues
+   * has `sharedFlag` in each of them, and the caller counts each with `retainShared`.
    */
   add(
     queue: Queue,
@@ -199,7 +203,7 @@ export class MessageStore {
 
   /**
    * Removes the message that the queue's list has just found. Its record is still needed, because another queue or a
-   * link receives it. `reason` null: it stays in the queue's account, or it is a schedule.
+   * link receives it. `reason` null: the message stays in the queue's account, or is a schedule.
    */
   removeFound(queue: Queue, reason: LeaveReason | null): void {
     if (reason !== null) this.accounts.leave(queue.name, reason);
@@ -241,8 +245,8 @@ export class MessageStore {
     const { position } = queue.list;
     queue.removeFound(reason);
     this.streams.count(queue, -1);
-    // A reader of several streams waits when its next message is in a paused stream. If that was this message, the
-    // reader can go on.
+    // A reader of several streams waits when its next message is in a paused stream. If that next message has just been
+    // removed, the reader can go on.
     if (queue.paused) this.streams.watcher?.onGrown(queue.name);
     // The removal of an expired message is no gap, because readers would skip that message anyway.
     if (reason === 'expired') return;

@@ -16,9 +16,10 @@ export interface PendingCopy {
 
 /**
  * A queue holds each record once, because the record's position identifies the message. Queues that have received the
- * same SEND share its record, so a second dead letter of it, or a moved message, may find its position taken. It then
- * waits here until the master has copied the record (`RecordCopier`). So does a message for a stream whose readers may
- * have passed its position. Part of the replicated state.
+ * same SEND share its record. If the message becomes a dead letter in two of these queues, or is moved from one to
+ * another, it finds its position taken in the new queue. The message then waits here until the master has copied the
+ * record to a new position in the log (`RecordCopier`). A message for a stream also waits here if the readers may have
+ * passed its position. Part of the replicated state.
  */
 export class PendingCopies {
   /** False: members may run a version without copies, which drops the second message. */
@@ -67,7 +68,7 @@ export class PendingCopies {
     else this.#messages.releaseShared(position, size);
   }
 
-  /** The caller has retained the record for it. */
+  /** The caller must have retained the shared record for this copy. */
   add(copy: PendingCopy): void {
     const copies = this.#byPosition.get(copy.position);
     if (copies === undefined) this.#byPosition.set(copy.position, [copy]);

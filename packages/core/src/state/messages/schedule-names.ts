@@ -11,13 +11,17 @@ export interface NamedSchedule {
   readonly position: number;
   /** See `ScheduleName.digest`. */
   readonly digest: string;
-  /** Only times after this one cause a run. */
+  /** The schedule runs only at the due times after this time. */
   readonly sinceMs: number;
   /** When the last run of this name was due, also under an earlier definition; 0: there was none. */
   readonly ranMs: number;
 }
 
-/** A transaction stores a topic with its route. No header can contain the separator. */
+/**
+ * Returns the key of a named schedule: its destination and its name, joined by a NUL, which no header can contain. If a
+ * transaction has sent the schedule to a topic, `destination` may also list the queues that receive the message
+ * (`encodeTopicRoute`). The key leaves that list out.
+ */
 export function scheduleKeyOf(destination: string, name: string): string {
   return `${readRouteTopic(destination)}\0${name}`;
 }

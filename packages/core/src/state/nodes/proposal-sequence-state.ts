@@ -84,8 +84,7 @@ export class ProposalSequences {
   }
 
   /**
-   * Opens a sequence in the place of the node's last one. Snapshots list the sequences in the order of the nodes' first
-   * ones.
+   * Opens a sequence in the place of the node's last one. The node keeps its place in `byNode`.
    */
   replace(sequence: ProposalSequenceState): void {
     const old = this.#byNode.get(sequence.node);

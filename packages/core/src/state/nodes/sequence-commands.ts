@@ -116,7 +116,10 @@ export class SequenceCommands {
     }
   }
 
-  /** The bounds are new or in doubt, so a node with a mark may hold any message of that queue. */
+  /**
+   * Called when an entry enables the delivery bounds, or names no queue. A node may then hold any message of a queue
+   * for which it has a mark, so the bounds of these queues start behind all their messages.
+   */
   #coverAllMessages(position: number): void {
     for (const { marks } of this.#sequences.byNode.values()) {
       for (const name of marks) {

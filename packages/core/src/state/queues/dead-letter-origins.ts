@@ -7,7 +7,10 @@ import type { DescribedDeadLetter } from '../../model/status.ts';
 import { readFirstTopic } from '../../model/read-message.ts';
 import type { ReplicatedState } from '../replicated-state.ts';
 
-/** Returns what another broker must keep of a dead letter, so that it can return; null: the queue's name suffices. */
+/**
+ * For a dead letter that leaves over a link: returns the broker, queue and topic from which it came, so that it can be
+ * retried there. `origin`: its original destination. Null: the name of that queue suffices.
+ */
 export function findHome(state: ReplicatedState, origin: string, message: Message): DeadLetterHome | null {
   const isOwn = isTopicBacklog(origin) || state.declarations.keeps(origin);
   const home = readRemoteQueue(origin) ?? (isOwn ? { broker: state.links.self.broker, queue: origin } : null);
@@ -28,7 +31,10 @@ export function isQueueGone({ temporaryQueues, declarations }: ReplicatedState, 
   return temporaryQueues.isGone(queue) || (isTopicBacklog(queue) && declarations.get(queue) === undefined);
 }
 
-/** The queue of a virtual topic belongs to the broker at which it is bound: links do not take its messages there. */
+/**
+ * Like `isQueueGone`, for the retry of a dead letter. The queue of a virtual topic also counts as gone if it is not
+ * bound at this broker, because no link would take the retried message to the broker at which the queue is bound.
+ */
 export function isOriginGone(state: ReplicatedState, queue: string): boolean {
   return isQueueGone(state, queue) || (isVirtualTopicQueue(queue) && state.declarations.get(queue) === undefined);
 }

@@ -6,7 +6,7 @@ import type { ReplicatedState } from '../replicated-state.ts';
 
 const noAccount = emptyAccount();
 
-/** Counts the messages of each queue that has any: in the queue, in transfer on links, or waiting for a copy. */
+/** Counts the messages of each queue that has any: in the queue, in transfer on links, or in `PendingCopies`. */
 export function countPresent(state: ReplicatedState): ReadonlyMap<string, number> {
   const present = countOutside(state);
   for (const { name, list } of state.queues.values())

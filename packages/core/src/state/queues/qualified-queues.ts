@@ -3,9 +3,9 @@ import type { Queue } from './queue.ts';
 
 /** The queues `/queue/A::Q` that have messages, by `/queue/Q`. It is derived from the queues, and not stored. */
 export class QualifiedQueues {
-  /** Each `/queue/Q` for which such a queue has been added. The reader clears the set. */
+  /** Each `/queue/Q` for which such a queue has been added. `BareSubscriptions` reads and clears the set. */
   readonly added: Set<string> = new Set();
-  /** Those with the name `/queue/A::A`. */
+  /** The queues with messages whose name has the form `/queue/A::A`. */
   readonly aliases: Set<string> = new Set();
   readonly #names = new Map<string, Set<string>>();
 

@@ -2,7 +2,7 @@ import { isForwardQueue, isRetainedQueue } from '@lockstep/kernel';
 import { countLeft, destroyingReasons } from '../../model/queue-account.ts';
 import type { LeaveReason, QueueAccount } from '../../model/queue-account.ts';
 
-/** Accounts that are kept besides one for each queue with messages. Part of the format: all replicas must agree. */
+/** The number of accounts that are kept for queues without messages. Part of the format: all replicas must agree. */
 export const idleAccountsMax = 20_000;
 /** Accounts that are examined for each new one beyond that limit. */
 const examinedMax = 8;
@@ -29,10 +29,10 @@ export interface QueueAccountsPorts {
 
 /**
  * Counts the messages that enter and leave each queue. Part of the replicated state. A message that is in transfer on
- * a link, or waits for a copy of its record, is still present in its queue.
+ * a link, or waits in `PendingCopies`, is still present in its queue.
  *
  * An account ends with its queue. An ordinary queue has no end: it merely has no messages. Its account stays until
- * there are too many such accounts, and then those go first that were not used lately.
+ * there are too many such accounts, and then the accounts that were not used lately are removed first.
  */
 export class QueueAccounts {
   /** False: members may run a version without accounts, and nothing is counted. */

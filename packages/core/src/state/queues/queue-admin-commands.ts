@@ -121,7 +121,10 @@ function applyCopy(state: ReplicatedState, names: DestinationNames, position: Lo
   messages.retain(position);
 }
 
-/** Gives the record at `position` to a message that waits for a copy of the one at `original`. */
+/**
+ * The entry at `position` is a copy of the record at `original`. Puts the message that has waited for this copy in
+ * `PendingCopies` into its queue, under the new position.
+ */
 function takeCopy(state: ReplicatedState, position: LogPosition, original: number): void {
   const { copies, messages, temporaryQueues, declarations } = state;
   const copy = copies.remove(original);

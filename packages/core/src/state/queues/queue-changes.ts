@@ -16,7 +16,7 @@ export interface QueueFollower {
  */
 export class QueueChanges {
   readonly #names = new Map<QueueFollower, Set<string>>();
-  /** Rises whenever a follower begins an empty set. */
+  /** Rises whenever a follower starts with an empty set of names: in `follow`, and after each `take`. */
   #round = 1;
 
   /** Like `noteName`, and costs a single comparison if the queue has changed shortly before. */

@@ -82,7 +82,7 @@ export class QueueMessages {
     return this.priorities.reduce((count, priority) => count + this.list(priority)!.countFrom(position), 0);
   }
 
-  /** Counts the messages that wait for their first delivery time, or for a redelivery delay. */
+  /** Counts the messages that are not due, because they were sent with a delay or wait for a redelivery. */
   countDelayed(nowMs: number): DelayedCount {
     return this.priorities.reduce((sum, one) => addDelayed(sum, this.list(one)!.countDelayed(nowMs)), noneDelayed);
   }
@@ -93,8 +93,8 @@ export class QueueMessages {
   }
 
   /**
-   * Returns the lowest position that has `count` messages of its own priority before it, counted from the position `from`
-   * on; Infinity: there is none. It leaves the found message as it is.
+   * For each priority, skips `count` messages from the position `from` on. Returns the lowest position among the
+   * messages that come next; Infinity: there is none. The getters still describe the same message afterwards.
    */
   positionAfter(from: number, count: number): number {
     if (this.#lists === null) return this.#defaultList.positionAfter(from, count);

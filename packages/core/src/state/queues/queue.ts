@@ -129,8 +129,8 @@ export class Queue {
   }
 
   /**
-   * Counted deliveries and flags of the message that `list` has just found, for its place in another queue, where
-   * `suspectBelow` does not include it.
+   * Counted deliveries and flags of the message that `list` has just found, for a move out of this queue.
+   * `suspectBelow` does not follow the message, so a message that may have been delivered gets `returnedFlag`.
    */
   get foundCounts(): number {
     const { counts } = this.list.found;

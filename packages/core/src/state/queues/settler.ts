@@ -13,7 +13,9 @@ import type { MessageStore } from '../messages/message-store.ts';
 import type { PendingCopies } from '../messages/pending-copies.ts';
 import type { LeaveReason } from '../../model/queue-account.ts';
 
-/** Carries out settlements. Those of missing messages are ignored, because the messages were settled meanwhile. */
+/**
+ * Carries out settlements. The settlement of a missing message is ignored, because the message was settled meanwhile.
+ */
 export class Settler implements SettlementSink {
   readonly #messages: MessageStore;
   readonly #copies: PendingCopies;
@@ -85,7 +87,8 @@ export class Settler implements SettlementSink {
 
   #removeMissing(position: number, reason: LeaveReason): void {
     this.#lost.remove(position, this.#name);
-    // A repair removes every message whose record is lost, also those that wait for a copy of it.
+    // A repair removes every message whose record is lost, also a message that is in no queue yet because it waits in
+    // `PendingCopies`.
     if (this.#outcome !== outcomeCode.discard && reason !== 'lost') return;
     if (this.#copies.remove(position, this.#name) === null) return;
     const { accounts, streams } = this.#messages;

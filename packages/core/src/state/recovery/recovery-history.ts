@@ -93,7 +93,7 @@ export class ReconciliationEnd {
 
   /**
    * Whether the message takes the only free place of its stream. Later messages for that stream must then wait until
-   * this one is copied there.
+   * this message has left `PendingCopies` and entered the stream.
    */
   isLastValue(number: number): boolean {
     return this.#lastValues.has(number);

@@ -10,7 +10,10 @@ import type { ReplicatedState } from '../replicated-state.ts';
 
 type Policies = Pick<BrokerOptions, 'policyOf'>;
 
-/** Returns the queues that receive a message for this route, or for these queues. */
+/**
+ * Returns the queues that receive a message. `destination`: one or more queues, or a topic, perhaps with a choice of
+ * its queues (`encodeTopicRoute`).
+ */
 export function receiversOf(state: ReplicatedState, options: Policies, destination: string): readonly string[] {
   if (!isTopic(destination)) return splitComposite(destination).filter((name) => !isTopicNote(name));
   const [topic, queues] = [readRouteTopic(destination), boundQueues(state, destination)];

@@ -1,11 +1,14 @@
 import { fromCopy, fromRepair } from '../../model/commands/streams.ts';
 
-/** From a position of the log on, offsets are higher than all that another history of the broker has handed out. */
+/**
+ * A jump of the offsets after a restore, a repair or an import. Behind `position`, offsets are higher than all those
+ * that readers may have got from the broker whose data this one continues.
+ */
 export interface OffsetJump {
-  /** The `origin` of that history, `fromCopy` or `fromRepair`; empty: it is unknown. */
+  /** The `origin` of that earlier broker, `fromCopy` or `fromRepair`; empty: it is unknown. */
   readonly from: string;
   readonly position: number;
-  /** What later offsets add to their positions. */
+  /** The offset of a message behind `position` is the message's position plus this number. */
   readonly base: number;
 }
 
@@ -40,7 +43,7 @@ export interface ResumePoint {
 export class StreamOffsets {
   /** Tells this broker from others, and from one that is set up in its place. Empty below feature level 6. */
   origin = '';
-  /** Ordered by position. Only an operator adds one. */
+  /** Ordered by position. Only an operator's action, such as a restore, adds a jump. */
   readonly jumps: OffsetJump[] = [];
 
   /**
@@ -66,11 +69,15 @@ export class StreamOffsets {
     return position + (this.jumps.findLast((jump) => jump.position < position)?.base ?? 0);
   }
 
-  /** Null: the offset is not of this broker. `origin`: the one that the reader has seen with it. */
+  /**
+   * Returns where a reader continues that asks for `offset`; null: the offset is not of this broker. `origin`: the
+   * origin that the reader has got together with the offset.
+   */
   resumeAt(offset: number, origin: string | undefined): ResumePoint | null {
     const end = origin === undefined ? Infinity : this.#endOf(origin);
     const point = end === null ? null : this.#locate(offset, origin !== undefined);
-    // The reader has had messages that this broker lacks, and whose positions it has used again.
+    // The offset lies beyond the end of the reader's history, as after a start from an older copy of the disk. The
+    // reader has then had messages that this broker lacks, and the broker has used their positions again.
     return point !== null && point.position > end! ? { position: end!, isCertain: false } : point;
   }
 
@@ -112,14 +119,19 @@ export class StreamOffsets {
     return origin !== '' && origin === this.origin;
   }
 
-  /** The offsets after that position exceed `unused`. */
+  /** Makes the offsets behind `position` exceed `unused`, an offset that no broker has handed out yet. */
   jump(from: string, position: number, unused: number): void {
     this.jumps.push({ from, position, base: Math.max(this.jumps.at(-1)?.base ?? 0, unused - position) });
   }
 
   /**
-   * The log skips the positions from `last` to `position`. The base falls by as much as `unused` allows: otherwise the
-   * offsets would run ahead of the clock, and those of a later restore would be lower.
+   * A restore or a repair makes the log skip from `last` to `position`. The offsets behind `position` must exceed
+   * `unused`, which is derived from the present date (`unusedOffsetAt`).
+   *
+   * If the base stayed as it is, the skip would raise the offsets too, perhaps far beyond `unused`. A later restore
+   * would then continue at lower offsets than readers have seen. So the base falls, unless the offsets have reached
+   * `unused` already. For example, the base is 1,000, the log skips from 50 to 900, and `unused` is 1,200. The base
+   * becomes 300, so position 901 gets the offset 1,201 and not 1,901.
    */
   skip(last: number, position: number, unused: number): void {
     if (unused <= this.offsetOf(last)) this.jump(fromCopy, position, unused);

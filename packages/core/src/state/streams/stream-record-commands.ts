@@ -33,7 +33,8 @@ export function applyRecordChange(state: ReplicatedState, position: number, inpu
       streams.advance(position, null);
       return streams.offsets.jump(text(), position, input.number());
     case recordChange.loss:
-      // Members of earlier versions apply this command too, and must get the same holes.
+      // In earlier versions, the new hole replaces a hole at `streams.end`. During a rolling upgrade, members of those
+      // versions apply this command too. All members must get the same holes, so this call keeps their rule.
       return streams.lose(position, streams.end);
     case recordChange.join:
       return streams.offsets.joinHistoriesAfter(input.number());

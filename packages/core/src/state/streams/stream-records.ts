@@ -14,11 +14,14 @@ export const anyStream = '';
 
 /** What the state knows about one stream, apart from its messages. */
 export interface StreamRecord {
-  /** The position of the command that has made it a stream; Infinity: a topic has messages but no binding. */
+  /** The position of the command that has begun the stream. It is Infinity until `StreamRecords.begin` sets it. */
   since: number;
-  /** Has the declared limits. Null: it retains the messages of a topic, and has only the limits of its policy. */
+  /**
+   * The declaration with the stream's limits. Null: the stream retains the messages of a topic, and has only the limits
+   * of that topic's policy.
+   */
   declaration: Declaration<'stream'> | null;
-  /** It may lack any message up to this position; 0: it has removed none, apart from its holes. */
+  /** The stream may lack any message up to this position; 0: it has removed none, apart from its holes. */
   removedThrough: number;
 }
 
@@ -29,19 +32,23 @@ export interface StreamHole {
   readonly position: number;
 }
 
-/** The positions that streams share when there is no room for their own; 0: none. */
+/**
+ * The state keeps only `endedMax` ended streams and `holesMax` holes. What it forgets beyond these limits is summed up
+ * in these positions, which apply to many streams at once; 0: nothing was forgotten.
+ */
 export interface SharedMarks {
   /** The highest `removedThrough` of the ended streams that are forgotten. */
   forgotten: number;
-  /** The last forgotten hole in all streams, and the last one in topics. */
+  /** `lost`: the last forgotten hole in all streams. `lapsed`: the last forgotten hole in topics. */
   lost: number;
   lapsed: number;
 }
 
 /**
  * The record of each stream, and the only place that knows which messages a stream lacks (ADR 0036). The command that
- * begins a stream, ends it or removes a message also writes the record. A lack of room makes a position less exact, but
- * never drops it. Part of the replicated state.
+ * begins a stream, ends it or removes a message also writes the record. Beyond `endedMax` and `holesMax`, the position
+ * of a loss becomes less exact (`SharedMarks`), so more readers get a gap than necessary. No loss is forgotten
+ * altogether. Part of the replicated state.
  */
 export class StreamRecords {
   readonly shared: SharedMarks = { forgotten: 0, lost: 0, lapsed: 0 };
@@ -101,7 +108,8 @@ export class StreamRecords {
   }
 
   /**
-   * Notes that a message has left a former stream (`hasEnded`). Its readers need to know if it becomes a stream again.
+   * Notes that a message has left a former stream (`hasEnded`). If the queue becomes a stream again, its readers must
+   * get a gap for that message.
    */
   noteConsumed(queue: string, position: number): void {
     if (position > this.#ended.get(queue)!) this.#ended.set(queue, position);
@@ -124,7 +132,10 @@ export class StreamRecords {
     this.#blur(holes.splice(Math.max(0, oldest), 1)[0]!);
   }
 
-  /** Adds a hole in all streams. It replaces one at `previous`, so no message may lie between the two. */
+  /**
+   * Adds a hole in all streams. If the last hole is in all streams too, and lies at `previous`, the new hole replaces
+   * it. The caller must therefore make sure that no message lies between the two positions.
+   */
   noteLoss(position: number, previous: number): void {
     const last = this.#holes.at(-1);
     if (last?.place === anyStream && last.position === previous) this.#holes.pop();
@@ -136,7 +147,7 @@ export class StreamRecords {
     return this.shared.lapsed > 0 || this.#holes.some(({ place }) => isTopic(place) && overlap(place, topics));
   }
 
-  /** True if the stream has neither removed a message nor a hole of its own. */
+  /** True if the stream has removed no message, and has no hole of its own. */
   isComplete(queue: string): boolean {
     return this.knownRemovedThrough(queue) === 0 && !this.#holes.some(({ place }) => place === queue);
   }
@@ -146,10 +157,11 @@ export class StreamRecords {
     return Math.max(this.#records.get(queue)?.removedThrough ?? 0, this.#ended.get(queue) ?? 0);
   }
 
-  /** Like `knownRemovedThrough`, but allows for a forgotten stream of that name. */
+  /** Like `knownRemovedThrough`, but also allows for an ended stream of that name that was forgotten (`endedMax`). */
   removedThrough(queue: string): number {
     const known = this.knownRemovedThrough(queue);
-    // Only a queue can hold, and so remove, messages that are older than its record.
+    // A topic's stream begins empty, so any message that it has removed is newer than those of a forgotten stream of
+    // its name. A declared stream may have begun with the older messages of its queue, so its removals prove nothing.
     const mayBeForgotten = known === 0 || (!isRetainedQueue(queue) && !this.#ended.has(queue));
     const since = this.#records.get(queue)?.since ?? Infinity;
     return mayBeForgotten ? Math.max(known, Math.min(this.shared.forgotten, since)) : known;
@@ -200,7 +212,9 @@ export class StreamRecords {
     return record;
   }
 
-  /** Keeps only that messages are missing somewhere up to the hole. */
+  /**
+   * Replaces a hole that is dropped from `#holes` by a less exact note: any message up to its position may be missing.
+   */
   #blur({ place, position }: StreamHole): void {
     if (place === anyStream) this.shared.lost = position;
     else if (isTopic(place)) this.shared.lapsed = position;

@@ -15,7 +15,10 @@ export interface StreamWatcher {
   onChanged(queue: string): void;
 }
 
-/** The messages that a queue had when it became a stream. They count as sent at that time. */
+/**
+ * The messages that a queue had when it became a stream, up to the position `through`. They count as sent at `timeMs`,
+ * when the stream began.
+ */
 export interface AdoptedMessages {
   readonly through: number;
   readonly timeMs: number;
@@ -30,7 +33,7 @@ export class StreamStore {
   isEnabled = false;
   /** No message enters a stream at this position or below any more, so readers may pass it. */
   end = 0;
-  /** The log has lost its end, and continues with the next mastership. */
+  /** True if the log has lost its end (`Replica.loseEnd`). The start of the next mastership then adds a hole. */
   isEndLost = false;
   readonly times: StreamTimes = new StreamTimes();
   /** Coarser times of all messages, also of those in queues. Only operators read them. */
@@ -40,7 +43,7 @@ export class StreamStore {
   /** The rules by which the master lets topics retain messages, by virtual host: see `encodeRetention`. */
   readonly retention: Map<string, string> = new Map();
   readonly adopted: Map<string, AdoptedMessages> = new Map();
-  /** The positions of those `PendingCopies` that later messages must not overtake. */
+  /** The positions of the `PendingCopies` that keep their order: later messages for streams wait behind them. */
   readonly ordered: Set<number> = new Set();
 
   // The rest follows from the declarations and the queues, or is not replicated.
@@ -51,7 +54,10 @@ export class StreamStore {
   /** Called on the master when a stream begins, ends, gets a message (`isAdded`) or loses its last one. */
   onActivity: ((queue: string, isAdded: boolean) => void) | null = null;
 
-  /** False: members may run a version that does not know `offsets`, `retention` and the marks that came with them. */
+  /**
+   * False: members may run a version that does not know `offsets`, `retention` and the holes that came with them in
+   * feature level 6.
+   */
   get hasOrigin(): boolean {
     return this.offsets.origin !== '';
   }
@@ -125,8 +131,9 @@ export class StreamStore {
   }
 
   /**
-   * Adds a hole in all streams, since any of them may have lost messages at that position. It replaces a hole at
-   * `previous`. A hole before `previous` stays, because a queue with messages between the two may yet become a stream.
+   * Adds a hole in all streams, since any of them may have lost messages at that position. The new hole replaces a hole
+   * at `previous`. An older hole stays, because a queue may have messages between that hole and the new one, and may
+   * yet become a stream.
    */
   lose(position: number, previous: number = position - 1): void {
     if (!this.isEnabled) return;

@@ -1,6 +1,9 @@
 import { partitionPoint } from '@lockstep/kernel';
 
-/** A message that is older than its predecessors by more than this begins a range: it is imported, or a clock was set. */
+/**
+ * A message begins a new range if its timestamp is more than this many seconds behind that of the last range. This
+ * happens when old messages are imported, or a clock is set back.
+ */
 const lagSecondsMax = 60;
 
 /**
@@ -15,7 +18,10 @@ export class StreamTimes {
   readonly #rangesMax: number;
   readonly #precision: number;
 
-  /** The table is thinned when it has `rangesMax` ranges. That leaves ranges of at most `precision` times their age. */
+  /**
+   * The table is thinned when it has `rangesMax` ranges. Neighbouring ranges are then joined, as long as the time that
+   * a range spans is at most `precision` times its age.
+   */
   constructor(rangesMax: number = 32_768, precision: number = 1 / 1024) {
     this.#rangesMax = rangesMax;
     this.#precision = precision;
@@ -80,7 +86,10 @@ export class StreamTimes {
     return Math.max(0, partitionPoint(this.#positions, (first) => first <= position) - 1);
   }
 
-  /** Joins ranges. If times go back and forth, it takes less precision to make room. */
+  /**
+   * Joins ranges. If the timestamps go back and forth, few neighbours are close enough in time. The allowed span then
+   * doubles until a quarter of the table is free.
+   */
   #thin(nowSecond: number): void {
     for (let fraction = this.#precision; this.#seconds.length > this.#rangesMax * 0.75; fraction *= 2) {
       const [positions, seconds] = [this.#positions, this.#seconds];
