@@ -20,7 +20,7 @@ export type SessionKey = number;
  * written to it; the delivery is not counted.
  *
  * From feature level 5 on: `auto-ack`. `lost`: like `requeue`, because the client's connection broke. `cancel`: the
- * messages wait for their first delay and are removed; the group has no consumer.
+ * messages were sent with a delay, are not due yet, and are removed; the group has no consumer.
  */
 export interface SettlementGroup {
   readonly consumer: ConsumerKey;
@@ -49,9 +49,9 @@ export interface ConsumerRequest {
    */
   readonly binding: DeclarationTexts | null;
   /**
-   * How the client works through its messages. A session key: one message after the other, in one line with the
-   * messages of that session's other consumers. `worker`: side by side (`lockstep-worker`). Absent: with `ack:auto`,
-   * and below feature level 8.
+   * How the client works through its messages. A session key: it handles one message at a time, across all consumers of
+   * that session. `worker`: it handles several at the same time (`lockstep-worker`). Absent: with `ack:auto`, and below
+   * feature level 8.
    */
   readonly client?: SessionKey | 'worker' | undefined;
 }
@@ -224,10 +224,10 @@ export type NodeMessage =
 export type MasterMessage =
   /**
    * The node handles it once it has applied the log up to `applied`, the master's applied position. `number`: the last
-   * number of the node's sequence that was complete by then; higher ones are accepted again. `windowBytes`: as in `window`.
-   * `leaseExpired`: the lease had expired and the clients' messages were returned, so that none of `held` was accepted. All
-   * consumers and topics of the `attach` are registered, without `subscribed` or `interested` for each. `timeMs`: the
-   * logical broker's time.
+   * number of the node's sequence that was complete by then; the node sends the commands with higher numbers again.
+   * `windowBytes`: as in `window`. `leaseExpired`: the lease had expired and the clients' messages were returned, so
+   * that none of `held` was accepted. All consumers and topics of the `attach` are registered, without `subscribed` or
+   * `interested` for each. `timeMs`: the logical broker's time.
    */
   | {
       readonly type: 'attached';

@@ -26,8 +26,8 @@ export function toTopicDelivery(
 }
 
 /**
- * Reads a record that the log itself publishes to a topic. Null: the record is a job that was rescheduled, and sends
- * nothing yet.
+ * Reads a topic message that no node has published: the run of a schedule, or a message from a link. Null: the message
+ * is itself stored as a schedule, so subscribers get nothing yet.
  */
 export function readRunMessage(position: LogPosition, record: Uint8Array, destination: string): Message | null {
   const stored = readMessage(record, { position, destination, deadLetter: null });

@@ -9,9 +9,9 @@ import type { EdgeSession, SubscribedSource } from '../sessions/edge-session.ts'
 type BoundQueue = Pick<ConsumerRequest, 'destination' | 'attributes' | 'binding'> & { readonly topic?: string };
 
 /**
- * Whether the queue is bound to a topic that the session's client may not read. Another client can bind a queue after a
- * SUBSCRIBE was checked, or just before, while this node did not know the binding yet, so ask before the client gets
- * messages.
+ * Whether the queue is bound to a topic that the session's client may not read. The check of the SUBSCRIBE does not
+ * suffice: another client can bind the queue afterwards, or so shortly before that this node did not know the binding
+ * yet. So call this function before the client gets messages.
  */
 export function isBoundToHiddenTopic({ state, options }: EdgeContext, { id }: EdgeSession, queue: string): boolean {
   return state.declarations.bindingOf(queue) !== undefined && !options.mayRead(id, queue);

@@ -14,8 +14,8 @@ export function isLimited({ options }: EdgeContext, queue: string): boolean {
 
 /**
  * Describes a queue with a limit as this node knows it: from the state that it has applied, and its own clients' messages
- * in flight. Messages in flight on other nodes can exceed a limit. Null: the queue has enough room, or no limit that
- * makes senders wait.
+ * in flight. Messages in flight on other nodes are not included, so the queue can exceed its limit. Null: the queue has
+ * enough room, or no limit that makes senders wait.
  */
 export function sendStatusOf(
   { options, state }: EdgeContext,
@@ -25,7 +25,7 @@ export function sendStatusOf(
   const { messagesMax, bytesMax, whenFull, countsUnacknowledged } = options.policyOf(destination);
   if ((messagesMax === Infinity && bytesMax === Infinity) || isTopic(destination)) return null;
   if (whenFull === 'drop-oldest' || whenFull === 'dead-letter') return null;
-  // Only the master knows which messages wait.
+  // This limit counts only the messages that no consumer holds, and only the master knows which those are.
   if (!countsUnacknowledged) return null;
   const queue = state.queues.get(destination);
   const messages = (queue?.list.length ?? 0) + (inFlight?.messages ?? 0);

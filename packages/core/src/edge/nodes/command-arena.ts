@@ -81,8 +81,8 @@ export class CommandArena {
   }
 
   /**
-   * Excludes all written memory from reuse. Call it before commands are sent again: readers of the first transmission
-   * can't be tracked.
+   * Excludes all written memory from reuse. Call it before commands are sent again: the connection that has carried
+   * them before may still hold views of the bytes.
    */
   preventReuse(): void {
     for (const chunk of this.#chunks) chunk.reusable = false;
@@ -92,7 +92,7 @@ export class CommandArena {
     this.#offset = 0;
   }
 
-  /** Releases all commands. Their memory is not reused, because readers can't be tracked. */
+  /** Releases all commands. Their memory is not reused, because a connection may still hold views of the bytes. */
   clear(): void {
     this.#chunks.length = 0;
     this.#addChunk(0);

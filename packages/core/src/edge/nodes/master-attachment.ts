@@ -102,7 +102,7 @@ export class MasterAttachment {
     advisories.setEnabled(false);
     // The next master may refuse what this one has accepted.
     this.#parts.sequence.accepted = 0;
-    // An attachment lists granted client-ids, not pending requests for them.
+    // The next attachment can list only granted client-ids, so the requests that still wait for one are refused.
     for (const claim of consumers.pendingClaims()) {
       this.#sessions.answer(claim, overloaded('CONNECT'), effects);
       consumers.remove(claim.key);
@@ -113,7 +113,7 @@ export class MasterAttachment {
       // This `confirm` waits for topic messages in the log, which later messages must not overtake. The later messages
       // are not confirmed yet, so they will be sent again.
       if (message.type === 'confirm' && message.applied > this.#parts.state.applied) break;
-      // Below feature level 3, no master repeats these messages.
+      // Below feature level 3, the next master does not repeat `publish` and `published`, so they are handled now.
       if (message.type === 'publish') topicMessages.publish(message, true);
       else if (message.type === 'published')
         this.#sessions.completePublications(message.number, message.refusal, effects);
@@ -307,7 +307,8 @@ export class MasterAttachment {
       // queue, so its session ends.
       else if (message.refusal?.code === 'store-full' && consumer.parent !== null && consumer.token === null)
         this.#sessions.closeOverloaded(consumer.session.id, { ...message.refusal, code: 'refused' }, effects);
-      // Another session was granted the client-id while this node was detached.
+      // The master has refused a consumer, and no request waits that could report the refusal. For example, another
+      // session was granted the client-id while this node was detached.
       else if (message.refusal !== null && consumer.token === null)
         this.#sessions.abandon(consumer.session, message.refusal.message, effects);
       // The master has granted a client-id. Earlier connections with that id may have made durable subscriptions, so
@@ -326,7 +327,7 @@ export class MasterAttachment {
   /** Answers the consumer's request together with the attachment. */
   #answerLater(consumer: QueueSubscription): void {
     const { session, token, hasLeft, outstanding, binding } = consumer;
-    // The master itself answers whether the queue is bound.
+    // A consumer with a binding gets its own answer from the master, once the queue is bound.
     if (binding !== null && !hasLeft) return;
     if (token === null || (hasLeft && outstanding.length > 0)) return;
     consumer.token = null;

@@ -188,7 +188,7 @@ export class ProposalSequence {
 
   /**
    * If the last proposal is a settlement that waits for the next disk write, ends that wait. It proposes an empty
-   * settlement that cannot wait, so the master writes both at once.
+   * settlement that cannot wait, so the master writes both settlements at once.
    */
   expedite(): void {
     const last = this.#inFlight.at(this.size - 1);
@@ -279,8 +279,8 @@ export class ProposalSequence {
 
   /**
    * Tells a new master two things that the log does not show. If a session has a gap, such as a refused topic message,
-   * the master must refuse its requests in flight. If a session's SENDs from number `from` on already have their early
-   * RECEIPT, the master must accept these SENDs.
+   * the master must refuse its requests in flight. If a session's SENDs from number `from` on already have their
+   * RECEIPT, because the previous master has accepted them (`EarlySend`), the new master must accept them too.
    */
   #reportSessions(from: number, publications: readonly PendingPublication[]): void {
     const { options, outbox } = this.#context;

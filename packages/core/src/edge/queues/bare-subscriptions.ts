@@ -55,7 +55,7 @@ export class BareSubscriptions {
     this.#byQueue.clear();
   }
 
-  /** Any entry of the log may fill a queue. */
+  /** True while there are subscriptions, because any entry of the log may put a message into a queue `A::Q`. */
   get hasWork(): boolean {
     return this.#byQueue.size > 0;
   }

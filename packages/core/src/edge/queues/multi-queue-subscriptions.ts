@@ -96,7 +96,7 @@ export class MultiQueueSubscriptions {
     const subscription = new MultiQueueSubscription(consumer.session, request, ++this.#lastWindow, queues);
     consumer.parent = subscription;
     subscription.consumers.set(consumer.destination, consumer);
-    // So far, the tag of a message was its position.
+    // A subscription to one queue uses positions as tags, so the messages that the client holds keep these tags.
     for (const position of consumer.ledger.keys()) subscription.noteWritten(position, consumer, position);
     return subscription;
   }
@@ -190,8 +190,8 @@ export class MultiQueueSubscriptions {
   }
 
   /**
-   * Keeps an attachment short, because all clients of the node wait for it. Large subscriptions lose their idle consumers,
-   * and get them again in steps.
+   * Keeps an attachment short, because all clients of the node wait for it. Subscriptions with many consumers drop the
+   * idle ones, and add them again in steps afterwards.
    */
   dropIdleBeforeAttachment(): void {
     for (const subscription of this.#withPatterns.keys()) {
@@ -363,8 +363,9 @@ export class MultiQueueSubscriptions {
   }
 
   /**
-   * Ends the idle consumers of patterns after many queues have become empty. The cost of a queue covers one such
-   * consumer, but only while the queue has messages. Afterwards other queues may take that memory.
+   * Ends the idle consumers of patterns after many queues have become empty. The cost of a queue (`queueHeapBytesOf`)
+   * includes one such consumer, but only while the queue has messages. Once the queue is empty, the master may admit
+   * other queues for that memory.
    */
   #limitIdleConsumers(): void {
     const { state, options } = this.#context;

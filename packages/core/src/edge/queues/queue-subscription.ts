@@ -184,7 +184,7 @@ export class QueueSubscription {
     return false;
   }
 
-  /** Discards the record of messages that were in flight to the client. */
+  /** Before an attachment, makes `isOutOfOrder` forget the deliveries that were never written to the client. */
   voidUnwritten(): void {
     this.#newest = this.#newestWritten.slice();
   }
@@ -252,7 +252,9 @@ export class QueueSubscription {
     for (const { counts } of this.outstanding) counts.fill(returned);
   }
 
-  /** Like `revoke`, for a worker's overdue job and the rest of its group. */
+  /**
+   * Like `revoke`, when the master takes back only a worker's overdue job and the other messages of that job's group.
+   */
   revokeSome(lost: ReadonlySet<number>): void {
     this.revocations++;
     for (const position of lost) {

@@ -268,7 +268,8 @@ export class QueueSubscriptions {
         continue;
       }
       const { list } = queue;
-      // Messages with a group or a delivery time usually arrive behind later ones.
+      // A message with a group or a delivery time is often overtaken by later messages, so its order shows no
+      // redelivery.
       const isInTurn = list.group === 0 && list.notBeforeMs === 0;
       const comesLate = isInTurn && consumer.isOutOfOrder(list.priority, position);
       effects.push({

@@ -52,8 +52,9 @@ export class SettlementBatch {
   }
 
   /**
-   * The client has settled a delivery that it had already lost, for example by a timeout. Tells the master, because the
-   * client's open deliveries wait behind the lost ones, and the client is not stalled.
+   * The client has settled a delivery that it had already lost, for example by a timeout. Tells the master, which would
+   * otherwise take the client for stalled: the client must work through the lost deliveries before it reaches those
+   * that it still holds.
    */
   #reportLate({ key, isOpen, acknowledges, attributes }: QueueSubscription): void {
     const { options, outbox } = this.#context;
@@ -104,7 +105,7 @@ export class SettlementBatch {
   flush(): void {
     const groups = this.#groups;
     if (groups.length === 0) return;
-    // Senders may be waiting for room in a queue with a limit.
+    // Settlements in a queue with a limit do not wait for the next disk write, because senders may be waiting for room.
     const makesRoom =
       this.#context.options.hasQueueLimits() && groups.some(({ destination }) => isLimited(this.#context, destination));
     const canWait = this.#sessions.length > 0 && !this.#hasWaitingClient && !makesRoom;

@@ -32,10 +32,10 @@ interface Cancellation {
 }
 
 /**
- * Cancels the messages that wait for their first delay. The client's node searches for them, because only this node
- * knows the client's permissions. The node first sends an empty command through the log. When that command is applied,
- * the state has every message that was confirmed before the request, and no message that the session sends after the
- * request.
+ * Cancels the messages that were sent with a delay and are not due yet. The client's node searches for them, because
+ * only this node knows the client's permissions. The node first sends an empty command through the log. When that
+ * command is applied, the state has every message that was confirmed before the request, and no message that the
+ * session sends after the request.
  */
 export class DelayCancellations {
   readonly #context: EdgeContext;
@@ -70,7 +70,8 @@ export class DelayCancellations {
   flush(effects: BrokerEffect[]): void {
     const { state, options } = this.#context;
     const completed = state.sequences.get(options.node)?.number ?? 0;
-    // A snapshot may have skipped the command.
+    // If this node has caught up by a snapshot, it has not applied the empty command, so nothing has called
+    // `handleCompleted`.
     this.handleCompleted(completed);
     this.#running = this.#running.filter((cancellation) => !this.#advance(cancellation, completed, effects));
   }

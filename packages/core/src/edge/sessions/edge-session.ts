@@ -72,7 +72,7 @@ export class EdgeSession {
   client = '';
   /** True after `endSession` or after the broker has closed the session, which then gets no more replies. */
   hasEnded = false;
-  /** The client has asked that a refusal leaves its later requests alone. */
+  /** The client has asked that its later requests still take effect after one is refused. */
   readonly isIndependent: boolean;
   /** The outcome of the session's last `subscribe` request, or the request's token while it has no answer. */
   lastSubscribe: number | 'accepted' | 'refused' = 'accepted';
@@ -92,7 +92,10 @@ export class EdgeSession {
   hasBatchedSettlements = false;
   /** Number of the session's last message in the node's series of topic messages; 0: none. */
   lastPublished = 0;
-  /** Number in the node's sequence of the session's last `EarlySend` that got its RECEIPT early; 0: none. */
+  /**
+   * Number in the node's sequence of the session's last `EarlySend` that got its RECEIPT before its command was
+   * applied; 0: none.
+   */
   lastReceipted = 0;
   /** The refusal for all messages that follow a refused message. It names the cause; null: no cause is known yet. */
   #behindRefusal: Refusal | null = null;
@@ -164,7 +167,9 @@ export class EdgeSession {
     this.#requests.push(token);
   }
 
-  /** Adds an `EarlySend`. Behind a waiting step, it becomes an ordinary logged request. */
+  /**
+   * Adds an `EarlySend`. If an `UnloggedStep` of the session still waits, the SEND becomes an ordinary logged request.
+   */
   addEarly(token: number, number: number, canWait: boolean): void {
     this.#requests.push(this.#waitingSteps > 0 ? token : { type: 'early', token, number, canWait });
   }
@@ -197,7 +202,8 @@ export class EdgeSession {
   }
 
   /**
-   * Removes the first request, which the log has completed. Returns its token; null: the request was answered early.
+   * Removes the first request, which the log has completed. Returns its token; null: the request is an `EarlySend` that
+   * has its answer already.
    */
   takeLogged(): number | null {
     const request = this.#requests.shift()!;

@@ -134,7 +134,7 @@ export class EdgeSessions {
   #mustHold(session: EdgeSession, request: Request): boolean {
     const order = session.topicOrder;
     if (order.state === 'holding') return request.type !== 'endSession' && request.type !== 'confirmClient';
-    // No storing subscription has begun while the messages waited, so the log will not store them.
+    // While the messages waited, no subscription has begun that needs them stored, so they will not enter the log.
     if (order.state === 'local' && order.version === storedTopicsVersion(this.#parts.state)) return false;
     if (request.type === 'send' && !isComposite(request.destination))
       return this.#mustFollowThroughLog(session, request);
@@ -240,8 +240,9 @@ export class EdgeSessions {
   }
 
   /**
-   * Other nodes may have considered this node's clients gone since that log position. Abandons the sessions that have
-   * lost an exclusive queue to another consumer, and registers the other owners of temporary queues again.
+   * This node's lease has expired at that log position, so the other nodes may have considered its clients gone.
+   * Abandons the sessions that have lost an exclusive queue to another consumer, and registers the other owners of
+   * temporary queues again.
    */
   handleLeaseExpiry(position: number, effects: BrokerEffect[]): void {
     const { declarations, temporaryQueues } = this.#parts.state;
@@ -293,7 +294,8 @@ export class EdgeSessions {
     for (let next = publications.take(number); next !== null; next = publications.take(number)) {
       const { session, token, isCommitted } = next.request;
       const isRefused = refusal !== null && next.number === number;
-      // If the rest of the message's request takes effect, neither a RECEIPT nor a refusal would be true.
+      // A refused topic message may belong to a request whose other messages take effect, such as a committed
+      // transaction. Neither a RECEIPT nor a refusal would then be true, so the session is abandoned.
       const isPartial = isCommitted || (token === null && session.isIndependent);
       if (isRefused && (isPartial || !session.isIndependent)) session.continuity = 'gap';
       if (isRefused && isPartial)

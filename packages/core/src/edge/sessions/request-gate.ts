@@ -55,8 +55,8 @@ interface Gate {
  * holds the SEND until the subscription is in the log, so the subscription gets the price.
  *
  * The gate closes behind a request that creates or deletes a durable subscription, declares a queue or a stream, starts
- * to read a stream or to browse, or leaves a queue of `AliasForwarder`. Three kinds of requests wait at the gate
- * themselves:
+ * to read a stream or to browse, or unsubscribes from a queue whose messages `AliasForwarder` then moves on. Three
+ * kinds of requests wait at the gate themselves:
  *
  * | request                         | waits until                                                  |
  * | ------------------------------- | ------------------------------------------------------------ |
@@ -275,7 +275,7 @@ export class RequestGate {
       session.onReply = null;
       if (token !== declaringToken) open(null);
       else if (refusal !== null) open(refusal);
-      // This node must know the declaration, too.
+      // The master has stored the stream's declaration. The gate opens once this node has applied it.
       else this.#parts.localCopies.whenSynced(() => open(null));
       return token !== declaringToken;
     };
@@ -329,8 +329,8 @@ export class RequestGate {
   }
 
   /**
-   * A stream can exist before its first reader, which binds it to its topic. `topic` is empty unless the stream is that
-   * of a named subscription.
+   * True if the stream needs a binding to its topic and has none yet. A stream can be declared before its first reader
+   * comes, and only that reader binds it. `topic` is empty unless the stream is that of a named subscription.
    */
   #lacksBinding(queue: string, topic: string): boolean {
     return (topic !== '' || virtualTopicOf(queue) !== null) && this.#parts.state.declarations.get(queue) === undefined;

@@ -31,7 +31,8 @@ export function isStoredTopic({ state, options }: RoutingContext, topic: string,
     state.links.needsStored(topic, message.attributes?.persistence !== 'no') ||
     // The master makes the topic's stream when the message arrives.
     (options.retainedTopics().length > 0 && retainsMessages(options.policyOf(topic)) && hasFeature(options, 'streams'));
-  // The master must see such a message first, because it may be a command.
+  // A message for `scheduleCommandTopic` may be a command that deletes schedules, so the master must see it before it
+  // is stored.
   return isStored && !isScheduleCommandTopic(topic);
 }
 

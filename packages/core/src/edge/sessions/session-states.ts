@@ -45,10 +45,12 @@ export type Continuity = 'complete' | 'gap';
  * ```text
  *           a topic message starts to wait                a request would take a topic message into the log
  *   clear ---------------------------------> local ------------------------------------------------------> holding
- *     |                                        | the same, with links                                         ^
- *     |     the same, with links               v                                                              |
+ *     |                                        | a message waits, with links                                  ^
+ *     |     a message waits, with links        v                                                              |
  *     +------------------------------------> linked ----------------------------------------------------------+
  * ```
+ *
+ * On a broker with links, a topic message that starts to wait leads to `linked` instead of `local`.
  *
  * When all requests in flight are complete, each state returns to `clear`, and the held requests are handled.
  */

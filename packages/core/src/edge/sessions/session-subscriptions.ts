@@ -374,15 +374,18 @@ export class SessionSubscriptions {
   #subscribeToTopics(session: EdgeSession, request: SessionSubscribeRequest, answers = true): TopicSubscription {
     const { topics, sequence } = this.#parts;
     const isRetroactive = request.options?.retroactive === true;
-    // A retroactive subscriber also gets this node's earlier messages as new ones. They may still be on their way to
-    // the log, and then the replay does not have them.
+    // An ordinary subscriber skips the messages that this node's clients have sent before the SUBSCRIBE. A retroactive
+    // subscriber must not, because those messages may still be on their way to the log, and then the replay lacks them.
     const consumer = topics.subscribe(session, request, isRetroactive ? 0 : sequence.publications.lastNumber);
     this.#sendTopicInterest(consumer, answers ? { session, token: request.token } : null);
     if (isRetroactive) this.#replayRetained(session, request, consumer);
     return consumer;
   }
 
-  /** The master learns of the interest first, so that no message is lost between the retained and the new ones. */
+  /**
+   * The master learns of the interest first, so that no message is lost between the end of the replay and the start of
+   * live delivery.
+   */
   #replayRetained(session: EdgeSession, request: SessionSubscribeRequest, consumer: TopicSubscription): void {
     const { localCopies, topics, readers } = this.#parts;
     const source = new RetainedReplay(this.#parts, request.destination);

@@ -53,7 +53,8 @@ export class AliasStream {
   /** The position of the last message that was removed from the alias; 0: there is none. */
   get removedThrough(): number {
     const { streams } = this.#context.state.messages;
-    // Most streams never had an alias, so a forgotten record is no reason for a gap.
+    // `StreamRecords.removedThrough` would assume that the alias is an ended stream that the state has forgotten. Most
+    // streams never had an alias, so their readers would get a gap for no reason.
     const position = streams.records.knownRemovedThrough(this.name);
     return position > 0 && this.isReadable ? position : 0;
   }

@@ -18,9 +18,9 @@ export interface Replay {
 }
 
 /**
- * Makes replays give way to other clients. At full speed, a replay and its client can occupy the cores that receipts
- * need. A replay also gets two messages for each one that enters a stream, so that it catches up even while its stream
- * grows.
+ * Limits the speed of replays while other clients write to the log. At full speed, a replay and its client can occupy
+ * the CPU cores, which delays the receipts of producers. On top of its share, a replay may read two messages for each
+ * message that enters a stream, so that it catches up even while its stream grows.
  */
 export class ReplayPace {
   /** Counts the messages that enter streams. */

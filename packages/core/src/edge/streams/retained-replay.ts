@@ -9,9 +9,9 @@ import { StreamCursor } from './stream-cursor.ts';
 
 /**
  * Replays the retained messages of topics to a subscriber that asked for them (`retroactive`), in the order of the log.
- * New messages wait until the replay has ended. If too many wait, the replay is *extended*: the waiting messages that
- * are also retained leave memory, and the replay reads them from the stream. A message that is both retained and new is
- * delivered once.
+ * New messages, which arrive after the SUBSCRIBE, wait in memory until the replay has ended. If too many wait, the
+ * replay is *extended*: the waiting messages that are also retained leave memory, and the replay reads them from the
+ * stream. A message that is both retained and new is delivered once.
  */
 export class RetainedReplay implements CopySource {
   readonly #context: EdgeContext;
@@ -57,7 +57,10 @@ export class RetainedReplay implements CopySource {
     return this.cursor.has(message);
   }
 
-  /** Only a replay that has taken over new messages reports a gap. */
+  /**
+   * Only an extended replay reports a gap, because its client may then miss a message that was sent after the
+   * SUBSCRIBE.
+   */
   pass(delivery: StoredDelivery, outcome: CopyOutcome): void {
     this.cursor.pass(delivery, outcome);
     if (!this.#isExtended || delivery.isGap !== true) delivery.isGap = delivery.offset = undefined;

@@ -114,12 +114,14 @@ export class StreamCursor implements CopySource, Replay, LaggingReader {
       const [oldest, removed] = [queue.list.position, streams.records.knownRemovedThrough(queue.name)];
       if (start === 'first') first = Math.min(first, oldest);
       else last = Math.max(last, queue.list.lastPosition);
-      // The stream has removed messages behind its oldest one, and the state has not kept their exact positions.
+      // The stream has removed messages behind its oldest one, and the state has had too many holes to keep their exact
+      // positions.
       if (removed > oldest)
         [holesFrom, holesThrough] = [Math.min(holesFrom, oldest + 1), Math.max(holesThrough, removed)];
       this.#merge.add(queue.name, oldest);
     }
-    // A message that has arrived during the search is new, and must not hide the ones before it.
+    // The search takes several turns, and may have found a message that arrived meanwhile. The start is therefore at
+    // most `end + 1`, so that the reader skips no message that arrived after the search began.
     this.#from = this.#offset = this.#first = Math.min(last || first, end + 1);
     this.#noteRemoved(holesFrom, holesThrough);
     // With `isGap`, the client has been reading before. So it also misses the messages that other streams have removed
@@ -310,7 +312,9 @@ function queueOf(source: string): string {
   return isTopic(source) ? retainedQueueName(source) : source;
 }
 
-/** The queue of a virtual topic may have wildcards in its name. */
+/**
+ * Only a topic can be a pattern here. The queue of a virtual topic may have wildcards in its name, but is one queue.
+ */
 function isPattern(source: string): boolean {
   return isTopic(source) && hasWildcard(source);
 }

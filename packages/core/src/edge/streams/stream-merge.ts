@@ -7,8 +7,9 @@ const ownStreams = 16;
 const placesMin = 32_768;
 
 /**
- * The memory that the readers of a node share for their places in many streams. It suffices for one reader of all streams,
- * and the readers together take at most twice as much.
+ * The memory that the readers of a node share for their places. A reader of a pattern needs one *place*, an entry with
+ * its next position, for each stream with unread messages. The room suffices for one reader of all streams, and all
+ * readers together take at most twice as much.
  */
 export class MergeRoom {
   readonly #countStreams: () => number;

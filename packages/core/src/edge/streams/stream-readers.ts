@@ -275,7 +275,9 @@ export class StreamReaders implements StreamWatcher {
     const mayBeBeyond = asked !== null && (locate()?.position ?? Infinity) > ports.state.applied + 1;
     const isInDoubt = mayBeBeyond || (asked?.origin !== undefined && locate()?.isCertain === false);
     if ((isInDoubt || !ports.state.messages.streams.isEnabled) && ports.sequence.epoch !== 0) {
-      // The master that has answered may be deposed, or new. A command through the log shows the present state.
+      // The reader's offset seems unknown, or streams seem disabled, but this node's state may be behind: the master
+      // with which it has caught up may be deposed, or new. Once an empty command has gone through the log, the state
+      // is current.
       const number = ports.sequence.settle([], [], false);
       while ((ports.state.sequences.get(ports.options.node)?.number ?? 0) < number) yield 'wait';
     }

@@ -20,7 +20,8 @@ export class PendingTopicRequests {
 
   sendInterest(interest: TopicInterest, answer: PendingTopicRequest | null): void {
     this.#outbox.send({ type: 'interest', ...interest });
-    // An attachment includes all interests, so only a request has to be remembered.
+    // A closed outbox has dropped the message, and the next attachment includes all interests. So an entry is needed
+    // only if a request waits for the answer.
     if (!this.#outbox.isOpen && answer === null) return;
     const waiting = this.#waiting.get(interest.topic);
     if (waiting === undefined) this.#waiting.set(interest.topic, [answer]);

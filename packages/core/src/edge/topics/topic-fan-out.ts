@@ -216,7 +216,7 @@ export class TopicFanOut {
     const { pendingMessagesMax: messagesMax, backlogBytes: waitingBytes } = consumer;
     if (consumer.countedBytes <= bytesMax && consumer.backlogMessages <= messagesMax) return false;
     const { session, subscription, destination, droppedMessages: before } = consumer;
-    // A subscriber with a limit of its own has asked for the newest messages.
+    // A subscriber that has set `pendingMessagesMax` wants the newest messages, whatever the policy says.
     const whenSlow = messagesMax === Infinity ? policyOf(destination).whenSlow : 'drop-oldest';
     if (whenSlow !== 'disconnect') consumer.drop(whenSlow === 'drop-oldest' ? 'oldest' : 'newest', bytesMax);
     const { droppedMessages } = consumer;

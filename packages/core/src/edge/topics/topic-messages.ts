@@ -44,7 +44,7 @@ export class TopicMessages {
   publishLogged(position: LogPosition, command: Uint8Array): void {
     const isOfScheduleOrLink = command[1] === commandType.fire || isTakeOver(command[1]);
     const head = isOfScheduleOrLink ? null : readPublicationHead(position, command);
-    // The entries before this node's sequence are older than all its subscriptions.
+    // While this node has no sequence (epoch 0), the entries that it applies are older than all its subscriptions.
     if ((head !== null && !this.#isNew(head)) || this.#sequence.epoch === 0 || this.#topics.isEmpty) return;
     const record = head?.record ?? command;
     const destination = readRouteTopic(inspectCommand(record)?.queue ?? '');
