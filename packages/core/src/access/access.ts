@@ -33,7 +33,7 @@ export type Action =
   | 'define'
   /** Choose the kind, limits or lifetime of a queue that exists. */
   | 'redefine'
-  /** Get, as a subscriber of `Q`, the messages that the queue `A::Q` has from a topic. */
+  /** Get, as a subscriber of `Q`, the messages that the queue `A::Q` has collected from a topic. */
   | 'inherit';
 
 /** Why an action is refused. */

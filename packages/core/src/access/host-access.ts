@@ -72,7 +72,10 @@ export class HostAccess extends NarrowedAccess {
     return this.whole.revoked ?? (isShutOut ? `No access to virtual host ${this.host} any more` : this.missingHost);
   }
 
-  /** Tells a user who may not enter the default host which one to name; null: the user may, or this is another host. */
+  /**
+   * The refusal for a user who has connected to the default host without any permission there. It lists the hosts that
+   * the user can name instead. Null: the user may enter the default host, or this access is for another host.
+   */
   get missingHost(): string | null {
     const hosts = this.host === defaultHost ? this.requiredHosts() : [];
     if (hosts.length === 0) return null;

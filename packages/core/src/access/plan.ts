@@ -43,7 +43,10 @@ export function findDenied(
   return null;
 }
 
-/** Returns the plan for the case that these queues exist, although this node does not know them. */
+/**
+ * Returns the plan without the need for `create` on these queues. The master has confirmed that they exist, although
+ * this node does not know them.
+ */
 export function withExistingQueues(plan: Plan, queues: readonly string[]): Plan {
   if (queues.length === 0) return plan;
   return plan.flatMap((line) =>
@@ -65,8 +68,8 @@ export function mayRead(access: Access, queue: string): boolean {
 /**
  * Whether a message that has arrived through a pattern must be kept from the client. The plan of a SUBSCRIBE checks
  * only the pattern, which leaves two cases open. First, `/topic/*.x` also matches `/topic/A::q.x`, which needs the
- * permission for `/topic/A`. Second, a pattern for all users can match topics of the user's own that are closed to it.
- * Both cases also arise with a pattern in the name of a virtual topic's queue.
+ * permission for `/topic/A`. Second, a pattern for all users can match topics of the user's own that the user may not
+ * read. Both cases also arise with a pattern in the name of a virtual topic's queue.
  *
  * `topic`: the topic from which the queue `destination` has the message. `checksAll`: false if the subscription has the
  * permission `readOwn`, so that only names with `::` need the check.

@@ -16,8 +16,8 @@ export interface MessageSchedule {
   /** The five fields of a crontab (minute, hour, day of the month, month, day of the week); empty: none. */
   readonly cron: string;
   /**
-   * With a name, it runs without end: at the times of `cron`, or else at the multiples of `periodMs`. Without both, it
-   * only removes the schedule of that name.
+   * A schedule with a name runs without end: at the times of `cron`, or else at the multiples of `periodMs`. If it has
+   * neither, it only removes the schedule of that name.
    */
   readonly named?: ScheduleName;
 }
@@ -27,7 +27,7 @@ export interface ScheduleName {
   readonly name: string;
   /** The IANA time zone of `cron`; empty: UTC. */
   readonly zone: string;
-  /** A hash of the times and the message. A schedule with the same one is not replaced. */
+  /** A hash of the times and the message. An existing schedule with the same digest is not replaced. */
   readonly digest: string;
 }
 

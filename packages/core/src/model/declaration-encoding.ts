@@ -32,8 +32,8 @@ const exclusiveAutoDelete = '/exclusive-auto-delete/';
 const autoDelete = '/auto-delete/';
 
 /**
- * Is appended to the topic of a stream with `hasTopicLimits`. Version 0.4.0 keeps that text, and does not use it. No
- * topic has a line feed.
+ * Is appended to the topic of a stream with `hasTopicLimits`. Version 0.4.0 stores a stream's topic without using it,
+ * so the mark does no harm there. No topic has a line feed.
  */
 const topicLimitsMark = '\nlimited';
 
@@ -166,8 +166,8 @@ export function requestedDeclaration({ destination, binding }: DeclaringRequest)
 }
 
 /**
- * Returns the name under which the links' list of ended topics holds a removed declaration. Snapshots contain that
- * list, so it has a name for every kind. Links ignore those that are no topics.
+ * Returns the name that `ReplicatedLinkState.endedTopics` gets when the declaration is removed. Every kind of
+ * declaration has such a name, because snapshots contain the list. Links ignore the names that are no topics.
  */
 export function endedTopicOf(declaration: Declaration): string {
   return encodeDeclaration(declaration).topic;

@@ -26,7 +26,7 @@ export interface QueueDeclaration {
   readonly isAutoDelete: boolean;
 }
 
-/** The limits with which a client declares a stream; 0: none. Those of a policy take precedence. */
+/** The limits with which a client declares a stream; 0: none. The limits of a policy take precedence. */
 export interface StreamLimits {
   readonly ageMs: number;
   readonly bytesMax: number;
@@ -51,7 +51,7 @@ interface FieldsByKind {
   /**
    * `isByPolicy`: no client has declared it, so it becomes an ordinary queue when its policy says so. `topic`: the
    * topics to which the master binds it; empty: none. `hasTopicLimits`: the policies of its topics limit it. Streams of
-   * version 0.4.0 lack it, so that an upgrade removes none of their messages.
+   * version 0.4.0 lack this flag, so that an upgrade removes none of their messages.
    */
   readonly stream: StreamLimits & {
     readonly isByPolicy: boolean;

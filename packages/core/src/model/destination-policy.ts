@@ -50,7 +50,10 @@ export interface DestinationPolicy {
   readonly whenFull: 'wait' | 'reject' | 'drop-oldest' | 'dead-letter';
   /** False: the limits apply only to the messages that no consumer holds. Never with `wait`. */
   readonly countsUnacknowledged: boolean;
-  /** With `reject`: the full queue refuses the messages of its topics for all receivers, and does not miss them. */
+  /**
+   * Applies with `reject` while the queue is full. True: a SEND to one of its topics is refused, so no receiver gets
+   * the message. False: only this queue misses the message.
+   */
   readonly rejectsTopics: boolean;
   /**
    * Milliseconds after which an unused durable subscription, or queue of a virtual topic, is deleted with its messages;

@@ -34,7 +34,10 @@ export interface Message {
   readonly topic?: string | null;
   /** Position of the schedule that has sent the message; 0 or absent: a client has sent it. */
   readonly schedulePosition?: number;
-  /** True if another broker may have sent this topic message before, because a repair has lost its number. */
+  /**
+   * True if another broker may have sent this topic message before, because a repair of that broker's log has lost the
+   * message's number.
+   */
   readonly isRepeated?: boolean;
 }
 

@@ -68,7 +68,7 @@ export const featureLevels = {
   hostAdmission: 6,
   /** Policies have `ackTimeout` and `alarmAfter`, and nodes hide the queues in an alarm from users who may not see them. */
   stallAlarms: 6,
-  /** The master judges each request of some sessions alone, also behind a refused one. */
+  /** A session can ask that its requests still take effect after an earlier one was refused. */
   independentRequests: 6,
   /** A settlement can have the consumer's error, which a dead letter keeps. */
   deadLetterErrors: 6,
@@ -117,7 +117,7 @@ export const featureLevels = {
   deliveryBounds: 9,
   /** The master has the replicas forget outdated duplicate ids. */
   outdatedIds: 9,
-  /** The removal of a key leaves its duplicate id also if it finds no message. */
+  /** The duplicate id of a SEND that removes a key is remembered even if no message has the key. */
   removalIds: 9,
 } as const;
 

@@ -5,7 +5,10 @@ const blockLength = 256;
  * shrink late, and the backlogs of all subscribers of a topic would do that at the same moment.
  */
 export class Fifo<T> {
-  /** It begins with one place: most queues of clients never need more, and an empty array would grow to 17. */
+  /**
+   * The first block begins with one slot. Most queues of clients never need more, and V8 would grow an empty array to
+   * 17 slots at the first push.
+   */
   #first: (T | undefined)[] = [undefined];
   /** The further blocks. */
   #later: (T | undefined)[][] | null = null;

@@ -6,7 +6,7 @@
  */
 export const keyActions = ['keep', 'replace', 'remove', 'outdated'] as const;
 
-/** A queue finds a message by both. */
+/** The names of a key. A queue finds the message by either of them. */
 export interface KeyNames {
   readonly name: string;
   /** A second key, different from the first; empty: there is none. */
@@ -16,7 +16,10 @@ export interface KeyNames {
 /** What a SEND says about its key. */
 export interface MessageKey extends KeyNames {
   readonly action: (typeof keyActions)[number];
-  /** Only with `remove`, in the log from feature level 9 on: it leaves its duplicate id also if it finds no message. */
+  /**
+   * Only with `remove`, in the log from feature level 9 on: the SEND's duplicate id is remembered even if no message
+   * has the key.
+   */
   readonly alwaysLeavesId?: true;
 }
 

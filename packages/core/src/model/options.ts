@@ -61,7 +61,10 @@ export interface BrokerOptions {
   readonly hostBytesMax: (host: string) => number;
   /** The number of virtual hosts that have `maxBytes`. */
   readonly limitedHostCount: () => number;
-  /** True if any queue may have `isStream`. After a change of this or the next two, call `Mastership.updateCollectors`. */
+  /**
+   * True if any queue may have `isStream`. After a change of this option, `retainedTopics` or `retentionRules`, call
+   * `Mastership.updateCollectors`.
+   */
   readonly hasStreamPolicies: () => boolean;
   /** Names and patterns that cover all topics whose policy retains messages. */
   readonly retainedTopics: () => readonly string[];

@@ -1,4 +1,7 @@
-/** While it is on, the prefetch windows of a node's clients admit only a few messages, and so shrink with each settlement. */
+/**
+ * A node that is short of memory turns the freeze on. The prefetch windows of its clients then admit only a few
+ * messages, so a client that holds more gets no new message for those that it settles.
+ */
 export interface WindowFreeze {
   isOn: boolean;
 }
@@ -41,8 +44,8 @@ export class PrefetchWindow {
   }
 
   /**
-   * Returns whether its consumer may receive a message at present. A consumer that shares its window is woken later if
-   * not.
+   * Returns whether its consumer may receive a message at present. If it may not, and it shares its window with others,
+   * it is woken when the window has room again.
    */
   admits(): boolean {
     return this.hasCapacity;
@@ -65,8 +68,8 @@ export class PrefetchWindow {
   }
 
   /**
-   * The window has no capacity until `resume` was called once for each `pause`. `position`: the message that runs
-   * alone.
+   * The window has no capacity until `resume` was called once for each `pause`. `position`: a job that is suspected of
+   * crashing its worker, and that the worker must therefore handle without getting further jobs.
    */
   pause(position: number): void {
     this.#pauses++;

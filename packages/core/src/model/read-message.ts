@@ -61,7 +61,7 @@ class StoredMessage implements Message {
     this.envelope = input.byte();
     this.timestampMs = input.number();
     const attributes = readAttributes(input);
-    // A schedule keeps the key for its runs.
+    // The key in the record of a schedule is meant for its runs, so it stays as it was sent.
     const isAsSent = attributes?.key === undefined || isScheduleQueue(destination);
     this.attributes = isAsSent ? attributes : withStoredKey(attributes, key);
     const routeLength = input.number();
@@ -73,7 +73,8 @@ class StoredMessage implements Message {
       destination.charCodeAt(1) !== queueInitial && (isTopicBacklog(destination) || isForwardQueue(destination));
     const origin = deadLetter === null ? '' : withoutBroker(deadLetter.originalDestination);
     const isOfTopic = isBacklog || (deadLetter !== null && isTopicBacklog(origin));
-    // The last and the second letter distinguish notes and topics from queues cheaply.
+    // Two bytes of the stored destination avoid decoding it: a last `!` may end a note of the topic
+    // (`encodeNotedRoute`), and the second letter tells a topic from a queue.
     const noted = record[this.#routeTo - 1] === noteEnd ? readNotedTopic(this.route) : null;
     const hasTopic = noted !== null || record[routeFrom + 1] === topicInitial;
     const isFromTopic = !isOfTopic && hasTopic && isNamedQueue(destination);
@@ -103,7 +104,7 @@ class StoredMessage implements Message {
     return schedulePositionOf(this.#record);
   }
 
-  /** The destination for which the record was written. */
+  /** The destination as the record has it, perhaps with a choice of queues (`encodeTopicRoute`). */
   get route(): string {
     return decodeText(this.#record.subarray(this.#routeFrom, this.#routeTo));
   }
@@ -122,14 +123,17 @@ class StoredMessage implements Message {
   }
 }
 
-/** The record has the key with which the message was sent. Only the state knows what has become of it. */
+/**
+ * The record has the key with which the message was sent. Only the state knows whether the message has since lost the
+ * key or become outdated.
+ */
 function withStoredKey(attributes: MessageAttributes, stored: StoredKey | undefined): MessageAttributes {
   if (stored?.isOutdated === false) return attributes;
   const { key, ...others } = attributes;
   return stored === undefined ? others : { ...others, key: { ...key!, action: 'outdated' } };
 }
 
-/** The route on which a message has reached this broker. */
+/** The path over links on which a message has reached this broker. */
 export interface MessageOrigin {
   /** Brokers that have forwarded it, the first one first. */
   readonly path: readonly string[];
@@ -156,8 +160,8 @@ export function readIsRepeated(message: Message): boolean {
 }
 
 /**
- * The route on which a queue's message has reached that queue. A dead letter or a moved message begins a new one, so
- * that it can take a static link to a broker that it has passed before.
+ * The path over links on which a message has reached its present queue. A dead letter or a moved message begins a new
+ * path, so that it can take a static link to a broker that it has passed before.
  */
 export function readOriginInQueue(message: Message): MessageOrigin {
   const origin = readMessageOrigin(message);

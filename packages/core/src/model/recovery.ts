@@ -69,8 +69,8 @@ export interface LogExtent {
   /** Like `Succession.lacking`. */
   readonly lacking: Ranges;
   /**
-   * Only versions up to 0.7.0 set it. They noted a log that the source's cluster had reconciled, without checking that
-   * all messages of that log came with the source.
+   * Only versions up to 0.7.0 set it. If the lost cluster had itself reconciled the log of a still earlier cluster,
+   * these versions noted that log as dealt with too. They did not check that the import had all its messages.
    */
   readonly isInherited: boolean;
 }

@@ -72,14 +72,19 @@ export type QualifiedSelector = (queue: string, isCollector: boolean, selector: 
 export interface Settlement {
   /** The session's number of the subscription. */
   readonly subscription: number;
-  /** `ack`, the same for a subscription with `ack:auto`, or the action requested by NACK. */
-  /** `return`: like `requeue`, but the delivery is not counted, and only `delayMs` delays it. */
+  /**
+   * `ack`; `auto-ack` for a subscription with `ack:auto`; or the action requested by NACK. `return`: like `requeue`,
+   * but the delivery is not counted, and only `delayMs` delays it.
+   */
   readonly outcome: 'ack' | 'auto-ack' | 'return' | NackAction;
   /** Delay in milliseconds, for `delay`, and with the feature `postponements` for `return`. */
   readonly delayMs?: number;
   /** Why the consumer has failed, for messages that become dead letters. It needs the feature `deadLetterErrors`. */
   readonly error?: string;
-  /** Tags of the `deliver` effects. An `ack` without any shows that the client works through deliveries that have ended. */
+  /**
+   * Tags of the `deliver` effects. An `ack` without tags tells the master that the client is not stalled, but still
+   * works through deliveries that the broker has taken back.
+   */
   readonly tags: readonly number[];
 }
 
@@ -138,8 +143,9 @@ export type Request =
       /** Declares the queue, or that of the durable subscription, as a stream first. */
       readonly stream?: StreamDeclaration;
       /**
-       * Why the request is refused if its queue is a stream when its turn comes. An earlier request of the session may
-       * still declare it. Absent: it then reads the stream.
+       * Why the request is refused if its queue is a stream when its turn comes. The session cannot decide this itself,
+       * because one of its earlier requests may still declare the stream. Absent: the subscription then reads the
+       * stream.
        */
       readonly refusalAsReader?: string;
     }
@@ -170,7 +176,7 @@ export type Request =
   /**
    * The client of a subscription leaves, and gets no more messages. It keeps those that it has or that are in transit until
    * it settles them, or until `unsubscribe` or `endSession`. Without `ack:auto`, it needs the feature `workers`.
-   * `withdrawn`: the tags of messages that it will never see, which return unmarked.
+   * `withdrawn`: the tags of messages that it will never see, which return without being marked as redelivered.
    * It overtakes the session's waiting requests, and has no effect without the feature `drainingConsumers`.
    */
   | {
@@ -217,8 +223,8 @@ export type Request =
       readonly pacingToken?: number;
     }
   /**
-   * Removes the messages that wait for their first delay from the queues that `mayWrite` accepts. It is answered after
-   * the session's earlier requests, and does not concern messages that the session sends later.
+   * Removes the messages that were sent with a delay and are not due yet from the queues that `mayWrite` accepts. It is
+   * answered after the session's earlier requests, and does not concern messages that the session sends later.
    */
   | {
       readonly type: 'cancelDelayed';
@@ -226,7 +232,7 @@ export type Request =
       readonly token: number;
       readonly mayWrite: (queue: string) => boolean;
     }
-  /** Asks whether a queue has the key. The reply includes all that any client has had a receipt for. */
+  /** Asks whether a queue has the key. The reply reflects every request for which any client has had a receipt. */
   | {
       readonly type: 'askKey';
       readonly session: SessionId;
@@ -243,7 +249,7 @@ export type Request =
       readonly token: number;
       readonly sends: readonly { readonly destination: string; readonly message: NewMessage }[];
       readonly settlements: readonly Settlement[];
-      /** That of its `declareStream` requests. Their refusal is its own. */
+      /** The outcome of the transaction's `declareStream` requests. If one of them was refused, so is the commit. */
       readonly declarations?: DeclarationsOutcome;
     }
   /**

@@ -149,7 +149,10 @@ export interface DispatchDetails {
   readonly sinceMs: number;
   /** Expired messages that this node has removed from the queue; absent in replies of older nodes. */
   readonly expired?: number;
-  /** The permissions keep the messages from the subscriptions whose `x-queue-name` is the name of this queue. */
+  /**
+   * The queue's messages would move on to the subscriptions that have its name as `x-queue-name`, but the permissions
+   * forbid that.
+   */
   readonly isBarredFromNamed?: true;
   /** Messages that are not delivered. */
   readonly ready: number;
@@ -165,7 +168,10 @@ export interface DispatchDetails {
   readonly setAside: number;
   /** Nodes that may hold messages of the queue but have not attached. Until then the queue waits. */
   readonly awaited: readonly string[];
-  /** The queue waits only with the messages that the awaited nodes may hold, and with those of groups. */
+  /**
+   * The queue holds back only the messages that the awaited nodes may hold, and messages with a group. It delivers the
+   * others.
+   */
   readonly deliversEarly?: true;
   readonly consumers: readonly ConsumerDetails[];
 }
@@ -189,7 +195,7 @@ export interface ConsumerDetails {
   readonly messagesMax: number;
   readonly bytesMax: number;
   readonly isFull: boolean;
-  /** The position of a job that must run alone, for which its subscription gets nothing further. */
+  /** The position of a job that is suspected of crashing its worker. The subscription gets no further job meanwhile. */
   readonly runsAlone?: number;
   /**
    * Approximate delivery time of the message that it has held longest, not before the mastership began. Null: it holds

@@ -26,8 +26,8 @@ export interface StoredFormats {
   /** The formats that are written only from a feature level on, with that level. */
   readonly levels: Readonly<Record<string, number>>;
   /**
-   * Describes what this program does not know in the command, as the object of "holds"; null: it can apply the command.
-   * The command is in `bytes` from `from` up to `end`, by default all of them.
+   * Describes what this program does not know in the command, as a phrase that can follow "holds" in an error; null: it
+   * can apply the command. The command is in `bytes` from `from` up to `end`, by default all of them.
    */
   unknownInCommand(bytes: Uint8Array, from?: number, end?: number): string | null;
   /** Like `unknownInCommand`, for a snapshot. `beginning` is its first chunk. */

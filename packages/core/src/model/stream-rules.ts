@@ -9,14 +9,17 @@ import type { Refusal } from './requests.ts';
 export const aliasSelector: string = `"${routeHeader}" IS NULL`;
 
 /**
- * True if the policy makes this queue a stream. Also below the feature level of streams: its messages then wait, because a
- * consumer would remove them.
+ * True if the policy makes this queue a stream. That also holds below the feature level of streams. Nobody gets the
+ * queue's messages then, because a consumer would remove them.
  */
 export function isStreamByPolicy(options: BrokerOptions, queue: string): boolean {
   return options.hasStreamPolicies() && isNamedQueue(queue) && options.policyOf(queue).isStream;
 }
 
-/** Like `isStreamByPolicy`, for a queue that may be declared as a stream. An earlier policy's declaration does not count. */
+/**
+ * Like `isStreamByPolicy`, for a queue that may be declared as a stream. A declaration by a client counts, but not one
+ * that the master has made for an earlier policy.
+ */
 export function staysStream(options: BrokerOptions, queue: string, declared?: Declaration<'stream'>): boolean {
   return declared?.isByPolicy === false || isStreamByPolicy(options, queue);
 }

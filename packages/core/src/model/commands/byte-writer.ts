@@ -1,7 +1,7 @@
 import { encodeText, varintBytesMax, writeVarint } from '@lockstep/kernel';
 
 const firstBytes = 4096;
-/** Such a length takes one byte. */
+/** The longest text that `text` encodes with a loop. A length up to this takes one byte. */
 const loopedTextMax = 127;
 
 /** Appends data to one growing buffer that is reused. */

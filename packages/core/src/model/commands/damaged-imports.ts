@@ -60,8 +60,8 @@ export class DamagedImports {
     // The lost entries count as parts of the import only if they make up exactly the missing number. Otherwise some of
     // them were other commands, and nobody knows which.
     const areParts = this.#parts < count && unknown === before;
-    // An import with an `order` is not repaired, and so is lost as a whole. The broker then has no record of that
-    // reconciliation, and a repeated one brings all its messages.
+    // An import with an `order`, such as a reconciliation, is not repaired, and so is lost as a whole. The broker then
+    // does not remember that reconciliation, so the operator can repeat it, and gets all its messages.
     if (areParts && (order ?? '') === '') {
       const lostParts = [...Array(before).keys(), ...this.#lost.map(({ part }) => before + part)];
       const histories = withoutParts(readHistories(input), lostParts);

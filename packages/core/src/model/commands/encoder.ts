@@ -93,8 +93,8 @@ export function writeSettlementGroup(
 }
 
 /**
- * Like `writeSettlementGroup`, for all positions: the messages are removed for good. `reason` null: a member may not
- * know reasons yet.
+ * Like `writeSettlementGroup`, for all positions: the messages are removed for good. `reason` is null below feature
+ * level 5, where a member may not know reasons.
  */
 export function writeRemovals(
   out: ByteWriter,
@@ -213,7 +213,7 @@ export function discardCommand(
 }
 
 /**
- * Replaces a lost or abandoned entry in a repaired log. The entry may have belonged to any sequence, so each sequence may
- * continue after a gap, and to any incomplete transaction.
+ * Replaces a lost or abandoned entry in a repaired log. The entry may have belonged to any sequence, so each sequence
+ * may continue after a gap. It may also have belonged to any incomplete transaction, so all of these are dropped.
  */
 export const lostCommand: Uint8Array = Uint8Array.of(commandVersion, commandType.lost);

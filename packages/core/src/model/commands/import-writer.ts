@@ -46,7 +46,10 @@ export class ImportWriter {
     return this.#written();
   }
 
-  /** Lets a broker that has never had a link keep messages for others. It has no effect on any other broker. */
+  /**
+   * Gives an identity to a broker that has never had a link, so that it can keep imported messages for other brokers.
+   * The command has no effect on a broker that has an identity.
+   */
   linkIdentity(broker: string, wallMs: number): Uint8Array {
     return linkCommand({ type: 'setIncarnation', after: 0, self: { broker, incarnation: nextIncarnation(0, wallMs) } });
   }
@@ -58,7 +61,7 @@ export class ImportWriter {
     return this.#written();
   }
 
-  /** `ownQueues`: those that get a message whose `forLinks` names this very broker. */
+  /** `ownQueues`: the local queues that get the message if its `forLinks` names the importing broker itself. */
   message(message: ImportedMessage, ownQueues: readonly string[] = []): Uint8Array {
     const { queue, topic, originalTopic, timestampMs, count, deadLetter } = message;
     const plain = message.forLinks === undefined ? queue : encodeLinksRoute(queue, message.forLinks, ownQueues);

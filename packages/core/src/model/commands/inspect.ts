@@ -8,8 +8,9 @@ import { innerType } from './sequenced.ts';
 /** Summary of a command, for offline tools. */
 export interface CommandSummary {
   /**
-   * `part`: a message of a transaction or an import. `end`: the end of either. `sequence`: a change of a node's proposal
-   * stream without a stored message. `care`: an operator's command for a queue. `link`: an entry about links to other brokers.
+   * `part`: a message of a transaction or an import. `end`: the end of either. `sequence`: a change of a node's
+   * proposal sequence without a stored message. `care`: an operator's command for a queue. `link`: an entry about links
+   * to other brokers.
    */
   readonly kind: 'message' | 'part' | 'settlement' | 'end' | 'opening' | 'sequence' | 'care' | 'link';
   /** Destination of a message or part, as its sender named it. */

@@ -71,7 +71,7 @@ export type LinkEntry =
  */
 export interface SeriesNote {
   readonly series: SeriesId;
-  /** The last number before the entry, if all earlier entries bind all their messages. */
+  /** The series' last number before this entry, assuming that the earlier entries find and bind all their messages. */
   readonly last: number;
   /** The earlier entries refuse no number above this one. */
   readonly lastRefused: number;

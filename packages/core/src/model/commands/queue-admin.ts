@@ -38,7 +38,10 @@ export function writeForgetQueue(out: ByteWriter, queue: Uint8Array): void {
   out.raw(queue);
 }
 
-/** From this entry on, a message whose record is already in its new queue waits for a copy: see `PendingCopies`. */
+/**
+ * From this entry on, a message whose record is already in its new queue waits until the master has copied the record
+ * to a new position: see `PendingCopies`.
+ */
 export function writeEnableCopies(out: ByteWriter): void {
   out.byte(commandVersion);
   out.byte(commandType.enableCopies);

@@ -78,7 +78,9 @@ export interface QueuePosition {
 /** The most queues in a list of `QueuePosition`. With the longest names, it then has about 256 KiB. */
 export const queuePositionsMax = 500;
 
-/** The positions from which a node holds no message, in the listed queues and in all others. */
+/**
+ * A node holds only messages below these positions: one position for each listed queue, and one for all other queues.
+ */
 export interface HeldBelow {
   readonly inQueues: readonly QueuePosition[];
   readonly inOthers: number;

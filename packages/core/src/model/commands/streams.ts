@@ -17,7 +17,10 @@ const offsetsPerMs = 250;
 /** `lockstep receive` takes offsets of up to 15 digits. Only a wrong clock gets this far before the year 2084. */
 const firstOffsetMax = 9e14;
 
-/** In the place of an origin: offsets from before `recover`, and from before a repair with unknown effects. */
+/**
+ * Values of `OffsetJump.from` that are no origins. `fromCopy`: the broker continues a copy of its own data, as after
+ * `recover`. `fromRepair`: it was repaired, with unknown effects.
+ */
 export const fromCopy = '(copy)';
 export const fromRepair = '(repair)';
 
@@ -84,7 +87,10 @@ export function beginStreamsCommand(): Uint8Array {
   return out.view(0, out.length);
 }
 
-/** The copies that follow enter their streams at this time. So did all earlier messages, if no time is known yet. */
+/**
+ * Sets the time at which the messages of the following `copy` commands enter their streams. If the streams know no time
+ * yet, as when they have just been enabled, it also applies to all earlier messages.
+ */
 export function writeStreamTime(out: ByteWriter, timeMs: number): void {
   writeHead(out, streamChange.time).number(Math.floor(timeMs));
 }

@@ -6,8 +6,9 @@ import type { ConsumerAttributes } from '../consumer-attributes.ts';
 const guestMark = '\u0000';
 
 /**
- * Returns the queue name that represents a client-id. No client can send to it. `isGuest`: a client without a login,
- * although others have one. It does not prevent a user from using the same client-id.
+ * Returns the queue name that represents a client-id. No client can send to it. `isGuest`: the client has no login,
+ * although the broker has users. A guest's client-id gets a name of its own, so that a guest cannot keep a user from
+ * using the same client-id.
  */
 export function clientDestination(clientId: string, isGuest: boolean = false): string {
   return destinationName('client', (isGuest ? guestMark : '') + clientId);
@@ -24,7 +25,7 @@ export function parseClientDestination(destination: string): string {
 
 /**
  * Encodes the owner of a client-id as consumer attributes. The owner is written as a selector, which has no effect
- * there, because masters of every version read and keep selectors. Earlier versions send none.
+ * there, because masters of every version read and keep selectors. Nodes of earlier versions send no owner.
  */
 export function ownerAttributes(login: string | undefined): ConsumerAttributes {
   const selector =
@@ -32,7 +33,9 @@ export function ownerAttributes(login: string | undefined): ConsumerAttributes {
   return { ...noConsumerAttributes, selector };
 }
 
-/** Also true if one of them comes from a node that does not report owners. */
+/**
+ * Compares two results of `ownerAttributes`. Also true if one of them comes from a node that does not report owners.
+ */
 export function isSameOwner(one: ConsumerAttributes, other: ConsumerAttributes): boolean {
   return one.selector === other.selector || one.selector === '' || other.selector === '';
 }

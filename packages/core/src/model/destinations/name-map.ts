@@ -30,8 +30,10 @@ export class NameMap<Value> extends Map<string, Value> {
   }
 
   /**
-   * Yields the names that share the pattern's rarest level, among them all that it covers. Null stands for a name that was
-   * added to the index. The caller can pause, and may then miss the names that are set in the meantime.
+   * Yields all names that the pattern covers, and perhaps others: the names that have the pattern's rarest level. For
+   * `/queue/eu.*.paid`, that is `eu` or `paid`, whichever fewer names have at that depth. While the index is being
+   * built, it also yields null for each name that it indexes. The caller can pause, and may then miss the names that
+   * are set in the meantime.
    */
   *candidates(pattern: string): Generator<string | null, void> {
     const keys = keysOf(pattern, true);
@@ -54,7 +56,7 @@ export class NameMap<Value> extends Map<string, Value> {
   }
 }
 
-/** Returns a key for each level. Those of a pattern are the levels whose text and depth it fixes. */
+/** Returns a key for each level. A pattern has no keys for `*`, nor for `>` and the levels behind it. */
 function keysOf(name: string, isPattern: boolean): readonly string[] {
   const [kind, keys] = [prefixOf(name), [] as string[]];
   for (const [depth, level] of bareName(name).split('.', indexedLevelsMax).entries()) {

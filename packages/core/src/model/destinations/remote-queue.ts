@@ -1,7 +1,7 @@
 import { durableQueueName, hasBareName, inHostOf, isDurableQueue, isNamedQueue, plainName } from '@lockstep/kernel';
 
-// A dead letter from a queue that belongs to another broker names both as its original destination. The name is that of
-// a durable subscription that no client can create, so `retry` leaves the dead letter where it is.
+// If a dead letter comes from a queue of another broker, its original destination names that broker and that queue. The
+// name has the form of a durable subscription that no client can create, so `retry` leaves the dead letter where it is.
 
 const remotePrefix = durableQueueName('@');
 const brokerAndQueue = /^([^ ,]+) ([^,]+)$/;

@@ -4,8 +4,9 @@ import { joinComposite, splitComposite } from './composite.ts';
 const exclusionMark = '!';
 
 /**
- * Encodes the queues that receive a topic message, in place of the destination in its record. The topic alone: all
- * queues bound to it. `TOPIC,!A,!B`: all except those. `TOPIC,!,A,B`: only those.
+ * Encodes a *topic route*: the text that a topic message's record has in place of its destination, and that says which
+ * queues receive the message. It has nothing to do with the routes of links. The topic alone: all queues bound to it.
+ * `TOPIC,!A,!B`: all except those. `TOPIC,!,A,B`: only those.
  */
 export function encodeTopicRoute(topic: string, chosen: readonly string[], others: readonly string[]): string {
   if (others.length === 0) return topic;
@@ -23,7 +24,7 @@ export function encodeEmptyRoute(topic: string): string {
   return joinComposite([topic, exclusionMark]);
 }
 
-/** Adds forward queues that miss the message to a route of any of these forms. */
+/** Adds `,!QUEUE` to a topic route of any form, for each forward queue that is too full to receive the message. */
 export function encodeMissingRoute(route: string, queues: readonly string[]): string {
   return joinComposite([route, ...queues.map((queue) => exclusionMark + queue)]);
 }
@@ -51,8 +52,8 @@ export function readRouteBrokers(route: string): readonly string[] {
 const topicNotePrefix = temporaryName('queue', 0, topicNamed(''));
 
 /**
- * Encodes a queue that receives an imported message without a binding, with a note of the topic to which the message
- * was first sent: `QUEUE,/remote-temp-queue/0.TOPIC!`.
+ * Encodes the destination of an imported message that enters its queue directly, and not through a binding. It adds a
+ * note of the topic to which the message was first sent: `QUEUE,/remote-temp-queue/0.TOPIC!`.
  */
 export function encodeNotedRoute(queue: string, topic: string): string {
   return joinComposite([queue, topicNotePrefix + bareName(topic) + exclusionMark]);
