@@ -140,7 +140,9 @@ export class ReplicatedLinkState {
   owningLinks: Map<string, OwningLink> = new Map();
   /** Not part of the replicated state; null: this node is not the master, or has no links. */
   changes: LinkChanges | null = null;
-  /** Topic messages up to this position leave as redelivered, because a receiver may have had them and forgotten their numbers, as after a restore; 0: none.
+  /**
+   * Topic messages up to this position leave as redelivered, because a receiver may have had them and forgotten their
+   * numbers, as after a restore; 0: none.
    */
   doubtfulThrough = 0;
   /** Added to the numbers that this broker assigns to topic messages. 0, except in a damaged log (`LinkRecovery`). */
