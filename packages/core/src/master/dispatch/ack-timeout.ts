@@ -2,8 +2,8 @@ import type { Cancel, Timers } from '../../time/timers.ts';
 import type { ConnectionProgress } from './connection-progress.ts';
 
 /**
- * A timer that fires this much too late shows that the process was suspended. What clients sent meanwhile is read
- * before the timeout applies.
+ * A timer that fires this much too late shows that the process was suspended. The timeout then waits this long once
+ * more, so that the acknowledgements which clients have sent meanwhile are read first.
  */
 const suspensionMs = 500;
 
@@ -32,24 +32,30 @@ export class AckTimeout<T extends TimedConsumer> {
   readonly #ports: AckTimeoutPorts<T>;
   /** Null: the other subscriptions of the connection do not delay this timeout. */
   readonly #connection: ConnectionProgress | null;
-  /** The number of consumers that share it. */
+  /** The number of consumers that share this timeout. */
   consumers = 0;
   #cancelTimer: Cancel | null = null;
   /**
    * The consumer of each delivery, by delivery number, in order. A delivery that has ended without a settlement is
-   * removed only when it is the first.
+   * removed only when it has become the first entry of the map.
    */
   readonly deliveries: Map<number, T> = new Map();
-  /** The number of the oldest open delivery, or 0, and when its time has started by the monotonic clock. */
+  /**
+   * The number of the oldest open delivery, or 0. `#startMs` is when the timeout of that delivery began to run, by the
+   * monotonic clock.
+   */
   #oldest = 0;
   #startMs = 0;
-  /** The client has settled later deliveries since `#startMs`. */
+  /** The client has settled other deliveries than the oldest one since `#startMs`. */
   hasSettledOthers = false;
-  /** The message at which the client has stalled, until it settles anything. */
+  /** The message at which the client has stalled. It is null again as soon as the client settles anything. */
   hangsOn: { readonly consumer: T; readonly position: number } | null = null;
   /** The consumers that have lost their messages since the client has stalled. */
   readonly stalled: Set<T> = new Set();
-  /** The deliveries up to this number have stayed open at a timeout, because no other consumer could take them. */
+  /**
+   * At an earlier timeout, the deliveries up to this number were not taken back, because no other consumer could have
+   * taken their messages.
+   */
   keptThrough = 0;
 
   constructor(ms: number, ports: AckTimeoutPorts<T>, connection: ConnectionProgress | null) {
@@ -59,12 +65,15 @@ export class AckTimeout<T extends TimedConsumer> {
     connection?.timeouts.add(this);
   }
 
-  /** It is 0 while the subscription hangs, so that the timeouts of the connection's other subscriptions run. */
+  /**
+   * The number of the oldest open delivery. It is 0 while the subscription hangs, so that the timeouts of the
+   * connection's other subscriptions run.
+   */
   get deliveryInProgress(): number {
     return this.hangsOn === null ? this.#findOldest() : 0;
   }
 
-  /** Finds the oldest open delivery. If that has changed, its time starts now. */
+  /** Finds the oldest open delivery. If that is another delivery than before, its timeout starts now. */
   watch(): void {
     const before = this.#oldest;
     this.#oldest = this.#findOldest();
@@ -72,17 +81,18 @@ export class AckTimeout<T extends TimedConsumer> {
     if (this.#oldest !== 0 && this.#cancelTimer === null) this.#startTimer(Math.max(1, this.#remainingMs));
   }
 
-  /** The delivery is being settled. */
+  /** Call it when the settlement of the delivery begins. */
   remove(consumer: T, delivery: number): void {
-    // A node reports its deliveries to a new master queue by queue, and not in the order in which its client got them.
-    // The delivery that looks oldest may therefore have waited behind this one, so its time starts again.
+    // After a fail-over, a node reports its open deliveries one queue after the other, and not in the order in which
+    // its client got them. The delivery that looks oldest may therefore have waited in the client's buffer behind the
+    // one that is settled here, so its timeout starts again.
     if (consumer.wasReported(delivery) && this.deliveries.get(this.#oldest) !== consumer) this.#restart();
     this.deliveries.delete(delivery);
   }
 
   /**
-   * The client has settled a delivery. `isLate`: a timeout had already taken that delivery back. The client was still
-   * busy with it, so the time of the open deliveries starts again.
+   * The client has settled a delivery. `isLate`: a timeout had already taken that delivery back. The client was busy
+   * with the lost message until now, so the timeout of the open deliveries starts again.
    */
   noteSettlement(isLate: boolean): void {
     if (isLate) this.#restart();

@@ -7,7 +7,9 @@ import type { BoundCheck } from './dispatch-context.ts';
 import type { MasterPorts } from '../master-ports.ts';
 
 /**
- * Keeps the master's deliveries within the delivery bounds of the queues, and moves the bounds ahead of them (ADR 0058).
+ * Keeps the master's deliveries within the delivery bounds of the queues, and moves each bound on before the deliveries
+ * reach it (ADR 0058). The log stores a *start* position for each queue, and the bound lies a fixed number of messages,
+ * usually 4,096, after that start.
  *
  * For example, a queue has the messages 1 to 20,000, and a consumer with a prefetch of 5,000 subscribes:
  *
@@ -37,8 +39,9 @@ export class BoundKeeper {
   }
 
   /**
-   * A delivery with this many messages between it and the start moves the start, so that the bound is further on before the
-   * master reaches it. A queue with no more messages than this needs no check.
+   * When the master delivers a message that lies this many messages after the start, it proposes that message's
+   * position as the new start. The bound then moves on before the master reaches it. A queue with no more messages than
+   * this needs no check.
    */
   get movingDistance(): number {
     return this.#bound.isEnabled ? this.#bound.messages >> 1 : Infinity;
@@ -67,7 +70,11 @@ export class BoundKeeper {
     return this.#requested.size > 0;
   }
 
-  /** Moves the bound of each marked queue to its end. Call it before any entry that ends a lease or opens a sequence. */
+  /**
+   * Moves the bound of each marked queue to the end of that queue. A new master needs this if a power failure may have
+   * undone acknowledgements (`AwaitedNodes.mayLackAcknowledgements`). Call it before any entry that ends a lease or
+   * opens a sequence.
+   */
   coverAllMessages(): void {
     if (this.#bound.isEnabled) this.#propose([]);
   }

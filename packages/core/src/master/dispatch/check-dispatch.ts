@@ -40,8 +40,8 @@ export function checkDispatch(queue: Queue, dispatch: QueueDispatch | undefined,
     assert(consumer.window.messages === messages, "a window does not count its consumer's messages");
     assert(consumer.window.bytes === bytes, "a window does not count its consumer's bytes");
     checkConsumer(consumer, dispatch);
-    // Reported deliveries are exempt. A node may report a message that has meanwhile left the queue and entered it
-    // again, and that message can lie beyond the bound.
+    // Deliveries that a node has reported when it attached are exempt. The node may report a message that has meanwhile
+    // left the queue and entered it again, and that message can lie beyond the bound.
     const isBeyond = (position: number): boolean =>
       position >= bound && list.find(position) && !consumer.wasReported(list.deliveryNumber);
     assert(!consumer.isClient || !consumer.unacknowledged(list).some(isBeyond), 'a delivery lies beyond the bound');

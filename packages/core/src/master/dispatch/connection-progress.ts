@@ -1,4 +1,7 @@
-/** In the place of a delivery number: the settled delivery came before all open ones. */
+/**
+ * Passed to `noteSettlement` instead of a delivery number, if the settled delivery is to count as older than all open
+ * ones. That applies to late settlements, and to deliveries from before a fail-over.
+ */
 export const beforeAllDeliveries = 0;
 
 /** The part of an `AckTimeout` that the other subscriptions of its connection need. */
@@ -22,7 +25,10 @@ export class ConnectionProgress {
     this.#settledAtMs = nowMs;
   }
 
-  /** True if an older delivery is open, whose own timeout limits the wait. */
+  /**
+   * True if the connection has an open delivery that is older than `delivery`. That older delivery has a timeout of its
+   * own, so `delivery` does not wait for ever.
+   */
   worksOnOlder(delivery: number): boolean {
     for (const { deliveryInProgress } of this.timeouts)
       if (deliveryInProgress !== 0 && deliveryInProgress < delivery) return true;

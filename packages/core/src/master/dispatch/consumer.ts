@@ -21,7 +21,7 @@ export const servedLastPriority: number = -Infinity;
 export interface ConsumerNode {
   readonly node: string;
   readonly isAttached: boolean;
-  /** Absent: its windows never freeze. */
+  /** Freezes the windows of the node's consumers (`DeliveryCap`). Absent: they never freeze. */
   readonly freeze?: WindowFreeze;
   /** The progress of each connection of the node that has a consumer with an acknowledgement timeout. */
   readonly connections?: Map<SessionKey, ConnectionProgress>;
@@ -52,36 +52,46 @@ export class Consumer<Queue extends ConsumerQueue = ConsumerQueue> {
   attributes: ConsumerAttributes;
   /** Shared with all consumers of the queue that have the same selector. */
   readonly view: SelectorView;
-  /** Listed among its queue's ready consumers, which maintain the links. */
+  /** True while the consumer is in its queue's `ReadyConsumers`. That list maintains `previous` and `next`. */
   isListedReady = false;
   previous: Consumer | null = null;
   next: Consumer | null = null;
-  /** It may receive messages: its node is attached, and all replicas know that it may hold messages of this queue. */
+  /**
+   * True if the consumer may receive messages: its node is attached, and the log has the node's mark for this queue.
+   */
   isServed = false;
-  /** It receives nothing more, and stays only until its settlements are applied. */
+  /** True if the consumer is leaving. It receives nothing more, and stays only until its settlements are applied. */
   isClosing = false;
-  /** It is closing, and others may have its groups and its exclusive place. */
+  /**
+   * True if the consumer is closing, and other consumers may take over its groups and its place as the exclusive
+   * consumer.
+   */
   hasHandedOver = false;
   isGone = false;
-  /** The priority in the list of ready consumers; usually that of its attributes. */
+  /**
+   * The priority in the list of ready consumers; that of the consumer's attributes, unless the consumer has stalled.
+   */
   currentPriority: number;
-  /** Shared with its subscription's consumers of other queues. Null: unacknowledged messages never time out. */
+  /**
+   * A subscription to several queues has one consumer for each queue, and these consumers share one timeout. Null:
+   * unacknowledged messages never time out.
+   */
   ackTimeout: AckTimeout<Consumer> | null = null;
   /**
-   * The number of the dispatcher's last delivery when the consumer lost all its messages by a timeout. It is `notStalled`
-   * again once its subscription settles anything, however late.
+   * The number of the dispatcher's last delivery when the consumer lost all its messages by a timeout. The value is
+   * `notStalled` again once the subscription settles anything, even a delivery that the timeout has taken back.
    */
   stalledAt: number = notStalled;
   /**
-   * The last delivery number when the consumer's node reported the messages that the consumer holds; 0: the node has
-   * reported none.
+   * When a node attaches, it reports the messages that each consumer holds, and these get delivery numbers. This is the
+   * dispatcher's last delivery number after that report; 0: the node has reported no messages for this consumer.
    */
   lastReported = 0;
-  /** The broker's time of its last settlement in this mastership; 0: there was none. */
+  /** The broker's time of the consumer's last settlement in this mastership; 0: there was none. */
   settledAtMs = 0;
-  /** The number of the delivery that it has settled last. */
+  /** The number of the delivery that the consumer has settled last. */
   lastSettled = 0;
-  /** The position of the message for which its window is paused: see `#isolate`. */
+  /** The position of the message for which the consumer's window is paused: see `#isolate`. */
   #isolated: number | null = null;
   readonly #policies: Pick<BrokerOptions, 'policyOf'>;
   /** Deliveries in order. Settled ones stay until `#compact`, which recognizes them by their holder. */
@@ -113,28 +123,37 @@ export class Consumer<Queue extends ConsumerQueue = ConsumerQueue> {
     return this.stalledAt !== notStalled;
   }
 
-  /** Its subscription has stalled, and has settled nothing since, not even late. */
+  /**
+   * True if the consumer's subscription has stalled and has settled nothing since, not even a delivery that it has
+   * lost.
+   */
   get hangs(): boolean {
     return this.ackTimeout !== null && this.ackTimeout.hangsOn !== null;
   }
 
-  /** Undefined: the other subscriptions of its connection do not concern it, or none of them has a timeout. */
+  /**
+   * The progress of the consumer's client connection. Undefined: the consumer does not depend on the other
+   * subscriptions of that connection, or no subscription of the connection has a timeout.
+   */
   get connection(): ConnectionProgress | undefined {
     const { connections } = this.receiver;
     return typeof this.client === 'number' && connections?.size ? connections.get(this.client) : undefined;
   }
 
-  /** False: it represents a linked broker. */
+  /** False for the master's own consumers, which represent linked brokers or run schedules. */
   get isClient(): boolean {
     return this.receiver.node !== '';
   }
 
-  /** Whether the delivery came before its node's last report. */
+  /** Whether the delivery dates from before the last attachment of the consumer's node: see `lastReported`. */
   wasReported(delivery: number): boolean {
     return this.lastReported !== 0 && delivery <= this.lastReported;
   }
 
-  /** Notes that this consumer holds the message, by the delivery of that number. It may search the queue's list. */
+  /**
+   * Notes that this consumer holds the message, by the delivery of that number. The call may search the queue's list,
+   * which invalidates `found`.
+   */
   noteDelivery(found: MessageListView, delivery: number): void {
     assert(found.holder === noHolder || found.holder === this.holderId + 1, "a consumer takes another one's message");
     found.noteDelivery(this.holderId, delivery);
@@ -160,8 +179,8 @@ export class Consumer<Queue extends ConsumerQueue = ConsumerQueue> {
 
   /**
    * Pauses the window, so that the worker gets no job after the suspected one. The suspected job thus becomes the
-   * worker's oldest job only when the worker has no other. A lost connection that counts against it cannot then have
-   * been caused by another job.
+   * worker's oldest job only when the worker has no other. A lost connection that counts against the suspected job
+   * cannot then have been caused by another job.
    */
   #isolate(position: number): void {
     if (this.#isolated === null) this.window.pause(position);
@@ -173,19 +192,25 @@ export class Consumer<Queue extends ConsumerQueue = ConsumerQueue> {
     this.#isolated = null;
   }
 
-  /** Removes a message that it no longer holds from its window. */
+  /** Takes a message out of the window, when the consumer has stopped holding it. */
   free(found: MessageListView): void {
     if (this.#isolated !== null && this.#isolated === found.position) this.#endIsolation();
     this.window.remove(found.size);
   }
 
-  /** The consumer is gone. Those that share its window regain its part. */
+  /**
+   * Call it when the consumer is gone. If its window is shared, the other consumers regain the capacity that it has
+   * used.
+   */
   closeWindow(): void {
     this.#endIsolation();
     this.window.close();
   }
 
-  /** Marks the message as being settled if this consumer holds it; `list` has then found it. */
+  /**
+   * Marks the message as being settled, and leaves `list` pointing at it. Returns false if this consumer does not hold
+   * the message.
+   */
   startSettlement(list: QueueMessages, position: number): boolean {
     if (!list.find(position)) return false;
     const { found } = list;
@@ -198,13 +223,16 @@ export class Consumer<Queue extends ConsumerQueue = ConsumerQueue> {
     return true;
   }
 
-  /** Returns its unacknowledged messages in order of delivery, without those being settled. */
+  /** Returns the consumer's unacknowledged messages in order of delivery, without those being settled. */
   unacknowledged(list: QueueMessages): number[] {
     this.#compact(list);
     return this.#positions.slice();
   }
 
-  /** Returns the delivery of its oldest unacknowledged message, which the queue's list has then found; 0: it has none. */
+  /**
+   * Returns the delivery number of the consumer's oldest unacknowledged message, and leaves the queue's list pointing
+   * at that message; 0: the consumer holds none.
+   */
   oldestDelivery(): number {
     const { list } = this.queue.queue;
     while (this.#head < this.#positions.length && !this.#isOpen(list, this.#head)) this.#head++;

@@ -8,7 +8,10 @@ export interface DelayedMessagesPorts {
   readonly timers: Timers;
   /** The message is due. It may have been removed or delayed again in the meantime. */
   readonly onDue: (position: number) => void;
-  /** The queue's messages, if their `notBeforeMs` are the due times. Null: no entry can be found again, so all are kept. */
+  /**
+   * The queue's messages, in which a search can find dropped entries again by their `notBeforeMs`. Null: the due times
+   * are not those of the messages (`QueueDispatch.examineAt`), so all entries are kept.
+   */
   readonly list: Pick<QueueMessages, 'length' | 'findFrom' | 'position' | 'notBeforeMs'> | null;
 }
 
@@ -19,7 +22,8 @@ interface DueOrder {
 }
 
 /**
- * How many entries are kept: `share` of the queue's length, between `min` and `max`. Twice as many may gather first.
+ * How many entries are kept: `share` of the queue's length, between `min` and `max`. The surplus is dropped when there
+ * are twice as many.
  */
 const kept = { share: 1 / 32, min: 128, max: 32_768 } as const;
 /** Entries that are reported as due in one turn. */
@@ -44,7 +48,7 @@ export class DelayedMessages {
   #cancel: Cancel | null = null;
   /** Approximate broker time at which the timer fires. */
   #timerMs = Infinity;
-  /** No message is reported during a search, which may still find an earlier one. */
+  /** No message is reported as due during a search, because the search may still find a message that is due earlier. */
   #isSearching = false;
 
   constructor(ports: DelayedMessagesPorts) {

@@ -2,7 +2,10 @@ import type { DestinationPolicy } from '../../model/destination-policy.ts';
 import type { ReachedDeliveryLimit } from '../../model/status.ts';
 import type { Cancel, Timers } from '../../time/timers.ts';
 
-/** The number of queues without consumers whose periods the master remembers. Clients can use any number of names. */
+/**
+ * The master remembers the periods of at most this many queues without consumers. The limit is needed because clients
+ * can use any number of queue names.
+ */
 const idleLimitsMax = 10_000;
 
 interface Ports {
@@ -26,7 +29,7 @@ export class DeliveryLimit {
     this.#ports = ports;
   }
 
-  /** 0: no period runs. */
+  /** The time until the present period of `rateLimit` ends; 0: no period is running. */
   get periodLeftMs(): number {
     return Math.max(0, this.#periodStartMs + this.policy.ratePeriodMs - this.#ports.monotonicMs());
   }
@@ -52,7 +55,7 @@ export class DeliveryLimit {
   /** Calls `wake` when the rate allows the next delivery, unless the consumers hold too many messages anyway. */
   awaitNextPeriod(unacknowledged: number, wake: () => void): void {
     if (this.#cancelWait !== null || unacknowledged >= this.policy.unacknowledgedMax) return;
-    // The next period may have begun since `countAllowed`.
+    // The period may have ended since the caller asked `countAllowed`. There is then nothing to wait for.
     const waitMs = this.#leftInPeriod > 0 ? 0 : this.periodLeftMs;
     this.#cancelWait = this.#ports.timers.after(waitMs, () => {
       this.#cancelWait = null;
@@ -75,7 +78,10 @@ export class DeliveryLimit {
   }
 }
 
-/** Gives each queue its limit. A period outlasts the consumers, because some workers connect anew for each job. */
+/**
+ * Gives each queue its limit. A running period continues when the queue loses its last consumer, because some workers
+ * connect anew for each job.
+ */
 export class DeliveryLimits {
   readonly #ports: Ports;
   /** The limits of queues without consumers, the longest idle first. */

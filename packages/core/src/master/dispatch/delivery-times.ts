@@ -1,6 +1,9 @@
 /** Minimum distance between two samples. */
 const sampleIntervalMs = 1000;
-/** Beyond this many samples, the list is thinned. An age then stays accurate to the fraction below. */
+/**
+ * Beyond this many samples, the list is thinned. The error of a delivery's age then stays within the fraction
+ * `accuracy`.
+ */
 const samplesMax = 512;
 const accuracy = 1 / 16;
 

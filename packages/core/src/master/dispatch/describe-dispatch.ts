@@ -2,7 +2,10 @@ import type { ConsumerDetails, DispatchDetails, HolderDetails } from '../../mode
 import type { QueueMessages } from '../../state/queues/queue-messages.ts';
 import type { DispatchConsumer, QueueDispatch } from './queue-dispatch.ts';
 
-/** The state of a message, and the consumer that holds or settles it; null: no consumer does, or it is gone. */
+/**
+ * The state of a message, and the consumer that holds or settles it; `consumer` is null if there is no such consumer,
+ * or if that consumer is gone.
+ */
 export interface MessageHolder {
   readonly state: HolderDetails['state'];
   readonly consumer: DispatchConsumer | null;
@@ -61,8 +64,8 @@ export function describeDispatch(
 }
 
 /**
- * Describes the holder of the message that the list has just found. `groupOwner`: the consumer for which its message
- * group is reserved.
+ * Describes the holder of the message that the list has just found. `groupOwner`: the consumer that owns the message's
+ * group.
  */
 export function describeHolder(
   list: QueueMessages,

@@ -13,7 +13,7 @@ export class DispatchBudget<T> {
   readonly #timers: Timers;
   readonly #monotonicMs: () => number;
   readonly #wake: (waiting: T) => void;
-  /** The first is the one that used up the last time slice. */
+  /** The queues that were refused a step. The first has used up the last time slice, so it is woken last. */
   readonly #waiting = new Set<T>();
   #isPausing = false;
   #steps = 0;

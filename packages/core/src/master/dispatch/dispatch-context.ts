@@ -12,7 +12,10 @@ import type { SelectorScan } from './selector-scan.ts';
 export interface BoundCheck {
   /** Messages below this position can be delivered without a look at the bound. */
   freeBelow: number;
-  /** The start that this master has asked for last, and that is not applied yet; 0: none. */
+  /**
+   * The last start of the bound (see `BoundKeeper`) that this master has asked for, while the log has not applied it;
+   * 0: none.
+   */
   requestedStart: number;
 }
 
@@ -21,7 +24,10 @@ export interface DispatchContext<Queue extends ConsumerQueue> {
   /** Returns the next delivery number. */
   nextDelivery(): number;
   readonly lastDelivery: number;
-  /** Once it is spent, nothing more is delivered; the dispatcher calls again in the next turn. */
+  /**
+   * The deliveries that remain in this turn. When they are spent, a queue stops, and the dispatcher calls it again in
+   * the next turn.
+   */
   readonly turnBudget: Pick<TurnBudget, 'isSpent' | 'spend'>;
   /** Returns the consumer that holds or settles a message with that `QueueMessages.holder`. */
   findConsumer(holder: number): Consumer | undefined;

@@ -134,7 +134,7 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
   }
 
   hasStrictGroups(queue: string): boolean {
-    // A schedule stays in its queue between its runs.
+    // The queue of schedules is exempt. A repeating schedule stays there between its runs, and would block its group.
     return !isScheduleQueue(queue) && this.#options.policyOf(queue).hasStrictGroups;
   }
 
@@ -174,7 +174,8 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
       receiver.connections?.set(client, new ConnectionProgress());
     const shared = this.#windows.ackTimeoutsOf(consumer);
     const known = shared?.get(attributes.ackTimeoutMs);
-    // A timeout whose consumers have all left has been removed from its `ConnectionProgress`, so it is not reused.
+    // If all consumers of the known timeout have left, that timeout has been removed from its `ConnectionProgress`. A
+    // new one is created instead.
     const ackTimeout = known?.consumers
       ? known
       : new AckTimeout<Consumer>(attributes.ackTimeoutMs, this.#options, consumer.connection ?? null);
@@ -222,9 +223,9 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
   }
 
   /**
-   * Stops the deliveries to a consumer that leaves, and takes back all its messages but `held`. A worker keeps the
-   * groups of the `held` messages, and its place as the exclusive consumer. A consumer with `ack:auto` hands its groups
-   * and that place over to other consumers, after at most `handOverMs`.
+   * Stops the deliveries to a consumer that leaves, and takes back all of the consumer's messages except those in
+   * `held`. A worker keeps the groups of the `held` messages, and its place as the exclusive consumer. A consumer with
+   * `ack:auto` hands its groups and that place over to other consumers, after at most `handOverMs`.
    */
   drain(consumer: DispatchConsumer, held: readonly number[], isWorker: boolean): void {
     const { queue } = consumer;
@@ -270,8 +271,8 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
   noteSettlement(consumer: DispatchConsumer, isLate: boolean): void {
     const { ackTimeout, connection, lastSettled } = consumer;
     if (connection !== undefined) {
-      // A node reports its deliveries to a new master queue by queue, so their numbers do not show the order in which
-      // the client got them.
+      // After a fail-over, a node reports its open deliveries one queue after the other. Their numbers therefore do not
+      // show the order in which the client got them.
       const isInOrder = !isLate && !consumer.wasReported(lastSettled);
       connection.noteSettlement(isInOrder ? lastSettled : beforeAllDeliveries, this.#options.monotonicMs());
     }
@@ -415,7 +416,8 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
 
   nextDelivery(): number {
     this.turnBudget.spend();
-    // 0 means never. The numbers do not wrap, because a message can be held while billions of others are delivered.
+    // The numbers begin at 1, because 0 stands for no delivery. The numbers do not wrap, because a message can be held
+    // while billions of others are delivered.
     return ++this.lastDelivery;
   }
 
@@ -436,14 +438,15 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
   }
 
   /**
-   * Drops the queue's dispatch state: without consumers and in-flight messages, the list of positions holds everything.
+   * Drops the queue's dispatch state: a queue without consumers and in-flight messages needs nothing but its replicated
+   * list.
    */
   removeIdleQueue(queue: QueueDispatch): void {
     queue.queue.listener = null;
     queue.close();
     if (queue.limit !== null) this.#limits.noteIdle(queue.queue.name, queue.limit);
-    // The removed queue may still be in the list of queues with work. It must not use up the limit, which a later
-    // `QueueDispatch` of that name continues.
+    // The removed queue may still be in the list of queues with work. It must not count deliveries against the limit,
+    // because a later `QueueDispatch` for the same queue takes that limit over.
     queue.limit = null;
     this.#queues.delete(queue.queue.name);
   }

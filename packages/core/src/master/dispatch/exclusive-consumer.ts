@@ -4,7 +4,7 @@ import type { Consumer } from './consumer.ts';
 /** Selects the consumer that receives all of a queue's messages while any consumer has asked to be exclusive. */
 export class ExclusiveConsumer {
   readonly #consumers: ReadonlySet<Consumer>;
-  /** Consumers that ask to be exclusive. */
+  /** The number of consumers that ask to be exclusive. */
   #candidates = 0;
   #exclusive: Consumer | null = null;
   /** The previous exclusive consumer still holds messages. */
@@ -15,7 +15,7 @@ export class ExclusiveConsumer {
     this.#consumers = consumers;
   }
 
-  /** A consumer asks to be exclusive. */
+  /** True if at least one consumer of the queue asks to be exclusive. */
   get hasCandidates(): boolean {
     return this.#candidates > 0;
   }
@@ -28,7 +28,8 @@ export class ExclusiveConsumer {
   /** The consumer receives nothing, because another consumer is or will be exclusive. */
   excludes(consumer: Consumer): boolean {
     if (this.#candidates === 0 || consumer === this.#exclusive) return false;
-    // If all candidates have stalled, the other consumers go on.
+    // A stalled consumer is chosen only if all candidates have stalled. The consumers that do not ask to be exclusive
+    // then get messages too.
     return this.#exclusive === null || !this.#exclusive.isStalled || consumer.attributes.exclusive;
   }
 
@@ -37,7 +38,10 @@ export class ExclusiveConsumer {
     return this.#exclusive !== null && this.excludes(consumer);
   }
 
-  /** Adds a consumer of the queue. One that takes precedence over the exclusive consumer causes a new choice. */
+  /**
+   * Adds a consumer of the queue. If it has a higher priority than the exclusive consumer, or the exclusive consumer
+   * has stalled, `assign` must choose again.
+   */
   add({ attributes: { exclusive, priority } }: Consumer): void {
     if (!exclusive) return;
     this.#candidates++;
@@ -66,9 +70,10 @@ export class ExclusiveConsumer {
   }
 
   /**
-   * Chooses the highest priority. Among equals, a consumer with unacknowledged messages wins: it was exclusive under
-   * the previous master. Stalled consumers come last, and take turns. False: another client holds messages that come
-   * first, so the choice must be repeated.
+   * Chooses the candidate with the highest priority. Among equals, a consumer with unacknowledged messages wins,
+   * because after a fail-over that is the consumer that was exclusive under the previous master. Stalled consumers come
+   * last, and take turns. False: a formerly exclusive client still holds messages, which must not be overtaken, so the
+   * choice must be repeated later.
    */
   assign(): boolean {
     let first: Consumer | null = null;

@@ -11,20 +11,26 @@ export interface MessageGroup {
   nextOwner: Consumer | null;
   /** Messages of the group that are unacknowledged or being settled. */
   inFlight: number;
-  /** Positions of messages that are being returned. Nothing else of the group is delivered before they are back. */
+  /**
+   * Positions of messages that are being returned. No other message of the group is delivered before these are ready
+   * again.
+   */
   readonly returning: Set<number>;
   /** The highest position that was delivered. */
   latest: number;
   /**
-   * It loses its owner as soon as none of its messages is in flight: the producer has closed it, or a waiting message is
-   * selected only by another consumer.
+   * True if the group loses its owner as soon as none of its messages is in flight. That happens when the producer has
+   * closed the group, or when a waiting message matches only another consumer's selector.
    */
   isLeaving: boolean;
   /** Used since the last search for groups to evict. */
   isUsed: boolean;
 }
 
-/** The group is to go to another consumer: its owner receives its messages only when nothing else is available. */
+/**
+ * True if the group is about to go to another consumer. The present owner then gets the group's messages only when no
+ * other message is available for it.
+ */
 export function isReassigned({ nextOwner, isLeaving }: MessageGroup): boolean {
   return nextOwner !== null || isLeaving;
 }
@@ -34,8 +40,8 @@ interface ConsumerGroups {
   /** Groups that the consumer owns or is about to own, without those that are about to go to another consumer. */
   readonly groups: Set<MessageGroup>;
   /**
-   * The first waiting position of each owned group, with the group's key; entries may be stale. `leaving`: of groups
-   * that are to go to another consumer.
+   * The first waiting position of each owned group, with the group's key; entries may be stale. `leaving` has these
+   * positions for the groups that are about to go to another consumer.
    */
   readonly waiting: AnnotatedPlaces;
   readonly leaving: AnnotatedPlaces;
@@ -66,8 +72,8 @@ export class GroupAssignments {
   }
 
   /**
-   * Moves each peer's groups beyond the equal share to the newcomer. It becomes their owner once nothing of them is in
-   * flight.
+   * Moves each peer's groups beyond the equal share to the newcomer. The newcomer becomes the owner of each such group
+   * as soon as none of the group's messages is in flight.
    */
   claim(newcomer: Consumer, peers: readonly Consumer[]): readonly MessageGroup[] {
     let total = this.#countOf(newcomer);

@@ -8,7 +8,9 @@ import type { SelectorViews } from './selector-views.ts';
 
 interface HeadedGroup {
   readonly key: number;
-  /** The position of the head. It stays until `advance` after that message has left the queue. */
+  /**
+   * The position of the head. When that message leaves the queue, the position stays until the next call of `advance`.
+   */
   head: number;
   /** The later messages that views have found; null: none. Some may be gone, or listed twice. */
   behind: QueuePlaces | null;
@@ -18,11 +20,12 @@ interface HeadedGroup {
 const stalePositionsMax = 64;
 
 /**
- * The policy `strictGroupOrder`: only one message of a group, its *head*, can be delivered. It stays the head until it
- * leaves the queue, also while it is returned or delayed. `MessageGroups` still chooses its consumer.
+ * The policy `strictGroupOrder`: only one message of a group, its *head*, can be delivered. That message stays the head
+ * until it leaves the queue, also while it is returned or delayed. As without the policy, `MessageGroups` chooses the
+ * consumer of the group.
  *
- * A new master finds the heads again: nodes report the open ones, and a view meets a returned one before the messages
- * behind it.
+ * A new master finds the heads again. Attaching nodes report the heads that their clients hold. A head that was
+ * returned has kept its position, so a `SelectorView` meets it before the later messages of its group.
  */
 export class GroupHeads {
   readonly #list: QueueMessages;
@@ -33,8 +36,9 @@ export class GroupHeads {
   /** The total size of all `behind`. */
   #listed = 0;
   /**
-   * There are too many groups, so the views have passed over the messages of further groups. No new group may begin
-   * until the views have restarted. Otherwise a later message could become its head and overtake a skipped one.
+   * True if the number of groups has reached `groupsMax`, so that the views have passed over the messages of further
+   * groups. No new group may begin until the views have restarted. Otherwise a later message could become the head of
+   * its group, and overtake a skipped one.
    */
   #isFull = false;
 
@@ -56,7 +60,10 @@ export class GroupHeads {
     return head === position ? null : head;
   }
 
-  /** Whether the message that the list has found is a head, or becomes one. If not, it is offered again in its turn. */
+  /**
+   * Whether the message that the list has found is a head, or becomes one. If not, the message is offered again when it
+   * has become the head.
+   */
   admit(): boolean {
     const { found, priority } = this.#list;
     this.#isFull ||= this.#groups.size >= groupsMax;
@@ -82,7 +89,10 @@ export class GroupHeads {
     return false;
   }
 
-  /** The message leaves the queue. True: it was a head, and `advance` must follow. It does not search the list. */
+  /**
+   * Call it when the message leaves the queue. True: the message was a head, and `advance` must follow. The call does
+   * not search the list.
+   */
   noteRemoving({ position, group: value }: MessageListView): boolean {
     const group = this.#groups.get(keyWithoutFlag(value));
     if (group?.head !== position) return false;

@@ -12,7 +12,10 @@ const triesMax = 32;
 /** The groups of one queue. */
 interface GroupHolder {
   readonly size: number;
-  /** Forgets a group without messages in flight, if it finds one soon. Its next message may go to any consumer. */
+  /**
+   * Forgets a group without messages in flight, if a short search finds one. That group's next message may go to any
+   * consumer.
+   */
   evict(): void;
 }
 
@@ -29,8 +32,8 @@ export class GroupRoom {
 
   /** Call it before the holder adds a group. */
   take(holder: GroupHolder): void {
-    // An eviction can fail to find a group, and the number then exceeds the limit. Two tries for each new group bring
-    // it back.
+    // An eviction can fail to find a group without messages in flight, and the number of groups then exceeds the limit.
+    // Two evictions for each new group bring the number down again.
     for (let round = 0; round < 2; round++) {
       if (holder.size >= groupsMax) holder.evict();
       else if (this.#size >= this.#max) this.#findLarge()?.evict();
@@ -45,7 +48,10 @@ export class GroupRoom {
     if (holder.size === 0) this.#holders.delete(holder);
   }
 
-  /** The queues take turns. One with fewer than half the mean number of groups is passed over. */
+  /**
+   * Chooses the queue that must evict a group. The queues take turns, and a queue with fewer than half the mean number
+   * of groups is passed over.
+   */
   #findLarge(): GroupHolder | undefined {
     let tries = 0;
     for (const holder of this.#holders) {

@@ -16,7 +16,7 @@ const evictionTriesMax = 32;
 /** Stale positions tolerated for one group and view, beyond twice the queue's length. */
 const stalePositionsMax = 64;
 
-/** The place of a message, and its group with the flag of the closing message. */
+/** The position of a message, and the key of its group. The key is odd if the message closes the group. */
 type GroupedMessage = Pick<MessageListView, 'position' | 'group'>;
 
 export interface MessageGroupsPorts {
@@ -36,8 +36,8 @@ export interface MessageGroupsPorts {
 
 /**
  * Assigns each message group (`JMSXGroupID`) to one consumer, its owner. The group changes its owner only while none of
- * its messages is in flight, which preserves their order. A view that finds a message of another consumer's group keeps
- * its position for the owner.
+ * its messages is in flight, which preserves their order. When a consumer's search (`SelectorView`) finds a message
+ * whose group has another owner, the view keeps the message's position for that owner.
  */
 export class MessageGroups {
   readonly #ports: MessageGroupsPorts;
@@ -73,8 +73,8 @@ export class MessageGroups {
   }
 
   /**
-   * Decides about a group's message that the consumer's view has found. `pass`: it waits for the owner, or for messages
-   * in flight.
+   * Decides about a group's message that the consumer's view has found. `pass`: the message waits for the group's
+   * owner, or for the group's messages in flight.
    */
   admit(consumer: Consumer): CursorDecision<'take' | 'pass' | 'wait'> {
     const { list, isActive, selects } = this.#ports;
@@ -99,7 +99,10 @@ export class MessageGroups {
     return this.#keepForOwner(consumer.view, group);
   }
 
-  /** Notes that the message went to the consumer. `consumer` null: its settlement is in flight, and nobody held it. */
+  /**
+   * Notes that the message went to the consumer. `consumer` null: nobody held the message, and it is in flight because
+   * its settlement is.
+   */
   noteInFlight({ position, group: value }: GroupedMessage, consumer: Consumer | null): void {
     const key = keyWithoutFlag(value);
     const group = this.#groups.get(key) ?? this.#add(key);
@@ -120,15 +123,15 @@ export class MessageGroups {
   endReturning({ position, group: value }: GroupedMessage): MessageGroup | undefined {
     const group = this.#groups.get(keyWithoutFlag(value));
     if (group?.returning.delete(position) === true && group.returning.size === 0) {
-      // While messages of the group were returning, other views have kept its messages for the owner without checking
-      // that the owner's selector matches them. These views must examine them again.
+      // While the return was in flight, other views have kept the group's further messages for the owner, without
+      // checking that the owner's selector matches them. These views must examine the kept messages again.
       this.#returnToAll(group, group.owner?.view ?? null);
       this.#updateFirstWaiting(group);
     }
     return group;
   }
 
-  /** Notes that the message is no longer in flight. It does not search the queue's list. */
+  /** Notes that the message is no longer in flight. The call does not search the queue's list. */
   endInFlight(message: GroupedMessage): void {
     if (this.#excluded.size > 0 && this.#excluded.delete(message.position)) return;
     const group = this.endReturning(message);
@@ -139,13 +142,19 @@ export class MessageGroups {
     else if (!stays || group.isLeaving) this.#forget(group);
   }
 
-  /** The message stays in flight, but its group does not wait for it. */
+  /**
+   * For a message of a draining consumer that hands its groups over. The message stays in flight, but its group does
+   * not wait for it.
+   */
   exclude(message: GroupedMessage): void {
     this.endInFlight(message);
     this.#excluded.add(message.position);
   }
 
-  /** Gives a newly served consumer its fair share of the groups; it owns those without in-flight messages at once. */
+  /**
+   * Gives a newly served consumer its fair share of the groups; of these, the groups without in-flight messages change
+   * their owner at once.
+   */
   addConsumer(consumer: Consumer): void {
     const { consumers, isActive } = this.#ports;
     const peers = [...consumers].filter(
@@ -160,7 +169,10 @@ export class MessageGroups {
     }
   }
 
-  /** The owner selects other messages now, so the other views examine again what they have kept for it. */
+  /**
+   * Call it when the selectors behind a link have changed. The other views then examine again the messages that they
+   * have kept for `owner`, the link's consumer.
+   */
   offerAgain(owner: Consumer): void {
     for (const group of this.#shares.of(owner)?.groups ?? []) {
       if (group.owner === owner) this.#returnToAll(group, owner.view);
@@ -172,7 +184,10 @@ export class MessageGroups {
     if (!this.#groups.has(key)) this.#shares.assign(this.#add(key), consumer);
   }
 
-  /** Takes a group from its owner as soon as its messages have returned. The owner's peers get it in turn. */
+  /**
+   * Takes a group from its owner after a timeout, as soon as the group's messages have returned. The group goes to the
+   * next healthy consumer with the same selector, in the order of subscription.
+   */
   move(owner: Consumer, key: number, isHealthy: (consumer: Consumer) => boolean): void {
     const group = this.#groups.get(key);
     if (group?.owner !== owner) return;
@@ -184,7 +199,10 @@ export class MessageGroups {
     else this.#shares.reassign(group, peer);
   }
 
-  /** Releases the groups of consumers that are gone, stalled or not served, as far as nothing of them is in flight. */
+  /**
+   * Releases the groups of consumers that are gone, stalled or not served, except the groups that have messages in
+   * flight.
+   */
   releaseInactive(): void {
     const { isActive } = this.#ports;
     for (const group of [...this.#groups.values()]) {

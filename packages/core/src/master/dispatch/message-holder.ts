@@ -27,7 +27,10 @@ export function isSettling(holder: number): boolean {
   return holder % 2 === 1 && holder !== setAside;
 }
 
-/** Returns the id of the consumer that holds or settles the message. No consumer has the result if there is none. */
+/**
+ * Returns the id of the consumer that holds or settles the message. If there is no such consumer, the result is a
+ * number that no consumer has as its id.
+ */
 export function consumerIdOf(holder: number): number {
   return holder - (holder % 2);
 }

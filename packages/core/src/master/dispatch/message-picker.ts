@@ -23,8 +23,8 @@ export interface MessagePickerPorts<T extends InspectionClient> {
   /** The consumer receives messages whenever it has capacity. */
   readonly isActive: (consumer: Consumer) => boolean;
   /**
-   * Checks a message that has a delivery time or an expiry. False: `views.makeReady` is called if it becomes available
-   * later.
+   * Checks a message that has a delivery time or an expiry. False: the message cannot be delivered now. If it becomes
+   * available later, `views.makeReady` is called for it.
    */
   readonly isDeliverable: (found: MessageListView) => boolean;
 }
@@ -43,7 +43,8 @@ export class MessagePicker<T extends InspectionClient> {
   /** Null: the queue's groups have no strict order. Undefined: no message had a group so far. */
   #heads: GroupHeads | null | undefined = undefined;
   /**
-   * The consumer for which `#examine` decides, and the first message that already waits for it; priority -1: none does.
+   * The consumer for which `#examine` decides. The next two fields name the first message that already waits for this
+   * consumer as the owner of the message's group; priority -1: there is none.
    */
   #consumer: Consumer | null = null;
   #firstPriority = -1;
@@ -86,23 +87,28 @@ export class MessagePicker<T extends InspectionClient> {
     const found = this.views.find(view, this.#examine);
     if (found === cursorDecision.take) return found;
     // The search stops for two reasons: it has passed the first message that is reserved for this consumer, or it has
-    // met a message that is left to a healthy consumer. In the second case, the consumer gets no reserved message either,
-    // because an older message of the same group may have returned behind that point.
+    // met a returned message that this stalled consumer must leave to a healthy one (`#leaveToHealthy`). In the second
+    // case, the consumer gets no reserved message either, because an older message of the same group may have returned
+    // behind that point.
     if (found === cursorDecision.stop && !this.#isBehindFirst(this.#list.priority, this.#list.position))
       return cursorDecision.none;
-    // Consumers share the view. If it waits at a place behind this consumer's first reserved message, nothing before
-    // that message is left to examine, and the consumer can have it.
+    // Consumers with the same selector share the view. If the view's search has paused somewhere after this consumer's
+    // first reserved message, nothing before that message is left to examine, and the consumer can have the message.
     const isBefore = isReserved && this.#isBehindFirst(view.stoppedAtPriority, view.stoppedAtPosition);
     return found === cursorDecision.wait && !isBefore ? found : this.#findWaiting(groups, consumer);
   }
 
-  /** For a filter: false if it is only asked whether a message of the consumer's group should wait for it. */
+  /**
+   * True if the running search is for this consumer. A link's filter uses it, because that filter is also called in the
+   * search for another consumer, to ask whether a message of one of the link's groups should wait for the link.
+   */
   isSearchingFor(consumer: Consumer): boolean {
     return this.#consumer === consumer;
   }
 
   /**
-   * Searches the messages reserved for the consumer by their groups. They may have changed since they were examined.
+   * Searches the messages reserved for the consumer by their groups. Each message is checked again, because it may have
+   * expired, for example, since it was reserved.
    */
   #findWaiting(groups: MessageGroups, consumer: Consumer): CursorDecision<'none' | 'take' | 'wait'> {
     while (groups.findFirst(consumer) || groups.findReassigned(consumer)) {
@@ -115,7 +121,7 @@ export class MessagePicker<T extends InspectionClient> {
 
   /**
    * Makes the search pass over the messages that clients of an awaited node may hold or own: those below that position,
-   * and those with a group. 0 ends that, and all of them are examined again.
+   * and those with a group. With position 0, the search passes over nothing, and examines the skipped messages again.
    */
   passOverBelow(position: number): void {
     if (position < this.#heldBelow) this.views.restartAll();
@@ -129,7 +135,7 @@ export class MessagePicker<T extends InspectionClient> {
     if (consumer !== null) this.#getOrCreateHeads()?.noteHeld();
   }
 
-  /** Notes that the message leaves the queue. It does not search the queue's list. */
+  /** Notes that the message leaves the queue. The call does not search the queue's list. */
   noteRemoving(found: MessageListView): void {
     if (this.#heads && found.group !== 0 && this.#heads.noteRemoving(found)) this.#ports.wake();
   }
@@ -157,12 +163,12 @@ export class MessagePicker<T extends InspectionClient> {
     if (found.group !== 0) this.#groups?.noteReturning(found);
   }
 
-  /** Notes that the message stays with its consumer after all. */
+  /** Notes that the return of the message has had no effect, so that the message stays with its consumer. */
   endReturning(found: MessageListView): void {
     if (found.group !== 0) this.#groups?.endReturning(found);
   }
 
-  /** Notes that the message is no longer in flight. It does not search the queue's list. */
+  /** Notes that the message is no longer in flight. The call does not search the queue's list. */
   endInFlight(found: MessageListView): void {
     if (found.group !== 0) this.#groups?.endInFlight(found);
   }
@@ -286,7 +292,7 @@ export class MessagePicker<T extends InspectionClient> {
    */
   #leaveToHealthy(consumer: Consumer): CursorDecision<'take' | 'wait' | 'stop'> {
     if (!consumer.hangs || !this.#list.wasDelivered) return cursorDecision.take;
-    // No other consumer would take it.
+    // The stalled consumer owns the message's group, so no other consumer would take the message.
     if (this.groupOwner(this.#list.found) === consumer) return cursorDecision.take;
     for (const other of this.#ports.consumers) {
       const selected = this.isHealthy(other) ? this.#select(other.view) : cursorDecision.pass;

@@ -4,9 +4,10 @@ import { noHolder } from './message-holder.ts';
 import { Heap } from '../../model/heap.ts';
 
 /**
- * Decision about a message that a cursor has found. `pass`: skip it; the deciding code calls `ready` once it must be
- * examined again. `wait`: not known yet, and nothing behind it may overtake it. `stop`: the consumer has a better
- * message. `none`: no other message was found.
+ * Decision about a message that a cursor has found. `take`: the consumer gets the message. `pass`: the cursor skips the
+ * message, and the deciding code calls `makeReady` when the message must be examined again. `wait`: not known yet, and
+ * no later message may overtake this one. `stop`: the search ends here, for example because an earlier message is
+ * reserved for the consumer. `none`: no other message was found.
  */
 export const cursorDecision = { none: 0, take: 1, pass: 2, wait: 3, stop: 4 } as const;
 /** One of the decisions with these names. */
@@ -16,8 +17,8 @@ export type CursorDecision<Name extends keyof typeof cursorDecision> = (typeof c
 const returnedMax = 65_536;
 
 /**
- * Decides about the free message that the list has just found. When it returns `take`, the list must still point to
- * that message.
+ * Decides about the free message that the list has just found. When the function returns `take`, the list must still
+ * point to that message.
  */
 export type ExamineMessage = (list: QueueMessages) => CursorDecision<'take' | 'pass' | 'wait' | 'stop'>;
 
@@ -69,7 +70,7 @@ class Cursor {
   readonly #returned = new Heap();
 
   ready(position: number): void {
-    // Positions above `next` are found in turn.
+    // The cursor has not passed this position yet, and will come to it anyway.
     if (position >= this.#next) return;
     this.#returned.push(position);
     if (this.#returned.size <= returnedMax) return;

@@ -92,7 +92,7 @@ export class QueueDispatch implements QueueListener {
   #setAside = 0;
   /**
    * Nothing is delivered until all settlements in flight are applied. No message may overtake those that the exclusive
-   * consumer returns, or those that the only consumer has lost by stalling.
+   * consumer returns, or those that the queue's only consumer has lost by stalling.
    */
   #awaitsReturns = false;
   #unreadable: UnreadableMessages | null = null;
@@ -173,7 +173,10 @@ export class QueueDispatch implements QueueListener {
     return this.consumers.size - this.linkConsumers;
   }
 
-  /** For a queue that waits for a node: true if it delivers the messages that the node cannot hold (ADR 0058). */
+  /**
+   * After a fail-over, a queue waits for the nodes that may hold its messages. True if the queue meanwhile delivers the
+   * messages that those nodes cannot hold (ADR 0058).
+   */
   get deliversEarly(): boolean {
     const countsHolders = this.limit !== null && this.limit.policy.unacknowledgedMax !== Infinity;
     if (countsHolders || this.exclusive.hasCandidates) return false;
@@ -191,7 +194,10 @@ export class QueueDispatch implements QueueListener {
     this.exclusive.add(consumer);
   }
 
-  /** Gives the consumer a new rank, and offers it all messages again. It keeps its groups. */
+  /**
+   * Gives the consumer new attributes, such as its priority, and offers it all messages again. The consumer keeps its
+   * groups.
+   */
   update(consumer: Consumer, attributes: ConsumerAttributes): void {
     const wasExclusive = consumer.attributes.exclusive;
     this.exclusive.remove(consumer);
@@ -216,14 +222,14 @@ export class QueueDispatch implements QueueListener {
     this.#listIfReady(consumer);
   }
 
-  /** Lets the other consumers of its priority come first, once. */
+  /** Moves the consumer behind the other ready consumers of the same priority. */
   moveToEndOfLine(consumer: Consumer): void {
     this.#readyConsumers.setPriority(consumer, consumer.currentPriority);
   }
 
   /**
-   * Takes the groups and the exclusive place from a consumer that has settled nothing within its timeout. Until `endStall`,
-   * it is served only when no other has capacity.
+   * Takes the groups and the exclusive place from a consumer that has settled nothing within its timeout. Until
+   * `endStall`, that consumer is served only when no other consumer has capacity.
    */
   stall(consumer: Consumer): void {
     consumer.stalledAt = this.#context.lastDelivery;
@@ -235,7 +241,10 @@ export class QueueDispatch implements QueueListener {
     else this.#listIfReady(consumer);
   }
 
-  /** True if the consumer has stalled, and has the one message that it gets while others can take the rest. */
+  /**
+   * True if the consumer has stalled and holds a message. While the queue has other consumers, a stalled consumer gets
+   * only one message at a time.
+   */
   isRationed(consumer: Consumer): boolean {
     return consumer.isStalled && consumer.window.messages > 0 && this.consumers.size > 1;
   }
@@ -276,7 +285,10 @@ export class QueueDispatch implements QueueListener {
     }
   }
 
-  /** Lets others take a draining consumer's place as the exclusive consumer, and its groups. It keeps its messages. */
+  /**
+   * Lets other consumers take over a draining consumer's groups, and its place as the exclusive consumer. The draining
+   * consumer keeps its messages.
+   */
   handOver(consumer: Consumer): void {
     if (consumer.isGone) return;
     const { list } = this.queue;
@@ -298,9 +310,10 @@ export class QueueDispatch implements QueueListener {
     for (const position of consumer.unacknowledged(list)) this.#makeReady(position);
     this.exclusive.remove(consumer);
     this.picker.removeConsumer(consumer);
-    // Consumers on standby are not listed as ready, and neither is one that was rationed.
+    // Consumers on standby are not listed as ready, and neither is a rationed one. They may receive again if the
+    // consumer that has left was exclusive, or if only one consumer remains.
     if (consumer.attributes.exclusive || this.consumers.size === 1) this.#listAllIfReady();
-    // Messages of its groups may have waited for it.
+    // Messages that were reserved for this consumer by their groups can go to others.
     if (this.hasWork) this.#context.wake(this);
     this.#releaseIfIdle();
   }
@@ -325,7 +338,7 @@ export class QueueDispatch implements QueueListener {
     const { limit } = this;
     const inFlightBefore = this.#inFlight;
     const inFlightMax = limit === null ? Infinity : inFlightBefore + limit.countAllowed(this.unacknowledged);
-    // It takes another round while a selector has more messages to examine, or a group has released some.
+    // Another round is needed while a selector has more messages to examine, or a group has released reserved messages.
     while (this.#inFlight < inFlightMax) {
       views.startRound();
       this.#readyConsumers.restart();
@@ -338,7 +351,10 @@ export class QueueDispatch implements QueueListener {
     if (limit !== null) this.#spendLimit(limit, this.#inFlight - inFlightBefore, this.#inFlight >= inFlightMax);
   }
 
-  /** A settlement wakes a queue that waits for `maxUnacknowledged`, and a timer one that waits for `rateLimit`. */
+  /**
+   * Counts the deliveries against the limit. If the queue has reached `rateLimit`, a timer wakes it later. If it has
+   * reached `maxUnacknowledged`, the next settlement does.
+   */
   #spendLimit(limit: DeliveryLimit, delivered: number, isReached: boolean): void {
     limit.noteDeliveries(delivered);
     if (isReached) limit.awaitNextPeriod(this.unacknowledged, () => this.#context.wake(this));
@@ -439,8 +455,9 @@ export class QueueDispatch implements QueueListener {
       return true;
     }
     if (!list.find(position)) return false;
-    // The settlement is late, or the master's own. It needs a message that no consumer holds.
-    // A node that has not attached yet may report that one of its clients holds the message.
+    // The consumer does not hold the message: the settlement comes after a timeout, or is the master's own, such as an
+    // expiry. It is valid only if no other consumer holds the message. After a fail-over, that is unknown until all
+    // nodes with a mark for the queue have attached.
     const mayBeHeld = list.holder !== noHolder || !this.#context.canDispatch(this.queue.name);
     if (mayBeHeld) {
       this.#releaseIfIdle();
@@ -458,15 +475,16 @@ export class QueueDispatch implements QueueListener {
   }
 
   /**
-   * Makes these messages ready again if the consumer still holds them. `onlyReported`: only if its node has reported
-   * them when it attached. A message that was delivered after that may have reached the client by now.
+   * Makes these messages ready again if the consumer still holds them. With `onlyReported`, this applies only to the
+   * messages that the consumer's node has reported when it attached. A message that this master has delivered after the
+   * attachment may have reached the client by now.
    */
   release(consumer: Consumer, positions: readonly number[], onlyReported: boolean): void {
     const { list } = this.queue;
     for (const position of positions) {
       if (!list.find(position) || list.holder !== consumer.holderId) continue;
-      // Below feature level 4, a node has no request for withdrawals and uses the one for expired messages. A message
-      // without an expiry is therefore a withdrawn one.
+      // Below feature level 4, a node cannot send `withdraw`, and sends `release` instead, which is meant for expired
+      // messages. If the message has no expiry, the node must have meant `withdraw`.
       const isWithdrawn = onlyReported || list.expiresAtMs === 0;
       if (isWithdrawn && !consumer.wasReported(list.deliveryNumber)) continue;
       consumer.free(list.found);
@@ -487,7 +505,7 @@ export class QueueDispatch implements QueueListener {
     this.#setAside++;
     this.#unreadable ??= new UnreadableMessages(this.#context.timers, (due) => this.#retryUnreadable(due));
     this.#unreadable.add(position);
-    // Its group does not wait for it.
+    // The message's group does not wait for a message that is set aside.
     this.picker.endInFlight(found);
     consumer.free(found);
     this.#listIfReady(consumer);
@@ -500,11 +518,12 @@ export class QueueDispatch implements QueueListener {
     this.#releaseIfIdle();
   }
 
-  // The queue calls the following methods while it applies the log. See `QueueListener`: it has just found the message.
+  // The queue calls the following methods while it applies the log. The queue's list points at the message concerned
+  // (see `QueueListener`).
 
   onAdded(priority: number, position: number): void {
     // A message can enter the queue with an old position, for example when it is moved here. The last check of the
-    // bound has not counted it, so the check must be repeated.
+    // bound has not counted that message, so the check must be repeated.
     if (this.#boundCheck !== null && position < this.#boundCheck.freeBelow) this.#boundCheck.freeBelow = 0;
     this.#offer(priority, position);
   }
@@ -551,7 +570,10 @@ export class QueueDispatch implements QueueListener {
     this.#context.wake(this);
   }
 
-  /** A settling message is held by its consumer again, as its newest delivery. Without that consumer, it is ready. */
+  /**
+   * Undoes a settlement that was not proposed or has had no effect. The consumer holds the message again, as its newest
+   * delivery. If the consumer is gone, the message becomes ready.
+   */
   #revertSettlement(found: MessageListView): void {
     if (!isSettling(found.holder)) return;
     const consumer = this.#context.findConsumer(found.holder);
@@ -573,7 +595,10 @@ export class QueueDispatch implements QueueListener {
     this.picker.noteInFlight(found, consumer);
   }
 
-  /** Reverts `#noteInFlight` for a message that becomes ready or is removed. It must still have its holder. */
+  /**
+   * Reverts `#noteInFlight` for a message that becomes ready or is removed. Call it before the message's holder is
+   * reset.
+   */
   #endInFlight(found: MessageListView): void {
     this.#inFlight--;
     this.#inFlightBytes -= found.size;

@@ -58,8 +58,8 @@ class PriorityLevel {
 }
 
 /**
- * The consumers of a queue that may have capacity, in round-robin order; higher priorities come first. A consumer keeps
- * its place when it is asked and selects none of the available messages.
+ * The consumers of a queue that may have capacity, in round-robin order; higher priorities come first. A consumer whose
+ * selector matches none of the available messages keeps its place in the order.
  */
 export class ReadyConsumers {
   readonly #defaultLevel = new PriorityLevel(0);
@@ -69,7 +69,10 @@ export class ReadyConsumers {
    */
   #levels: PriorityLevel[] | null = null;
 
-  /** False also when the remaining consumers may no longer receive messages. */
+  /**
+   * True if no consumer is listed. A listed consumer may have lost its capacity since, so false does not promise a
+   * receiver.
+   */
   get isEmpty(): boolean {
     return this.#levels === null ? this.#defaultLevel.isEmpty : this.#levels.every((level) => level.isEmpty);
   }
@@ -85,7 +88,10 @@ export class ReadyConsumers {
     else for (const level of this.#levels) level.restart();
   }
 
-  /** Returns the next consumer of this round that may receive a message, and removes those before it that may not. */
+  /**
+   * Returns the next consumer of this round that may receive a message, and removes the consumers on the way that may
+   * not.
+   */
   next(mayReceive: (consumer: Consumer) => boolean): Consumer | undefined {
     if (this.#levels === null) return this.#defaultLevel.next(mayReceive);
     for (const level of this.#levels) {
@@ -95,7 +101,10 @@ export class ReadyConsumers {
     return undefined;
   }
 
-  /** Skips `consumer`, the last result of `next`, until `restart`: it selects none of the available messages. */
+  /**
+   * Skips `consumer`, the last result of `next`, until `restart`, because that consumer selects none of the available
+   * messages.
+   */
   skip(consumer: Consumer): void {
     this.#levelOf(consumer).skip(consumer);
   }

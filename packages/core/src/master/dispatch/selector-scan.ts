@@ -23,13 +23,13 @@ class SelectorKeyCache {
   readonly #names: string[] = Array.from({ length: entries }, () => '');
   readonly #values: (string | null)[] = Array.from({ length: entries }, () => null);
 
-  /** Returns true if the cached value of the message at that position differs. */
+  /** Returns true if the cache knows that the message at that position has another value in this header. */
   excludes(position: number, { name, value }: FilterKey): boolean {
     const entry = position % entries;
     return this.#positions[entry] === position && this.#names[entry] === name && this.#values[entry] !== value;
   }
 
-  /** Returns whether the message has the value, and caches what it has. */
+  /** Returns whether the message has the value, and caches the value that the message does have. */
   matches(message: Message, key: FilterKey): boolean {
     const entry = message.position % entries;
     const value = key.valueIn(message);
@@ -41,14 +41,14 @@ class SelectorKeyCache {
   }
 }
 
-/** Limits of one read request, so that its first messages are available early. */
+/** Limits of one read request, so that the first messages can be examined without waiting for a long read. */
 const batchMessagesMax = 256;
 const batchBytesMax = 256 * 1024;
 /** Bytes being read at a time: reads compete with the log's own writes for the disk. */
 const requestedBytesMax = 2 * 1024 * 1024;
 /** Cache of records that were read, for consumers that examine the same messages soon after. */
 const cacheBytesMax = 4 * 1024 * 1024;
-/** Excluding this many messages by their keys takes as long as examining one message. */
+/** Excluding this many messages through the `SelectorKeyCache` takes as long as examining one message. */
 const exclusionsPerStep = 32;
 
 /** A queue whose messages are examined. */

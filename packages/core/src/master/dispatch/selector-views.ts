@@ -13,21 +13,22 @@ const examinedMax = 256;
  */
 export class SelectorView {
   readonly selector: string;
-  /** Null: it selects all messages. */
+  /** Null: the consumers have no selector, and take all messages. */
   readonly filter: MessageFilter | null;
   cursors: QueueCursors;
   /** Positions of selected messages that wait for their group's owner, by group key. */
   readonly waiting: Map<number, QueuePlaces> = new Map();
   consumers = 0;
-  /** No message is available for it until `SelectorViews.makeReady` reports one. */
+  /** True if no message is available for this view, until `SelectorViews.makeReady` reports one. */
   isDry = false;
   /**
-   * The last round in which it was asked; whether it must wait for the next one, and how many messages it has examined.
+   * The last round of the dispatch in which this view was searched. The next two fields belong to that round: whether
+   * the view must wait for the next round, and how many messages it has examined.
    */
   round = 0;
   mustWait = false;
   examined = 0;
-  /** The message at which it stopped. */
+  /** The message at which the view's search last had to wait. */
   stoppedAtPriority = 0;
   stoppedAtPosition = 0;
 
@@ -135,8 +136,9 @@ export class SelectorViews {
   }
 
   /**
-   * Counts a message that the view examines. False: the limit of this round is reached. Other views ask as well, for
-   * groups whose owner uses this view and may have no capacity.
+   * Counts a message that the view examines. False: the limit of this round is reached. A search in another view can
+   * cause this call too. It checks a group's message against the selector of the group's owner, even if that owner has
+   * no capacity and so does not search in this round.
    */
   mayExamine(view: SelectorView): boolean {
     this.#continueInRound(view);

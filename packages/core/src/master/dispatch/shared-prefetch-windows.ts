@@ -26,7 +26,10 @@ export class SharedPrefetchWindow extends PrefetchWindow {
   /** The consumer whose turn it is, while others wait. */
   #called: DispatchConsumer | null = null;
   #partCount = 0;
-  /** The timeouts of its consumers, by duration. The durations can differ, because each queue has its own policy. */
+  /**
+   * The timeouts of the window's consumers, by duration. The durations can differ, because each queue has its own
+   * policy.
+   */
   readonly ackTimeouts: Map<number, AckTimeout<Consumer>> = new Map();
 
   constructor(messagesMax: number, bytesMax: number, freeze: WindowFreeze | undefined, owner: WindowOwner) {
@@ -51,8 +54,8 @@ export class SharedPrefetchWindow extends PrefetchWindow {
   }
 
   /**
-   * Returns whether the consumer may receive a message. If not, it is called when the window has capacity and its turn
-   * comes.
+   * Returns whether the consumer may receive a message. If not, the consumer joins the waiting ones, and
+   * `takeNextWaiting` returns it when the window has capacity and the consumer is first in line.
    */
   admitsConsumer(consumer: DispatchConsumer): boolean {
     const { hasCapacity } = this;
@@ -78,7 +81,8 @@ export class SharedPrefetchWindow extends PrefetchWindow {
 }
 
 /**
- * One consumer's part of a shared window. It counts that consumer's messages; the capacity is that of the whole window.
+ * One consumer's part of a shared window. The part counts that consumer's messages; the capacity is that of the whole
+ * window.
  */
 class WindowPart extends PrefetchWindow {
   readonly sharedWindow: SharedPrefetchWindow;

@@ -4,8 +4,8 @@ const firstPauseMs = 10_000;
 const pauseMaxMs = 3_600_000;
 
 /**
- * Retries the messages of one queue that a node could not read. The cause may pass: a full disk, or a member with an
- * intact copy that is down. The pause doubles, because each failure is logged.
+ * Retries the messages of one queue that a node could not read. The cause may be temporary: the disk is full, or the
+ * member that has an intact copy is down. The pause doubles with each retry, because each failure is logged.
  */
 export class UnreadableMessages {
   readonly #timers: Timers;
