@@ -7,7 +7,10 @@ import type { LinkedBroker, SeriesId } from './series-id.ts';
 export interface ReleasedMessages<T> {
   /** Messages that the receiver has stored, with their numbers. This broker can delete them. */
   readonly gone: readonly { readonly item: T; readonly number: number }[];
-  /** Messages that return to their old place at this broker, with the receiver's reason for a refusal or null. */
+  /**
+   * Messages that return to their old place at this broker. `reason` is why the receiver has refused the message; null:
+   * the series has ended before the receiver answered for the message.
+   */
   readonly back: readonly { readonly item: T; readonly reason: RefusedNumber['reason'] | null }[];
 }
 
@@ -53,9 +56,9 @@ export class BoundSeries<T> {
    *
    * - The receiver may forget its refusals up to that number. The number lags by one answer, so that the sender can ask
    *   for the last answer again if a repair has lost it.
-   * - The messages that it refused up to that number were back in their queues when the sender chose this message, so
-   *   this message does not overtake them. The number is therefore fixed at the binding, however late and often the
-   *   message is sent.
+   * - The messages that the receiver refused up to that number were back in their queues when the sender chose this
+   *   message, so this message does not overtake them. The number is therefore fixed at the binding, however late and
+   *   often the message is sent.
    */
   settledFor(number: number): number {
     return this.#settledAtBinding[number - this.#settled - 1]!;

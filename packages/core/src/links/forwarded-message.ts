@@ -14,7 +14,7 @@ export interface ForwardWay {
   readonly topic: string;
   /** See `ForwardedMessage.origin`. */
   readonly origin: string;
-  /** Brokers that have forwarded it; empty: it was published here. */
+  /** The brokers that have forwarded the messages; empty: they were published here. */
   readonly path: readonly string[];
 }
 
@@ -22,9 +22,11 @@ export interface ForwardWay {
 export interface Forward {
   /** From `ForwardWays.share`. */
   readonly way: ForwardWay;
-  /** When it arrived by a link; 0: it was published here. */
+  /** When the message arrived by a link; 0: it was published here. */
   readonly arrivedMs: number;
-  /** The number that its origin has assigned for the queue's broker. */
+  /**
+   * The number that the message's first broker has assigned to it, for the broker to which this forward queue leads.
+   */
   readonly number: number;
 }
 
@@ -73,7 +75,7 @@ export interface DeadLetterHome extends RemoteQueue {
 export interface ForwardedMessage extends DeliveryHistory {
   /** A canonical name: `/queue/N`, `/topic/N`, or a temporary one. */
   readonly destination: string;
-  /** When the first broker accepted it, wall clock, milliseconds since the epoch. */
+  /** When the first broker accepted the message, by its wall clock, in milliseconds since the epoch. */
   readonly timestampMs: number;
   readonly envelope: number;
   /** The sender's header lines, as the first broker received them. */
@@ -84,7 +86,10 @@ export interface ForwardedMessage extends DeliveryHistory {
    * parse them again (`encodeAttributes`).
    */
   readonly attributes: MessageAttributes | null;
-  /** Brokers that have forwarded it, the first one first. The last one is the current sender. */
+  /**
+   * The brokers that have forwarded the message, in the order in which it has passed them. The last one is the current
+   * sender.
+   */
   readonly path: readonly string[];
   /** Topic messages: the broker that has numbered the message, as `broker/incarnation`. Else empty. */
   readonly origin: string;

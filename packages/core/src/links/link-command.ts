@@ -20,7 +20,10 @@ export type LinkCommand<M = ForwardedMessage> =
       readonly series: SeriesId;
       readonly received: number;
       readonly refused: readonly RefusedNumber[];
-      /** The receiver may have delivered numbers above `received` and forgotten them, so the messages that return are marked. */
+      /**
+       * True if the receiver may have delivered numbers above `received`, for example because a repair or a restore has
+       * made it forget them. The messages that return to their queues are then marked as redelivered.
+       */
       readonly isDoubtful?: boolean;
     }
   | { readonly type: 'reroute'; readonly series: SeriesId }
@@ -51,7 +54,9 @@ export interface InterestChange {
 export interface QueueBinding {
   readonly queue: string;
   readonly position: number;
-  /** The destination or pattern whose credit at the remote broker it uses; null: it is not counted. */
+  /**
+   * The destination or pattern whose credit at the remote broker the message uses; null: the message needs no credit.
+   */
   readonly creditKey: string | null;
 }
 

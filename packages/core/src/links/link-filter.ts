@@ -3,11 +3,11 @@ import { DestinationPattern, hasWildcard } from '../model/destinations/destinati
 
 export interface LinkFilterOptions {
   /**
-   * Patterns of destinations that may use the link; empty: all. Temporary destinations always may, because their names
-   * are not known in advance.
+   * Patterns of destinations that may use the link; empty: all. Temporary destinations need not be included, because
+   * their names are not known in advance.
    */
   readonly include: readonly string[];
-  /** Patterns of destinations that may not, even if they are included. */
+  /** Patterns of destinations that may not use the link, even if they are included. */
   readonly exclude: readonly string[];
 }
 

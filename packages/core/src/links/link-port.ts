@@ -17,9 +17,9 @@ export interface LocalDemand {
   /**
    * The number of messages that the clients can accept at a time; null: unlimited.
    *
-   * It is 0 while the queue is paused, or its last workers are finishing their jobs. Other brokers must then send
-   * nothing, even if they have credit left. The consumers still keep their groups, and their rank as exclusive
-   * consumers.
+   * It is 0 while the queue is paused, or while its only consumers are workers that are shutting down and finishing
+   * their jobs. Other brokers must then send nothing, even if they have credit left. The consumers still keep their
+   * groups, and their rank as exclusive consumers.
    */
   readonly credit: number | null;
   /** True if the demand continues while no client is connected. */
@@ -53,9 +53,9 @@ export interface OfferedMessage {
   readonly destination: string;
   /** The brokers that have forwarded the message, in the order in which it has passed them. */
   readonly path: readonly string[];
-  /** When it reached this broker. */
+  /** When the message reached this broker. */
   readonly arrivedMs: number;
-  /** Size of its header block and body. */
+  /** The size of the message's header block and body. */
   readonly bytes: number;
   /** Whether the message matches the selector. */
   readonly selects: (selector: string) => boolean;
@@ -115,7 +115,10 @@ export interface RemoteDemandSource {
    * refused lately. False also if no topic for that broker was refused.
    */
   passesRefused(topic: string, broker: string): boolean;
-  /** True if the link can take a message of the queue. Otherwise `DispatchPort.handleNewCredit` follows when it can. */
+  /**
+   * True if the link can take a message of the queue. After false, the links call `DispatchPort.handleNewCredit` as
+   * soon as the link can take one.
+   */
   hasCredit(queue: string, link: string): boolean;
   /**
    * Asks whether the link takes the message now, without using any credit. Returns the credit that the message would
@@ -448,8 +451,8 @@ export interface LinkPort {
    * earlier incarnation came from a former cluster with the same id. It is 0 if that incarnation is unknown, or if the
    * broker continues other data after an import, a restore or a repair.
    *
-   * Read it only once, after `identify` has succeeded. It falls to 0 as soon as an import begins, but at that time the
-   * import has not brought all its subscriptions yet.
+   * Read it only once, after `identify` has succeeded. The value falls to 0 as soon as an import begins. Links that
+   * read it again would act on that change before the import has brought all its subscriptions.
    */
   readonly foundedAs: number;
 

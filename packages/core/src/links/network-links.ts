@@ -36,7 +36,7 @@ interface Edge {
 
 /** The links of one virtual host. */
 interface Graph {
-  /** By the broker to which they lead. */
+  /** The links, by the broker to which they lead. */
   readonly into: Map<string, Edge[]>;
   /** Brokers that appear as the peer of a link, but whose own links are unknown. They may have links to any broker. */
   readonly unknown: Set<string>;
@@ -49,14 +49,14 @@ export const linkListKeyOf = ({ kind, name, host }: Omit<LinkList, 'exits'>): st
   JSON.stringify(kind === 'own' ? name : [host, name]);
 
 /**
- * The links of all brokers in the network, with their filters. A link stays while it is down, so that a failure does not
- * look like a filter.
+ * The links of all brokers in the network, with their filters. A link stays in the list while it is down. Otherwise a
+ * failure of the only link that admits a topic would look as if filters stopped the topic.
  */
 export class NetworkLinks {
   /** Rises with each change. */
   version = 0;
   readonly #routes = new Map<string, LinkList>();
-  /** By host, until the next change. */
+  /** The graph of each virtual host, cached until the next change. */
   readonly #graphs = new Map<string, Graph>();
 
   get all(): ReadonlyMap<string, LinkList> {
@@ -128,8 +128,9 @@ export class NetworkLinks {
     const onward = findLinks(into, broker, unknown, ({ from, filter }) =>
       from.kind !== 'own' && passed.includes(from.name) ? false : filter.passes(destination),
     );
-    // A way back counts only if all its links are known. A passed broker knows its own neighbours, so the message does
-    // not return to it merely because some broker's links are unknown here.
+    // The second search allows ways back through brokers that the message has passed. It uses only known links, and
+    // does not assume that a broker with unknown links leads to `broker`. A passed broker knows its own neighbours
+    // better than this one does, so the message must not go back on a guess.
     return onward.length > 0 || passed.length === 0
       ? onward
       : findLinks(into, broker, [], ({ filter }) => filter.passes(destination));
@@ -137,7 +138,7 @@ export class NetworkLinks {
 
   /**
    * Whether filters stop the destination on every way to the broker. The `doubtful` brokers, and those that do not
-   * announce their links, are assumed to have an unfiltered link to it.
+   * announce their links, are assumed to have an unfiltered link to `broker`.
    */
   stops(destination: string, broker: string, doubtful: readonly string[]): boolean {
     const host = hostOf(destination);
@@ -162,7 +163,8 @@ export class NetworkLinks {
     for (const from of this.#routes.values())
       for (const { peer, filter, ttl } of from.host === host ? from.exits : []) {
         if (!graph.into.has(peer)) graph.into.set(peer, []);
-        // Another broker passes a route on only if one more hop is allowed.
+        // A way that begins with another broker's link is one hop shorter than that broker's `networkTTL`, because that
+        // broker passes a route on only if one more hop is allowed.
         const hopsMax = from.kind === 'own' ? ttl : ttl - 1;
         graph.into.get(peer)!.push({ from, filter: new LinkFilter(filter, host), hopsMax });
         if (this.ofBroker(peer, host) === undefined) graph.unknown.add(peer);

@@ -6,8 +6,8 @@ export type NumberRange = readonly [first: number, last: number];
 /** While no routes are noted (below feature level 6), only this many ranges are kept, and the lowest are forgotten. */
 const rangesMax = 1024;
 /**
- * The ranges that are kept on either side of a route's highest number. It exceeds the number of messages that a link
- * has in flight by default.
+ * The ranges that are kept on either side of a route's highest number. This count exceeds the number of messages that a
+ * link has in flight by default.
  */
 const nearRanges = 4096;
 const routesMax = 16;
@@ -76,7 +76,8 @@ export class ReceivedNumbers {
 
   #forgetDistant(): void {
     if (this.#ranges.length <= 2 * nearRanges * (this.#routes.size + 1)) return;
-    // A route can also break before it has brought its first number.
+    // The lowest ranges are kept too, because a route that breaks before it has brought its first number is not in
+    // `#routes`.
     const ends = [0, ...Array.from(this.#routes.values(), (number) => this.#indexAbove(number))];
     this.#ranges = this.#ranges.filter((_, i) => ends.some((end) => end - nearRanges <= i && i < end + nearRanges));
   }

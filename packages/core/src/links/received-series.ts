@@ -5,7 +5,8 @@ import type { SeriesId } from './series-id.ts';
 
 /**
  * Why a receiver refuses a message. `gone`: the destination was deleted for good, and the message with it. `message`:
- * no receiver could ever accept it. `destination`: messages for that destination are refused for now.
+ * this one message is unacceptable, for example because it is too large. `destination`: messages for that destination
+ * are refused for now.
  */
 export type TransferRefusal = 'gone' | 'message' | 'destination';
 
@@ -78,8 +79,8 @@ export class ReceivedSeries {
   }
 
   /**
-   * Ends the series, so that the sender can take back messages that were not accepted. Has no effect on an earlier
-   * series.
+   * Ends the series, so that the sender can take back messages that were not accepted. The call has no effect if `id`
+   * is older than the present series.
    */
   end(id: SeriesId): void {
     this.begin(id);

@@ -1,5 +1,5 @@
 /**
- * Identifies a series of consecutive numbers for the messages that a broker sends to another one by one link. It is
+ * Identifies a series of consecutive numbers for the messages that a broker sends to another one by one link. An id is
  * never reused. Of two series of the same broker and link, the later one has the greater `incarnation`, or the same one
  * and a greater `opened`.
  */
@@ -22,8 +22,8 @@ export interface LinkedBroker {
 }
 
 /**
- * If the clock is behind, two restores of one backup get the same incarnation only if their times differ by a multiple
- * of this.
+ * For `nextIncarnation`, when the clock is behind the last incarnation. Two restores of one backup then get the same
+ * incarnation only if their times differ by a multiple of this number.
  */
 const incarnationSpreadMs = 1_000_000;
 

@@ -9,7 +9,7 @@ export interface Transfer {
   /** The broker at the other end. */
   readonly broker: string;
   readonly number: number;
-  /** Its id at this broker. */
+  /** The message's id at this broker. */
   readonly position: LogPosition;
 }
 
@@ -64,7 +64,9 @@ export class TransferHistory {
     paths[at] = this.#share(path);
   }
 
-  /** Entries up to this position came with a snapshot and were not applied one by one. */
+  /**
+   * Call it when a snapshot has replaced the log up to this position. The history lacks the transfers in those entries.
+   */
   skippedTo(position: number): void {
     this.#forgottenUpTo = Math.max(this.#forgottenUpTo, position);
   }

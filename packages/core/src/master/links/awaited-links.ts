@@ -1,12 +1,16 @@
 import type { OwningLink } from '../../state/links/replicated-link-state.ts';
 import type { Timers } from '../../time/timers.ts';
 
-/** How long a broker that can't be reached keeps its groups and exclusive queues: enough for a fail-over. */
+/**
+ * How long the consumers at an unreachable broker keep their message groups, and their place as a queue's exclusive
+ * consumer. It is enough for a fail-over.
+ */
 export const linkPatienceMs = 10_000;
 
 /**
- * The queues from which a new master delivers nothing until their links are up again. The previous master has sent
- * messages of their groups, or for their exclusive consumer, over these links, and a consumer there may still hold them.
+ * The queues from which a new master delivers nothing until their links are up again. Under the previous master, a
+ * message group of such a queue, or its exclusive consumer, was behind a link. A consumer there may still hold
+ * messages, which later ones must not overtake.
  */
 export class AwaitedLinks {
   /** Group keys by queue, then link. */

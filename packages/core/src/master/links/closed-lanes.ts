@@ -29,10 +29,11 @@ export class ClosedLanes {
     const { number, settled, isRetry } = transfer;
     return lanesOf(transfer).some((lane) => {
       const refusedAs = refused.get(lane) ?? 0;
-      // The sender had settled the refusal when it chose this message. So it has sent the refused messages again before
-      // this one, or it does not have them any more.
+      // The sender had already processed the refusal when it chose this message. So it has sent the refused messages
+      // again before this one, or it does not have them any more.
       if (refusedAs <= settled) return false;
-      // A transfer comes twice if this broker's log is slow. An old retry must not open the lane again.
+      // If this broker's log is slow, the sender repeats its transfers. A repeated retry from before the lane's last
+      // refusal must not open the lane again.
       return isRetry !== true || number <= refusedAs;
     });
   }

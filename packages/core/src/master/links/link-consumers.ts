@@ -70,11 +70,14 @@ class LinkWindow extends PrefetchWindow {
 interface LinkConsumer {
   readonly consumer: DispatchConsumer;
   remote: RemoteConsumer;
-  /** The credit for the message that its filter has just accepted. */
+  /** The credit for the message that the consumer's filter has just accepted. */
   chosen: ChosenLinkCredit | null;
-  /** When a broker behind the link became unreachable; null: all are reachable; -Infinity: the wait for it is over. */
+  /**
+   * The time at which a broker behind the link became unreachable. Null: all these brokers are reachable. -Infinity:
+   * `linkPatienceMs` has passed since.
+   */
   lostAtMs: number | null;
-  /** The link has declined a message, and a timer will soon offer it all of the queue's messages again. */
+  /** The link has declined a message, and a timer will soon offer all of the queue's messages to the link again. */
   isRetrying: boolean;
   /**
    * The first message since the last retry that is wanted behind the link, but found no credit. That happens when the
@@ -119,7 +122,10 @@ export class LinkConsumers implements ConsumerNode {
     for (const remote of added.values()) this.#add(queue, remote);
   }
 
-  /** Gives the link back the groups that it had under the previous master, if there is still demand behind it. */
+  /**
+   * Gives the link back the groups that it had under the previous master, if the queue still has demand behind that
+   * link.
+   */
   restoreGroups(queue: string, link: string, groups: readonly number[]): void {
     this.updateDemand(queue);
     const consumer = this.#byQueue.get(queue)?.get(link)?.consumer;
@@ -224,7 +230,7 @@ export class LinkConsumers implements ConsumerNode {
   /**
    * True while the link's consumer must stay although its demand is gone, for `linkPatienceMs` at most. The demand has
    * vanished because a broker became unreachable, so the clients there may still hold messages of the consumer's
-   * groups, or of a queue in which they are exclusive.
+   * groups, or messages that they have got as the queue's exclusive consumer.
    */
   #waitsForBroker(known: LinkConsumer, next: RemoteConsumer | undefined): boolean {
     const { consumer, remote } = known;
@@ -250,8 +256,8 @@ export class LinkConsumers implements ConsumerNode {
     if (list.size > remote.bytesMax || remote.selectors?.some(selects) === false) return false;
     const { path, arrivedMs } = readOriginInQueue(message);
     if (remote.hasOwnCopies && path.length === 0) return false;
-    // The link's peer has sent this group here. If some of its messages went back while a consumer here or further on
-    // takes the others, two consumers would share the group.
+    // This message has a group, and has come here from the link's peer. If some of the group's messages went back to
+    // the peer, while a consumer here or further on takes the others, two consumers would share the group.
     const splitsGroup = list.group !== 0 && path.includes(remote.peer) && this.#isWantedAhead(consumer, path, selects);
     if (splitsGroup || this.#ports.isExclusive(name)) return this.#retryLater(known);
     const offered = { destination: name, path, arrivedMs, bytes: list.size, selects };
@@ -283,7 +289,10 @@ export class LinkConsumers implements ConsumerNode {
     return typeof choice === 'object' && choice?.creditKey === creditKey;
   }
 
-  /** True if a client here selects the message, or a link to a broker that it has not passed. */
+  /**
+   * True if the message is selected by a client here, or by the demand behind a link whose peer the message has not
+   * passed yet.
+   */
   #isWantedAhead(
     { queue }: DispatchConsumer,
     path: readonly string[],
@@ -303,7 +312,7 @@ export class LinkConsumers implements ConsumerNode {
     return false;
   }
 
-  /** Offers the queue's messages again later: the link has rejected one for a reason that may pass. */
+  /** Offers the queue's messages again later: the link has rejected one for a reason that may be temporary. */
   #retryLater(known: LinkConsumer): false {
     if (known.isRetrying) return false;
     known.isRetrying = true;

@@ -1,13 +1,13 @@
 import type { LinkOverflow } from '../../links/link-port.ts';
 
-/** An overflow is reported for this long after its last message. */
+/** A queue stays in the list for this long after it has last missed a message. */
 const reportedMs = 600_000;
 const queuesMax = 100;
 
 /** Counts the topic messages from links that full queues have missed. No producer learns of such a loss. */
 export class LinkOverflows {
   readonly #now: () => number;
-  /** By queue. The latest comes last. */
+  /** By queue. The queue that has missed a message most recently comes last. */
   readonly #all = new Map<string, LinkOverflow & { readonly lastMs: number }>();
 
   constructor(now: () => number) {

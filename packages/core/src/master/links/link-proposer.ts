@@ -70,8 +70,8 @@ export class LinkProposer {
   }
 
   /**
-   * Proposes a later incarnation. The entry has a note without a series, from which `LinkRecovery` learns that this
-   * `setIncarnation` is a renewal, and does not finish a repair.
+   * Proposes a later incarnation. The entry has a note without a series, which tells `LinkRecovery` that this
+   * `setIncarnation` is only a renewal. Without the note, the entry would count as the end of a repair.
    */
   proposeRenewal(incarnation: number): boolean {
     const { state, proposer } = this.#ports;
@@ -93,8 +93,8 @@ export class LinkProposer {
       lastRefused: proposed.lastRefused,
       topics,
     };
-    // A settlement without refusals may wait for other entries. One with refusals must not, because the refused lanes
-    // send nothing until their messages are back in their queues.
+    // A settlement without refusals may wait, to share a disk write with other entries. A settlement with refusals must
+    // not wait, because the refused lanes send nothing until their messages are back in their queues.
     const mayWait = entry.type === 'settleSeries' && entry.refused.length === 0;
     const position = proposer.propose([linkCommand(entry, note)], mayWait ? settlementWaitMs : 0);
     if (position === null) return false;
@@ -108,7 +108,8 @@ export class LinkProposer {
   #proposalsFor(series: BoundSeries<BoundCopy>): SeriesProposals {
     let proposed = this.#proposed.get(series);
     if (proposed === undefined) {
-      // An earlier master may have settled refusals.
+      // This master does not know which of the settled numbers an earlier master has settled as refused, so it assumes
+      // that the last one was.
       proposed = { binds: new Fifo(), messages: 0, lastRefused: series.settled };
       this.#proposed.set(series, proposed);
     }

@@ -15,7 +15,7 @@ export class LocalDemandTracker implements LocalDemandPort {
   #changed = new Set<string>();
   /** See `BrokerOptions.retainedTopics`. */
   #retained: ReadonlySet<string> = new Set();
-  /** The destinations whose demand may change when the last awaited node has attached or was given up. */
+  /** The destinations whose demand may change when the last awaited node has attached, or its lease has expired. */
   readonly #provisional = new Set<string>();
   readonly patterns: PatternDemand;
 
@@ -92,15 +92,16 @@ export class LocalDemandTracker implements LocalDemandPort {
       );
       if (!bound && !isAwaited && this.#countSubscribers(destination) === 0) {
         if (this.isComplete) return null;
-        // Its last known subscriber has left, but a node that has yet to attach may have another one.
+        // The topic has no known subscriber, but after a fail-over a node that has yet to attach may have one. The
+        // demand stays until that is known.
         this.#provisional.add(destination);
       }
       return { credit: null, durable: bound, selectors: null };
     }
-    // A declared queue normally announces no demand. If it is bound to a topic, the topic's messages are on this broker
-    // already. Otherwise it belongs to this broker alone, and is deleted with its messages. The exception is a queue
-    // that only collects topics: workers at other brokers take its messages, and it must get back those that they
-    // leave.
+    // A declared queue normally announces no demand. If the queue is bound to a topic, the topic's messages are on this
+    // broker already. Any other declared queue belongs to this broker alone, and is deleted with its messages. The
+    // exception is a queue that only collects topics. Its messages can go to workers at other brokers. If such a worker
+    // disconnects, the messages that remain at its broker must be able to come back here, which needs demand.
     const collects = this.#context.state.declarations.onlyCollects(destination);
     if (this.isDeclared(destination) && !collects) return null;
     if (hasWildcard(destination)) return this.#demandForPattern(destination);
@@ -126,8 +127,8 @@ export class LocalDemandTracker implements LocalDemandPort {
 
   /**
    * Returns the demand for a pattern of queues. Demand with selectors is withheld until all awaited nodes have
-   * reported, because it may lack their selectors. Another broker would then take a group away from its link to this
-   * broker, since the link would have credit only for other messages.
+   * reported, because it may lack the selectors of their subscribers. Another broker would conclude that nobody here
+   * wants the messages of those subscribers, and would give their groups to other consumers.
    */
   #demandForPattern(pattern: string): LocalDemand | null {
     const demand = this.patterns.demandFor(pattern);
@@ -139,7 +140,7 @@ export class LocalDemandTracker implements LocalDemandPort {
   /**
    * True if the queue's demand must stand in for the unknown consumers of an awaited node. Such demand selects all
    * messages, and has credit 0. Without it, other brokers would give the groups of that node's consumers to other
-   * consumers. It is not needed if the queue delivers early to a known consumer that has no selector.
+   * consumers. Such demand is not needed if the queue makes early deliveries to a known consumer that has no selector.
    */
   #waitsForNode(queue: string, hasOnlySelectors: boolean): boolean {
     const { dispatcher } = this.#context;
@@ -174,8 +175,8 @@ export class LocalDemandTracker implements LocalDemandPort {
         waiting -= window.messages;
         if (queue.exclusive.isStandby(consumer)) continue;
         totalCapacity += window.messagesMax;
-        // Several queues can share a window. When it gets room again, it wakes only the consumers that have called
-        // `admits` while it was full.
+        // Several queues can share a window. When a shared window gets room again, it wakes only the consumers that
+        // have called `admits` while the window was full.
         const hasCapacity = window.hasCapacity || window.admits();
         if (isServed && hasCapacity) freeCapacity += window.messagesMax - window.messages;
       }

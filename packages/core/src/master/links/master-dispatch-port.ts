@@ -14,7 +14,10 @@ import { RefusedMessages } from './refused-messages.ts';
 
 /** Queues whose remote demand is looked up in one turn. */
 const demandUpdatesPerTurn = 500;
-/** After this many deliveries and refused transfers, a refused message pauses before each further transfer. */
+/**
+ * A message that a neighbour refuses for its size is sent again at once, until its deliveries and refused transfers add
+ * up to this number. From then on, it pauses before each transfer (`RefusedMessages`).
+ */
 const quickTransfersMax = 10;
 
 type BindType = 'bind' | 'bindExclusive';
@@ -113,7 +116,8 @@ export class MasterDispatchPort implements DispatchPort {
   applyChanges(): void {
     if (this.#remoteDemand === null) return;
     this.#updateConsumers();
-    // These entries have bound nothing, because the message or the series was gone.
+    // These messages were to be bound to a link, but the message or the link's series was gone when the entry was
+    // applied. Their credit is free again.
     for (const credit of this.#changes.missed.splice(0)) this.#remoteDemand.returnCredit(credit);
     for (const { queue, position, broker } of this.#changes.refused.splice(0))
       this.#handleRefused(queue, position, broker);

@@ -25,14 +25,20 @@ export class MasterForwardPort implements ForwardPort {
   converted: ConvertedExpiry | null = null;
   #hasProposedBegin = false;
   readonly routes: NetworkLinks = new NetworkLinks();
-  /** The changes of `routes` that the log has not accepted yet: the last one of each name, in their order. */
+  /**
+   * The changes of `routes` that the log has not accepted yet. The map has the latest change for each link or broker,
+   * in the order of these changes.
+   */
   readonly #newLinkLists = new Map<string, LinkList>();
   readonly kept: Map<string, Founding>;
   /** The foundings that the log has not accepted yet, by name. */
   readonly #newFoundings = new Map<string, Founding>();
   /** The position of the last entry that binds topic messages, by link. */
   readonly #lastBindings = new Map<string, number>();
-  /** By queue: the positions to delete, and the entry that the next step waits for. */
+  /**
+   * The running purges, by queue. The positions from `from` to `through` remain to be deleted, and the next step waits
+   * until the entry at `after` is applied.
+   */
   readonly #purges = new Map<string, { from: number; readonly through: number; after: number }>();
 
   constructor(context: MasterContext, proposer: LinkProposer, changes: LinkChanges) {

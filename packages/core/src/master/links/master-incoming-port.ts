@@ -24,8 +24,8 @@ import type { MasterOutgoingPort } from './master-outgoing-port.ts';
 
 const onlyHere = { includesThisBroker: true, others: [] };
 /**
- * The size of `#overtaken`. If a message is forgotten there and is refused again, the topic's streams get a second gap
- * for it.
+ * The capacity of `#overtaken`. If that set has forgotten a message, and the message is refused again, the topic's
+ * streams get a second gap for the same message.
  */
 const overtakenMax = 10_000;
 
@@ -218,8 +218,8 @@ export class MasterIncomingPort implements IncomingPort {
       const after = Math.max(this.#lastStoredPosition, this.#lastInterestPosition);
       distribution.add(publication, after);
     } else {
-      // Some node runs an earlier version. It would drop a message that an advisory has overtaken, so the message goes
-      // out at once.
+      // Some node runs an earlier version. This message is numbered in the same series as the advisories, and that node
+      // would drop it if an advisory with a higher number arrived first. So the message goes out at once.
       topicDispatcher.publish(publication, false);
     }
     this.#lastUnstoredNumber = distribution.last;
@@ -247,8 +247,8 @@ export class MasterIncomingPort implements IncomingPort {
     const { destination, timestampMs, headerBlock, body } = message;
     const received = { destination, size: headerBlock.length + body.length };
     const limit = limits.refusalOfReceived(received);
-    // The sender has kept no copy, so a refusal would lose the message. A full queue or host therefore takes it all the
-    // same, and the link's credit bounds the excess.
+    // The sender has kept no copy, so a refusal would lose the message. A full queue or host therefore takes the
+    // message all the same, and the link's credit bounds the excess.
     const isDropped = limit !== null && limit.code !== 'queue-full' && limit.code !== 'host-full';
     if (isDropped) return true;
     limits.reserve(received);
@@ -258,7 +258,10 @@ export class MasterIncomingPort implements IncomingPort {
     return true;
   }
 
-  /** Stores a dead letter's `home` as its original destination, or drops the home if this broker can't store it. */
+  /**
+   * Stores a dead letter's `home` as its original destination, or drops the `home` if it is invalid or the feature
+   * level is too low.
+   */
   #withOrigin(message: ForwardedMessage): ForwardedMessage {
     const { destination, deadLetter, home } = message;
     if (!home) return message;

@@ -17,8 +17,8 @@ import { MasterStatePort } from './master-state-port.ts';
 import { countIfUnreachable } from './unreachable-replies.ts';
 
 /**
- * The master's port for links to other brokers. It is created when the first link asks for it, so that a broker without
- * links has no cost. This class keeps the broker's identity, and attaches the port's parts to the mastership.
+ * The master's port for links to other brokers. The port is created when the first link asks for it, so that a broker
+ * without links has no cost. This class keeps the broker's identity, and attaches the port's parts to the mastership.
  *
  * The way of a queue's message from broker A to a consumer at broker B passes the parts in this order:
  *
@@ -94,7 +94,8 @@ export class MasterLinkPort implements LinkPort {
   identify(broker: string): LinkedBroker | null {
     const { self, numberOffset } = this.#context.state.links;
     const hasIdentity = self.broker === broker && self.incarnation > 0;
-    // A new incarnation also finishes an interrupted repair (`LinkRecovery`).
+    // If a repair of the log was interrupted, the broker needs a new incarnation even though it has an identity. That
+    // entry finishes the repair (`LinkRecovery`).
     const isRepairUnfinished = numberOffset !== 0;
     if (hasIdentity && !isRepairUnfinished) return self;
 

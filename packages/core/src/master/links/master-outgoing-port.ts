@@ -17,7 +17,10 @@ const pathBrokersMax = 32;
 
 /** Gives the links the messages that they send: stored ones from the log, and the others as they are published. */
 export class MasterOutgoingPort implements OutgoingPort {
-  /** Takes each non-stored message for other brokers. `LinkPort.connect` replaces it: until then, no link is up. */
+  /**
+   * Takes each non-stored message for other brokers. Until `LinkPort.connect` replaces this function, no link is up,
+   * and the messages count as dropped.
+   */
   sendUnstored = ({ message }: UnstoredMessage): void => this.countDropped(message, 'link-down');
   readonly #context: MasterContext;
   readonly #records: MasterRecordReader;
@@ -49,7 +52,8 @@ export class MasterOutgoingPort implements OutgoingPort {
 
     const counts = place?.counts ?? 0;
     const wasReturned = (counts & returnedFlag) !== 0;
-    // A subscriber may have had it already: see `ReplicatedLinkState.doubtfulThrough`.
+    // A subscriber at another broker may have had this topic message already: see
+    // `ReplicatedLinkState.doubtfulThrough`.
     const isDoubtful = forward !== null && (position <= state.links.doubtfulThrough || readArrivedRedelivered(message));
 
     return {
@@ -78,14 +82,14 @@ export class MasterOutgoingPort implements OutgoingPort {
   }
 
   /**
-   * Hands a non-stored topic message to the links. It must be the message that was last added to the
-   * `TopicDistribution`. The links send it once the caller has set `isComplete` in the result. Null: no other broker
-   * wants the message.
+   * Hands a non-stored topic message to the links. Call it directly after the message was added to the
+   * `TopicDistribution`. The links send the message once the caller has set `isComplete` in the result. Null: no other
+   * broker wants the message.
    */
   sendPublished({ destination, timestampMs, message }: PublishedMessage): { isComplete: boolean } | null {
     const { state, proposer, distribution } = this.#context;
     const { links } = state;
-    // Only stored messages have numbers.
+    // The number for each broker is 0, because only stored messages are numbered.
     const to = links.brokersFor(destination).map((broker) => [broker, 0] as const);
     if (to.length === 0) return null;
     const number = distribution.last;

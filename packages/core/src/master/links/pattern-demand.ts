@@ -13,7 +13,7 @@ interface Subscribed {
   readonly filled: Set<string>;
   /** See `LocalDemand.except`. */
   readonly except: Set<string>;
-  /** The names that may still have to be added to `except`; null: it is complete. */
+  /** The names that may still have to be added to `except`; null: `except` is complete. */
   search: Iterator<string | null> | null;
 }
 
@@ -31,7 +31,7 @@ export class PatternDemand {
 
   /**
    * True while the search for some pattern's `except` is unfinished. That pattern has no demand until further calls of
-   * `advance` have finished it.
+   * `advance` have finished the search.
    */
   get isSearching(): boolean {
     for (const { search } of this.#subscribed.values()) if (search !== null) return true;
@@ -130,7 +130,7 @@ export class PatternDemand {
   *#candidates(text: string): Iterator<string | null> {
     const { declarations, messages } = this.#context.state;
     yield* messages.directory.candidates(text);
-    // The directory forgets a declared queue while it is empty.
+    // A declared queue is not in the directory while it is empty, so the declarations are searched too.
     for (const { queue } of declarations.all()) yield queue;
   }
 

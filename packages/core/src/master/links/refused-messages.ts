@@ -10,7 +10,7 @@ const staleMs = 10_000;
 interface RefusedMessage {
   readonly queue: string;
   readonly position: number;
-  /** The neighbour that has refused it. */
+  /** The neighbour that has refused the message. */
   readonly broker: string;
   readonly size: number;
 }
@@ -19,10 +19,13 @@ function keyOf(queue: string, position: number, broker: string): string {
   return `${position}\n${queue}\n${broker}`;
 }
 
-/** Messages that stay in their queues because a neighbour keeps refusing them. Each pauses before its next transfer. */
+/**
+ * Messages that stay in their queues because a neighbour keeps refusing them for their size. Each message pauses before
+ * its next transfer.
+ */
 export class RefusedMessages {
   readonly #now: () => number;
-  /** The one that was refused last comes last. */
+  /** The message that was refused last comes last. */
   readonly #all = new Map<string, RefusedMessage & { readonly retryMs: number }>();
 
   constructor(now: () => number) {
@@ -56,7 +59,7 @@ export class RefusedMessages {
   #forgetStale(): void {
     const nowMs = this.#now();
     for (const [key, { retryMs }] of this.#all) {
-      // The broker's time may have been set back.
+      // The second condition catches a `retryMs` that lies too far ahead, because the broker's time was set back.
       if (nowMs < retryMs + staleMs && nowMs >= retryMs - pauseMs) return;
       this.#all.delete(key);
     }
