@@ -123,7 +123,10 @@ export class Broker {
     return this.#masterOptions.expired.total;
   }
 
-  /** Returns the policy that a queue has under these policies of the settings. `isStream` holds for every kind of stream. */
+  /**
+   * Returns the policy that a queue has under these policies of the settings. In the result, `isStream` is true for a
+   * stream of any kind: declared, by policy, or the retained messages of a topic.
+   */
   policyUnder(policies: Pick<BrokerOptions, 'policyOf'>, queue: string): DestinationPolicy {
     const options = { ...this.#options, ...policies, hasStreamPolicies: () => true };
     const isStream =
@@ -227,8 +230,8 @@ export class Broker {
 
   /**
    * Ends a turn, for edge and master: proposes what was gathered and delivers messages. `dispatch`: a majority has
-   * answered recently, so the master may dispatch. `sendToMaster` is called between edge and master, so that one call
-   * usually suffices.
+   * answered recently, so the master may dispatch. `sendToMaster` is called after the edge's part and before the
+   * master's. If this node is the master, it thus handles its own edge's messages in the same `flush`.
    */
   flush(effects: BrokerEffect[], dispatch: boolean, sendToMaster?: () => unknown): void {
     this.#masterOptions.timers.run();
@@ -250,8 +253,9 @@ export class Broker {
 }
 
 /**
- * Returns the limits for the stream of a named subscription. Each is the lowest of those in the stream's declaration
- * and those that the policies of its topics set, for retained messages or for a durable subscription.
+ * Returns the limits for the stream of a named subscription. Each limit is the lowest from these sources: the stream's
+ * declaration, the retention limits in the policies of the subscription's topics, and the limits that these policies
+ * set for a durable subscription.
  */
 function limitsOfNamedStream(
   topics: string,
@@ -280,7 +284,8 @@ export function describeStoredQueue(replica: Replica, policies: BrokerOptions, q
 function policyOf(destination: string, options: BrokerOptions, replica: Replica): DestinationPolicy {
   const { messages, links } = replica.state;
   if (isForwardQueue(destination)) return forwardPolicyOf(links.hasQueues ? options.policyOf(destination) : undefined);
-  // A queue is a stream from its first message, although the declaration follows that in the log.
+  // A queue that its policy makes a stream counts as one from its first message on, although the master logs the
+  // declaration only after that message.
   const isDeclared = messages.streams.isDeclared(destination) || isStreamByPolicy(options, destination);
   if (!isDeclared && !isTopicBacklog(destination)) return options.policyOf(destination);
   const topic = isTopicBacklog(destination) ? (topicOfRetained(destination) ?? replica.topicOf(destination)) : null;

@@ -30,7 +30,10 @@ export class InvariantChecks {
     dispatcher?.checkInvariants();
   }
 
-  /** Its cost does not depend on the number of messages. */
+  /**
+   * Checks that the accounts of the queues balance. The cost depends only on the number of queues, so this check runs
+   * more often than the others.
+   */
   #checkBalance(state: ReplicatedState): void {
     if (state.applied - this.#balancedAt <= state.queues.size >>> 4) return;
     this.#balancedAt = state.applied;

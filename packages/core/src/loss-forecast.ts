@@ -32,7 +32,9 @@ export interface QueueLoss {
   readonly present: number;
   readonly destroyed: number;
   readonly deadLettered: number;
-  /** True: it happens only if the queue stays unused, the messages expire or age, or their next delivery fails. */
+  /**
+   * True: the loss happens only if the queue stays unused, the messages expire or age, or their next delivery fails.
+   */
   readonly isConditional: boolean;
 }
 
@@ -171,7 +173,8 @@ class Forecaster {
     if (idleLeftMs <= 0) return [destroys('deleteIdle', list.length, false)];
     const trimmed = limitsOf(old) === limitsOf(fresh) ? null : yield* this.#trim(queue, fresh, nothing, true);
     const remaining = list.length - (trimmed === null ? 0 : sizeOf(trimmed));
-    // A stream outlasts the time that a client has declared for its queue.
+    // `x-expires` does not apply to a stream. If the new policy ends the stream, an `x-expires` that a client has
+    // declared for the queue takes effect.
     const expires =
       old.isStream && !fresh.isStream && this.#broker.replica.state.declarations.expiryOf(name) !== undefined;
     const agesSooner =
@@ -186,7 +189,9 @@ class Forecaster {
     ];
   }
 
-  /** The loss of a forward queue under these routes, among the messages that its `earlier` losses leave. */
+  /**
+   * The loss of a forward queue under these routes, among the messages that remain after the queue's `earlier` losses.
+   */
   *filter({ name, list }: Queue, routes: NetworkLinks, earlier: readonly KeyLoss[]): Steps<readonly KeyLoss[]> {
     const { links } = this.#broker.replica.state;
     const fates = new Map<ForwardWay, Fate>();
@@ -201,7 +206,7 @@ class Forecaster {
     return [{ key: 'links', ...counts, isConditional: false }];
   }
 
-  /** The further loss of a queue that gets dead letters. */
+  /** Returns what a dead letter queue loses through its own limits when the `arriving` dead letters enter it. */
   *examineTarget(name: string, arriving: MessageAmount): Steps<readonly KeyLoss[]> {
     const queue = this.#broker.replica.state.queues.get(name);
     const policy = this.#after(name);
@@ -217,7 +222,10 @@ class Forecaster {
     return [destroys(keys[byCount <= fitting ? 0 : 1], ofArriving + ofPresent, false)];
   }
 
-  /** Null: the queue stays within its limits. `notesDeadLetters`: they are added to `deadLetters`. */
+  /**
+   * Null: the queue stays within its limits. `notesDeadLetters`: the dead letters that the trimming makes are added to
+   * `deadLetters`.
+   */
   *#trim(
     queue: Queue,
     policy: DestinationPolicy,
@@ -268,7 +276,8 @@ class Forecaster {
     if (binding === undefined) {
       const limitMs = idleLimitMs(queue, fresh);
       if (limitMs >= (declarations.keeps(queue.name) ? Infinity : idleLimitMs(queue, old))) return Infinity;
-      // Declarations that the old policies have made end with these policies. A consumer's declaration stays.
+      // A declaration keeps a queue from being deleted as idle. The collectors of the old policies end with those
+      // policies, so only a consumer's declaration or a collector of the new policies counts here.
       if (declarations.get(queue.name) !== undefined || this.#willCollect(queue.name)) return Infinity;
       return limitMs - (master?.idleQueues.idleMs(queue) ?? 0);
     }
@@ -313,7 +322,7 @@ class Forecaster {
     return this.#tally(fates(), list.length);
   }
 
-  /** `expected`: about how many there are, for an extrapolation. */
+  /** Counts the fates. `expected`: about how many fates there are, to extrapolate from a sample. */
   *#tally(fates: Iterable<Fate>, expected: number): Steps<Counts> {
     const counts = { destroyed: 0, deadLettered: 0 };
     let seen = 0;

@@ -30,7 +30,7 @@ export interface StoredSchedule {
   /** Log position of its record, which contains the destination and the schedule. */
   readonly position: LogPosition;
   readonly size: number;
-  /** Next due time in the broker's time; 0: it is being calculated. */
+  /** Next due time in the broker's time; 0: the master has not calculated that time yet. */
   readonly nextMs: number;
 }
 
@@ -80,7 +80,8 @@ export class Replica {
 
   /**
    * For the replay of a damaged log, when it reaches the lost entry at `lost`. Notes the loss, and drops the messages
-   * of all open transactions, because the entry may have belonged to any of them. Returns their positions.
+   * of all open transactions, because the entry may have belonged to any of them. Returns the positions of the dropped
+   * messages.
    */
   abandonParts(lost: LogPosition): readonly LogPosition[] {
     return this.#commands.abandonParts(lost);
@@ -88,19 +89,25 @@ export class Replica {
 
   /**
    * For a log that begins at `firstPosition` without a snapshot of the state before it: all entries before it are lost,
-   * and proposal sequences that they opened continue.
+   * and the proposal sequences that the lost entries have opened continue.
    */
   loseBeginning(firstPosition: LogPosition): void {
     this.#commands.lostEntries.addBeginning(firstPosition);
     this.#commands.linkRecovery.lose(firstPosition - 1);
   }
 
-  /** Notes that this state goes on as a new cluster, without the `missing` records. `live`: all records that it refers to. */
+  /**
+   * Notes that a new cluster continues from this state, for example after a takeover. `missing`: the records that the
+   * new cluster lacks. `live`: all records that the state refers to.
+   */
   noteSuccession(ancestor: Omit<Succession, 'lacking'>, missing: readonly number[], live: Iterable<number>): void {
     noteSuccession(this.#state, ancestor, [...missing, ...this.#commands.lostEntries.positions], live);
   }
 
-  /** For a log that has lost its end: readers that resume at the lost offsets learn of a gap. */
+  /**
+   * Call it for a log that has lost its last entries. A stream's reader that resumes at an offset of the lost entries
+   * then learns of a gap.
+   */
   loseEnd(): void {
     const { streams } = this.#state.messages;
     streams.isEndLost = streams.isEnabled;
@@ -118,7 +125,7 @@ export class Replica {
     if (hasOrigin && (mayBeCopy || hasBase)) offsets.skip(this.applied, position - 1, unusedOffsetAt(nowMs));
   }
 
-  /** For a log that has lost entries, records or its end. */
+  /** Repairs the state of the links, after the replay of a log that has lost entries, records or its end. */
   get linkRecovery(): Pick<
     LinkRecovery,
     'broker' | 'isUnfinished' | 'unforwarded' | 'topicMessages' | 'finish' | 'markAllWaiting'
@@ -126,7 +133,10 @@ export class Replica {
     return this.#commands.linkRecovery;
   }
 
-  /** Queues that had the message of a lost entry until a later command removed it. */
+  /**
+   * For the replay of a damaged log: the queues from which later commands have removed the message of the lost entry at
+   * that position.
+   */
   removedLostFrom(position: LogPosition): ReadonlySet<string> {
     return this.#commands.lostEntries.removedFrom(position);
   }
@@ -142,7 +152,10 @@ export class Replica {
     return this.#commands.lacksParts(command, hasLostEntries);
   }
 
-  /** For a log with lost entries that continues this state. */
+  /**
+   * Returns the object that repairs the imports in a log with lost entries. That log must continue from the present
+   * state.
+   */
   damagedImports(): DamagedImports {
     const { lostEntries } = this.#commands;
     return new DamagedImports(this.#state.transactions.unsequenced.length, lostEntries.isBeginningLost);
@@ -162,9 +175,9 @@ export class Replica {
   }
 
   /**
-   * Returns a snapshot of the state, without bodies, in chunks of at most 64 KiB. It can be read once. The call returns
-   * at once and each chunk is made on demand; later commands do not affect it. Until it is read or dropped, it keeps
-   * the changed parts of the old state in memory.
+   * Returns a snapshot of the state, without bodies, in chunks of at most 64 KiB. The snapshot can be read once. The
+   * call returns at once and each chunk is made on demand; later commands do not affect the snapshot. Until the
+   * snapshot is read or dropped, it keeps the changed parts of the old state in memory.
    */
   snapshot(): Iterable<Uint8Array> {
     return new StateSnapshot(this.#state);
@@ -269,8 +282,8 @@ export class Replica {
   }
 
   /**
-   * The login that owns the durable subscription of that queue; empty: clients without a login; null: none, because an
-   * earlier version made it.
+   * The login that owns the durable subscription of that queue; empty: clients without a login; null: the subscription
+   * has no owner, because an earlier version made it.
    */
   durableOwnerOf(queue: string): string | null {
     return this.#state.declarations.ownersOf(queue)[0]?.login ?? null;
@@ -335,7 +348,10 @@ export class Replica {
     return { messages, bytes };
   }
 
-  /** Tells a virtual host from earlier ones of its name: the position of its latest removal, or 0. */
+  /**
+   * Distinguishes a virtual host from removed hosts of the same name. Returns the log position at which a host of that
+   * name was last removed, or 0.
+   */
   generationOf(host: string): number {
     return this.#state.hostRemovals.get(host) ?? 0;
   }
@@ -364,7 +380,10 @@ export class Replica {
     return this.#state.links.receivedHistory.positionOf(series, number);
   }
 
-  /** Messages that wait for a copy of their record before they enter their queue. */
+  /**
+   * The number of messages, such as dead letters, that cannot enter their new queue under their old log position. Each
+   * waits until the master has written a new record for it (`PendingCopies`).
+   */
   get pendingCopies(): number {
     return this.#state.copies.size;
   }

@@ -45,7 +45,11 @@ type BoundByQueue = ReturnType<ReplicatedLinkState['describeBound']>;
 const noConsumers = { consumers: 0, inFlight: 0 };
 /** Dead letters are counted among this many of a queue's oldest messages. */
 const countedMax = 10_000;
-/** A feed reads a queue with delayed messages each time if it is this long. Shorter ones must cost nothing while idle. */
+/**
+ * A delayed message becomes due without a change of its queue. A feed (`followQueues`) therefore reads a queue with
+ * delayed messages on every call, but only if the queue has at least this many messages. Shorter queues must cost
+ * nothing while they are idle.
+ */
 const rereadDepthMin = 1000;
 const noTraffic = { inPerSecond: 0, outPerSecond: 0, consumedPerSecond: 0, destroyedPerSecond: 0 };
 
@@ -74,7 +78,7 @@ export class StatusReader {
     for (const name of this.queueNames()) yield read(name);
   }
 
-  /** Begins a feed, which lasts as long as this node is the master. */
+  /** Begins a feed of the counters of the queues that change. The feed lasts as long as this node is the master. */
   followQueues(): QueueFeed {
     const state = this.#ports.state();
     const follower = state.messages.changes.follow();
@@ -87,7 +91,8 @@ export class StatusReader {
         const [changed, bound] = [follower.take(), state.links.describeBound()];
         for (const name of bound.keys()) {
           changed.add(name);
-          // The end of a transfer does not change the queue.
+          // A message in transfer counts in its queue's depth, but the end of the transfer is not reported as a change
+          // of the queue. So the queue is noted for the next read.
           state.messages.changes.noteName(name);
         }
         for (const name of withDelayed) changed.add(name);
@@ -135,7 +140,10 @@ export class StatusReader {
       if (!queues.has(queue) && declarations.topicOf(queue) === null) yield queue;
   }
 
-  /** Returns a function that describes a queue by name. It may be used for a short time. */
+  /**
+   * Returns a function that describes a queue by name. Use the function only for a short time, because it keeps the
+   * counts of the messages in transfer from the moment of this call.
+   */
   #queueReader(): (name: string) => QueueStatus {
     const bound = this.#ports.state().links.describeBound();
     this.updateTime();
@@ -253,7 +261,8 @@ export class StatusReader {
     const state = this.#ports.state();
     for (const imbalance of checkAccounts(state)) {
       yield imbalance;
-      // A snapshot has replaced the state, which must not stay in memory.
+      // If a snapshot has replaced the state during the pause, the check ends, so that it does not keep the old state
+      // in memory.
       if (this.#ports.state() !== state) return;
     }
   }

@@ -12,12 +12,15 @@ export interface MasterPorts {
   readonly state: ReplicatedState;
   readonly options: BrokerOptions;
   readonly names: DestinationNames;
-  /** Due ones run before `Mastership.flush`. They are cancelled when the mastership ends. */
+  /** Timers that are due run before `Mastership.flush`. All timers are cancelled when the mastership ends. */
   readonly timers: Timers;
   readonly proposer: Proposer;
   readonly limits: CostAdmission;
   readonly connections: EdgeConnections;
-  /** The parts with work are told whether the master may dispatch. */
+  /**
+   * The parts of the mastership that have work. In each turn, their `flush` is called with whether the master may
+   * dispatch.
+   */
   readonly turns: TurnList<boolean>;
   /** The logical broker's time, milliseconds since the epoch. */
   readonly now: () => number;

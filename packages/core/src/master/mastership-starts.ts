@@ -37,8 +37,9 @@ export class MastershipStarts {
 
   /**
    * Whether this mastership must begin an `OffsetHistory`. A process that has just started may run on an old copy of
-   * the data, and its offsets then need a history of their own. If the log already has the sequence of this very
-   * process, the process has not started from a copy.
+   * the data, and its offsets then need a history of their own. No new history is needed if the log already has the
+   * proposal sequence of this very process, because the process has then taken part in this log under an earlier
+   * master.
    */
   get #needsOrigin(): boolean {
     const { options, state } = this.#ports;
@@ -49,8 +50,8 @@ export class MastershipStarts {
 
   /**
    * Call it when a node attaches whose process opened its sequence at `epoch`. If an `OffsetHistory` has begun after
-   * `epoch`, this process has run both before and after that beginning, so the log was not replaced by a copy there.
-   * The master then proposes to join that history to the one before it. False: the log accepts nothing now.
+   * `epoch`, this process has run both before and after that beginning, so the data was not replaced by an old copy at
+   * that point. The master then proposes to join that history to the one before it. False: the log accepts nothing now.
    */
   joinHistories(epoch: number): boolean {
     const { state, proposer } = this.#ports;

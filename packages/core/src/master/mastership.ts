@@ -38,9 +38,9 @@ export interface MastershipOptions extends Pick<MasterContext, 'state' | 'option
 const noMessages: ReadonlyMap<string, readonly MasterMessage[]> = new Map();
 
 /**
- * The master's part of the broker for one mastership: the nodes with their proposal sequences, and the dispatcher. It is
- * discarded as a whole when the mastership ends. It learns about nodes only from their messages, also about the node on
- * which it runs.
+ * The master's part of the broker for one mastership: the nodes with their proposal sequences, and the dispatcher. The
+ * object is discarded as a whole when the mastership ends. It learns about nodes only from their messages. That holds
+ * even for the node on which it runs.
  */
 export class Mastership {
   readonly proposer: Proposer;
@@ -59,7 +59,10 @@ export class Mastership {
   readonly #trimmer: StreamTrimmer;
   readonly #aliases: AliasForwarder;
   readonly #handler: NodeMessageHandler;
-  /** Starts of masterships up to this position are earlier ones or its own. */
+  /**
+   * The start entries up to this position are known to come from earlier masterships or from this one. A later start
+   * entry that this mastership has not written means that another master has taken over.
+   */
   #checkedPosition: number;
   /** Nodes with messages that wait until the log accepts more proposals or has applied more. */
   readonly #waiting = new Set<EdgeConnection>();
@@ -71,7 +74,7 @@ export class Mastership {
     },
   };
   #links: MasterLinkPort | null = null;
-  /** Position of the entry that follows all proposals of the last closed port; 0: none was closed. */
+  /** The position of the first entry after the proposals of the last `LinkPort` that was closed; 0: none was closed. */
   #linksRestartPosition = 0;
 
   constructor({ state, options, names, timers, log, gap, expired }: MastershipOptions) {
@@ -148,8 +151,8 @@ export class Mastership {
   get links(): LinkPort | null {
     const { starts, state } = this.#context;
     if (this.#links?.isClosed === true) {
-      // An empty entry gives the new port a position. Its announcements of demand are stamped with that position, so
-      // other brokers see them as later than those of the closed port.
+      // An empty entry gives the new port a position. The new port's announcements of demand are stamped with that
+      // position, so other brokers see them as later than those of the closed port.
       const position = this.proposer.propose([linkCommand({ type: 'interests', changes: [] })]);
       if (position === null) return null;
       this.#linksRestartPosition = position;
@@ -188,8 +191,8 @@ export class Mastership {
   }
 
   /**
-   * The node's channel is closed. Its clients keep their messages until it attaches again or `expireLease` has taken
-   * effect.
+   * The node's channel is closed. The node's clients keep their messages until the node attaches again or `expireLease`
+   * has taken effect.
    */
   handleNodeDetached(node: string): void {
     const connection = this.#context.connections.get(node);
@@ -243,14 +246,17 @@ export class Mastership {
     return true;
   }
 
-  /** Handles applied marks of the sequence's node. */
+  /** Handles marks that the log has applied for the node whose proposal sequence has this epoch. */
   handleMarked(epoch: number, queues: readonly string[]): void {
     const attachedNode = this.#context.attachments.findNode(epoch);
     if (attachedNode === undefined) return;
     for (const queue of queues) this.#context.attachments.handleMarked(attachedNode, queue);
   }
 
-  /** Handles the applied lease expiry of the sequence's node: its messages may go to other consumers. */
+  /**
+   * Handles the applied lease expiry of the node whose proposal sequence has this epoch. The messages that its clients
+   * held may go to other consumers.
+   */
   handleLeaseExpiry(epoch: number): void {
     this.#context.leaseExpiry.handleApplied(epoch);
     const attachedNode = this.#context.attachments.handleLeaseExpiry(epoch);
@@ -263,8 +269,8 @@ export class Mastership {
   }
 
   /**
-   * Ends a turn: runs the parts that have work and, if `mayDispatch`, delivers messages. That requires a recent answer
-   * from a majority.
+   * Ends a turn: runs the parts that have work and, if `mayDispatch`, delivers messages. `mayDispatch` is true if a
+   * majority of the nodes has answered this master recently.
    */
   flush(mayDispatch: boolean): void {
     const { starts, turns, dispatcher, bounds, now } = this.#context;
@@ -283,8 +289,8 @@ export class Mastership {
   }
 
   /**
-   * Passes the records requested through `BrokerOptions.records`, one for each position; null: it can't be read.
-   * Another turn must follow.
+   * Passes the records requested through `BrokerOptions.records`, one for each position; null: that record can't be
+   * read. Another turn must follow.
    */
   recordsRead(positions: readonly LogPosition[], records: readonly (Uint8Array | null)[]): void {
     this.#context.dispatcher.inspection.receiveRecords(positions, records);
@@ -317,7 +323,10 @@ export class Mastership {
     return result ?? noMessages;
   }
 
-  /** Processes the node's waiting messages. If it must wait again, it goes behind the other waiting nodes. */
+  /**
+   * Processes the node's waiting messages. If one of them must wait again, the node goes behind the other waiting
+   * nodes.
+   */
   #processWaiting(connection: EdgeConnection): void {
     this.#waiting.delete(connection);
     for (let message = connection.waiting.peek(); message !== undefined; message = connection.waiting.peek()) {

@@ -5,7 +5,7 @@ import type { Reservations } from './limits/reservations.ts';
 
 /**
  * The longest delay of a settlement that no client waits for. At 20 messages per second and more, the next message
- * usually arrives within it (ADR 0019).
+ * usually arrives within this time, and the two share a disk write (ADR 0019).
  */
 export const settlementWaitMs = 50;
 
@@ -23,7 +23,10 @@ export class Proposer {
   position: number;
   /** Clients may have the RECEIPTs of messages up to this position before they are applied: see `EdgeSession.answerAccepted`. */
   answeredThrough = 0;
-  /** The position of the last removal of outdated messages. For the clients that replaced them, they are gone already. */
+  /**
+   * The position of the last entry that removes outdated messages. The clients that have replaced these messages
+   * consider them gone already, so queries wait for this entry (`QueueAdmin.answeredThrough`).
+   */
   outdatedThrough = 0;
   /** Each proposal with the position of its last command, oldest first. */
   readonly #inFlight = new Fifo<{ readonly position: number; readonly bytes: number }>();
@@ -39,8 +42,8 @@ export class Proposer {
   /**
    * Proposes commands at consecutive positions, all or none, and returns the first position. The bytes are copied
    * before it returns. Committed commands come back through `Broker.apply`. Null: refused, because the node is not the
-   * master any more or too much is in flight. `waitMs`: how long they may be delayed to share a write with later
-   * commands.
+   * master any more or too much is in flight. `waitMs`: how long the commands may be delayed to share a write with
+   * later commands.
    */
   propose(commands: readonly Uint8Array[], waitMs: number = 0): LogPosition | null {
     const first = this.#log.propose(commands, waitMs);

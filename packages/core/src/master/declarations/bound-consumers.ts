@@ -53,7 +53,7 @@ interface Pending {
   cancelGrace: Cancel;
   /** The node of the exclusive queue's owner was detached when the request was last checked. */
   waitsForNode: boolean;
-  /** For the declaration of a stream: the end of the log when it arrived. */
+  /** For a request that declares a stream: the position of the end of the log when the request arrived. */
   arrivedAt?: number;
 }
 
@@ -77,7 +77,10 @@ export class BoundConsumers {
     this.#context = context;
   }
 
-  /** The consumer has to wait for a change of its queue, and must be added by `subscribe`. */
+  /**
+   * True if the request must go to `subscribe` of this class: it declares or binds its queue, the queue is declared
+   * already, or a change of the queue's declaration is in flight.
+   */
   mustHandle({ destination, binding }: ConsumerRequest): boolean {
     if (binding !== null || this.#declared.isDeclared(destination, null)) return true;
     return isNamedQueue(destination) && this.#context.changes.isInFlight(destination);
@@ -115,12 +118,15 @@ export class BoundConsumers {
     );
   }
 
-  /** Drops the node's requests: it is detached, or attaches again and repeats them. */
+  /** Drops the requests of a node that has detached or is attaching again. The node repeats them when it attaches. */
   dropRequests(connection: EdgeConnection): void {
     if (this.#pending.length > 0) this.#pending = this.#pending.filter((pending) => pending.connection !== connection);
   }
 
-  /** The queue is bound as the consumer requests, or the consumer only waits for its last settlements. */
+  /**
+   * Whether a consumer that an attaching node reports can be restored at once. That is so if the log already has the
+   * declaration that the consumer requests, or if the consumer is leaving and only waits for its last settlements.
+   */
   isReady(consumer: AttachedConsumer): boolean {
     const { destination, prefetchMessages } = consumer;
     if (prefetchMessages === 0) return true;
@@ -202,8 +208,8 @@ export class BoundConsumers {
       return false;
     }
     // This request has waited for the detached node of the queue's owner, and that node has attached again. Often the
-    // owner itself has reconnected elsewhere and made this request, and its old node is about to report that it has
-    // left. So the grace period starts again.
+    // owner itself has reconnected elsewhere and made this request, and the old node is about to report that the
+    // owner's old connection has ended. So the grace period starts again.
     if (pending.waitsForNode && answer !== 'wait') this.#startGrace(pending, otherNodeGraceMs);
     pending.waitsForNode = answer === 'wait';
     if (answer === 'wait' || (typeof answer === 'object' && !pending.isLate)) return false;
@@ -216,8 +222,8 @@ export class BoundConsumers {
   #isStream(pending: Pending, consumerRequest: ConsumerRequest, wanted: Declaration<'stream'>): boolean {
     const { changes, state, proposer } = this.#context;
     const { queue, topic } = wanted;
-    // A queue with messages may be refused as a stream. SENDs that were proposed before this request count too, so the
-    // request waits until they are applied.
+    // A queue with messages may be refused as a stream. That includes the messages of SENDs that were proposed before
+    // this request, so the request waits until these SENDs are applied.
     pending.arrivedAt ??= proposer.position;
     if (state.applied < pending.arrivedAt || changes.isInFlight(queue)) return false;
     const answer = this.#declared.decideStream(wanted, requestedScope(consumerRequest));
@@ -246,7 +252,8 @@ export class BoundConsumers {
     const { node } = pending.connection;
     const mayBeOwn = !canBeShared && ![...dispatcher.consumersOf(queue)].some(({ receiver }) => receiver.node === node);
     const isLate = mayBeOwn ? pending.isOverdue : pending.isLate;
-    // A queue `A::Q` can have consumers before its first binding, which deletes none of its messages.
+    // A queue `A::Q` can have consumers before it is first bound to its topic. They need not leave, because the first
+    // binding deletes none of the queue's messages.
     const isFirstBinding = existing === undefined && qualifiedTopicOf(queue) !== null;
     const refusal = isShared || isFirstBinding ? null : this.#inUse(queue, isLate);
     if (refusal === 'wait') return false;
@@ -271,8 +278,9 @@ export class BoundConsumers {
   }
 
   /**
-   * Returns why the limits refuse the declaration, or null. `isReattached`: the node has reported the consumer when it
-   * attached. Its client may already have the RECEIPT, so the limits do not apply.
+   * Returns why the limits refuse the declaration, or null. `isReattached`: the consumer's node has reported it when
+   * the node attached, for example after a fail-over. The consumer's client may already have the RECEIPT, so the limits
+   * do not apply.
    */
   #admit(wanted: Declaration, isReattached: boolean): Refusal | null {
     const { state, limits } = this.#context;
@@ -283,7 +291,8 @@ export class BoundConsumers {
     if (limits.isPaidFor(wanted)) return null;
     const price = (): NetCost =>
       limits.newCost().addDeclaration(wanted, state.declarations.get(declarationKey(wanted)));
-    // The room for the binding is only checked. If it were reserved, the binding itself could not use it.
+    // For an owner, the limits must also have room for the binding that follows. That room is only checked: if it were
+    // reserved, the binding itself could not use it.
     const refusal = kind === 'durable-owner' ? limits.check(price().addDeclared(queue, bindingReserveBytes)) : null;
     return refusal ?? limits.admit(price());
   }

@@ -10,9 +10,10 @@ import type { MasterContext } from '../master-context.ts';
  * without messages whose consumer is the owner. A new master therefore learns the owners as it learns the consumers of
  * queues.
  *
- * A second client is refused if its login differs, or if the owner's node answers that its client is connected. That
- * node closes the connection if the client's machine does not respond. Until the node answers, the second client waits:
- * until the owner is gone, or as long as its own node allows.
+ * A second client is refused if its login differs, or if the owner's node answers that its client is connected. Before
+ * it answers, the owner's node checks the connection, and closes it if the client's machine does not respond. The
+ * second client waits meanwhile. It gets the client-id if the owner goes away, unless the second client's own node has
+ * given up waiting by then.
  */
 export class ClientIds {
   readonly #context: MasterContext;
@@ -45,7 +46,10 @@ export class ClientIds {
     }
   }
 
-  /** Refuses other claims, since the owner's client is connected. */
+  /**
+   * Call it when the owner's node has answered that its client is connected. Refuses all other claims of that
+   * client-id.
+   */
   confirmOwner(consumer: DispatchConsumer): void {
     const name = destinationOf(consumer);
     if (this.#ownerOf(name) !== consumer) return;

@@ -13,7 +13,8 @@ import type { MasterSettlements } from '../queues/master-settlements.ts';
 import type { MasterPorts } from '../master-ports.ts';
 
 /**
- * The command that removes a queue also deletes its messages. Beyond this number, they are deleted in advance.
+ * The command that removes a queue also deletes its messages. If the queue has more messages than this, they are
+ * deleted in batches before that command is proposed.
  */
 const deletedAtOnceMax = 4000;
 
@@ -24,13 +25,13 @@ export class DeclarationChanges {
   readonly #ports: MasterPorts;
   readonly #settlements: MasterSettlements;
   /**
-   * Declarations whose queues are emptied before they are removed. If the master changes first, they remain, and the
-   * request is repeated.
+   * Declarations whose queues are emptied before they are removed. If the master changes before a queue is empty, its
+   * declaration remains, and the request is repeated.
    */
   readonly #emptying = new Set<Stored>();
   /** The last change and its log position, by key; ordered by position. */
   readonly #inFlight = new Map<string, { readonly position: number; readonly change: Change }>();
-  /** The topics that these changes affect, by key. */
+  /** For each key of `#inFlight`, the topics whose queues the change affects. */
   readonly #affected = new Map<string, readonly DestinationPattern[]>();
 
   constructor(ports: MasterPorts, settlements: MasterSettlements) {
@@ -58,7 +59,9 @@ export class DeclarationChanges {
     return false;
   }
 
-  /** Changes are in flight or were in this turn. Otherwise `affectsTopic` need not be called. */
+  /**
+   * True if a change is in flight, or was applied in this turn. While it is false, `affectsTopic` need not be called.
+   */
   get hasAny(): boolean {
     return this.#inFlight.size > 0;
   }
@@ -81,7 +84,10 @@ export class DeclarationChanges {
     return this.#propose(declaration, 'declaration', [out]);
   }
 
-  /** Returns the same as `declare`. */
+  /**
+   * Removes the declaration, and first empties its queue if that is large. False: the log does not accept commands at
+   * present.
+   */
   remove(stored: Stored): boolean {
     if (!this.#hasLargeQueue(stored)) return this.#proposeRemoval(stored);
     this.#emptying.add(stored);

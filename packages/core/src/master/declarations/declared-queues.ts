@@ -33,19 +33,23 @@ export class DeclaredQueues {
     this.#context = context;
   }
 
-  /** Returns whether `decide` decides about the queue's consumers, or about one that requests that declaration. */
+  /**
+   * True if the queue is exclusive or auto-delete, or if `request` would make it so. The consumer must then pass
+   * `decide`.
+   */
   isDeclared(queue: string, request: Declaration | null): boolean {
     return isDeclaredByConsumer(this.#context.state.declarations.get(queue)) || isDeclaredByConsumer(request);
   }
 
   /**
-   * Decides whether a consumer may use the queue. `take`: it may. `declare`: the log must hold its request first.
-   * `wait`: the owner is changing, or the owner's node is detached and the owner may be the very client that reconnects
-   * here. `evict`: the lease of the owner's node has expired, so the owner must lose the queue first. A refusal may
-   * soon be outdated if another consumer is just leaving.
+   * Decides whether a consumer may use the queue. `take`: it may. `declare`: the log must store the requested
+   * declaration first. `wait`: the owner is changing, or the owner's node is detached and the owner may be the very
+   * client that reconnects here. `evict`: the lease of the owner's node has expired, so the owner must lose the queue
+   * first. A refusal may soon be outdated if another consumer is just leaving.
    *
-   * `isAgain`: the consumer's node has reported it when it attached. The node reports which of its connections own
-   * queues only after its consumers, so an exclusive consumer waits until its connection is known as an owner.
+   * `isAgain`: the consumer is not new, but an attaching node has reported it. The node reports which of its
+   * connections own queues only after its consumers, so an exclusive consumer waits until its connection is known as an
+   * owner.
    */
   decide(
     queue: string,
@@ -82,7 +86,7 @@ export class DeclaredQueues {
     return false;
   }
 
-  /** See `ReplicatedState.onRareChange`. */
+  /** True while exclusive queues exist. `ReplicatedState.onRareChange` reports the first one. */
   get hasWork(): boolean {
     return this.#context.state.declarations.exclusive.size > 0;
   }

@@ -12,14 +12,20 @@ import { costPerRun, nextPass, QueuePasses } from '../queues/queue-passes.ts';
 /** Costs in a pass: to propose a change of a declaration, and to expire a queue. */
 const proposalCost = 10;
 const expiryCost = 100;
-/** Use is logged after this fraction of the permitted idle time, so the log may be that much behind. */
+/**
+ * The use of a binding is logged only when this fraction of `deleteIdle` has passed since the last logged use. The
+ * logged time may therefore be that much behind the real last use.
+ */
 const loggedFraction = 0.25;
 /**
  * Bindings whose last use is corrected in one pass. After the broker's time was set, all bindings need a correction at
  * once.
  */
 const correctedMax = 1000;
-/** Maximum difference between the clocks of two masters. A later last use was logged by a wrong clock. */
+/**
+ * Maximum difference between the clocks of two masters. A logged use that lies further in the future than this comes
+ * from a master with a wrong clock.
+ */
 const clockErrorMs = 60_000;
 
 /**
@@ -32,9 +38,12 @@ export class IdleBindingExpiry {
   readonly #context: MasterContext;
   readonly #timekeeping: Timekeeping;
   readonly #queueAdmin: QueueAdmin;
-  /** The last time at which this master saw a consumer, by the key of the queue's binding or expiry. */
+  /** When this master last saw a consumer of a queue, by the key of the queue's binding or expiry. */
   readonly #seen = new Map<string, number>();
-  /** Keys of the declarations that end with their consumers and had none in this pass, and in the one before. */
+  /**
+   * The keys of the declarations that end with their last consumer, and whose queues had no consumer in this pass.
+   * `#unusedBefore` has those of the previous pass.
+   */
   #unused = new Set<string>();
   #unusedBefore = new Set<string>();
   #corrected = 0;
@@ -66,7 +75,7 @@ export class IdleBindingExpiry {
     if (state.declarations.size === 0) return;
     for (const stored of [state.declarations.get(name), state.declarations.expiryOf(name)])
       if (stored !== undefined) {
-        // Other kinds have no idle time, and no pass would forget their keys.
+        // Only bindings and expiries have an idle time. No pass would ever remove the key of another kind from `#seen`.
         if (stored.kind === 'binding' || stored.kind === 'expiry') this.#seen.set(stored.key, now());
         state.messages.changes.noteName(stored.queue);
       }
@@ -105,9 +114,10 @@ export class IdleBindingExpiry {
   }
 
   /**
-   * Returns when to examine a queue that counts as used. If the queue has a consumer, it needs no time: the consumer's
-   * departure is reported as a change. If the queue only waits for a node that may have a consumer, nothing reports the
-   * end of that wait, so each pass examines the queue.
+   * Returns when to examine a queue that counts as used. If the queue has a consumer, the result is Infinity, because
+   * the consumer's departure is reported as a change of the queue. After a fail-over, a queue also counts as used while
+   * a node that may have a consumer has not attached. Nothing reports the end of that wait, so each pass examines the
+   * queue.
    */
   #dueWhileUsedMs(queue: string): number {
     return this.#context.dispatcher.countConsumers(queue).consumers > 0 ? Infinity : nextPass;
@@ -121,7 +131,7 @@ export class IdleBindingExpiry {
     const { state, changes, attachments, now } = this.#context;
     const { key, queue, unusedMs } = expiry;
     if (state.declarations.get(key) !== expiry || changes.isInFlight(key)) return nextPass;
-    // The master does not know the readers of a stream.
+    // A stream never expires, because the master does not know its readers and cannot tell whether it is in use.
     if (state.messages.streams.isDeclared(queue) || isStreamByPolicy(this.#context.options, queue)) return Infinity;
     const seenMs = this.#seen.get(key) ?? -Infinity;
     const isUsed = attachments.isUsed(queue);
@@ -149,7 +159,7 @@ export class IdleBindingExpiry {
 
   /**
    * The queue is removed in the second pass without consumers. A consumer that reconnects at once therefore finds the
-   * messages sent in the meantime. Returns when it is due again.
+   * messages sent in the meantime. Returns when to examine the queue again.
    */
   #removeUnused(stored: Stored): number {
     const { key } = stored;
@@ -161,7 +171,10 @@ export class IdleBindingExpiry {
     return nextPass;
   }
 
-  /** Returns when the binding is due again. */
+  /**
+   * Removes the binding if it has been idle for its `deleteIdle`, and logs its use now and then. Returns when to
+   * examine it again.
+   */
   #checkIdleTime(binding: Stored<'binding'>): number {
     const { queue, usedMs } = binding;
     const { options, changes, attachments, now } = this.#context;
@@ -171,7 +184,8 @@ export class IdleBindingExpiry {
     if (changes.isInFlight(queue)) return nextPass;
     const nowMs = now();
     // The logged time of the last use is not reliable: it is from before the broker's time was set, or lies in the
-    // future. The idle time starts again. The new start is logged, so that the next master does not start it once more.
+    // future. The idle time starts again. The new start is logged, so that the next master does not restart the idle
+    // time once more.
     if (usedMs < this.#timekeeping.idleFromMs || usedMs > nowMs + clockErrorMs) {
       this.#seen.delete(queue);
       if (this.#corrected++ < correctedMax) changes.declare(binding);

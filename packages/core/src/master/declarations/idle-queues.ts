@@ -6,7 +6,7 @@ import type { MasterContext } from '../master-context.ts';
 import type { QueueAdmin } from '../queues/queue-admin.ts';
 import { costPerRun, nextPass, QueuePasses } from '../queues/queue-passes.ts';
 
-/** Examining a queue and deleting a message cost 1 each. */
+/** The cost of one proposal in a pass. For comparison, examining a queue costs 1, and so does deleting a message. */
 const proposalCost = 50;
 
 /** Returns the time after which a queue that no declaration keeps is deleted if it is unused; Infinity: never. */
@@ -23,7 +23,7 @@ export class IdleQueues {
   readonly passes: QueuePasses;
   readonly #context: MasterContext;
   readonly #queueAdmin: QueueAdmin;
-  /** The first pass that found the queue unused, by the monotonic clock. */
+  /** For each queue, the time of the first pass that found it unused, by the monotonic clock. */
   #unusedSinceMs = new WeakMap<Queue, number>();
 
   constructor(context: MasterContext, queueAdmin: QueueAdmin) {
@@ -84,8 +84,9 @@ export class IdleQueues {
     }
     this.#unusedSinceMs.delete(queue);
     const [consumer] = dispatcher.consumersOf(queue.name);
-    // A queue without consumers may wait for a node or for the log. The end of that wait does not count as a change of
-    // the queue, so the next pass looks again.
+    // A queue without consumers still counts as used while a node that may have a consumer has not attached, or while a
+    // change of its declaration is in flight. The end of that wait does not count as a change of the queue, so the next
+    // pass looks again.
     return limitMs === Infinity || consumer !== undefined ? Infinity : 1;
   }
 

@@ -41,7 +41,10 @@ const broker: Owner = { kind: 'broker' };
 const declarations: Owner = { kind: 'declarations' };
 const allForwards: Owner = { kind: 'forwards', within: null };
 
-/** `batch`: several requests. `received`: a message from another broker, which keeps it if it is refused. */
+/**
+ * `batch`: several requests. `received`: a message from another broker. That broker keeps the message if this one
+ * refuses it.
+ */
 type CostKind = 'request' | 'batch' | 'received';
 
 const brokerLimits: Readonly<Partial<Record<Resource, string>>> = {
@@ -114,7 +117,8 @@ export class CostAdmission {
     for (const command of commands) {
       const message = this.#reader.read(command, false);
       if (message === null) continue;
-      // Another node's limits may permit more than a log entry can hold.
+      // The producer's node has checked the size, but its limits may permit more than this master's log entries can
+      // hold.
       if (command.length > commandBytesMax) return tooLarge(message.destination, command.length, commandBytesMax);
       if (message.size > storeBytesMax) return tooLarge(message.destination, message.size, storeBytesMax);
       if (first === null || !isAlike(first, message)) {
@@ -140,12 +144,12 @@ export class CostAdmission {
   }
 
   /**
-   * Like `admit`, for the run of a schedule. `queueOfSchedules`: the queue of schedules. `ended`: the schedule's position if this
-   * is its last run, else empty.
+   * Like `admit`, for the run of a schedule. `queueOfSchedules`: the queue of schedules. `ended`: a list with the
+   * schedule's position if this is the schedule's last run, and otherwise empty.
    *
-   * The sender of the schedule has its RECEIPT, but the room for a run may never come: the topic can have gained any
-   * number of queues, and a repeating schedule frees nothing. So in each host, one run at a time may put its message
-   * into empty queues beyond the limits.
+   * The schedule's sender got its RECEIPT when the schedule was stored, so the run should take place. But there may
+   * never be room for it: a topic can have gained any number of queues since, and a repeating schedule frees nothing.
+   * So in each host, one run at a time may put its message into empty queues beyond the limits.
    */
   admitRun(command: Uint8Array, queueOfSchedules: string, ended: readonly number[]): Refusal | null {
     const cost = this.costOf([command]);
@@ -168,7 +172,8 @@ export class CostAdmission {
   /**
    * Whether the declaration is admitted even beyond the limits. A worker must be able to drain a queue with messages,
    * also if it sends `x-expires`, or binds the queue of a virtual topic by subscribing. Such a declaration costs less
-   * than the queue, for which the limits had room. A queue that was filled on credit does not qualify.
+   * than the queue, for which the limits had room. A queue that was filled beyond the limits (`Credit`) does not
+   * qualify.
    */
   isPaidFor({ kind, queue }: Declaration): boolean {
     const isOfWorker = kind === 'expiry' || (kind === 'binding' && isNamedQueue(queue));
@@ -176,12 +181,15 @@ export class CostAdmission {
     return !this.#ofExchanges.has(queue) && !this.#ofSchedules.has(queue);
   }
 
-  /** Like `admit`, but without credit, and it reserves nothing. */
+  /** Like `admit`, but it reserves nothing, and lets nothing pass on credit (`#passesOnCredit`). */
   check(cost: NetCost): Refusal | null {
     return this.#refusalOf(cost, 'request');
   }
 
-  /** Like `admit`, for the commands of several requests. False: each must be checked by itself. */
+  /**
+   * Like `admit`, for the commands of several requests. False: they do not fit together, and each request must be
+   * checked by itself.
+   */
   admitAll(commands: readonly Uint8Array[]): boolean {
     const cost = this.costOf(commands);
     if (!(cost instanceof NetCost) || this.#refusalOf(cost, 'batch') !== null) return false;
@@ -190,7 +198,10 @@ export class CostAdmission {
     return true;
   }
 
-  /** Like `admit`, for a message that has its RECEIPT. It may exceed every limit but the size of a log entry. */
+  /**
+   * Like `admit`, for a non-persistent message that the previous master has confirmed before its commit (ADR 0026). The
+   * client has its RECEIPT, so the message may exceed every limit but the size of a log entry.
+   */
   admitReceipted(command: Uint8Array, index: number): Refusal | null {
     const cost = this.costOf([command], Infinity);
     if (!(cost instanceof NetCost)) return cost;
@@ -271,7 +282,8 @@ export class CostAdmission {
 
   /** A full queue with `whenFull: wait` makes clients wait, but refuses a message from another broker. */
   #refusalOf(cost: NetCost, kind: CostKind): Refusal | null {
-    // A link treats a closed host like a full one, and keeps its messages.
+    // A host is closed while it is being removed. A linked broker is told that the host is full, so that it keeps its
+    // messages.
     if (cost.closedHost !== null) return hostClosed(cost.closedHost, kind === 'received' ? 'host-full' : 'overloaded');
     const bound = this.#findBound(cost, kind);
     if (bound === null) return cost.queues === null ? null : this.queues.refusalOf(cost.queues, kind === 'received');
@@ -350,7 +362,7 @@ export class CostAdmission {
         name,
         resource === 'bytes' ? 'maxBytes' : `its share of ${limitNameOf(this.#options, resource)}`,
       );
-      // A node of an earlier version closes its channel for an unknown code.
+      // A node of an earlier version does not know the code `host-full`, and would close its channel to the master.
       const isKnown = hasFeature(this.#options, 'hostAdmission');
       return this.#reached(owner, resource, isKnown ? refusal : { ...refusal, code: 'queue-full' });
     }
@@ -373,8 +385,9 @@ export class CostAdmission {
 
   /**
    * Whether a request that leads to more room may be written although the disk is full: an exchange that frees as much
-   * as it adds, or a message from a broker with which this one swaps backlogs. The disk gets the freed bytes back only
-   * after a compaction, so such writes are limited to `spareBytes`.
+   * as it adds, or a message from a link while this broker is itself full of messages for other brokers
+   * (`ForwardLimits.allowanceOf`). The disk gets the freed bytes back only after a compaction, so such writes are
+   * limited to `spareBytes`.
    */
   #fitsOnFullDisk({ isExchange, all, writtenBytes }: NetCost, kind: CostKind): boolean {
     const makesRoom =
@@ -402,7 +415,10 @@ export class CostAdmission {
     return true;
   }
 
-  /** Returns the empty queues that get messages, without streams. Readers free nothing, so a stream gets no credit. */
+  /**
+   * Returns the empty queues that get messages, without streams. A stream gets no credit, because its readers never
+   * free the room again.
+   */
   #openedQueuesOf({ opened }: NetCost): readonly string[] {
     const isStream = (queue: string): boolean =>
       this.#state.messages.streams.isStream(queue) || isStreamByPolicy(this.#options, queue);

@@ -6,14 +6,17 @@ import type { Cost, CostAccount } from '../../state/limits/cost-account.ts';
 /** Streams together may take this share of the store, the index and the heap, so that queues keep the rest. */
 export const streamShare = 0.5;
 /**
- * Replaces `streamShare` for topics whose only limit is `retain`. It is higher, because earlier versions have no bound
- * for them.
+ * Replaces `streamShare` for topics whose only limit is `retain`. This share is higher, because earlier versions do not
+ * bound such topics at all.
  */
 export const retainShare = 0.8;
 
 /** The share of all forward queues: in the broker, and in a virtual host with `maxBytes`. */
 export const forwardShare = 0.5;
-/** With more, the forward queues could have more records than the `Map` of `SharedRecords` takes. */
+/**
+ * The most heap for all forward queues. With more, they could have more records than the `Map` of `SharedRecords`
+ * takes.
+ */
 const forwardHeapBytesMax = 768 * 1024 * 1024;
 
 export interface HostOwner {
@@ -91,7 +94,10 @@ export function boundOf(options: BrokerOptions, owner: Owner, resource: Resource
   return Math.min(Math.max(equalPart, owner.maxBytes), left / 2);
 }
 
-/** Bounds what enters streams without admission. */
+/**
+ * Whether the streams together exceed their share. It is the check for messages that enter streams without passing
+ * `CostAdmission`, such as moved ones.
+ */
 export function exceedsStreamShare(options: BrokerOptions, streams: Cost): boolean {
   return (['indexBytes', 'storeBytes'] as const).some((one) => streams[one] > streamShare * capacityOf(options, one));
 }

@@ -10,8 +10,9 @@ interface Loan {
 }
 
 /**
- * The empty queues that were filled beyond the limits, by virtual host. Each counts until consumers have emptied it. A
- * message that becomes a dead letter frees no room, so its queue then counts until the dead letter queue is empty, too.
+ * The empty queues that were filled beyond the limits, by virtual host. `CostAdmission` allows only a few such queues
+ * at a time. Each queue counts until consumers have emptied it. If one of its messages becomes a dead letter, that
+ * frees no room, so the queue then counts until its dead letter queue is empty as well.
  */
 export class Credit {
   readonly #ports: PricingPorts;
@@ -52,7 +53,7 @@ export class Credit {
     return deadLetterQueue !== null && this.#deadLetteredOf(queue) !== deadLettered && this.#isFilled(deadLetterQueue);
   }
 
-  /** The account also has the messages that wait for a copy of their record. */
+  /** The queue's account also counts the messages that are on their way into the queue (`PendingCopies`). */
   #isFilled(queue: string): boolean {
     const { queues, accounts } = this.#ports.state;
     const account = accounts.all.get(queue);

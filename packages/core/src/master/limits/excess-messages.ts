@@ -15,14 +15,17 @@ export function findFirstNewer(
   { retainedMs }: DestinationPolicy,
   nowMs: number,
 ): number {
-  // The messages of a queue count as sent when it becomes a stream.
+  // If an ordinary queue becomes a stream, the messages that it has count as sent at that moment (`adopted`).
   if (retainedMs === 0 || !isStream || !list.findFrom(0)) return 0;
   const { through = 0, timeMs = 0 } = adopted.get(name) ?? {};
   if (list.position > through) return times.firstNewer(list.position, nowMs - retainedMs, nowMs);
   return timeMs <= nowMs - retainedMs ? through + 1 : 0;
 }
 
-/** Yields for each of the oldest messages of a stream the limit that it exceeds. The newest fits every size. */
+/**
+ * Yields for each of the oldest messages of a stream the limit that it exceeds. The newest message always stays, even
+ * if it alone exceeds `retainBytes`.
+ */
 export function* findStreamExcess(
   { list }: Queue,
   { retained, retainedBytes }: DestinationPolicy,
@@ -53,7 +56,8 @@ export function measureOverflow(
   if (whenFull !== 'drop-oldest' && whenFull !== 'dead-letter') return null;
   const counted = dispatcher?.countForLimits(queue.name, policy) ?? { messages: queue.list.length, bytes: queue.bytes };
   const settling = countsUnacknowledged ? (dispatcher?.countSettling(queue.name) ?? 0) : 0;
-  // Outdated messages do not count. Otherwise a message that replaces one could displace the message of another key.
+  // Outdated messages do not count. Otherwise a SEND that only replaces the message of its key would push the queue
+  // over its limit, and displace the message of another key.
   const keys = countsUnacknowledged ? queue.keys : null;
   const leaving = Math.max(settling, keys?.outdated.size ?? 0);
   const leavingBytes = keys?.outdatedBytes ?? 0;
@@ -61,8 +65,8 @@ export function measureOverflow(
 }
 
 /**
- * Yields the fate of the oldest free messages, as many as make up either amount. A dead letter never moves again
- * automatically: it is destroyed.
+ * Yields the fate of the oldest messages that no consumer holds, until both the excess of messages and the excess of
+ * bytes are covered. A message that is a dead letter already does not move to another queue again, but is destroyed.
  */
 export function* findOverflow(
   { list, name }: Queue,

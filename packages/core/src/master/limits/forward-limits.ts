@@ -25,23 +25,32 @@ import type { QueueConsumers } from './queue-limits.ts';
 const window: MessageTotals = { messages: 4000, bytes: 4 * 1024 * 1024 };
 /** All windows together take at most this part of each resource. */
 const windowShare = 0.1;
-/** Messages in transit fill only this part of a forward queue's limit. The rest is for this broker's producers. */
+/**
+ * Messages in transit, which come from one broker and go on to another, fill only this part of a forward queue's limit.
+ * The rest is for this broker's producers.
+ */
 const transitShare = 0.5;
 /**
- * Replaces `transitShare` for the other topics while the next broker refuses some. It stays below the whole limit,
- * because any of the other topics may be refused next.
+ * While the next broker refuses the messages of some topics, this share replaces `transitShare` for the topics that it
+ * still accepts. It stays below the whole limit, because any of these topics may be refused next.
  */
 const passingShare = 0.75;
-/** A next broker that has stored nothing for this long counts as stuck. A sender's fifth retry comes a little later. */
+/**
+ * The next broker counts as stuck if it has stored none of a forward queue's messages for this long. The previous
+ * broker's fifth retry of a refused message comes a little later than this.
+ */
 const stuckMs = 25_000;
-/** A sender that still has messages repeats them within this time. */
+/**
+ * A previous broker that still has refused messages sends them again within this time. After a longer pause, a new
+ * `Standstill` begins.
+ */
 const retryMsMax = 90_000;
 
 const nothing: MessageTotals = { messages: 0, bytes: 0 };
 
 /**
- * A period in which a forward queue has refused messages in transit, and its own broker has stored none of its
- * messages.
+ * A period in which a forward queue has refused messages in transit, and the broker to which the queue leads has stored
+ * none of the queue's messages.
  */
 interface Standstill {
   readonly forwarded: number;
@@ -101,8 +110,8 @@ export class ForwardLimits {
 
   /**
    * Whether to refuse a topic's message that is in transit through this broker, because the forward queue would miss it
-   * or drop an older message for it. The previous broker then keeps it. `QueueLimits` decides for a queue with
-   * `rejectsTopics`.
+   * or drop an older message for it. The previous broker then keeps the refused message. `QueueLimits` decides for a
+   * queue with `rejectsTopics`.
    */
   refusesTransit(queue: string, topic: string, size: number): boolean {
     if (!this.#options.hasQueueLimits()) return false;
@@ -128,7 +137,7 @@ export class ForwardLimits {
     if (consumers.countTakenAtOnce(queue, size) > arriving.messages) return false;
     const remote = links.consumersFor(queue);
     // A refusal helps only if links will take the waiting messages and so make room. If the queue is idle although a
-    // link has credit, that link has passed over them, and the queue would stay full.
+    // link has credit, that link has passed over the messages, and the queue would stay full.
     const isIdle = arriving.messages === 0 && !consumers.isDispatching(queue);
     return remote.length > 0 && !(isIdle && remote.some(({ link }) => links.hasCredit(queue, link)));
   }
@@ -143,7 +152,10 @@ export class ForwardLimits {
     return this.refusesQueued(queue, 0) ? 0 : 1;
   }
 
-  /** Counts the messages of a forward queue, with those that will enter it and those that a link may return to it. */
+  /**
+   * Counts the messages of a forward queue, including the messages that are proposed for the queue, and those in
+   * transfer, which return to the queue if the next broker refuses them.
+   */
   countHeld(name: string): MessageTotals {
     const queue = this.#state.queues.get(name);
     const waiting = { messages: queue?.list.length ?? 0, bytes: queue?.bytes ?? 0 };
@@ -166,7 +178,8 @@ export class ForwardLimits {
     const { links } = this;
     const broker = bareName(queue);
     const host = hostOf(queue);
-    // If the broker is unreachable, the previous brokers lose their routes to it too, and keep its messages themselves.
+    // If the broker is unreachable, the previous brokers lose their routes to it too, and keep the messages for it in
+    // their own forward queues.
     if (links?.isReachable(broker, host) !== true) return false;
     if (this.#state.queues.get(queue)?.paused === true) return true;
     const nowMs = this.#options.monotonicMs();
@@ -196,7 +209,8 @@ export class ForwardLimits {
     if (this.#inTransfer?.applied === applied) return this.#inTransfer.amounts;
     const amounts: QueueAmounts = new Map();
     for (const { series, reroutedUpTo } of links.bound.values()) {
-      // The copies of a link are of one virtual host, so any of their topics gives the names of the queues.
+      // All messages that are bound to one link belong to the same virtual host. The topic of any of them therefore
+      // serves to build the names of the forward queues.
       const byBroker: QueueAmounts = new Map();
       let topic = '';
       for (let number = Math.max(series.settled, reroutedUpTo) + 1; number <= series.last; number++) {

@@ -57,7 +57,7 @@ export class HostCost extends Cost {
 }
 
 export interface PricedMessage extends SequencedMessage {
-  /** The receivers that a message from a link names. Absent: those with demand get it. */
+  /** The receivers that a message from a link names. Absent: the message goes to all brokers with demand for it. */
   readonly addressees?: { readonly includesThisBroker: boolean; readonly others: readonly string[] };
 }
 
@@ -99,11 +99,14 @@ export class NetCost {
     this.#ports = ports;
   }
 
-  /** Adds `count` messages with that destination and those attributes. `size`: of all together. */
+  /**
+   * Adds `count` messages with that destination and those attributes. `size` is the size of all these messages
+   * together.
+   */
   addMessages(message: PricedMessage, count: number = 1): this {
     const { destination, size, attributes = null, addressees } = message;
     const { state, options, closedHosts } = this.#ports;
-    // The name of an existing queue is no topic and no list, and need not be read.
+    // The name of an existing queue is no topic and no list, so it need not be parsed.
     const known = state.queues.get(destination);
     const isOfTopic = known === undefined && isTopic(destination);
     const isAddressed = isOfTopic || (known === undefined && isTemporaryQueue(destination));
@@ -131,8 +134,8 @@ export class NetCost {
       const old = findNamesake(state.messages, destination, attributes);
       const isRemoval = isScheduleRemoval(attributes.schedule);
       this.isExchange ||= old !== undefined;
-      // A schedule that replaces another pays only for its growth. A smaller one frees nothing here, because several
-      // commands in flight can replace the same schedule.
+      // A schedule that replaces another pays only for its growth. If the new schedule is smaller, the difference is
+      // not subtracted, because several commands in flight can replace the same schedule, and each would subtract it.
       const addedBytes =
         old && !isRemoval ? size - state.messages.directory.findScheduleQueue(old.position)!.list.size : 0;
       for (const cost of [this.all, host]) cost?.addMessages(0, Math.max(0, addedBytes), 0, 0);
@@ -173,8 +176,9 @@ export class NetCost {
       messages++;
       bytes += size;
       if (queue.keys !== null) keyBytes += keyBytesOf(queue.list.found.key);
-      // Each queue frees its part of a shared record. Otherwise the workers of two subscriptions would each wait for
-      // the other to free the record.
+      // The queues of a topic share one record for each message, and a removal from one queue counts as freeing that
+      // queue's part of it. Otherwise, in a full broker, the workers of two subscriptions would each wait for the other
+      // to free the record.
       recordBytes += isShared ? Math.floor(size / state.messages.countHolders(position)) : size;
     }
     this.isExchange ||= messages > 0;
@@ -207,8 +211,12 @@ export class NetCost {
   }
 
   /**
-   * For credit: subtracts the cost of an opened queue and of its first message, except the record. The host's cost
-   * falls by another `bytes`.
+   * Lowers the cost of a request that may fill an empty queue beyond the limits (`Credit`). It subtracts what the queue
+   * itself costs, and the index entry and overhead of the queue's first message. The broker still pays for the
+   * message's record.
+   *
+   * A virtual host pays for a message's bytes once for each queue, and `bytes` is subtracted from that cost. The run of
+   * a schedule passes the size of its message here, and an exchange passes 0.
    */
   waiveOpening(queue: string, bytes: number): void {
     this.all.addMessages(-1, 0, overheadBytesOf(queue), -1, queue);
@@ -240,7 +248,8 @@ export class NetCost {
       this.#addToQueue(name, count, size, this.all, host);
       if (options.hasQueueLimits() && isTopic(route)) this.#addToLimit(name, count, size, true);
 
-      // A queue that replaces its oldest message takes no more of the share.
+      // A full forward queue that drops its oldest message for the new one does not grow, so it is not charged to the
+      // share of all forward queues.
       const { keepsCount, keepsSize } = this.#forwardGrowthOf(name, size / count);
       if (keepsCount && keepsSize) continue;
       const messages = keepsCount ? 0 : count;
@@ -265,7 +274,7 @@ export class NetCost {
     return removesOldest(policy) ? growthOf(queue, policy.messagesMax, policy.bytesMax, size) : fullGrowth;
   }
 
-  /** Whether the queue is empty, and no other message on its way pays for it. */
+  /** Whether the queue is empty, and no other message in flight has been charged with the cost of the queue itself. */
   #opens(name: string): boolean {
     const { state, opening } = this.#ports;
     return (state.queues.get(name)?.list.length ?? 0) === 0 && !opening.has(name) && this.opened?.has(name) !== true;
@@ -305,7 +314,10 @@ export class NetCost {
     return bytes;
   }
 
-  /** See `StreamDeclarations.prepareTopic`, which relies on this price. */
+  /**
+   * The first message of a topic with retention also pays for the binding of the topic's stream.
+   * `StreamDeclarations.prepareTopic` relies on that.
+   */
   #addOwnBinding(queue: string): void {
     const { state, isDeclaring } = this.#ports;
     const topic = topicOfRetained(queue);
@@ -313,7 +325,10 @@ export class NetCost {
     if (state.declarations.get(queue) === undefined && !isDeclaring(queue)) this.addDeclaration(retainedBinding(topic));
   }
 
-  /** The master declares some queues when they get their first message. */
+  /**
+   * Notes that the empty queue gets its first message. The master then declares a stream by policy, or binds the queue
+   * of a virtual topic, so the message also pays for that declaration.
+   */
   #open(queue: string, isStream: boolean): void {
     const { state, options } = this.#ports;
     (this.opened ??= new Set()).add(queue);
@@ -329,7 +344,10 @@ export class NetCost {
     return isRetainedQueue(stream) && retainedMs + retainedBytes === 0 ? retainShare : streamShare;
   }
 
-  /** Of a topic's queues, only those with `rejectsTopics` refuse a message. The others miss it (`TopicRouter`). */
+  /**
+   * Of a topic's queues, only those with `rejectsTopics` refuse a message when they are full. Other full queues simply
+   * do not get the message (`TopicRouter`).
+   */
   #addToLimit(queue: string, count: number, size: number, isOfTopic: boolean): void {
     const policy = this.#ports.options.policyOf(queue);
     if (keepsOut(policy) && (!isOfTopic || policy.rejectsTopics))

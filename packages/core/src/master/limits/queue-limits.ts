@@ -23,7 +23,7 @@ export class QueueLimits {
   readonly #consumers: () => QueueConsumers;
   readonly #inFlight: QueueAmounts;
 
-  /** `inFlight` counts as if it were in the queues. */
+  /** `inFlight`: the messages that are proposed for each queue. They count as if they were in the queue already. */
   constructor(state: ReplicatedState, options: BrokerOptions, consumers: () => QueueConsumers, inFlight: QueueAmounts) {
     this.#state = state;
     this.#options = options;
@@ -31,7 +31,10 @@ export class QueueLimits {
     this.#inFlight = inFlight;
   }
 
-  /** Returns why the queues refuse to grow by these amounts. `includesWaiting`: also those that make clients wait. */
+  /**
+   * Returns why the queues refuse to grow by these amounts. `includesWaiting`: a full queue with `whenFull: wait`
+   * refuses too, and not only one with `reject`.
+   */
   refusalOf(added: QueueAmounts, includesWaiting: boolean): Refusal | null {
     for (const [queue, amount] of added) {
       const refuses = includesWaiting || this.#options.policyOf(queue).whenFull === 'reject';
@@ -52,8 +55,9 @@ export class QueueLimits {
 
   /**
    * Returns whether a queue that is bound to a topic misses a message because it is full. Messages in flight are not
-   * counted, so the limit may be exceeded by these. A queue with `rejectsTopics` misses only a message that nobody could
-   * send again (`mayRefuse` false), and `refusalOf` decides about the others.
+   * counted, so the queue may exceed its limit by that many. A full queue with `rejectsTopics` normally refuses the
+   * message instead (`refusalOf`). It misses the message only if `mayRefuse` is false, as for the run of a schedule,
+   * which no client could send again.
    */
   misses(queue: string, size: number, mayRefuse: boolean): boolean {
     if (!this.#options.hasQueueLimits()) return false;
@@ -76,7 +80,8 @@ export class QueueLimits {
     let messages = stored.messages + inFlight.messages + added.messages;
     let bytes = stored.bytes + inFlight.bytes + added.bytes;
     if (!policy.countsUnacknowledged && (messages > messagesMax || bytes > bytesMax)) {
-      // A node that has yet to attach may hold all of the queue's messages, which then would not count.
+      // With this policy, messages that consumers hold do not count. After a fail-over, the clients of a node that has
+      // yet to attach may hold all of the queue's messages, so nothing is refused.
       if (!consumers.canDispatch(queue)) return null;
       // Consumers may have capacity and still leave messages in the queue, because of selectors, groups or delays.
       const isFull = stored.messages >= messagesMax || stored.bytes >= bytesMax;
@@ -92,7 +97,7 @@ export class QueueLimits {
   }
 }
 
-/** Whether the policy keeps new messages out of a full queue. Others have no limit, or remove old messages. */
+/** Whether the policy keeps new messages out of a full queue. Other policies have no limit, or remove old messages. */
 export function keepsOut({ messagesMax, bytesMax, whenFull }: DestinationPolicy): boolean {
   return (messagesMax !== Infinity || bytesMax !== Infinity) && (whenFull === 'wait' || whenFull === 'reject');
 }

@@ -19,12 +19,12 @@ export interface ReachedBound {
 const keptMs = 60_000;
 /** A bound counts as relieved when its use has fallen to this part of the use at the time of the refusal. */
 const releaseShare = 0.9;
-/** Below this use, the size of the request was the problem. */
+/** A bound is not listed while less than this part of it is in use. The request was then refused for its own size. */
 const useMin = 0.5;
 
 /**
- * Remembers the bounds for which requests were refused. The present use does not show them, because a large request is
- * refused well below the bound.
+ * Remembers the bounds for which requests were refused. The present use of a bound does not tell whether it refuses
+ * requests, because a large request is refused well below the bound.
  */
 export class ReachedBounds {
   readonly #monotonicMs: () => number;

@@ -5,8 +5,8 @@ import { CostAccount } from '../../state/limits/cost-account.ts';
 import type { NetCost } from './net-cost.ts';
 
 /**
- * The room that admitted commands have taken, until they are applied. What they will free counts only then, because a
- * transaction can still fail.
+ * The room that admitted commands have taken, until they are applied. The room that they will free counts only once
+ * they are applied, because a transaction can still fail.
  */
 export class Reservations {
   readonly costs: CostAccount = new CostAccount();
@@ -19,7 +19,10 @@ export class Reservations {
   #unproposed: { readonly cost: NetCost; readonly index: number }[] = [];
   readonly #proposed = new Fifo<{ readonly cost: NetCost; readonly position: number }>();
 
-  /** `index`: of its command in the next proposal; Infinity: the last one. */
+  /**
+   * `index`: the index, within the next proposal, of the command that has this cost; Infinity: the last command. The
+   * room is reserved until that command is applied.
+   */
   add(cost: NetCost, index: number): void {
     this.#unproposed.push({ cost, index });
     this.#count(cost, 1);

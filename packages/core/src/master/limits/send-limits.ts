@@ -26,10 +26,11 @@ export class SendLimits {
     this.#ports.connections.sendToAttached({ type: 'window', bytes, reason });
   }
 
-  /** Sends a node the limits that its `attached` message does not contain. */
+  /** Call it when a node has attached. Sends the node the limits that the `attached` message does not contain. */
   sendTo(connection: EdgeConnection): void {
     if (this.#reason !== '') connection.send({ type: 'window', bytes: this.#windowBytes, reason: this.#reason });
-    // Told that the memory is full, a node of an earlier version sends non-persistent queue messages through the log.
+    // A node of an earlier version expects the master to keep non-persistent queue messages in memory, which this
+    // version does not do. If that node is told that the memory is full, it sends them through the log instead.
     if (!hasFeature(this.#ports.options, 'earlyReceipts')) connection.send({ type: 'memory', isFull: true });
   }
 }

@@ -15,7 +15,10 @@ export class MasterRecordReader {
     this.#port = port;
   }
 
-  /** Null: it must be read first (`request`). Undefined: it is unreadable. */
+  /**
+   * Returns the record, and drops it from the cache. Null: the record must be read first (`request`). Undefined: the
+   * record is unreadable.
+   */
   take(position: LogPosition): Uint8Array | null | undefined {
     const found = this.#port.payload(position) ?? this.#cache.get(position);
     this.#cache.delete(position);
@@ -30,7 +33,10 @@ export class MasterRecordReader {
     this.#port.read(missing);
   }
 
-  /** See `Mastership.recordsRead`. The records include those that others have requested. */
+  /**
+   * See `Mastership.recordsRead`. The call also brings the records that other parts of the master have requested, and
+   * these are ignored.
+   */
   read(positions: readonly LogPosition[], records: readonly (Uint8Array | null)[]): void {
     const received: [number, Uint8Array | null][] = [];
     for (const [i, position] of positions.entries())

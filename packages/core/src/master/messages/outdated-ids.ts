@@ -5,14 +5,18 @@ import { hasFeature } from '../../model/features.ts';
 import type { MasterPorts } from '../master-ports.ts';
 
 const checkMs = 5000;
-/** Outdated ids may take this much memory, as a part of `limits.indexBytes`, or be as many as one virtual host has. */
+/**
+ * The outdated ids of all hosts may take this part of `limits.indexBytes`. If the limit for the number of ids of one
+ * host allows more ids than that, this higher number applies.
+ */
 const indexShare = 1 / 8;
-/** Forgetting this many takes a few milliseconds. */
+/** The most ids that one command forgets. Applying such a command takes a few milliseconds. */
 const forgottenAtOnceMax = 250_000;
 
 /**
- * Bounds the duplicate ids that are past their age, for all virtual hosts together (ADR 0060). No SEND needs them, but
- * `restore` finds by them what producers have sent again.
+ * Bounds the duplicate ids that are past their age, for all virtual hosts together (ADR 0060). No SEND is checked
+ * against these ids any more. They are kept because `restore` uses them to recognize messages that producers have sent
+ * again.
  */
 export class OutdatedIds {
   readonly #ports: MasterPorts;
@@ -28,7 +32,7 @@ export class OutdatedIds {
   }
 
   /**
-   * No timer is needed while only one host has ids, because these never exceed the bound.
+   * No timer is needed while only one host has ids, because the ids of a single host never exceed the bound.
    * `ReplicatedState.onRareChange` reports a second host.
    */
   get needsTimer(): boolean {

@@ -12,11 +12,18 @@ import { hasFeature } from '../../model/features.ts';
 const batchMessagesMax = 500;
 const batchBytesMax = 4 * 1024 * 1024;
 
-/** Writes a record of its own for each of the state's `PendingCopies`. A surplus command has no effect. */
+/**
+ * Writes a new record for each message that cannot enter its queue under its old log position (`PendingCopies`). For
+ * example, two subscriptions share the record of a topic message, and both make it a dead letter in the same queue. The
+ * second dead letter needs a position of its own. A copy that no message waits for has no effect.
+ */
 export class RecordCopier {
   readonly #ports: MasterPorts;
   readonly #reader: MasterRecordReader;
-  /** Their messages wait for the next master, which may be able to read them. */
+  /**
+   * The positions of the records that this master could not read. Their messages wait for the next master, which may be
+   * able to read these records.
+   */
   readonly #unreadable = new Set<number>();
   /** Position of the last proposed command. */
   #through = 0;
@@ -26,7 +33,10 @@ export class RecordCopier {
     this.#reader = new MasterRecordReader(ports.options.records);
   }
 
-  /** Only a shared record can need a copy. See `ReplicatedState.onRareChange`. */
+  /**
+   * True while messages wait for a copy, or queues share a record and so may need one. `ReplicatedState.onRareChange`
+   * reports a shared record.
+   */
   get hasWork(): boolean {
     return this.#ports.state.messages.hasSharedRecords || this.#ports.state.copies.size > 0;
   }
@@ -77,7 +87,8 @@ export class RecordCopier {
       }
       if (++count > batchMessagesMax || bytes >= batchBytesMax) break;
       bytes += size;
-      // Messages enter streams in their order, so those behind a record on the disk wait for it.
+      // Messages enter streams in their order, so while one record is being read from the disk, the later messages for
+      // streams wait.
       const mustWait = isStream && stream === 'waiting';
       if (!records.has(position)) records.set(position, mustWait ? null : this.#reader.take(position));
       const record = records.get(position);

@@ -18,8 +18,9 @@ import { TopicPublisher } from '../topics/topic-publisher.ts';
 const fastProducerWaitMs = 2;
 /**
  * `FastProducer` detects a producer that sends its next message before the previous one is committed. On a fast disk,
- * the sync blocks the event loop, so that can happen only while the master holds the previous proposal back. After this
- * many early receipts, the master therefore holds one proposal back, to see whether the producer is that fast.
+ * the master syncs on its event loop, so the next message is usually read only after the commit, however fast the
+ * producer is. Each time that the master has given this many RECEIPTs before the commit, it therefore holds one
+ * proposal back, to see whether the producer's next message arrives meanwhile.
  */
 const receiptsPerProbe = 256;
 
@@ -33,12 +34,15 @@ export class AttachedNode implements ConsumerNode {
   isAttached = false;
   /** The progress while a node attaches with more consumers than one turn can resume. */
   attachProgress: { readonly consumers: readonly AttachedConsumer[]; readonly steps: Steps } | null = null;
-  /** Number of the last command that was proposed; it is complete or in flight. */
+  /** Number of the last command that was proposed; that command is applied or in flight. */
   number: number;
   readonly fastProducer: FastProducer = new FastProducer();
   /** Refused sessions, including refusals that are in flight. */
   readonly refused: RefusedSessions;
-  /** By session, the last command that has its RECEIPT from an earlier master. Emptied when the node detaches. */
+  /**
+   * By session, the number of the last non-persistent SEND that an earlier master has confirmed before its commit. The
+   * node reports these numbers when it attaches. Emptied when the node detaches.
+   */
   readonly receipted: Map<SessionKey, number> = new Map();
   readonly consumers: Map<ConsumerKey, DispatchConsumer> = new Map();
   readonly connections: Map<SessionKey, ConnectionProgress> = new Map();
@@ -47,7 +51,7 @@ export class AttachedNode implements ConsumerNode {
   refusesConsumers = false;
   /** By mark, the number of the node's consumers that need it: see `ConsumerMarks`. */
   readonly neededMarks: Map<string, number> = new Map();
-  /** By mark, the number of its changes in flight, and the value of the last one. */
+  /** For each mark, how many changes are in flight, and whether the last change sets or removes the mark. */
   readonly marksInFlight: Map<string, { count: number; on: boolean }> = new Map();
   readonly publisher: TopicPublisher = new TopicPublisher();
   #consumers: ConsumerKey[] = [];
@@ -124,8 +128,8 @@ export class AttachedNode implements ConsumerNode {
   }
 
   /**
-   * Handles a detached node. Undelivered messages stay assigned to its consumers until the node attaches and reports
-   * what they hold.
+   * Handles a detached node. Deliveries that were not sent yet are dropped. Their messages stay assigned to the node's
+   * consumers until the node attaches and reports what these consumers hold.
    */
   detach(): void {
     this.isAttached = false;
@@ -146,16 +150,17 @@ export class AttachedNode implements ConsumerNode {
 }
 
 /**
- * Detects a producer that gets the receipts of non-persistent messages early, and sends faster than the log commits.
- * Each of its proposals waits briefly for the next, so that they share a commit (ADR 0026).
+ * A non-persistent queue message gets an *early receipt*: its RECEIPT is sent before the commit. This class detects a
+ * producer that therefore sends faster than the log commits. Each proposal of such a producer waits briefly for the
+ * next, so that both share a commit (ADR 0026).
  */
 class FastProducer {
   #lastSession: SessionKey = 0;
-  /** The last message with an early receipt. */
+  /** The session and the log position of the last message with an early receipt. */
   #session: SessionKey = 0;
   #position = 0;
   #receipts = 0;
-  /** How many more proposals wait, although the producer is not ahead of the log. */
+  /** How many more proposals are held back even if the producer's previous message is committed by then. */
   #waitsLeft = 0;
 
   /** The node may send the receipts of the messages that are proposed, up to this position. */

@@ -43,7 +43,10 @@ export class Attachments {
    * the attribute `exclusive` while it still needs the exclusive mark.
    */
   readonly #exclusive = new Set<DispatchConsumer>();
-  /** The queues with consumers that get their marks when a wait for a node has ended. */
+  /**
+   * The queues whose new consumers get their marks only when the wait for an absent node has ended: see
+   * `#serveIfMarked`.
+   */
   readonly #unmarked = new Set<string>();
   /** Unfinished work that follows a node's attachment or the expiry of its lease, by node. */
   readonly #followUps = new Map<string, Steps>();
@@ -70,7 +73,7 @@ export class Attachments {
     return !this.awaited.hasMark(queue);
   }
 
-  /** All awaited nodes are silent, so queues deliver what these cannot hold. */
+  /** Call it when all awaited nodes are silent. Queues then deliver the messages that these nodes cannot hold. */
   beginEarlyDeliveries(): void {
     if (this.awaited.areSilent) return;
     this.awaited.areSilent = true;
@@ -78,9 +81,12 @@ export class Attachments {
   }
 
   /**
-   * Replaces the node's consumers with those of the message, except those that are not `isReady`. `leaseExpired`: the
-   * messages that they report as held were not accepted. Null: a later turn has to continue, since there are many
-   * consumers. They then hold their messages but receive nothing yet.
+   * Replaces the node's consumers with those that its `attach` message lists, except the consumers that are not
+   * `isReady`. In the result, `leaseExpired` means that the node's lease has expired while it was away, so its
+   * consumers have lost the messages that it reports as held.
+   *
+   * Null: the node has many consumers, and the call must be repeated in a later turn. The consumers that are restored
+   * so far hold their messages, but receive nothing yet.
    */
   attach(
     sequence: ProposalSequenceView,
@@ -161,7 +167,10 @@ export class Attachments {
     }
   }
 
-  /** Makes the messages of the sequence's node ready again and removes its state, which is returned. */
+  /**
+   * Handles the lease expiry of the node with this epoch. The messages that its consumers held become ready again.
+   * Removes and returns the master's state for the node.
+   */
   handleLeaseExpiry(epoch: number): AttachedNode | undefined {
     const attachedNode = this.#attachedNodes.get(epoch);
     if (attachedNode !== undefined) {
@@ -175,8 +184,8 @@ export class Attachments {
   }
 
   /**
-   * Runs steps within the turn's budget; true: they are done. New work may exceed the budget by as much again, so that a
-   * node with few consumers does not wait for one with many.
+   * Runs steps within the turn's budget; true: they are done. Work that has just begun (`isNew`) gets a whole budget of
+   * its own, so that a node with few consumers does not wait for one with many.
    */
   #advance(steps: Steps, isNew: boolean): boolean {
     for (let allowance = isNew ? consumersPerTurn : 0; allowance > 0 || !this.turnBudget.isSpent;) {
@@ -216,7 +225,10 @@ export class Attachments {
     }
   }
 
-  /** Queues that wait for the node go on waiting until all its consumers are served, so that none is passed over. */
+  /**
+   * Starts the deliveries to the consumers of a node that has attached. The queues that wait for the node resume only
+   * after all its consumers are served, so that no consumer is passed over.
+   */
   *#serveAll(attachedNode: AttachedNode, { epoch, marks }: ProposalSequenceView): Steps {
     for (const consumer of attachedNode.consumers.values()) {
       if (!attachedNode.isAttached) return;
@@ -276,7 +288,10 @@ export class Attachments {
     for (const mark of missing) this.#marks.scheduleCheck(attachedNode, mark);
   }
 
-  /** The messages of that sequence's node are known: its queues need not wait for it any longer. */
+  /**
+   * The node with this epoch has reported which messages it holds, or its lease has expired. The queues that it has
+   * marked stop waiting for it.
+   */
   *#stopAwaiting(epoch: number): Steps {
     const awaited = this.awaited.find(epoch);
     if (awaited === undefined) return;

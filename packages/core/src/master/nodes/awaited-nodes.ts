@@ -4,13 +4,16 @@ import type { Queue } from '../../state/queues/queue.ts';
 import { exclusiveMarkOf } from './consumer-marks.ts';
 import type { MasterPorts } from '../master-ports.ts';
 
-/** The marks do not change until their node has attached: a lease expiry replaces the object. */
+/**
+ * `marks` is the state's own set, and needs no copy. It does not change until the node has attached, because a lease
+ * expiry replaces the set instead of emptying it.
+ */
 type AwaitedNode = Pick<ProposalSequenceView, 'node' | 'marks'>;
 
 /**
  * The nodes that have yet to attach to a new master, and what waits for them (ADR 0058). Such a node may hold messages
- * unknown to this mastership, have clients with temporary queues, or subscribers whose topics other brokers must keep
- * sending.
+ * unknown to this mastership, have clients with temporary queues, or have subscribers whose topics other brokers must
+ * keep sending.
  */
 export class AwaitedNodes {
   /** True once all awaited nodes were silent at the same time. Queues then deliver what these nodes cannot hold. */
@@ -22,7 +25,7 @@ export class AwaitedNodes {
    * acknowledgements, so that the delivery bounds lie before delivered messages.
    */
   readonly mayLackAcknowledgements: boolean;
-  /** By epoch. Taken from the state when the mastership began. */
+  /** The awaited nodes by epoch, taken from the state when the mastership began. */
   readonly #byEpoch = new Map<number, AwaitedNode>();
   readonly #bound: DeliveryBound;
   /** The queues that wait and have a *survivor*: a consumer from before the change of master, at a node that has attached. */
@@ -54,7 +57,7 @@ export class AwaitedNodes {
     for (const { marks } of this.#byEpoch.values()) yield* marks;
   }
 
-  /** The queues that can deliver early. */
+  /** The queues that have a survivor (see `#withSurvivors`). Only these can make early deliveries. */
   get queuesWithSurvivors(): Iterable<string> {
     return this.#withSurvivors;
   }
@@ -75,7 +78,10 @@ export class AwaitedNodes {
     return false;
   }
 
-  /** The attaching node of that epoch reports a consumer of the queue. */
+  /**
+   * The attaching node of that epoch reports a consumer of the queue. That consumer is a survivor if the queue also
+   * waits for another node.
+   */
   noteReported(epoch: number, queue: string): void {
     if (this.#byEpoch.get(epoch)?.marks.has(queue) !== true || this.findFor(queue).length < 2) return;
     this.#withSurvivors.add(queue);
@@ -86,7 +92,7 @@ export class AwaitedNodes {
     return this.hasMark(queue) && !this.#withSurvivors.has(queue);
   }
 
-  /** For a queue that waits: true if the marks let it deliver the messages from `heldBelow` on. */
+  /** For a queue that waits for a node: true if the marks let the queue deliver the messages from `heldBelow` on. */
   allowsEarlyDeliveries(queue: string): boolean {
     // Before the bounds were enabled, a master may have set no marks for exclusive consumers.
     if (!this.areSilent || !this.#bound.isEnabled) return false;

@@ -6,7 +6,7 @@ import type { MasterPorts } from '../master-ports.ts';
 /** Approximate bytes of queue names in one command. */
 const namesBytesMax = 256 * 1024;
 
-/** No name of a queue begins with it. */
+/** The prefix of the mark for an exclusive consumer. No queue's name begins with this text. */
 const exclusivePrefix = 'exclusive ';
 
 /** Returns the mark that says that a node has an exclusive consumer of the queue. */
@@ -20,12 +20,13 @@ export function queueOfMark(mark: string): string {
 
 /**
  * Keeps the marks of the nodes in line with their consumers. A mark tells all replicas that a node may hold messages of
- * a queue, and is the name of that queue. It is set before the first delivery, and removed after the last consumer. An
- * exclusive consumer needs a second mark, `exclusiveMarkOf` its queue.
+ * a queue, and consists of the name of that queue. The mark is set before the first delivery to the node, and removed
+ * when the node's last consumer of the queue has left. An exclusive consumer needs a second mark, `exclusiveMarkOf` its
+ * queue.
  */
 export class ConsumerMarks {
   readonly #ports: MasterPorts;
-  /** By node, the marks that may differ from what its consumers need. */
+  /** By node, the marks whose state in the log may differ from what the node's consumers need. */
   readonly #toCheck = new Map<AttachedNode, Set<string>>();
 
   constructor(ports: MasterPorts) {

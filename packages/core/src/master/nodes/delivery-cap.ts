@@ -3,11 +3,11 @@ import type { DispatchConsumer } from '../dispatch/queue-dispatch.ts';
 import type { Timers } from '../../time/timers.ts';
 
 /**
- * The cap counts as reached from this share on. The margin keeps a node just below the cap from being counted after
- * every few deliveries.
+ * The cap counts as reached from this share on. Without this margin, the master would have to add up the windows of a
+ * node just below the cap after every few deliveries.
  */
 const reachedShare = 7 / 8;
-/** The interval of the counts while the cap is reached. */
+/** While the cap is reached, the windows are added up again at this interval. */
 const recountMs = 100;
 
 /**

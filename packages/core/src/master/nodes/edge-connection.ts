@@ -8,18 +8,21 @@ export class EdgeConnection {
   readonly node: string;
   /** The state of the epoch with which the node last attached, until its lease expires. */
   lastAttachedNode: AttachedNode | null = null;
-  /** The node sent an invalid message: nothing is accepted from it before it attaches again. */
+  /** The node sent an invalid message: nothing more is accepted from the node before it attaches again. */
   isBroken = false;
   /** The last topic message that the node has confirmed or gets from the log: see `TopicDistribution`. */
   confirmed = 0;
   /** Messages that can't be processed yet, in order. */
   readonly waiting: Fifo<NodeMessage> = new Fifo();
   #messages: MasterMessage[] = [];
-  /** Number of its clients' subscriptions by topic or queue pattern. */
+  /** The number of subscriptions of the node's clients, by topic or queue pattern. */
   readonly topics: Map<string, number> = new Map();
   /** See `TopicInterest.selectors`. */
   readonly patternSelectors: Map<string, readonly string[]> = new Map();
-  /** Its topics when it was last attached. Other brokers keep sending their messages until its lease expires. */
+  /**
+   * The topics to which the node's clients were subscribed when the node detached. Other brokers keep sending the
+   * messages of these topics until the node's lease expires.
+   */
   readonly formerTopics: Set<string> = new Set();
 
   constructor(node: string) {

@@ -69,9 +69,9 @@ export class LeaseExpiry {
 
   /**
    * Returns for each marked queue the position below which the node may hold messages. For a node that has attached to
-   * this master, it follows from the messages of the node's consumers. For an awaited node, it follows from the former
-   * delivery bound. The list has at most `queuePositionsMax` queues. In further queues, all present messages within the
-   * delivery bound count as possibly held.
+   * this master, that position follows from the messages of the node's consumers. For an awaited node, it follows from
+   * the delivery bound that the previous master has left. The list has at most `queuePositionsMax` queues. In further
+   * queues, all present messages within the delivery bound count as possibly held.
    */
   #findHeld({ epoch, marks }: ProposalSequenceView): HeldBelow {
     const { state, names } = this.#ports;

@@ -48,7 +48,8 @@ export class NodeMessageHandler {
     if (message.type === 'open') return this.#openSequence(connection.node, message.run);
     if (message.type === 'attach') return this.#attach(connection, message);
     const attachedNode = connection.attachedNode;
-    // The node was told that its sequence is void, or it is about to attach.
+    // The node is not attached, so its message is ignored. Either the master has answered its `attach` with `stale`, or
+    // the node is about to attach.
     if (attachedNode === null) return 'accepted';
     switch (message.type) {
       case 'propose':
@@ -173,8 +174,9 @@ export class NodeMessageHandler {
 
   /**
    * Refuses a new consumer if the master or the consumer's node is short of memory. The master decides, because only it
-   * sees the consumers of all nodes. The price of a queue with messages includes one consumer, so a pattern always gets
-   * the first consumer of such a queue.
+   * sees the consumers of all nodes. A queue with messages still gets a few consumers, so that it can be drained. A
+   * subscription to a pattern (`window` is not 0) gets a consumer for each queue that has none yet, because the memory
+   * that the limits charge for a queue includes one consumer.
    */
   #refusalForMemory(node: AttachedNode, { destination, window }: ConsumerRequest): Refusal | null {
     const { options, state, dispatcher } = this.#context;
@@ -215,8 +217,8 @@ export class NodeMessageHandler {
     // The attachment waits in two cases: this master has not yet applied the entry that opened the node's sequence, or
     // the expiry of the node's lease is in flight, and decides which messages the node still holds.
     if (epoch > this.#context.state.applied || this.#context.leaseExpiry.isInFlight(epoch)) return 'later';
-    // It also waits while an exclusive queue of one of the node's clients is being deleted, because the node learns
-    // only from the applied log which queues its clients have lost.
+    // The attachment also waits while an exclusive queue of one of the node's clients is being deleted, because the
+    // node learns only from the applied log which queues its clients have lost.
     if (this.declared.isDeletingAt(connection.node)) return 'later';
     this.#context.topicDispatcher.removeNode(connection);
     this.consumers.dropRequests(connection);

@@ -113,7 +113,8 @@ export class SequenceProposals {
     const last = number + all.length;
     const commands = this.#skipAccepted(attachedNode, number, all, all.length + 1);
     if (commands === null) return 'invalid';
-    // The client of a refused transaction still holds its messages.
+    // The node repeats a COMMIT that is in the log already. If that transaction was refused, its ACKs have had no
+    // effect and the client still holds the messages, so none are released.
     if (attachedNode.number >= last)
       return this.#acceptRepeat(attachedNode, attachedNode.refused.has(refusalKeyOf(session, last)) ? [] : groups);
     if (!areNext(attachedNode, commands, commandType.transactionPart)) return 'invalid';
@@ -141,9 +142,10 @@ export class SequenceProposals {
   }
 
   /**
-   * Handles settlements that a node repeats although they are already in the log. The node lagged when it attached, so
-   * it has reported their messages as held. They are released here. Otherwise another consumer that has got a returned
-   * message since could not acknowledge it.
+   * Handles settlements that a node repeats although they are already in the log. The node had not applied these
+   * settlements when it attached, so it has reported their messages as still held by its consumers. This method
+   * releases the messages. Otherwise a returned message would stay assigned to its old consumer, and another consumer
+   * that has got it since could not acknowledge it.
    */
   #acceptRepeat(attachedNode: AttachedNode, groups: readonly SettlementGroup[]): ProposalAcceptance {
     for (const { consumer, positions } of groups)
@@ -167,8 +169,9 @@ export class SequenceProposals {
   }
 
   /**
-   * Checks each command, near a limit or while sessions are refused. Those that are not permitted are refused in their
-   * place.
+   * The slow path of `propose`, for when the commands do not fit the limits together, or a session has been refused. It
+   * checks each command by itself. A command that is not permitted is replaced in the log by a refusal with the same
+   * number.
    */
   #proposePermitted(
     attachedNode: AttachedNode,
@@ -181,10 +184,12 @@ export class SequenceProposals {
     for (const [i, command] of commands.entries()) {
       const session = sessions[i]!;
       const number = attachedNode.number + 1 + i;
-      // After a refusal, nothing more of the session enters the log: it would overtake what its client sends again.
+      // After one command of a session is refused, its later commands are refused too. They would otherwise overtake
+      // the refused message, which the client sends again.
       const isBehind = attachedNode.isRefused(session) || newlyRefused.has(session);
       let refusal: Refusal | null;
-      // A client that has its RECEIPT does not send the message again.
+      // A non-persistent message gets its RECEIPT before the commit. If the master fails in between, the node repeats
+      // the command to this master. The client will not send the message again, so the limits must not refuse it.
       if (number <= (attachedNode.receipted.get(session) ?? 0))
         refusal = this.#limits.admitReceipted(command, decided.length);
       else if (isBehind) refusal = refusalBehind(attachedNode, session);
@@ -216,8 +221,8 @@ export class SequenceProposals {
    * a refusal would tell the client that its message is not stored.
    */
   #isStoredAlready(command: Uint8Array, { code }: Refusal): boolean {
-    // A duplicate still takes room in the log, so a full store refuses it. The code does not show that, because a full
-    // host is reported before a full disk.
+    // A duplicate still takes room in the log, so a full store refuses it. The refusal's `code` does not show whether
+    // the store is full, because a full host is reported before a full disk.
     if ((code !== 'queue-full' && code !== 'host-full') || this.#limits.isStoreFull) return false;
     const { destination: sentTo = '', attributes, timestampMs = 0 } = this.#reader.read(command) ?? {};
     const destination = isTopic(sentTo) ? readRouteTopic(sentTo) : sentTo;
@@ -271,7 +276,9 @@ export class SequenceProposals {
   /** Returns the positions of the group that may be settled; the group's own array if all of them may. */
   #beginSettling(attachedNode: AttachedNode, group: SettlementGroup): readonly number[] {
     const { destination, positions, outcome } = group;
-    // No consumer holds a message that waits for its first delay, not even one of a node that has yet to attach.
+    // With `cancel`, a client deletes messages that their producer has delayed, and that are not due yet. They have
+    // never been delivered, so no consumer holds them. The settlement therefore need not wait for the nodes that have
+    // not attached after a fail-over.
     if (outcome === 'cancel') return positions;
     const consumer = consumerOf(attachedNode, group);
     if (consumer !== null) consumer.settledAtMs = this.#dispatcher.now();
@@ -342,7 +349,10 @@ function areNext(
   return true;
 }
 
-/** Consumers may be waiting for returned messages, and with `strictGroupOrder` for the next message of a group. */
+/**
+ * Whether consumers may be waiting for this settlement, so that it must not be delayed. They wait for messages that
+ * return, and with `strictGroupOrder` for the ACK that releases the next message of a group.
+ */
 function isAwaited(attachedNode: AttachedNode, group: SettlementGroup): boolean {
   if (group.outcome !== 'ack' && group.outcome !== 'auto-ack') return true;
   return (consumerOf(attachedNode, group)?.queue.picker.heads ?? null) !== null;

@@ -6,7 +6,7 @@ import type { MasterPorts } from '../master-ports.ts';
 
 /**
  * Proposes the entries from which all replicas count messages (`QueueAccounts`) and know the origin of their offsets
- * (`StreamOffsets`), once all members know them.
+ * (`StreamOffsets`), as soon as the feature level shows that all members understand these entries.
  */
 export class AccountStart {
   readonly #ports: MasterPorts;
@@ -31,7 +31,7 @@ export class AccountStart {
     writeBeginAccounts(begin);
     writeStreamTime(time, now());
     const commands = [hasOrigin ? beginRecordsCommand(originOfRun(options.run)) : begin.view(0, begin.length)];
-    // The age of the messages that topics have retained so far begins now.
+    // After an upgrade, topics may have retained messages for which the log has no time. Their age counts from now.
     if (streams.filled.size > 0 && !streams.isEnabled) commands.push(time.view(0, time.length));
     if (proposer.propose(commands) !== null) this.#proposed = hasOrigin ? 'origin' : 'accounts';
   }

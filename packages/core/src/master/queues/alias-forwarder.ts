@@ -10,7 +10,10 @@ import type { MasterContext } from '../master-context.ts';
 import { MasterRecordReader } from '../messages/master-record-reader.ts';
 import type { QueueAdmin } from './queue-admin.ts';
 
-/** A queue that keeps its messages is examined again after this time, because demand and room come without notice. */
+/**
+ * A queue whose messages cannot move yet is examined again after this time, because no event reports that the target
+ * has got consumers or room.
+ */
 const retryMs = 1000;
 /** Limits of one turn. */
 const queuesPerTurn = 100;
@@ -30,7 +33,8 @@ interface Forwarding {
  * first queue of such a pair to the second, while the first has no consumers.
  *
  * From `/queue/A::A` to `/queue/A`: an ordinary consumer of `A` takes both queues by itself (`BareSubscriptions`). The
- * move is for those that cannot: consumers behind a link, and consumers of an exclusive or auto-delete queue.
+ * move is for the consumers that cannot do that: consumers behind a link, and consumers of an exclusive or auto-delete
+ * queue.
  *
  * From `/queue/NAME` to the subscription that `x-queue-name:NAME` has made: the sender's node cannot choose the
  * subscription's queue itself, because it may not know yet that the subscription has begun or ended.
@@ -40,7 +44,10 @@ export class AliasForwarder {
   readonly #admin: QueueAdmin;
   readonly #isWantedRemotely: (queue: string) => boolean;
   readonly #records: MasterRecordReader;
-  /** The queues to examine now, and later. Each has the position below which no message is for the other queue. */
+  /**
+   * The queues to examine now (`#due`) and after `retryMs` (`#waiting`). Each has the position at which its search
+   * continues: no earlier message is to be moved.
+   */
   readonly #due = new Map<string, number>();
   readonly #waiting = new Map<string, number>();
   /** Those of the waiting queues whose records are being read. */
@@ -48,9 +55,15 @@ export class AliasForwarder {
   /** The first message of each queue that could not be read. The next retry begins there. */
   readonly #unreadable = new Map<string, number>();
   #isTimerSet = false;
-  /** The last move or settlement to wait for. The limits of a target count the moved messages once they are applied. */
+  /**
+   * The log position of the last move or settlement that must be applied before the next move. The limits of a target
+   * count moved messages only when their move is applied.
+   */
   #proposed = 0;
-  /** The queue whose move waits for returned messages. A consumer that comes meanwhile does not stop it. */
+  /**
+   * The queue whose move waits for a settlement in flight, which may return a message. The move continues even if the
+   * queue gets a consumer meanwhile.
+   */
   #interrupted: string | null = null;
 
   constructor(context: MasterContext, admin: QueueAdmin, isWantedRemotely: (queue: string) => boolean) {
@@ -92,7 +105,10 @@ export class AliasForwarder {
     return this.#due.size > 0;
   }
 
-  /** Whether subscriptions have the queue's name, and the permissions keep its messages from all of them. */
+  /**
+   * True if subscriptions with this queue's name as their `x-queue-name` exist, but the permissions let the queue's
+   * messages move to none of them.
+   */
   isBarred(name: string): boolean {
     const bindings = [...(this.#context.state.declarations.named.get(name) ?? [])];
     return bindings.length > 0 && !bindings.some(({ topic }) => this.#mayJoin(name, topic));
@@ -152,7 +168,7 @@ export class AliasForwarder {
 
   #isStream(queue: string): boolean {
     const { state, options } = this.#context;
-    // A policy's stream is declared only when it has a message.
+    // A queue that its policy makes a stream is declared only with its first message, so the policy is checked too.
     const { streams } = state.messages;
     return streams.isDeclared(queue) || (streams.isEnabled && isStreamByPolicy(options, queue));
   }
@@ -171,14 +187,15 @@ export class AliasForwarder {
 
   /**
    * Chooses the target among the subscriptions with that name: the oldest that is a stream or has consumers. Without
-   * `subscribeByName`, the queue may be unrelated to them. Then only messages that were sent to `/amq/queue/NAME` move,
-   * and only if the permissions allow it (`BrokerOptions.mayJoin`).
+   * `subscribeByName`, the queue may have nothing to do with these subscriptions. Then only messages that were sent to
+   * `/amq/queue/NAME` move, and only if the permissions allow it (`BrokerOptions.mayJoin`).
    */
   #toNamed(name: string): Forwarding | null {
     const { state, options, changes } = this.#context;
     // Until the policies are in force, the node does not know the permissions either.
     if (!options.arePoliciesInForce()) return null;
-    // A queue that is bound to a topic has copies of topic messages, which the subscription may have too.
+    // A queue that is bound to a topic keeps its messages. They are copies of topic messages, and the subscription may
+    // have its own copies of them.
     if (state.declarations.topicOf(name) !== null || isStreamByPolicy(options, name)) return null;
     const isSameQueue = options.policyOf(name).subscribedTopics !== null;
     let oldest: { readonly queue: string; readonly position: number } | undefined;
@@ -201,7 +218,8 @@ export class AliasForwarder {
     const search = { queue: name, from, through: Infinity, of: 'all', seenMax: messagesPerTurn } as const;
     const found = this.#admin.find({ ...search, foundMax: Math.min(room, messagesPerTurn) });
     let bytes = 0;
-    // Their records are in memory together. The first one may have any size.
+    // The records of one move are in memory together, so their total size is limited. The first record may have any
+    // size.
     const positions = (found.positions as readonly LogPosition[]).filter((position, i) => {
       list.find(position);
       bytes += list.size;
@@ -239,7 +257,7 @@ export class AliasForwarder {
     else this.#examine(name, next);
   }
 
-  /** A move passes no admission, so it must not take the streams beyond their share. */
+  /** `CostAdmission` does not check moves, so this method keeps a move from taking the streams beyond their share. */
   #lacksRoom(target: string, size: number): boolean {
     const { state, options, limits } = this.#context;
     return this.#isStream(target) && limits.areStreamsFull && !replacesOldest(state, options, target, size);

@@ -9,8 +9,8 @@ const searchCost = 4;
 
 /**
  * Removes expired messages from their queues, also from queues without consumers: it drops them or makes them dead
- * letters. It examines chunks of messages, and single messages only in chunks where some have expired. Unacknowledged
- * messages stay with their consumers. While no message has an expiry, it does nothing.
+ * letters. It checks whole chunks of a queue's list, and looks at single messages only in the chunks that contain
+ * expired ones. Unacknowledged messages stay with their consumers. While no message has an expiry, it does nothing.
  */
 export class Expiry {
   readonly passes: QueuePasses;
@@ -31,7 +31,8 @@ export class Expiry {
   }
 
   /**
-   * Removes the queue's oldest messages as expired. Returns true if no message is left to remove.
+   * For a queue whose `x-expires` has passed: removes a batch of the oldest messages as expired. Returns true if no
+   * message is left to remove.
    *
    * With the policy `expired: asked`, only a message that was sent with `persistent:true` becomes a dead letter. A
    * message without an expiry does not store that header, so here every message counts as persistent unless it was sent

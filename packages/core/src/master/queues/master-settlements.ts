@@ -11,12 +11,13 @@ import { hasFeature } from '../../model/features.ts';
 import type { LeaveReason } from '../../model/queue-account.ts';
 
 /**
- * While more messages than this wait for a copy of their record, only clients make dead letters. Messages that the
- * master would make dead letters stay in their queues.
+ * A dead letter can need a new record before it enters its queue (`PendingCopies`). While more messages than this wait
+ * for such a record, the master makes no dead letters of its own, for example of expired messages. These stay in their
+ * queues meanwhile. The settlements of clients still make dead letters.
  */
 const pendingCopiesMax = 20_000;
 
-/** Messages of a stalled consumer in one command. */
+/** The most messages that one command takes back from a stalled consumer. */
 const returnedMax = 4000;
 
 /** Settles messages without a request of their consumer. */
@@ -60,7 +61,7 @@ export class MasterSettlements {
     const { queue, picker, consumers } = consumer.queue;
     const position = consumer.unacknowledged(queue.list)[0]!;
     // Deliveries that were left open at an earlier timeout return together. The client may have dropped them with its
-    // buffer, and would otherwise get them back one by one, each after a timeout of its own.
+    // buffer, and would otherwise get each of them again only after a timeout of its own.
     const wasKept = consumer.oldestDelivery() <= ackTimeout.keptThrough;
     if (ackTimeout.hasSettledOthers && !wasKept) return this.#takeBackJob(consumer, position);
     // If the client already hangs on a message, the timeout counts against that message, and not against later
@@ -75,8 +76,9 @@ export class MasterSettlements {
       ackTimeout.keptThrough = this.#dispatcher.lastDelivery;
       return this.#countAgain(culprit.consumer as DispatchConsumer, culprit.position);
     }
-    // A message that was first delivered to a client that already hung has only tested that client. The delivery is not
-    // counted, so the healthy consumers have all attempts.
+    // A stalled consumer still gets new messages, to test whether it has recovered. If such a first delivery times out,
+    // the message is not to blame. The delivery is not counted, so that the message keeps all its attempts for the
+    // healthy consumers.
     const isNew = queue.list.find(position) && !queue.list.wasDelivered;
     const isTest = hangsOn !== null && isNew && [...consumers].some((other) => picker.isHealthy(other));
     for (const holder of holders) {
@@ -121,8 +123,8 @@ export class MasterSettlements {
   #takeBackAll(consumer: DispatchConsumer, counted: number): boolean {
     const { queue, receiver } = consumer;
     const positions = consumer.unacknowledged(queue.queue.list);
-    // Without a `revoked` message, a node learns only from a higher delivery count that its client has lost a message.
-    // All messages then count a delivery.
+    // A node that is detached, or runs an earlier version, gets no `revoked` message. It learns only from a higher
+    // delivery count that its client has lost a message, so all messages then count a delivery.
     const revokes = receiver.isAttached && hasFeature(this.#ports.options, 'workers');
     const counts = (position: number): boolean => position === counted || !revokes;
     if (positions.length === 0 || !this.#takeBack(consumer, positions, counts)) return false;
@@ -132,7 +134,10 @@ export class MasterSettlements {
     return true;
   }
 
-  /** False: the log does not accept commands at present, and the time of the messages starts again. */
+  /**
+   * Proposes to return the messages to their queue. False: the log does not accept commands at present. The consumer
+   * then keeps the messages, and their timeout starts again.
+   */
   #takeBack(consumer: DispatchConsumer, positions: readonly number[], counts: (position: number) => boolean): boolean {
     const destination = consumer.queue.queue.name;
     for (const position of positions) this.#dispatcher.startSettlement(consumer, destination, position, true);
@@ -153,8 +158,8 @@ export class MasterSettlements {
 }
 
 /**
- * True if the consumers of a subscription hold several messages, and no other consumer could take any of them. Their
- * return would only add copies to the client's buffer.
+ * True if the consumers of a subscription hold several messages, and no other consumer could take any of them. If the
+ * messages were taken back, the same client would get them all again, which would only add copies to its buffer.
  */
 function wouldGetAllAgain(consumers: readonly DispatchConsumer[]): boolean {
   const holders = consumers.filter(({ isGone, window }) => !isGone && window.messages > 0);

@@ -3,15 +3,18 @@ import type { Queue } from '../../state/queues/queue.ts';
 import type { MasterContext } from '../master-context.ts';
 
 const messagesPerTurn = 2500;
-/** Messages that were held are examined again after this time. No consumer gets them meanwhile. */
+/**
+ * An outdated message cannot be removed while a consumer holds it, and is examined again after this time. If it returns
+ * to its queue meanwhile, no consumer gets it.
+ */
 const retryMs = 250;
 
 /** Removes the messages that clients have replaced or removed by their keys, whenever nobody holds them (ADR 0057). */
 export class OutdatedMessages {
   readonly #context: MasterContext;
-  /** Those that have not been examined yet. */
+  /** The newly outdated messages that have not been examined yet. */
   readonly #fresh = new Fifo<readonly [Queue, number]>();
-  /** The rest of a pass over all of them; null: none is under way. */
+  /** The rest of a pass over all outdated messages; null: none is under way. */
   #pass: Iterator<readonly [Queue, number], undefined> | null;
   #isRetrySet = false;
 

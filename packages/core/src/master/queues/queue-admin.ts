@@ -35,7 +35,7 @@ export interface MessageSearchResult {
   readonly next: number | null;
 }
 
-/** A proposed change. It is complete when it has been applied up to `through` in the same mastership. */
+/** A proposed change. The change is complete when the log has been applied up to `through` in the same mastership. */
 export interface ProposedAdminWork {
   /** The number of affected messages. */
   readonly messages: number;
@@ -111,7 +111,10 @@ export class QueueAdmin {
     return messages;
   }
 
-  /** The commands in flight. They may return messages to their queues, or make them dead letters. */
+  /**
+   * Lets the caller wait for all commands that are in flight now. These may return messages to their queues, or make
+   * them dead letters.
+   */
   get inFlight(): ProposedAdminWork {
     return { messages: 0, through: this.#context.proposer.position as LogPosition };
   }
@@ -122,17 +125,23 @@ export class QueueAdmin {
     return Math.max(answeredThrough, outdatedThrough) as LogPosition;
   }
 
-  /** True if messages wait for a copy of their record. No operation finds them until then. */
+  /**
+   * True if dead letters or moved messages are between two queues, because they need a new record first
+   * (`PendingCopies`). No operation finds these messages until they have entered their new queue.
+   */
   get isCopying(): boolean {
     return this.#context.state.copies.size > 0;
   }
 
-  /** Counts those of them that will enter this queue. */
+  /** Counts the `PendingCopies` that will enter this queue. */
   countCopiesFor(queue: string): number {
     return this.#context.state.copies.countFor(queue);
   }
 
-  /** True while a node that has not attached to this master may hold messages of the queue. No operation takes any. */
+  /**
+   * True while a node that has not attached to this master may hold messages of the queue. Meanwhile, no operation
+   * removes or moves messages of that queue.
+   */
   awaitsHolders(queue: string): boolean {
     return !this.#context.attachments.canDispatch(queue);
   }
@@ -198,7 +207,10 @@ export class QueueAdmin {
     return this.#propose(queue, settling, commands);
   }
 
-  /** Counts the dead letters at these positions that `move` cannot return, because their origin is not here. */
+  /**
+   * Counts the dead letters at these positions that `move` cannot return, because their original queue has been
+   * deleted, or belongs to another broker.
+   */
   countWithoutOrigin(queue: string, positions: readonly number[]): number {
     const list = this.#context.state.queues.get(queue)?.list;
     return positions.filter((position) => {
@@ -234,7 +246,8 @@ export class QueueAdmin {
 
   /**
    * Discards the queue's settings, and the queue itself if it is empty and has no consumers. Without consumers, its
-   * binding to a topic is removed as well, which ends a durable subscription. A declaration after `through` stays.
+   * binding to a topic is removed as well, which ends a durable subscription. A declaration that was logged after the
+   * position `through` stays.
    */
   forget(queue: string, through: number = Infinity): ProposedAdminWork | null {
     const { declarations } = this.#context.state;
@@ -251,7 +264,8 @@ export class QueueAdmin {
     const list = this.#context.state.queues.get(queue)?.list;
     if (list?.find(position) !== true) return false;
     const { state, consumer } = this.#context.dispatcher.findHolder(list);
-    // No consumer holds or settles it.
+    // A message that is set aside as unreadable has no consumer and no settlement in flight, so it can be dropped as it
+    // is.
     if (state === 'set-aside') return true;
     if (state === 'settling' || (state === 'held' && !forced)) return false;
     return this.#context.dispatcher.startSettlement(consumer, queue, position);

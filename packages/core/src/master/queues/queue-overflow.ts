@@ -10,11 +10,14 @@ const deferredBytesMax = 64 * 1024 * 1024;
 /**
  * Removes the oldest messages from queues that exceed their policy's limits, where the policy demands it. This happens
  * soon after newer messages have arrived. Unacknowledged messages stay with their consumers, so a queue may exceed its
- * limit by these. With `countsUnacknowledged` false, they take no place from others.
+ * limit by that many. With `countsUnacknowledged` false, unacknowledged messages do not count towards the limit.
  */
 export class QueueOverflow {
   readonly #context: MasterContext;
-  /** Queues from which messages are being removed, with one of these messages. */
+  /**
+   * Queues from which messages are being removed, each with the position of one such message. The removal is applied
+   * when that message is gone.
+   */
   readonly #inFlight = new Map<Queue, number>();
   /** Queues whose FULL advisory was sent. */
   readonly #full = new Set<Queue>();
@@ -23,7 +26,10 @@ export class QueueOverflow {
     this.#context = context;
   }
 
-  /** The limits have changed. A queue that exceeds its new limit may receive no more messages. */
+  /**
+   * The limits have changed. All queues are checked once, because a queue that exceeds its new limit might never get
+   * another message that would cause a check.
+   */
   checkAll(): void {
     const { state } = this.#context;
     state.messages.grownQueues = new Set(state.queues.values());
@@ -32,7 +38,8 @@ export class QueueOverflow {
   /** Trims the queues that have grown. Call it after the dispatcher, so that consumers get what they have room for. */
   flush(): void {
     const limits = this.#context.options.hasQueueLimits();
-    // Queues that exceed a new limit may receive no more messages, so all of them are checked once.
+    // The first limit has just come into force. Normally only queues that grow are checked, but a queue may exceed the
+    // limit without growing again, so all queues are checked once.
     if (limits && this.#context.state.messages.grownQueues === null)
       this.#context.state.messages.grownQueues = new Set(this.#context.state.queues.values());
     else if (!limits) this.#context.state.messages.grownQueues = null;

@@ -7,29 +7,32 @@ import type { MasterPorts } from '../master-ports.ts';
 const passIntervalMs = 1000;
 /** A pass pauses after this much work. */
 export const costPerRun = 2000;
-/** As a time at which a queue is due. */
+/** A due time that makes the very next pass examine the queue. */
 export const nextPass: number = -Infinity;
 
 /** One kind of periodic work on queues. */
 export interface PassRules {
   /** The pause between two runs of a long pass. */
   readonly pauseMs: number;
-  /** False: there are no passes. See `ReplicatedState.onRareChange`. */
+  /** False: no queue needs this work, and no passes run. `ReplicatedState.onRareChange` makes the master ask again. */
   isNeeded(): boolean;
   /** The queues of the first pass. */
   all(): Iterable<string>;
-  /** Called when a pass begins. Returns the time by the clock of `examine`. */
+  /** Called when a pass begins. Returns the present time, by the same clock as the results of `examine`. */
   begin(): number;
   /** Does what is due. Returns the time at which the queue is due again even if it does not change; Infinity: never. */
   examine(queue: string): Steps<number>;
 }
 
-/** Makes a pass each second over the queues that have changed (`QueueChanges`) or are due. The others cost no time. */
+/**
+ * Makes a pass each second over the queues that have changed (`QueueChanges`) or are due. All other queues cost no
+ * time.
+ */
 export class QueuePasses {
   readonly #ports: MasterPorts;
   readonly #rules: PassRules;
   readonly #due = new DueTimes<string>();
-  /** Null: the next pass examines all queues. */
+  /** Collects the queues that have changed since the last pass. Null: the next pass examines all queues. */
   #follower: QueueFollower | null = null;
   #isTimerSet = false;
 

@@ -12,10 +12,16 @@ import type { MasterPorts } from '../master-ports.ts';
 import { hasFeature } from '../../model/features.ts';
 import type { LeaveReason } from '../../model/queue-account.ts';
 
-/** New dead letters keep their errors while less than this part of the heap's bound is in use. */
+/**
+ * A consumer can give an error text when it rejects a message. New dead letters keep this text while less than this
+ * part of the heap's bound is in use.
+ */
 const errorsHeapShare = 0.25;
 
-/** The least delay of a rejected message that stays in its queue, where the same consumer would reject it again. */
+/**
+ * The least redelivery delay of a rejected message that stays in its queue, for example because it is a dead letter
+ * already. Without a delay, the same consumer would get and reject it again and again.
+ */
 const rejectedDelayMs = 1000;
 
 /** `timeout`: like `requeue`, because the acknowledgement timeout has passed. */
@@ -26,7 +32,7 @@ interface WrittenGroup extends Pick<SettlementGroup, 'destination' | 'delayMs' |
 /** The decision about each message of one group. */
 interface GroupDecisions {
   readonly requeued: number[];
-  /** By the time before which they are not delivered. */
+  /** The positions of the delayed messages, by the time at which they may be delivered again. */
   readonly delayed: Map<number, number[]>;
   readonly dead: number[];
   readonly discarded: number[];
@@ -90,20 +96,26 @@ export class SettlementWriter {
     writeDeadLetters(out, queue, to, joinDeadLetterReason(isRejected ? 'rejected' : 'max-deliveries', kept), dead);
   }
 
-  /** Dead letters are never refused, so they go without their errors before these could fill the heap. */
+  /**
+   * Whether the heap has room for the error text of these dead letters. The limits never refuse a dead letter, so the
+   * texts are left out before they could fill the heap.
+   */
   #hasRoomFor(error: string, messages: number): boolean {
     const { state, options } = this.#ports;
     const bytes = messages * deadLetterBytesOf(joinDeadLetterReason('', error));
     return state.costs.all.heapBytes + bytes <= options.heapBytesMax * errorsHeapShare;
   }
 
-  /** Writes that the messages are removed for good, with the reason if all members know reasons. */
+  /** Writes that the messages are removed for good, with the reason if the feature level allows that. */
   writeRemovals(out: ByteWriter, queue: string, reason: LeaveReason, positions: readonly number[]): void {
     const { names, options } = this.#ports;
     writeRemovals(out, names.bytesOf(queue), hasFeature(options, 'accounts') ? reason : null, positions);
   }
 
-  /** Leaves out the messages that were dispatched after a node had found them waiting for their first delay. */
+  /**
+   * For the outcome `cancel`, with which a client deletes delayed messages that are not due yet. Leaves out the
+   * messages that have become due and were dispatched after the client's node had selected them.
+   */
   #selectWaiting(queue: string, positions: readonly number[]): readonly number[] {
     const list = this.#ports.state.queues.get(queue)?.list;
     return positions.filter((position) => list?.find(position) === true && list.holder === 0 && !list.wasDelivered);
@@ -169,7 +181,8 @@ function redeliveryPolicyOf(
   const deliveriesMax = rejected ? 0 : (maxDeliveries ?? policy.maxDeliveries);
   if (delayMs !== undefined && !rejected)
     return { policy, maxDeliveries: deliveriesMax, delayMs, backoff: 1, delayMaxMs: Infinity };
-  // The default maximum only ends the growth of a delay.
+  // A maximum that the policy sets itself also caps the delay that a consumer asks for. The default maximum does not:
+  // it only stops the backoff from growing further.
   const hasOwnMax = policy.redeliveryDelayMaxMs !== defaultPolicy.redeliveryDelayMaxMs;
   const askedMs = redeliveryDelayMs && Math.min(redeliveryDelayMs, hasOwnMax ? policy.redeliveryDelayMaxMs : Infinity);
   return {

@@ -27,8 +27,8 @@ export interface ComparisonQuery {
 }
 
 /**
- * When the broker has got a declaration. `usedMs` is the time at which it was made, or that of a later use if a policy
- * watches its use.
+ * Since when the broker has had a declaration. `usedMs` is the time at which the declaration was made, or, under a
+ * policy with `deleteIdle`, the time of its last logged use.
  */
 interface DeclaredSince {
   readonly position: number;
@@ -40,9 +40,11 @@ export interface QueueFacts {
   readonly isStream: boolean;
   /** The queue has messages or consumers. */
   readonly isUsed: boolean;
-  /** Its virtual host has been removed since the shared entry, and may have been added again. */
+  /**
+   * The queue's virtual host has been removed since the entry `ComparisonQuery.shared`, and may have been added again.
+   */
   readonly isHostRemoved: boolean;
-  /** The limits of a stream let it keep messages at all. */
+  /** For a stream: true if its limits let it keep any messages. */
   readonly retains: boolean;
   readonly keepsOnlyLast: boolean;
   /** How much the queue can take without destroying a message from after the shared entry; null: any amount. */
@@ -57,7 +59,7 @@ export interface QueueFacts {
 
 export interface ComparisonAnswers {
   readonly queues: readonly QueueFacts[];
-  /** When another SEND has used the id; null: none has. */
+  /** For each duplicate id, the time at which a SEND other than the one in the question has used it; null: none has. */
   readonly ids: readonly (number | null)[];
   /** Whether the queue has the message. */
   readonly messages: readonly boolean[];
@@ -94,7 +96,7 @@ export function answerComparison(context: MasterContext, query: ComparisonQuery)
   };
 }
 
-/** A stopped node has no consumers. */
+/** `attachments` and `dispatcher` are absent when the data of a stopped node is described, which has no consumers. */
 type QueueContext = Pick<MasterContext, 'state' | 'options'> &
   Partial<Pick<MasterContext, 'attachments' | 'dispatcher'>>;
 
@@ -105,15 +107,17 @@ export function describeQueue(context: QueueContext, name: string, shared: numbe
   const owner = state.declarations.ownersOf(name)[0]?.login ?? null;
   const isStream = state.messages.streams.isStream(name) || isStreamByPolicy(options, name);
   const policy = options.policyOf(name);
-  // A subscription that the broker lacks has no topic, and so no policy yet.
+  // The queue of a durable subscription has the policy of its topic. If this broker lacks the subscription, the topic
+  // is unknown, and the queue counts as having no limit.
   const drops = destroysOldest(name, policy) && !isNamedTopic(name) && (bound !== undefined || !isTopicBacklog(name));
   const limitOf = (max: number): number => (drops && max !== Infinity ? max : 0);
   const [retained, retainedBytes] = isStream
     ? [policy.retained, policy.retainedBytes]
     : [limitOf(policy.messagesMax), limitOf(policy.bytesMax)];
   const length = queue?.list.length ?? 0;
-  // With some policies, unacknowledged messages do not count for the limit. They are the oldest ones, so the newer
-  // messages count only up to the number of all counted messages.
+  // With some policies, unacknowledged messages do not count for the limit. Consumers hold the oldest messages, so
+  // those that count are the newest. `newer`, the number of counted messages after the shared entry, is therefore the
+  // lower of the two numbers.
   const countsUnacknowledged = isStream || policy.countsUnacknowledged;
   const counted = dispatcher?.countForLimits(name, { countsUnacknowledged }) ?? { messages: length, bytes: Infinity };
   const newer = retained === 0 || length === 0 ? 0 : Math.min(counted.messages, queue!.list.countFrom(shared + 1));

@@ -76,8 +76,8 @@ export function importTargetOf(context: MasterContext): ImportTarget {
       if (router.isRouteUncertain(topic)) return null;
       const route = router.route(topic, { ...message, position: 0, volatileId: null, destination: topic }, '');
       router.reportMissed();
-      // The queues are listed now, so that the subscriptions which the import adds do not get the message. They bring
-      // their own messages.
+      // The queues are listed now, so that the subscriptions which the import adds do not get the message. The export
+      // contains the messages of those subscriptions separately.
       return route === null ? [] : boundQueues(state, route);
     },
     roomOf: (queue) => describeQueue(context, queue, 0),
@@ -87,7 +87,7 @@ export function importTargetOf(context: MasterContext): ImportTarget {
 /** A stream, or a queue that drops its oldest messages, that has messages and gets more from an import. */
 export interface LimitedQueue {
   readonly queue: string;
-  /** The position of the last message that it has. */
+  /** The position of the last message that the queue had before the import. */
   readonly lastPosition: LogPosition;
   /** When the last of the imported messages for the queue was sent. */
   readonly importedMs: number;
@@ -105,7 +105,10 @@ export class MessageImport {
   readonly #target: ImportTarget;
   readonly #bound: ReadonlySet<string> | null;
   readonly #writer = new ImportWriter();
-  /** The bindings and streams that `end` declares. Clients can declare the same queues until then. */
+  /**
+   * The bindings and streams that `end` declares. Until then, clients can declare the same queues, so `end` checks for
+   * conflicts again.
+   */
   #wanted: Wanted[] = [];
   /** Position of the start entry that began this import. */
   readonly #startPosition: number;
@@ -143,7 +146,8 @@ export class MessageImport {
   }
 
   /**
-   * The heap that each node needs for the import until it has ended. Until then, the `CostAccount` does not include it.
+   * The heap that each node needs for the import. The `CostAccount` does not include this amount until the import has
+   * ended.
    */
   get heapBytes(): number {
     return this.#heapBytes;
@@ -168,7 +172,7 @@ export class MessageImport {
     const position = this.#separateOffsets() ? this.#target.propose([this.#command]) : null;
     if (position === null) return 'later';
     this.#command = null;
-    // Consecutive messages of a queue share its name.
+    // Consecutive messages of a queue share one string for its name, which saves memory.
     const before = this.#queues.at(-1);
     this.#queues.push(before === message.queue ? before : message.queue);
     this.#last = position;
@@ -231,7 +235,7 @@ export class MessageImport {
     return this.#declareWanted(this.#wanted.filter((one) => !('kind' in one) && !isRetainedQueue(one.queue)));
   }
 
-  /** Null: all are proposed. A conflict is found before the first of them. */
+  /** Proposes the declarations that `some` need. Null: all are proposed. If there is a conflict, none is proposed. */
   #declareWanted(some: readonly Wanted[]): 'later' | { readonly conflict: string } | null {
     const changes = this.#target;
     const missing: (readonly Declaration[])[] = [];
@@ -265,7 +269,10 @@ export class MessageImport {
     });
   }
 
-  /** Leaves out the first messages of these queues, as far as they would displace those that are there. */
+  /**
+   * Leaves out the oldest imported messages for these queues, as far as the import would otherwise displace messages
+   * that the queues have now.
+   */
   protect(queues: readonly string[]): void {
     const { state, roomOf } = this.#target;
     const rooms = new Map(queues.map((queue) => [queue, { ...roomOf(queue) }]));
@@ -294,7 +301,8 @@ export class MessageImport {
   end(): LogPosition | 'later' | 'void' | 'outdated' | 'too-large' | { readonly conflict: string } {
     const { state, level, propose } = this.#target;
     if (!this.isStored) return 'later';
-    // Every member would stop at a command that names other parts than the log contains.
+    // The end command states how many messages the import has. If the log contained another number, every member would
+    // stop when it applies that command.
     if (this.isVoid || state.transactions.unsequenced.length !== this.#queues.length) return 'void';
     if (this.#isOutdated) return 'outdated';
     if (!this.#separateOffsets()) return 'later';
@@ -312,8 +320,8 @@ export class MessageImport {
   }
 
   /**
-   * Whether a schedule still waits, and so reaches the subscriptions that this import makes. If the schedule is due,
-   * its run may be on its way already.
+   * Whether a schedule is still waiting for its due time, so that its run will reach the subscriptions that this import
+   * creates. If the schedule is due, its run may be on its way already.
    */
   #isWaiting({ position, dueMs }: PendingSchedule): boolean {
     const { state, now } = this.#target;

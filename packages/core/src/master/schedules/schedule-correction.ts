@@ -15,7 +15,10 @@ import type { MasterContext } from '../master-context.ts';
 export interface TimeChange {
   readonly fromMs: number;
   readonly byMs: number;
-  /** The log positions of the schedules that the correction has created. They have the new time. */
+  /**
+   * The log positions of the schedules that the correction has created. These schedules are dated by the new clock
+   * already.
+   */
   readonly created: Set<number>;
 }
 
@@ -38,7 +41,7 @@ export interface HeldMessage {
   readonly notBeforeMs: number;
 }
 
-/** `later`: it can't continue at present. `soon`: it waits for a commit. */
+/** `on`: the correction can continue at once. `later`: it can't continue at present. `soon`: it waits for a commit. */
 export type CorrectionSteps = Generator<'on' | 'soon' | 'later', void, undefined>;
 
 /** Limits of one read of records: the number of schedules, and their size. */
@@ -66,7 +69,10 @@ export class ScheduleCorrection {
     this.#records.read(positions, records);
   }
 
-  /** Adds the schedules that are running to `held`. */
+  /**
+   * Corrects the schedules of the queue. A schedule whose run is in progress cannot be corrected yet, and is added to
+   * `held`.
+   */
   *steps(queue: string, step: TimeStep, held: HeldMessage[]): CorrectionSteps {
     for (let from = step.first; ;) {
       const schedulePositions = this.#find(queue, from, step);
@@ -97,7 +103,10 @@ export class ScheduleCorrection {
     return schedulePositions;
   }
 
-  /** False: its record must be read first, or the log does not accept commands at present. */
+  /**
+   * Corrects one schedule. False: the schedule's record must be read first, or the log does not accept commands at
+   * present.
+   */
   correct(queue: string, schedulePosition: LogPosition, change: TimeChange, held: HeldMessage[]): boolean {
     const { state, dispatcher, proposer } = this.#context;
     const list = state.queues.get(queue)?.list;

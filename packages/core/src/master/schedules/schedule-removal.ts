@@ -9,8 +9,8 @@ import type { MasterContext } from '../master-context.ts';
 const schedulesMax = 5000;
 
 /**
- * Removes schedules permanently, over as many turns as necessary: a schedule that is running must return to its queue
- * first.
+ * Removes schedules permanently, over as many turns as necessary: if the entry of a schedule's run is in flight, the
+ * removal of that schedule waits until the entry is applied.
  */
 export class ScheduleRemoval {
   readonly #context: MasterContext;

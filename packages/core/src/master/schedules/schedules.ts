@@ -29,8 +29,8 @@ interface ScheduleRun {
   /** The schedule ends with this run, and its room is free then. */
   readonly isLast: boolean;
   /**
-   * The line of `WaitingSchedules` in which the run waits if it is refused. It begins with the destination; empty: the
-   * command sends no message.
+   * The line of `WaitingSchedules` in which the run waits if it is refused. The name of the line begins with the
+   * destination; empty: the command sends no message.
    */
   readonly line: string;
 }
@@ -45,14 +45,18 @@ export class Schedules implements ConsumerNode {
   readonly isAttached = true;
   readonly #context: MasterContext;
   /**
-   * By the queue of schedules. Each virtual host has its own, so that schedules that must wait hold back no other host.
+   * The consumer of each queue of schedules. Each virtual host has its own such queue, so that schedules that must wait
+   * hold back no other host.
    */
   readonly #consumers = new Map<string, DispatchConsumer>();
   #due: number[] = [];
   readonly #waiting = new WaitingSchedules();
   #isRetrySet = false;
   #isRetryDue = false;
-  /** Waiting schedules have run in the last round, so the next one begins as soon as it has its records. */
+  /**
+   * True if the last retry has run some waiting schedules. The next retry then begins as soon as its records are read,
+   * and not after `retryMs`.
+   */
   #isMoving = false;
   readonly #cache = new RecordCache(runningBytesMax);
   readonly #requested = new Set<number>();
@@ -66,7 +70,7 @@ export class Schedules implements ConsumerNode {
     this.#context.turns.add(this);
   }
 
-  /** See `ReplicatedState.onRareChange` for the first schedule. */
+  /** A host's first schedule creates its queue of schedules, which `ReplicatedState.onRareChange` reports. */
   get hasWork(): boolean {
     return (
       this.#due.length > 0 ||
@@ -134,7 +138,9 @@ export class Schedules implements ConsumerNode {
     this.#retryLater(this.#isMoving && this.#requested.size === 0 ? 1 : retryMs);
   }
 
-  /** False: the schedule must be tried again. `isWaiting`: it is the first of its line in `WaitingSchedules`. */
+  /**
+   * False: the schedule must be tried again. `isWaiting`: the schedule is the first of its line in `WaitingSchedules`.
+   */
   #runSchedule(position: LogPosition, isWaiting: boolean): boolean {
     const { state, options, limits } = this.#context;
     const { records } = options;
@@ -166,7 +172,10 @@ export class Schedules implements ConsumerNode {
     return true;
   }
 
-  /** Null: the queues of its topic are not known in this turn. */
+  /**
+   * Builds the command for a schedule that is due. Null: the schedule sends to a topic whose queues are not known in
+   * this turn.
+   */
   #runOf(schedulePosition: LogPosition, record: Uint8Array, dueMs: number): ScheduleRun | null {
     const { state, now, names, router } = this.#context;
     const message = readMessage(record, { position: schedulePosition, destination: scheduleQueue, deadLetter: null });
@@ -198,7 +207,10 @@ export class Schedules implements ConsumerNode {
     return { command: out.view(0, out.length), isLast, line: `${topic ?? sentTo} ${isLast}` };
   }
 
-  /** The message's lifetime is the same as if it had been sent when it was first due. */
+  /**
+   * Returns the attributes of a run's message. Each run gets the lifetime that the schedule's message had left at its
+   * first due time.
+   */
   #attributesOf({ attributes, timestampMs }: Message, destination: string, nowMs: number): MessageAttributes | null {
     const { expiresAtMs, schedule } = attributes ?? persistentAttributes;
     const ttlMs = expiresAtMs === 0 ? 0 : Math.max(1, expiresAtMs - timestampMs - (schedule?.delayMs ?? 0));
@@ -209,7 +221,7 @@ export class Schedules implements ConsumerNode {
 
   #propose(queue: string, position: number, command: Uint8Array): boolean {
     const { dispatcher, proposer, limits } = this.#context;
-    // The schedule is being removed.
+    // A client or an operator is removing the schedule, so this run is left out.
     if (!dispatcher.startSettlement(this.#consumers.get(queue)!, queue, position)) {
       limits.reservations.cancel();
       return true;

@@ -16,14 +16,15 @@ const triedMax = 256;
 const triedBytesMax = 8 * 1024 * 1024;
 
 /**
- * Due schedules that the limits have refused, in a line for each destination. They take no place in the window of their
- * consumer, so that schedules for other destinations still come.
+ * Due schedules that the limits have refused, in a line for each destination. `Schedules` gets due schedules as a
+ * consumer with a prefetch window. That window is widened for each waiting schedule, so that the schedules for other
+ * destinations are still delivered.
  */
 export class WaitingSchedules {
   /** The line that was tried last comes last. */
   readonly #lines = new Map<string, Fifo<WaitingSchedule>>();
   #size = 0;
-  /** The size at which deleted schedules are looked for. */
+  /** When this many schedules wait, the lines are searched for schedules that have been deleted. */
   #checkAt = triedMax;
 
   get isEmpty(): boolean {
@@ -57,8 +58,8 @@ export class WaitingSchedules {
         if (!run(schedule.position)) break;
         this.#count(line.shift()!, -1);
       }
-      // A line whose first record is being read keeps its place. If it waited for all other lines, the cache could drop
-      // the record again.
+      // A line whose first record is being read keeps its place. If the line went behind all others, the cache could
+      // drop the record before the line is tried again.
       if (line.peek() === first && isReading(first.position)) continue;
       this.#lines.delete(name);
       if (line.size > 0) this.#lines.set(name, line);

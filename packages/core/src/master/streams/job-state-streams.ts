@@ -24,8 +24,9 @@ const roomShare = 0.75;
 const foundAtOnceMax = 16_000;
 
 /**
- * Finds the oldest states of jobs that must give way, so that they fill neither the share of streams nor a virtual host
- * (ADR 0060). This applies only to streams whose limits nobody has chosen.
+ * Lockstep's client records the states of jobs in streams. This class finds the oldest of these states that must be
+ * removed, so that they fill neither the share of all streams nor a virtual host (ADR 0060). It considers only the
+ * streams that still have the client's default limits (`declared`).
  */
 export class JobStateStreams {
   readonly #ports: MasterPorts;
@@ -53,7 +54,9 @@ export class JobStateStreams {
     else this.#namesByHost.set(host, names);
   }
 
-  /** Returns for each stream the last position that it must lose. A large excess needs several calls. */
+  /**
+   * Returns for each stream the position up to which its messages must be removed. A large excess needs several calls.
+   */
   findExcess(): Map<string, number> {
     const { options } = this.#ports;
     [this.#excess, this.#found] = [new Map(), 0];
@@ -65,7 +68,10 @@ export class JobStateStreams {
     return this.#excess;
   }
 
-  /** Null: it has no messages, or is no stream with the client's own limits. */
+  /**
+   * Returns the queue if its states may be removed to make room. Null: the queue is empty, or is not a stream with the
+   * client's default limits.
+   */
   #findYielding(name: string): Queue | null {
     const { state, options } = this.#ports;
     const queue = state.queues.get(name);
@@ -74,7 +80,9 @@ export class JobStateStreams {
     return retained === 0 && retainedMs === declared.ageMs && retainedBytes === declared.bytes ? queue : null;
   }
 
-  /** `groups`: the names of the owner's streams of states. */
+  /**
+   * Adds to `#excess` the states that the owner has no room for. `groups`: the names of the owner's streams of states.
+   */
   #relieve(owner: Owner, groups: Iterable<ReadonlySet<string>>): void {
     const { state, options } = this.#ports;
     const own = costOfOwner(state.costs, owner);

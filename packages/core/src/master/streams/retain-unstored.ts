@@ -29,7 +29,7 @@ export function retainUnstored(
   if (hasRoom && (proposed === 'removal' || (proposed === null && state.declarations.get(queue) === undefined)))
     changes.declare(retainedBinding(topic));
   if (hasRoom) limits.reserve({ destination: queue, size });
-  // A command for the topic itself would send the message to other brokers again.
+  // The command names the topic's stream. If it named the topic itself, the message would go to other brokers again.
   const isStored =
     hasRoom && proposer.propose([enqueueCommand(encodeNotedRoute(queue, topic), timestampMs, message)]) !== null;
   if (!isStored) options.onTopicDrop(topic, 'queue-full', queue);

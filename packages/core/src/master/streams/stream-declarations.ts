@@ -11,12 +11,15 @@ import type { StreamRecord } from '../../state/streams/stream-records.ts';
 import type { DeclarationChanges } from '../declarations/declaration-changes.ts';
 import type { MasterPorts } from '../master-ports.ts';
 
-/** Holes in one command. If the log refuses it, further ones become a hole in all streams. */
+/**
+ * The most holes in one command. A *hole* records that a stream has missed a message (`StreamHole`). If this many holes
+ * wait and the log refuses their command, further holes are merged into one hole in all streams.
+ */
 const missedMax = 100;
 
 /**
  * Makes the records of streams follow the policies: it begins and ends streams, and logs which topics retain messages.
- * A change of the policies or a first message causes each of these commands.
+ * It proposes such commands when the policies change, or when a queue or topic gets its first message.
  */
 export class StreamDeclarations {
   readonly #ports: MasterPorts;
@@ -26,9 +29,10 @@ export class StreamDeclarations {
   /** Position of the last command with such rules. */
   #through = 0;
   /**
-   * The streams of topics that have had a retaining policy in this mastership. They are deleted as soon as they lose
-   * it. A stream that never had one may be imported, with its policy yet to come. It stays until the topic's next
-   * message, unless the last change of the settings has removed its policy.
+   * The streams of topics that have had a retaining policy in this mastership. Such a stream is deleted as soon as its
+   * topic loses the policy. A stream that has not had the policy may come from an import, and the operator may still
+   * add the policy. That stream stays until the topic's next message, unless the last change of the settings has
+   * removed its policy.
    */
   readonly #hadPolicy = new WeakSet<StreamRecord>();
   /** The places of the holes that the log has yet to accept. */
@@ -56,8 +60,8 @@ export class StreamDeclarations {
   }
 
   /**
-   * A message of the topic has reached this broker, but not the streams that collect the topic. `isRetained`: the topic's
-   * own stream has it.
+   * Notes a hole in the streams that collect the topic. Call it when a link brings a message that these streams do not
+   * get, because it is not stored or is too large. `isRetained`: the topic's own stream has got the message.
    */
   noteMissed(topic: string, isRetained: boolean): void {
     const { state, options, turns } = this.#ports;
@@ -70,7 +74,10 @@ export class StreamDeclarations {
     if (places.length > 0) turns.add(this);
   }
 
-  /** False: the log lacks a hole, which later messages of topics must not overtake. */
+  /**
+   * Proposes the noted holes. False: the log has not accepted them. Topic messages must then wait, so that they do not
+   * enter a stream ahead of the hole.
+   */
   logMissed(): boolean {
     if (this.#missed.size === 0) return true;
     if (this.#ports.proposer.propose([streamHolesCommand(this.#missed)]) === null) return false;
@@ -80,7 +87,7 @@ export class StreamDeclarations {
 
   /**
    * Gives the topic its stream, or deletes the stream, as the policy says. Call it when a message arrives. False: the
-   * message must wait. A message need not wait for a new stream, since it follows the declaration in the log.
+   * message must wait. A message need not wait for a new stream, since the message follows the declaration in the log.
    *
    * If the limits have no room for the stream, none is declared. The limits then refuse the message too, because its
    * price includes the stream.

@@ -17,22 +17,25 @@ const emptyMs = 1000;
 /** Streams that a turn examines. */
 const examinedPerRun = 1000;
 /**
- * Messages removed by one command, and by one proposal. A proposal may remove as many more as have entered streams
- * since the last proposal.
+ * Messages removed by one command, and by one proposal. The limit of a proposal rises by the number of messages that
+ * have entered streams since the last proposal.
  */
 const removedAtOnceMax = 4000;
 const proposedAtOnceMax = 16_000;
 
 /**
- * Keeps streams within their limits, wherever their messages came from, and deletes the empty streams of topics. It
- * examines a stream when it has changed and when its oldest message gets too old, and all streams only for a new master or
- * new policies. `StreamDeclarations` sees each of them first. At each tick, it also removes the states of jobs that must
- * give way.
+ * Keeps streams within their limits, wherever their messages came from, and deletes the empty streams of topics.
+ *
+ * The trimmer examines a stream when the stream has changed, and when its oldest message reaches the age limit. It
+ * examines all streams only at the start of a mastership and after a change of the policies. Before it trims a queue,
+ * `StreamDeclarations.followPolicy` begins or ends the queue's stream if the policy demands that.
+ *
+ * Once a second, the trimmer also removes the oldest states of jobs if they take too much room (`JobStateStreams`).
  */
 export class StreamTrimmer {
   readonly #context: MasterContext;
   readonly #due = new Set<string>();
-  /** When the other streams need another look, in the broker's time. */
+  /** For the streams that are not in `#due`: when to examine each of them again, in the broker's time. */
   readonly #later = new DueTimes<string>();
   /** The streams and queues that have not been examined under the present policies. */
   #unexamined: Iterator<string> | null = null;
@@ -40,11 +43,11 @@ export class StreamTrimmer {
   readonly #empty = new Set<string>();
   readonly #jobStates: JobStateStreams;
   #areJobStatesDue = false;
-  /** The last position that each stream of job states must lose. */
+  /** For each stream of job states that must make room, the position up to which its messages are removed. */
   #displaced = new Map<string, number>();
   /** Position of the last proposed command. */
   #through = 0;
-  /** Messages that have entered streams since then. */
+  /** Messages that have entered streams since the last proposal. */
   #added = 0;
   #isTimerSet = false;
   /** The broker's time at the last tick. */
@@ -172,8 +175,8 @@ export class StreamTrimmer {
   }
 
   /**
-   * Returns when to examine a stream that is within its limits; Infinity: only after a change. It also deletes the
-   * stream of a topic that is empty for the second time in a row.
+   * Returns when to examine a stream that is within its limits; Infinity: only after a change. The method also deletes
+   * a topic's stream that it finds empty for the second time in a row.
    */
   #nextLookMs(name: string, queue: Queue | undefined): number {
     const { state, options, changes, now } = this.#context;
@@ -198,7 +201,10 @@ export class StreamTrimmer {
     return Math.max(soonestMs, position > through ? times.agesAtMs(position, retainedMs, now()) : timeMs + retainedMs);
   }
 
-  /** Returns up to `max` of the oldest messages that exceed a limit; null: none does. The newest fits every size. */
+  /**
+   * Returns up to `max` of the oldest messages that exceed a limit; null: none does. The newest message always stays,
+   * even if it alone exceeds the limit of bytes.
+   */
   #findExcess(queue: Queue, max: number): { positions: number[]; reason: 'expired' | 'displaced' } | null {
     const { name, list } = queue;
     if (!queue.isStream || !list.findFrom(0)) return null;

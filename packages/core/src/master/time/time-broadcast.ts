@@ -5,8 +5,8 @@ import type { MasterPorts } from '../master-ports.ts';
 const intervalMs = 1000;
 
 /**
- * Sends the broker's time to the other nodes periodically. Any of them may be the next master, and continues from this
- * time.
+ * Sends the broker's time to the other nodes periodically. Any of these nodes may become the next master, and then
+ * continues from the time that it has received.
  */
 export class TimeBroadcast {
   readonly #ports: MasterPorts;
@@ -16,7 +16,7 @@ export class TimeBroadcast {
     this.#ports = ports;
   }
 
-  /** Returns the time for a node that attaches, and includes the node from then on. */
+  /** Returns the time for a node that attaches, and sends that node the time periodically from then on. */
   addNode({ node }: EdgeConnection): number {
     if (node !== this.#ports.options.node) this.#startTimer();
     return this.#ports.now();

@@ -24,9 +24,10 @@ const commitMs = 5;
 const clockUpdateMs = 1000;
 
 /**
- * Corrects delayed messages after the broker's time was set, so that their remaining delay stays the same. Their times
- * are in the log. Each message is therefore given a new time as if a consumer had returned it with that delay, which
- * counts one more delivery. If the master changes in the meantime, the remaining messages keep their old times.
+ * Corrects delayed messages after the broker's time was set, so that their remaining delay stays the same. The due
+ * times of these messages are in the log, so each correction needs an entry. Each message is given a new time as if a
+ * consumer had returned it with that delay, which counts one more delivery. If the master changes in the meantime, the
+ * remaining messages keep their old times.
  */
 export class TimeCorrection {
   readonly #context: MasterContext;
@@ -38,7 +39,7 @@ export class TimeCorrection {
     this.#context = context;
   }
 
-  /** True until all messages are corrected that no consumer holds. */
+  /** True from `start` until all messages are corrected, apart from those that consumers hold. */
   get isRunning(): boolean {
     return this.#isRunning;
   }
@@ -84,7 +85,8 @@ export class TimeCorrection {
     // The new time enters the log first. Otherwise, if all nodes restarted now, the next master would find the time set
     // back again, and would correct the same messages a second time.
     while (state.mastershipStart.position <= setAt) yield 'soon';
-    // After the step back, even a message that was already due would wait again, so it is corrected too.
+    // After the time was set back, even a message that was already due would wait again, so such a message is corrected
+    // too.
     yield* this.#stepsOfAll({ ...change, first: 0, through: setAt, oldAfterMs: fromMs + byMs }, held);
     while (late.through === 0 || state.applied < late.through) yield 'later';
     yield* this.#stepsOfAll({ ...change, first: setAt + 1, through: late.through, oldAfterMs: fromMs }, held);
@@ -102,13 +104,16 @@ export class TimeCorrection {
     }
   }
 
-  /** False: it must be tried again. A schedule that is still running is added to `held`. */
+  /**
+   * Corrects a message that a consumer held during the first pass. False: the call must be repeated later. A schedule
+   * that is still running is added to `held`.
+   */
   #correctReleased({ queue, position, notBeforeMs }: HeldMessage, change: TimeChange, held: HeldMessage[]): boolean {
     const { state, now } = this.#context;
     if (isScheduleQueue(queue))
       return this.#scheduleCorrection.correct(queue, position, { ...change, fromMs: now() - change.byMs }, held);
     const list = state.queues.get(queue)?.list;
-    // A message that its consumer has returned with a delay since is already dated by the new clock.
+    // If the consumer has meanwhile returned the message with a delay, the message is already dated by the new clock.
     if (list?.find(position) !== true || list.notBeforeMs !== notBeforeMs) return true;
     return list.holder === 0 && this.#delay(queue, new Map([[notBeforeMs + change.byMs, [position]]]));
   }

@@ -77,16 +77,17 @@ export class Timekeeping {
   }
 
   /**
-   * No idle time of a binding begins before this time. Until then, clients could not use the broker, or the broker's
-   * clock was set differently.
+   * No idle time of a binding begins before this time. It is the end of the last outage of the broker, or the moment at
+   * which the broker's time was last set.
    */
   get idleFromMs(): number {
     return this.#idleFromMs;
   }
 
   /**
-   * Excludes a period in which clients could do nothing from idle times and from the duplicate window. Clients that
-   * send a message again do so soon.
+   * Handles `ms` of the broker's time in which clients could do nothing: an outage, or a jump of the clock. That period
+   * counts neither as idle time nor towards the age of duplicate ids. A client that has to repeat a message does so
+   * soon after the gap, so the ids need the longer age only for a while.
    */
   #handleGap(ms: number): void {
     this.#idleFromMs = this.#context.now();
@@ -104,7 +105,7 @@ export class Timekeeping {
     if (extensionMs > 0 && inForceMs < options.duplicateAgeMs) this.#extendDuplicateWindow(extensionMs);
   }
 
-  /** For the next `duplicates.age`, ids count as used although they are this much older. */
+  /** For the next `duplicates.age`, duplicate ids count as used even if they are up to `ms` older than that age. */
   #extendDuplicateWindow(ms: number): void {
     this.#context.starts.extraAgeMs += ms;
     this.#cancelWindowEnd?.();

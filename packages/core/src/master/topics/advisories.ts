@@ -11,14 +11,14 @@ import type { MastershipStarts } from '../mastership-starts.ts';
 import type { MasterPorts } from '../master-ports.ts';
 
 /**
- * Publishes events as topic messages from the master, in a series of their own. Nodes report events only while
- * advisories have a subscriber. Advisories are never stored: a client that is not connected misses them.
+ * Publishes events as topic messages from the master, with numbers of their own (`nextId`). Nodes report events only
+ * while advisories have a subscriber. Advisories are never stored: a client that is not connected misses them.
  */
 export class Advisories {
   readonly #ports: MasterPorts;
   readonly #topics: TopicDispatcher;
   readonly #starts: MastershipStarts;
-  /** Number of sending sessions by destination and node, counted since advisories have had a subscriber. */
+  /** Number of sending sessions by destination and node, counted only while advisories have a subscriber. */
   readonly #producers = new Map<string, Map<string, number>>();
   /** Nodes whose subscribers were told about this master. */
   readonly #informedNodes = new Set<string>();
@@ -53,7 +53,10 @@ export class Advisories {
     for (const connection of receivers) connection.send({ type: 'publish', ...published });
   }
 
-  /** Returns the id of a message that only this master has. No proposal sequence has its epoch. */
+  /**
+   * Returns an id for a topic message that comes from no node: an advisory, or a non-stored message from a link. The
+   * id's epoch is the start position of this mastership, which no proposal sequence has as its epoch.
+   */
   nextId(): { readonly epoch: number; readonly number: number } {
     return { epoch: this.#starts.startPosition ?? 0, number: ++this.#number };
   }

@@ -12,14 +12,19 @@ const changedAtOnceMax = 1000;
 const levelCheckMs = 1000;
 
 /**
- * Makes the collectors in the log equal to the `topics` of the policies. A queue keeps its messages when it stops
- * collecting a topic. Also binds the queues of virtual topics that have messages and `collectsVirtualTopic`.
+ * A *collector* is a declaration that a queue gets the messages of a topic because the queue's policy lists that topic
+ * in `topics`. This class makes the collectors in the log equal to those of the policies. A queue keeps its messages
+ * when it stops collecting a topic. The class also binds the queue of a virtual topic when that queue has messages and
+ * its policy has `collectsVirtualTopic`.
  */
 export class TopicCollectors {
   readonly #ports: MasterPorts;
   readonly #changes: DeclarationChanges;
   #isOutdated = true;
-  /** Collectors wait for the feature level, during an upgrade. */
+  /**
+   * True while collectors wait for the feature level `#needed`, during an upgrade or just after the start of a new
+   * broker.
+   */
   #waitsForLevel = false;
   #needed: 'collectorsAndExpiry' | 'virtualHosts' | 'collectorLifetimes' = 'collectorsAndExpiry';
   /** The key of the last change. */
@@ -51,7 +56,7 @@ export class TopicCollectors {
     this.update();
   }
 
-  /** Continues the changes. False: the log lacks some of them, and topic messages must wait. */
+  /** Continues the changes. False: the log still lacks some of the changes, and topic messages must wait. */
   update(): boolean {
     if (this.#waitsForLevel && hasFeature(this.#ports.options, this.#needed)) this.invalidate();
     return (!this.#isOutdated || this.#updateCollectors()) && (this.#unbound.size === 0 || this.#bindVirtualQueues());
@@ -64,7 +69,7 @@ export class TopicCollectors {
     turns.add(this);
   }
 
-  /** Makes the binding that the first consumer would request. */
+  /** Gives each queue in `#unbound` the binding that its first consumer would request. */
   #bindVirtualQueues(): boolean {
     if (this.#changes.isInFlight(this.#lastChanged)) return false;
     let count = 0;
@@ -83,7 +88,8 @@ export class TopicCollectors {
 
   /**
    * Returns the declaration of a collector, with the time to live of its queue's policy. The queue of a virtual topic
-   * gets none, so that it behaves the same whether a policy or a consumer binds it.
+   * gets no time to live. A consumer can bind such a queue too, that binding has no time to live, and the queue must
+   * behave the same in both cases.
    */
   #declarationOf({ queue, topic, selector }: Collector): Declaration {
     const { options } = this.#ports;

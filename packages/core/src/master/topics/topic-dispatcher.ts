@@ -66,7 +66,10 @@ export class TopicDispatcher {
     return this.#connections.find(destination);
   }
 
-  /** Sends a message whose bytes do not change. `keep`: absent nodes get it later (`EarlyPublications`). */
+  /**
+   * Sends the message to the nodes with subscribers. The caller must not change its bytes afterwards. `keep`: absent
+   * nodes get the message when they attach (`EarlyPublications`).
+   */
   publish(publication: Publication, keep: boolean): void {
     for (const connection of this.#connections.find(publication.destination)) connection.send(publication);
     if (keep && this.#early.isKeeping) this.#early.keep(publication);

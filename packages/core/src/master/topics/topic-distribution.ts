@@ -18,15 +18,19 @@ interface Entry {
   publication: Publication | null;
   /** The log entry that must be applied first; 0: none. */
   position: number;
-  /** True if the nodes must have applied that entry too, because they deliver an earlier message from it. */
+  /**
+   * True if the nodes must have applied that entry too, because that entry has an earlier topic message, which they
+   * deliver from the log.
+   */
   readonly isBarrier: boolean;
 }
 
 /**
  * Brings topic messages to all nodes, in one order (ADR 0024). A message is complete when every node has confirmed it
- * over its channel, or when it is committed in the log, from which every node delivers it. Neither way overtakes the
- * other: a message enters the log only behind all incomplete ones, and a node handles a forwarded message only when it
- * has applied the earlier ones. The messages are numbered from 1.
+ * over its channel, or when it is committed in the log, from which every node delivers it. A message that goes over the
+ * channels is called *forwarded* here. Neither way overtakes the other: a message enters the log only behind all
+ * incomplete messages, and a node handles a forwarded message only when it has applied the earlier messages from the
+ * log. The messages are numbered from 1.
  */
 export class TopicDistribution {
   readonly #ports: MasterPorts;
@@ -46,7 +50,10 @@ export class TopicDistribution {
   #isBarrierSent = false;
   /** Requests for confirmation that are younger than `confirmWaitMs`. */
   readonly #requests = new Fifo<{ readonly number: number; readonly sentMs: number }>();
-  /** The highest number of the older requests. */
+  /**
+   * The highest message number in the requests that are older than `confirmWaitMs`. A node that has not confirmed it is
+   * late.
+   */
   #overdue = 0;
   /** The number and time of the last request. */
   #requested = 0;
@@ -82,7 +89,10 @@ export class TopicDistribution {
     return this.#completed;
   }
 
-  /** Adds a message whose bytes do not change. `after`: it follows the message of that log entry; 0: of none. */
+  /**
+   * Adds a message. The caller must not change its bytes afterwards. `after`: the position of a log entry that the
+   * nodes must apply before they deliver this message; 0: there is none.
+   */
   add(publication: Publication, after: number = 0): void {
     this.#entries.push({ publication, position: after || publication.stored, isBarrier: after !== 0 });
     this.onWork();
@@ -117,7 +127,9 @@ export class TopicDistribution {
     this.#awaited = this.last;
   }
 
-  /** Handles a node that has attached. It has not been sent the incomplete messages. */
+  /**
+   * Handles a node that has attached. The node has not been sent the incomplete messages, so they go through the log.
+   */
   handleAttached(connection: EdgeConnection): void {
     this.#requireLog();
     connection.confirmed = Math.max(this.#released, this.#overdue);
@@ -186,7 +198,10 @@ export class TopicDistribution {
     return true;
   }
 
-  /** Passes the messages that are applied, and forwards those that follow. */
+  /**
+   * Advances `#released` in order: over the messages from the log that are applied, and over the other messages, which
+   * it forwards to the nodes.
+   */
   #release(mayForward: boolean): void {
     const { state } = this.#ports;
     const { isConfirmed, last } = this;
@@ -204,7 +219,10 @@ export class TopicDistribution {
     }
   }
 
-  /** A request for confirmation also tells the nodes of a commit, so it is due at once after a message from the log. */
+  /**
+   * Whether to ask the nodes for confirmation now. The request names a committed position, from which the nodes learn
+   * of the commit. So it is due at once after a message that they deliver from the log.
+   */
   #isRequestDue(nowMs: number): boolean {
     if (this.#requested >= this.#released || !this.isConfirmed) return false;
     if (this.#requested < this.#awaited || !this.#isBarrierSent || this.#ports.connections.size === 1) return true;
@@ -212,8 +230,9 @@ export class TopicDistribution {
   }
 
   /**
-   * Asks all nodes, also those without subscribers: a node that has left for another master may have subscribers that
-   * this one does not know.
+   * Asks all nodes, also those without subscribers: if this master has been replaced without knowing it, a node may
+   * have attached to the new master, and have subscribers that this master does not know. That node does not confirm,
+   * so the message does not become complete here.
    */
   #requestConfirmation(): void {
     const number = this.#released;
@@ -227,8 +246,9 @@ export class TopicDistribution {
 
   /**
    * Returns the last number that all nodes have confirmed, apart from absent and late ones. A message that goes through
-   * the log also waits for these confirmations. Otherwise a client could get the RECEIPT, subscribe at a node that has
-   * not applied the message yet, and receive a message from before its subscription.
+   * the log also waits for these confirmations, because each node delivers it only when that node applies the entry.
+   * Otherwise a client could get the RECEIPT, then subscribe at a node that has not applied the entry yet, and receive
+   * a message from before its subscription.
    */
   #confirmed(): number {
     let number = this.#released;

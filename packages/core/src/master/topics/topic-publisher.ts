@@ -5,21 +5,29 @@ import { independentKeyBase } from '../../protocol/refused-sessions.ts';
 
 type Publish = Extract<NodeMessage, { type: 'publish' }>;
 
-/** A message that is not complete, or waits behind another. Its bytes belong to the mastership. */
+/** A message that is not complete, or waits behind another. The mastership has its own copy of the bytes. */
 export interface WaitingPublication {
   readonly number: number;
-  /** Null: nothing remains to do when it is complete. */
+  /** Null: nothing remains to be done with the message when it is complete. */
   message: Publish | null;
-  /** Log position of its record; 0: no queue receives it. */
+  /** The log position of the message's record; 0: the message is not stored. */
   position: number;
-  /** It is complete when this message of the `TopicDistribution` is. Infinity: not decided yet. */
+  /**
+   * The publication is complete when the `TopicDistribution` has completed the message with this number. Infinity: the
+   * master has not yet *decided* whether to store, forward or refuse the message.
+   */
   completeWith: number;
   refusal: Refusal | null;
-  /** Null: it is stored, or no other broker wants it. */
+  /**
+   * For a non-stored message that other brokers want: the flag that lets the links send it. Null for any other message.
+   */
   unstored: { isComplete: boolean } | null;
 }
 
-/** Maximum number of refused sessions, and below feature level 3 of refusals, that are remembered. The sessions end soon. */
+/**
+ * The most refused sessions that are remembered. Older ones can be forgotten, because a refused session ends soon.
+ * Below feature level 3, this also limits the remembered refusals.
+ */
 const rememberedMax = 1000;
 
 /** Tracks the topic messages of one epoch of a node. */
@@ -35,16 +43,18 @@ export class TopicPublisher {
   readonly waiting: Fifo<WaitingPublication> = new Fifo();
   /** The number of messages at the start of `waiting` that are decided. */
   decidedCount = 0;
-  /** The sessions of the messages that are not decided. Emptied when all are. */
+  /** The sessions of the messages that are not decided. The set is emptied when all waiting messages are decided. */
   readonly undecidedSessions: Set<SessionKey> = new Set();
-  /** Each with the refusal of its first refused message; null: only the node knows that refusal. */
+  /**
+   * The refused sessions, each with the refusal of its first refused message; null: only the node knows that refusal.
+   */
   readonly #refusedSessions = new Map<SessionKey, Refusal | null>();
-  /** Refusals by number. The node must learn of them before it learns of later results. */
+  /** Refusals by number. The node must learn of each refusal before it learns the result of a later message. */
   readonly #refusals = new Map<number, Refusal>();
   #unreported: [number, Refusal][] = [];
-  /** The number of the last refused message, until the node confirms that it knows; else 0. */
+  /** The number of the last refused message, until the node confirms that it knows of the refusal; else 0. */
   #unconfirmed = 0;
-  /** The state of the request that the node confirm the refusals. `sent`: since the node last attached. */
+  /** The state of the `confirmRefusals` request. `sent`: the request was sent since the node last attached. */
   #request: 'none' | 'due' | 'sent' = 'none';
 
   /** Notes that all messages up to `number` are complete. */
@@ -58,7 +68,10 @@ export class TopicPublisher {
     this.#hasNews = true;
   }
 
-  /** Notes the decision to refuse a message. Later messages of its session are refused too, unless they are independent. */
+  /**
+   * Notes the decision to refuse a message. Later messages of its session are refused too, unless the session has
+   * declared its requests independent of each other (`independentKeyBase`).
+   */
   refuse(number: number, session: SessionKey, refusal: Refusal): void {
     this.#unconfirmed = number;
     this.#request = 'none';

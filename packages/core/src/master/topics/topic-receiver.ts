@@ -20,8 +20,8 @@ import { hasFeature } from '../../model/features.ts';
 type Publish = Extract<NodeMessage, { type: 'publish' }>;
 
 /**
- * Receives topic messages, which are not part of the nodes' sequences. It decides which are stored, passes them on in each
- * node's order, and tells the node when they are complete.
+ * Receives topic messages, which are not part of the nodes' sequences. This class decides which of these messages are
+ * stored, passes all of them on in each node's order, and tells the node when they are complete.
  */
 export class TopicReceiver {
   readonly #context: MasterContext;
@@ -29,7 +29,10 @@ export class TopicReceiver {
   readonly #idsInFlight = new Map<string, number>();
   /** The positions in `committedTopicIds` that this master has published. */
   readonly #published = new RecentSet<number>(committedTopicIdsMax);
-  /** For messages that delete schedules; null: the message deletes none. */
+  /**
+   * The running removal for each message that a client has sent to the topic for schedule commands; null: the message
+   * deletes no schedules.
+   */
   readonly #scheduleRemovals = new WeakMap<Publish, ScheduleRemoval | null>();
   /** Nodes with waiting messages. */
   #waiting = new Set<AttachedNode>();
@@ -53,7 +56,10 @@ export class TopicReceiver {
     return 'accepted';
   }
 
-  /** Handles a number that no message uses. */
+  /**
+   * Handles a number that has no message. A node of an earlier version sends `skip` after a fail-over, in place of a
+   * non-persistent queue message that the previous master may have received.
+   */
   skip(attachedNode: AttachedNode, number: number): void {
     if (number <= attachedNode.publisher.lastReceived) attachedNode.publisher.repeatResult();
     else this.#add(attachedNode, number, null);
@@ -65,7 +71,10 @@ export class TopicReceiver {
     this.#context.distribution.expedite();
   }
 
-  /** Whether one of the sessions has a message that is not decided. Its later commands must not overtake it. */
+  /**
+   * Whether one of the sessions has a message that is not decided. The later commands of that session must not overtake
+   * the message.
+   */
   isUndecided(attachedNode: AttachedNode, sessions: readonly SessionKey[]): boolean {
     const { undecidedSessions } = attachedNode.publisher;
     if (undecidedSessions.size === 0) return false;
@@ -96,7 +105,7 @@ export class TopicReceiver {
     }
   }
 
-  /** Removes a node whose lease has expired. If it returns, it sends again what was not forwarded. */
+  /** Removes a node whose lease has expired. If the node returns, it repeats the messages that were not forwarded. */
   removeNode(attachedNode: AttachedNode): void {
     this.#waiting.delete(attachedNode);
   }
@@ -115,8 +124,8 @@ export class TopicReceiver {
   }
 
   /**
-   * The message is stored for other brokers. A queue that is bound to the topic also receives messages that the
-   * producer does not want stored, since a consumer may be waiting there.
+   * Whether the log must store the message for other brokers. Even a non-persistent message is stored if another broker
+   * has a queue that is bound to the topic, because bound queues at other brokers get only stored messages.
    */
   #isStoredForBrokers(topic: string, { attributes }: Publish['message']): boolean {
     return this.#context.state.links.needsStored(topic, attributes?.persistence !== 'no');
@@ -129,7 +138,8 @@ export class TopicReceiver {
       const { message } = publication;
       const decided = message === null ? 'done' : this.#decide(attachedNode, message);
       if (decided === null) return;
-      // A duplicate waits for its original, which may be any earlier message.
+      // Each message waits for all messages that the distribution has so far. A duplicate adds nothing there, but must
+      // wait for its original, which may be any of them.
       publication.completeWith = this.#context.distribution.last;
       if (publication.number <= publisher.awaited) this.#context.distribution.expedite();
       if (typeof decided === 'number') publication.position = decided;
@@ -155,7 +165,8 @@ export class TopicReceiver {
       if (message !== null && unstored !== null) unstored.isComplete = true;
     }
     if (waiting.size > 0) return;
-    // An emptied set links its old table to a new one, so the tables of all turns would survive minor collections.
+    // The set is replaced instead of emptied. V8 links the old hash table of an emptied set to its new one, so the
+    // tables of all turns would survive minor garbage collections.
     if (this.#waiting.size === 1 && this.#waiting.has(attachedNode)) this.#waiting = new Set();
     else this.#waiting.delete(attachedNode);
   }
@@ -168,8 +179,9 @@ export class TopicReceiver {
     const { state, router, distribution } = this.#context;
     const { number, stored, destination, timestampMs, message, sender, from } = publish;
     const publication = { type: 'publish', epoch, number, stored, destination, timestampMs, message } as const;
-    // Below feature level 3, a node has already sent the RECEIPT for a stored message. Its client would not repeat the
-    // message, so it passes even behind a refusal.
+    // The later messages of a refused session are refused too. The exception is a message that a transaction has
+    // stored, below feature level 3. Its node has already sent the RECEIPT, and the client would not repeat the
+    // message.
     if (publisher.isRefused(from) && (stored === 0 || distribution.isConfirmed)) return predecessorRefused();
     // Later messages wait until the node has confirmed the last refusal. A node that misses a refusal sends the refused
     // message again. If a later number were stored by then, that message would be taken for a repetition.
@@ -184,7 +196,8 @@ export class TopicReceiver {
       distribution.add(publication);
       return stored;
     }
-    // An earlier master has stored this message or a later one. From feature level 3 on, all nodes have it by then.
+    // After a fail-over, the node repeats a message although an earlier master has stored this message or a later one.
+    // From feature level 3 on, all nodes have got the repeated message by then.
     if (number <= (state.openSequence(epoch)?.published ?? 0)) {
       if (!distribution.isConfirmed) distribution.add(publication);
       return 'done';

@@ -31,8 +31,9 @@ type Commit = Pick<Extract<NodeMessage, { type: 'commit' }>, 'number' | 'command
 const comparisonsPerTurn = 10_000;
 
 /**
- * Decides which of a topic's bound queues receive a message. The decision is part of the log record, so that replicas
- * need no selectors to apply it.
+ * Decides which of a topic's bound queues receive a message. The decision is encoded in the destination of the log
+ * record, so that replicas need no selectors to apply it. In this class, that encoded destination is called the
+ * *route*; it has nothing to do with the routes of links.
  */
 export class TopicRouter {
   /** The comparisons that remain in this turn of the event loop. */
@@ -110,7 +111,10 @@ export class TopicRouter {
     return this.#missed.map(([, queue]) => queue);
   }
 
-  /** The messages of the last `route` or `routeParts` are accepted, and are not routed again. */
+  /**
+   * Reports the full queues that have missed the messages of the last `route` or `routeParts`. Call it when these
+   * messages are accepted, and so will not be routed again.
+   */
   reportMissed(): void {
     if (this.#missed.length === 0) return;
     for (const [topic, queue] of this.#missed) this.#ports.options.onTopicDrop(topic, 'queue-full', queue);
@@ -129,7 +133,7 @@ export class TopicRouter {
     for (const source of bound) {
       const { queue } = source;
       const selects = this.#selects(source, message, sender);
-      // A full queue misses the message, unless its policy removes old ones or refuses it.
+      // A full queue misses the message, unless the queue's policy removes old messages or refuses the new one.
       const isMissed = selects && this.#ports.limits.queues.misses(queue, size, mayRefuse);
       if (isMissed) (full ??= new Set()).add(queue);
       (selects && !isMissed ? selected : rejected).push(queue);
