@@ -12,7 +12,10 @@ const reservedShareForSmall = 7 / 8;
  */
 const progressBytes = 64 * 1024;
 const stallMs = 5000;
-/** The intervals of the checks. Other threads give back their parts of the budget without notice. */
+/**
+ * How often `ReservationLine` checks its frames: while some wait, and while they only hold reservations. It must poll,
+ * because other threads give back their parts of the budget without notice.
+ */
 const checkMs = { withWaiting: 10, withHolders: 1000 } as const;
 
 /** The connection whose frame is arriving. */
@@ -36,8 +39,8 @@ export interface ReservationOwner {
  * The part of the budget for the frame that a connection is receiving. Many large frames that arrive together would each
  * get a part of what they need, and some would fail. So a frame whose size is known reserves it all first, or waits.
  *
- * A frame without a reservation is charged as it grows, and fails when the budget is exhausted. So is a frame that has
- * waited for its reservation in vain, or has lost it by stalling.
+ * A frame without a reservation is charged as it grows, and fails when the budget is exhausted. That also applies to a
+ * frame that has waited for its reservation in vain, or has lost the reservation by stalling.
  */
 export class FrameReservation extends BudgetShare {
   readonly owner: ReservationOwner;
@@ -138,8 +141,8 @@ class ReservationLine {
 
   add(frame: FrameReservation): void {
     if (!this.#grant(frame, this.#waiting.size === 0)) this.#waiting.add(frame);
-    // Small frames are frequent, so they start no timer. They are checked for stalling only while it runs for other
-    // frames.
+    // Small frames are frequent, so they start no timer. They are checked for stalling only while the timer runs for
+    // other frames.
     else if (frame.isSmall) return;
     const isFirstWaiting = frame.isWaiting && this.#waiting.size === 1;
     if (this.#timer === null || isFirstWaiting) this.#checkLater(frame.owner.clock);
@@ -160,8 +163,8 @@ class ReservationLine {
   }
 
   #ceilingFor(frame: FrameReservation, isFirst: boolean): number {
-    // Without holders, only transactions and parked frames use the budget, perhaps for long. So any frame that fits
-    // goes ahead.
+    // If no frame holds a reservation, the used budget belongs to open transactions and to frames of blocked producers.
+    // These may keep it for long, so waiting would not help, and any frame that fits goes ahead.
     if (this.#holders.size === 0) return this.#bytesMax;
     if (frame.isSmall) return reservedShareForSmall * this.#bytesMax;
     return isFirst ? reservedShare * this.#bytesMax : 0;

@@ -66,7 +66,7 @@ export class BodyBuffer {
     this.#block = EMPTY;
   }
 
-  /** A piece is kept in place only if it fills most of its memory. */
+  /** A view keeps its whole underlying buffer alive, so a piece is copied unless it fills most of that buffer. */
   #keep(piece: Buffer): void {
     if (piece.length >= keptPieceBytesMin && piece.length * 3 >= piece.buffer.byteLength * 2) {
       this.#endPiece();

@@ -12,8 +12,8 @@ export const ORDINARY: Uint8Array = Uint8Array.from({ length: 256 }, (_, octet) 
 );
 
 /**
- * The client also runs in browsers, which have no Buffer. The writer and the client use Buffer only through these
- * functions.
+ * The client also runs in browsers, which have no Buffer. The writer and the client use Buffer only through the
+ * functions of this file.
  */
 const HAS_BUFFER = typeof Buffer === 'function';
 const encoder = /* @__PURE__ */ new TextEncoder();
@@ -60,7 +60,10 @@ export function joinKept(parts: readonly Uint8Array[]): Buffer {
   return joined as Buffer;
 }
 
-/** The subscribers of a topic get the same frame, one after the other, and share its copy. */
+/**
+ * The last copy that `isolateBytes` has made. The subscribers of a topic get the same frame, one after the other, and
+ * so share one copy.
+ */
 let lastIsolated: { readonly bytes: Uint8Array; readonly copy: Uint8Array } | null = null;
 
 /**

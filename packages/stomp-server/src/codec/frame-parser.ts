@@ -88,10 +88,16 @@ export class FrameParser {
   #hasAsked = false;
   #state = stateBetweenFrames;
   #window: Buffer = EMPTY;
-  /** The first byte of the window that belongs to no returned frame; within a frame, its first byte. */
+  /**
+   * The offset in `#window` of the first byte that `next` has not consumed. While a frame is being read in the window,
+   * this is the frame's first byte.
+   */
   #at = 0;
   #end = 0;
-  /** The window is the parser's own buffer, which may have free space after `#end`. A chunk's window ends at `#end`. */
+  /**
+   * True: `#window` is the parser's own buffer, which may have free space after `#end`. False: `#window` is the chunk
+   * that was fed, and ends at `#end`.
+   */
   #ownsWindow = false;
   #command: Command = 'SEND';
   #rule: EscapingRule = '1.0';

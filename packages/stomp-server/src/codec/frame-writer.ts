@@ -46,7 +46,10 @@ export class FrameWriter {
   #at = 0;
   /** Null instead of empty: each minor collection would copy a new array for every connection that has written. */
   #chunks: Uint8Array[] | null = null;
-  /** For frames that end with NUL alone: the number of chunks up to the end of each message. */
+  /**
+   * Only for a WebSocket, whose frames end with NUL alone: the number of chunks up to the end of each WebSocket
+   * message.
+   */
   #messageEnds: number[] | null = null;
   #sealedBytes = 0;
   #nextPieceBytes = pieceBytesMin;

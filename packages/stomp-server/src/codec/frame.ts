@@ -12,7 +12,10 @@ export interface FrameHead {
   readonly bytes: Buffer;
   readonly base: number;
   readonly lines: readonly number[];
-  /** The `nameBit`s of all headers. Most headers that a session asks for are absent, and this shows it at once. */
+  /**
+   * The `nameBit`s of all headers. Most headers that a session asks for are absent, and an unset bit shows that without
+   * a search.
+   */
   readonly nameBits: number;
   readonly start: number;
   readonly end: number;
@@ -94,8 +97,8 @@ export class Frame {
 
   /**
    * The first header of that name, decoded; undefined if absent (STOMP 1.2, Repeated Header Entries). In 1.0 a header
-   * must have a value (Augmented BNF): an empty one counts as absent, because no answer could repeat it.
-   * `usual`: a value that is likely, and is then returned without decoding.
+   * must have a value (Augmented BNF): an empty header counts as absent, because no answer could repeat it, as a
+   * RECEIPT must repeat `receipt`. `usual`: a value that is likely, and is then returned without decoding.
    */
   header(name: string, usual?: string): string | undefined {
     const line = this.#findLine(name);

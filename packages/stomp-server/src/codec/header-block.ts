@@ -81,7 +81,11 @@ function keptLines(frame: Frame, dropped: HeaderNameSet): Uint8Array {
 
 const WITHHELD_LINE = Buffer.from(`${routeHeader}:withheld\n`);
 
-/** Returns a stored header block for a message that the subscribers of `Q` must not get. The line comes first, so that it overrides a repetition. */
+/**
+ * Adds `x-lockstep-route:withheld` to a stored header block. The line marks a message for the queue `A::Q` whose sender
+ * may not write to `Q`, so that the subscribers of `Q` do not get the message. The line comes first, so that it
+ * overrides any other header of that name.
+ */
 export function markWithheld(block: Uint8Array): Uint8Array {
   return Buffer.concat([WITHHELD_LINE, block]);
 }

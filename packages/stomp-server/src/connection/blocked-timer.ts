@@ -11,8 +11,8 @@ const checkEveryMs = 1000;
 export type BlockedTimeout = 'held-up' | 'parked-bytes';
 
 /**
- * Measures how long a client's next frame has been waiting. The timer keeps running after a wait, because waits are
- * frequent and mostly short.
+ * Measures how long a client's next frame has been waiting. The end of a wait does not cancel the timer: waits are
+ * frequent and mostly short, so the next wait reuses the timer.
  */
 export class BlockedTimer {
   readonly #clock: Clock;

@@ -6,8 +6,9 @@ import type { Session } from '../session/session.ts';
 import type { ClientLog, StompConnectionOptions } from './stomp-connection-options.ts';
 
 /**
- * Checks a new client's login, and limits the time until it is connected. If the node is the obstacle, the connection
- * is closed without an ERROR, so that the client tries another node.
+ * Checks a new client's login, and limits the time until it is connected. If this node cannot admit the client in time,
+ * for example because it is overloaded or has no master, the connection is closed without an ERROR, so that the client
+ * tries another node.
  */
 export class ClientAdmission {
   readonly #session: Session;
@@ -35,7 +36,8 @@ export class ClientAdmission {
   /** Calls `onChecked` after the session has processed the result, before or after this method returns. */
   checkLogin(claim: ConnectCredentials, from: ConnectionOrigin, onChecked: () => void): void {
     const session = this.#session;
-    // The wait for the broker is over, and `limits.connectMs` limits the check.
+    // The CONNECT may have waited for the broker to accept requests (`limitWait`). That wait is over, and only
+    // `limits.connectMs` limits the check of the login.
     this.#waitTimer?.cancel();
     this.#waitTimer = null;
     let isAnswered = false;
@@ -71,7 +73,8 @@ export class ClientAdmission {
     const waitMs = this.#port.isStarting ? flow.connectWaitMsMax : flow.connectWaitMs;
     this.#waitTimer ??= clock.setTimer(waitMs, () => {
       if (contested === undefined || !this.#port.isAccepting) return leave(this.#port.blockedReason);
-      // Another node would have to wait for the same probe.
+      // The holder of the client-id is still being probed. Turning the client away would not help, because at another
+      // node it would have to wait for the same probe.
       this.#waitTimer = clock.setTimer(flow.connectWaitMsMax - waitMs, () => leave(contested));
     });
   }

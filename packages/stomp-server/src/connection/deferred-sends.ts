@@ -42,7 +42,7 @@ const checkEveryMs = 1000;
  * `limits.parkedBytes`. Frames with a common destination keep their order, and all others pass them.
  */
 export class DeferredSends {
-  /** Whether a queue may have got room since the last search. */
+  /** Whether a full queue may have got room since `processNext` last found no frame to process. */
   mayHaveRoom = false;
   readonly #parts: DeferringParts;
   readonly #share: BudgetShare;
@@ -77,7 +77,10 @@ export class DeferredSends {
     return this.#followsAll(frame) ? this.#frames.values().next().value!.blocked : null;
   }
 
-  /** Keeps a copy of a frame that has to wait. False: the whole connection must wait with it. */
+  /**
+   * Keeps a copy of a frame that has to wait. Returns false if no memory is left for the copy, or if the frame must
+   * follow all deferred frames. The whole connection must then wait with the frame.
+   */
   add(frame: Frame, blocked: BlockedProducer): boolean {
     const { session, limits, producers, clock } = this.#parts;
     const bytes = frameMemoryBytes(frame);

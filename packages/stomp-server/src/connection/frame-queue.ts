@@ -102,8 +102,8 @@ export class FrameQueue {
     }
     this.#isProcessing = false;
     session.settlements.submitAcks();
-    // While the reservation holds bytes, a large frame is still arriving. Its RECEIPT must report the wait, so the
-    // reason stays.
+    // While the reservation holds bytes, a large frame is still arriving. If that frame has had to wait for its
+    // reservation, its RECEIPT must report the wait, so `waitReason` is kept.
     const isDone = step === runExhausted && this.#waitingFrames.size === 0 && this.#parts.reservation.bytes === 0;
     if (isDone) this.#unanswered.waitReason = null;
     return step === runExhausted;
@@ -115,8 +115,9 @@ export class FrameQueue {
 
   /**
    * Processes the remaining frames after the connection has closed: frames sent before a disconnect still take effect
-   * (STOMP 1.2, RECEIPT). Frames that ACKs have overtaken are processed even if the broker does not accept requests.
-   * Otherwise a message would be acknowledged and its results lost.
+   * (STOMP 1.2, RECEIPT). Waiting frames are processed even if the broker does not accept requests, because ACKs may
+   * have overtaken them. For example, a blocked worker sends the result of a job and then its ACK. The ACK takes effect
+   * while the SEND waits, so dropping the SEND would lose the result.
    */
   processRemaining(): void {
     const { session, port } = this.#parts;
@@ -242,7 +243,10 @@ export class FrameQueue {
     return session.context.deliveries.hasUnacknowledged || this.#watchesForClose;
   }
 
-  /** A browser discards the messages that arrive after its Close frame, and with `ack:auto` no queue keeps them. */
+  /**
+   * Whether a blocked WebSocket is still read, so that its Close frame is noticed. A browser discards the messages that
+   * arrive after its Close frame, and with `ack:auto` no queue keeps those messages.
+   */
   get #watchesForClose(): boolean {
     return this.#parts.isWebSocket && this.#parts.session.context.deliveries.consumesWithAutoAck;
   }
@@ -325,12 +329,16 @@ export class FrameQueue {
     if (session.isFinishing) return;
     if (this.#blockedTimer.reason === null) producers.addBlocked(blocked);
     const { reason } = blocked;
-    // A client that is only read for its Close frame holds up no messages, so it may wait as long as any producer.
+    // When `limits.parkedBytes` is reached, further ACKs cannot be read, so a shorter time limit applies
+    // (`parkedFullMs`). A client that is only read for its Close frame has nothing to acknowledge, so it may wait as
+    // long as any producer.
     const mayWait = this.#watchesForClose && !session.context.deliveries.hasUnacknowledged;
     const isFull = this.#waitingFrames.isFull && !mayWait;
-    // Deferred frames have their own time limit, and each that leaves makes room for the next frame.
+    // If the frame waits behind deferred frames, no time limit applies here. `DeferredSends` limits the wait of each
+    // deferred frame, and each one that leaves makes room for this frame.
     const followsDeferred = (this.#deferred?.size ?? 0) > 0 && port.isAccepting && !this.#hasTooManyInFlight;
-    // A reservation has its own time limit too.
+    // No time limit applies to a frame that waits for its reservation either, because `FrameReservation` limits that
+    // wait.
     const waitMs = followsDeferred || this.#parts.reservation.isWaiting ? Infinity : limits.sendWaitMs;
     const end = this.#blockedTimer.extend(reason, isFull && !followsDeferred, waitMs, flow.parkedFullMs);
     if (end === null) return this.#parts.onStillBlocked();

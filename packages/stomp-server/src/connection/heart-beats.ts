@@ -90,7 +90,8 @@ export class HeartBeats {
     const dueMs = this.#clock.monotonicMs() + delayMs;
     this.#receiveTimer = this.#clock.setTimer(delayMs, () => {
       const nowMs = this.#clock.monotonicMs();
-      // If the timer fires this late, the process was suspended, and input from that time has yet to be read.
+      // If the timer fires much too late, the process was suspended. Input from that time has yet to be read, so that
+      // time does not count as silence.
       if (!this.#isReading || nowMs - dueMs > this.#silenceMsMax / 4) this.#receivedMs = nowMs;
       const silentMs = nowMs - this.#receivedMs;
       if (silentMs < this.#silenceMsMax) return this.#startReceiveTimer(this.#silenceMsMax - silentMs);

@@ -5,7 +5,8 @@ import type { FlowOptions } from './stomp-connection-options.ts';
 /**
  * Closes a connection after its last frame (STOMP 1.2, Connection Lingering), unless the client does so first. A closed
  * socket answers any input, even a heart-beat, with a reset, which discards the output in the operating system. So the
- * connection stays open while the client is still sending, up to a limit, or may still be reading.
+ * connection stays open while the client may still be reading, and for at most `lingerMsMax` while the client is still
+ * sending.
  */
 export class Lingering {
   readonly #connection: Connection;

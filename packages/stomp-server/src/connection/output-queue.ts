@@ -6,7 +6,10 @@ import type { FrameWriter } from '../codec/index.ts';
 import type { Session } from '../session/session.ts';
 import type { Subscription, WrittenMessages } from '../session/subscribe/subscription.ts';
 
-/** The connection gets more output only while it holds less than this. Output that it has got cannot be withdrawn. */
+/**
+ * The *window*: the connection gets more output only while it holds fewer unsent bytes than this. Output that the
+ * connection has got cannot be withdrawn.
+ */
 const windowBytes = 512 * 1024;
 /** Messages that wait for the window are grouped up to this size. */
 const segmentBytes = 128 * 1024;
@@ -91,7 +94,9 @@ export class OutputQueue {
     if (this.#owner !== null) this.#ownedBytes = this.#writer.pendingBytes;
   }
 
-  /** Keeps the next frame apart from waiting messages, so that these can be withdrawn without it. */
+  /**
+   * Starts a new segment for the next frame, so that withdrawing the waiting messages does not withdraw that frame too.
+   */
   separate(): void {
     if (this.#owner !== null) this.#seal();
   }

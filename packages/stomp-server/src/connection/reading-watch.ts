@@ -26,8 +26,9 @@ interface WatchedClient {
 
 /**
  * Tells whether a client may still be reading what was in transit when its subscription or session ended. The node sees
- * a slow reader's progress only after megabytes, because the sockets have large buffers. So each sign of life gives the
- * client the time in which the slowest reader would read all of its output.
+ * a slow reader's progress only after megabytes, because the sockets have large buffers. So each sign of life, which is
+ * any input and any progress of the output, gives the client the time in which the slowest reader would read all of its
+ * output.
  */
 export class ReadingWatch {
   /** The connection counts the chunks of input here. */
@@ -41,7 +42,7 @@ export class ReadingWatch {
     this.#client = client;
   }
 
-  /** Gives the client the whole time from now on. */
+  /** Starts the client's time for reading anew. */
   restart(): void {
     this.#signs = this.inputs + this.#client.connection.sentBytes;
     this.#lastSignMs = this.#client.clock.monotonicMs();
@@ -69,7 +70,10 @@ export class ReadingWatch {
     return Math.ceil(share * session.context.deliveries.unrepeatable);
   }
 
-  /** The messages that the operating system has not accepted are about to return to their queues. */
+  /**
+   * Called when the node gives up waiting for the client to read. The messages that the operating system has not
+   * accepted are about to return to their queues.
+   */
   logReturn(): void {
     const { session, log } = this.#client;
     const messages = session.subscribing.unsentMessages;

@@ -4,7 +4,10 @@ import type { Session } from '../session/session.ts';
 import type { ReadingWatch } from './reading-watch.ts';
 import type { FlowOptions } from './stomp-connection-options.ts';
 
-/** Checks per maximum idle time of a transaction, which therefore ends late by at most this fraction. */
+/**
+ * The number of checks within `limits.transactionAgeMs`. With 4, an idle transaction ends at most a quarter of that
+ * time late.
+ */
 const checksPerAge = 4;
 
 /** Limits how long a session waits: for the end of a transaction, for a slow consumer's output, and for its end. */

@@ -83,7 +83,7 @@ export interface FlowOptions {
    * frame over a slow line and read only afterwards.
    */
   readonly lingerMsMax: number;
-  /** Bytes of input that are discarded during this time before reading stops. */
+  /** Bytes of input that are discarded after the session has stopped accepting frames. Beyond that, reading stops. */
   readonly lingerBytes: number;
   /** The longest time that a client without a sign of life gets to read its output, milliseconds. */
   readonly readingMsMax: number;

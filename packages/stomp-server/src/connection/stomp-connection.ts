@@ -341,9 +341,11 @@ export class StompConnection implements SessionEndpoint {
     if (this.#session.context.deliveries.count === 0) return;
     const isGone = this.#hasInputEnded || this.#output.isClosed;
     if (isGone && !this.#frameQueue.hasWaitingSettlements) this.#session.subscribing.unsubscribeAll();
-    // The close processes the waiting frames, with their settlements.
+    // ACKs or NACKs are among the waiting frames, and must take effect before the subscriptions end. Closing the
+    // connection processes the waiting frames first.
     else if (this.#output.isClosed) this.destroy();
-    // A client that has closed its socket answers with a reset. STOMP 1.0 has no heart-beats.
+    // A heart-beat tests whether the client has gone, because a closed socket answers it with a reset. STOMP 1.0 has no
+    // heart-beats.
     else if (this.#port.isAccepting && this.#writer.version !== '1.0') this.#sendHeartBeat();
   }
 
@@ -359,8 +361,8 @@ export class StompConnection implements SessionEndpoint {
   }
 
   /**
-   * Ends the session of a client without heart-beats. The client may be alive with slow timers, as in a browser's
-   * hidden tab, so it gets an ERROR with the reason.
+   * Ends the session of a client whose promised heart-beats have stopped. The client may be alive with slow timers, as
+   * in a browser's hidden tab, so it gets an ERROR with the reason.
    */
   #endSilent(refusal: FrameError, silentMs: number): void {
     this.#log('warn', 'client silent: connection closed', { silentMs: Math.round(silentMs) });
@@ -372,12 +374,16 @@ export class StompConnection implements SessionEndpoint {
   #dropUnreachable(): void {
     this.#log('warn', 'client silent: connection closed', { reason: 'another connection takes over its client-id' });
     if (!this.hasUnrepeatableOutput) return this.destroy();
-    // The client may only be too busy with its messages, and read the rest later.
+    // The client has got messages that no queue keeps. It may only be too busy to answer the probe, so its session
+    // ends, but the connection stays open for it to read the rest.
     this.#frameQueue.processRemaining();
     this.#session.drop('lost');
   }
 
-  /** Hands the connection over to the links. Only the connection count stays with this object. */
+  /**
+   * Hands the connection over to the links. This object only forwards the transport's events, and reports the close, so
+   * that the node's count of connections stays right.
+   */
   #becomeLink(link: string): void {
     this.#stopServing();
     this.#flushOutput();
@@ -505,7 +511,7 @@ export class StompConnection implements SessionEndpoint {
     this.#options.onClosed();
   }
 
-  /** A client can cause refusals as fast as it sends, so only the first and each tenfold number are logged. */
+  /** A client can cause refusals as fast as it sends, so only the 1st, the 10th, the 100th and so on are logged. */
   #logRefusal(refusal: string): void {
     if (Number.isInteger(Math.log10(++this.#refusals)))
       this.#log('info', 'frame refused', { refusal, refusals: this.#refusals });

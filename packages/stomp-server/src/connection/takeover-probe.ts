@@ -2,8 +2,9 @@ import type { Clock, Connection, Timer } from '@lockstep/kernel';
 import type { Session } from '../session/session.ts';
 
 /**
- * How long the client's machine has to reset a connection that it no longer knows, where the transport can't probe it,
- * milliseconds.
+ * For a transport without `isAnswering`: how long the probe waits, in milliseconds. The client's machine answers the
+ * probe's heart-beat with a reset if it no longer knows the connection, as after a restart. Without a reset in this
+ * time, the client counts as alive.
  */
 const probeMs = 200;
 

@@ -147,7 +147,7 @@ export interface StreamDirectory {
 
 /** What decides the kind of a subscription. */
 export interface SubscriptionShape {
-  /** Canonical, without the further sources of `A::Q`. */
+  /** Canonical, and without the destinations that `withQualifiedSources` adds for a name `A::Q`. */
   readonly destination: string;
   readonly options: SubscriptionOptions | null;
   /** The subscription consumes a queue in place of the topics that the client has named. */
@@ -171,8 +171,8 @@ export function subscriptionTargets(shape: SubscriptionShape, streams: StreamDir
 }
 
 /**
- * The kind that a subscription has if its queue becomes a stream; undefined: such a subscription never becomes a
- * reader.
+ * The kind that a subscription has if its queue becomes a stream while the SUBSCRIBE is on its way to the edge;
+ * undefined: such a subscription never becomes a reader.
  */
 export const kindsAsStream: Readonly<Partial<Record<SubscriptionKind, ReaderKind>>> = {
   queue: 'stream',

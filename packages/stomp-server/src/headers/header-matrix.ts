@@ -79,7 +79,10 @@ export const headerMatrices: {
   NACK: new HeaderMatrix(subscriptionKinds, nackRows),
 };
 
-/** For the many SENDs that need not be searched for the headers of keys. */
+/**
+ * `headerMatrices.SEND` without the rows for keys. It is faster, and serves the many SENDs for which `mayHaveKey` is
+ * false.
+ */
 export const keylessSendMatrix: HeaderMatrix<SendKind> = new HeaderMatrix(sendKinds, [
   ...sendRows,
   ...sendArgumentRows,

@@ -39,6 +39,7 @@ export const keyHeaders: HeaderTable<KeyHeaders> = {
 };
 
 /**
- * This header names the queue of a job's handle. A worker of Lockstep's client records the job's states for that queue.
+ * Lockstep's client adds this header to a job of `submit`. It names the queue to which the job was submitted, and the
+ * worker writes the job's states to the stream `QUEUE.job-states`.
  */
 export const jobQueueHeader = 'job-handle-queue';

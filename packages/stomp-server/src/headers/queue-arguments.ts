@@ -76,7 +76,10 @@ function overflow(value: string, others: Arguments): Demand | null {
   return { isMetBy, settings: [dropHead(others)] };
 }
 
-/** Without an exchange, the routing key names a queue. An exchange stands for the queue that the operator chose. */
+/**
+ * The demand of `x-dead-letter-exchange` and `x-dead-letter-routing-key`. Without an exchange, the routing key must
+ * name the policy's dead letter queue. With an exchange, any dead letter queue other than the default meets the demand.
+ */
 function deadLetters(_value: string, others: Arguments): Demand {
   const [exchange, key] = [others('x-dead-letter-exchange'), others('x-dead-letter-routing-key')];
   const queue = queueNamed(key ?? exchange ?? '');
@@ -87,7 +90,10 @@ function deadLetters(_value: string, others: Arguments): Demand {
   };
 }
 
-/** RabbitMQ counts the returns of a message, and `maxDeliveries` its deliveries. Both readings are accepted. */
+/**
+ * RabbitMQ's `x-delivery-limit` counts the returns of a message, and `maxDeliveries` counts its deliveries, which are
+ * one more. Both numbers are accepted: `x-delivery-limit:3` agrees with a `maxDeliveries` of 4 or 3.
+ */
 function deliveryLimit(value: string): Demand | null {
   if (value !== '-1' && !/^\d{1,8}$/.test(value)) return null;
   const returns = value === '-1' ? Infinity : Number(value);

@@ -65,7 +65,8 @@ export function refuseClosedHeaders(frame: Frame): FrameError | null {
   if (command !== 'SEND') return null;
   const forged = trustedHeaders.find((name) => frame.findOtherValue(name, () => false) !== undefined);
   if (forged !== undefined) return refuse(`the header ${forged}`);
-  // The broker translates the first `reply-to`, and some libraries of receivers take the last.
+  // A frame may have only one `reply-to`, which must be a temporary destination of the sender. The broker translates
+  // only the first such header, but some receivers' libraries take the last.
   let count = 0;
   const replyTo = frame.findOtherValue(
     'reply-to',

@@ -38,7 +38,8 @@ export class RestrictedUsers {
   readonly #clock: Clock;
   readonly #log: Logger;
   /**
-   * An entry outlasts its connections until its `paidUntilMs` has passed, so that a new connection brings no new burst.
+   * By user or address. An entry stays after the user's last connection has closed, until its `paidUntilMs` has passed.
+   * A user therefore cannot escape the rate limit by reconnecting.
    */
   readonly #usage = new Map<string, Usage>();
   #sweepSize = 0;

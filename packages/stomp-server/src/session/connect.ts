@@ -127,7 +127,7 @@ const failoverBytesMax = 1000;
 /**
  * Switches the writer to the negotiated version, and writes CONNECTED. It has `heart-beat` in every version, including
  * 1.0: `0,0` states explicitly that there is none. `limits`: given to a client that continues after refusals, because
- * a larger frame would end its connection. Such a client also learns `mayUseKeys`.
+ * a larger frame would end its connection. Only such a client is told whether it may use keys (`mayUseKeys`).
  */
 export function writeConnected(
   writer: FrameWriter,

@@ -54,8 +54,9 @@ async function retryWithQueues(frame: Frame, first: FrameError, parts: LookupPar
 }
 
 /**
- * A client that has reconnected may settle a message that it got from a node which is ahead of this one. Such a frame
- * has no effect, so the session believes the client if no master answers.
+ * A client that has reconnected may settle a message that it got from a node which is ahead of this one. The session
+ * asks the master whether the log has reached that message's position. If no master answers, the session assumes that
+ * it has, which is safe because such an ACK or NACK has no effect.
  */
 async function retryWithPosition(frame: Frame, position: number, parts: LookupParts): Promise<FrameError | null> {
   const { context, master, handle } = parts;

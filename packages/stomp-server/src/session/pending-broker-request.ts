@@ -15,7 +15,7 @@ export interface PendingBrokerRequest {
    * order.
    */
   receipts: string[] | null;
-  /** The first of `receipts` is that of its own frame. */
+  /** Whether the request's own frame has asked for a receipt, which is then the first of `receipts`. */
   readonly hasReceipt: boolean;
   /** Its part of `PendingBrokerRequests.count`. */
   readonly weight: number;
@@ -74,7 +74,10 @@ export class PendingBrokerRequests {
     return this.#reroutingToken > this.#dropped + this.#firstUnanswered;
   }
 
-  /** The latest request can change where a SEND to a qualified name goes. */
+  /**
+   * Notes that the latest request can change where a SEND to a qualified name `A::Q` goes, as a SUBSCRIBE does that
+   * binds the queue `A::Q` to its topic. Such a SEND then waits for the answer (`Session.mustWait`).
+   */
   markRerouting(): void {
     this.#reroutingToken = this.#dropped + this.#requests.length;
   }

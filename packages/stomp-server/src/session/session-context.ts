@@ -103,7 +103,10 @@ export class SessionContext {
   access: Access = fullAccess;
   /** Set by CONNECT; null: the user is not restricted. */
   restricted: RestrictedSession | null = null;
-  /** The queues of the current frame that this node does not know, and that the master has. */
+  /**
+   * While `retryWithMaster` tries a refused frame again: the frame's queues that this node does not know, and that the
+   * master has.
+   */
   queuesAtMaster: readonly string[] = [];
 
   constructor(options: SessionOptions, writer: FrameWriter, broker: SessionBroker, events: SessionEvents) {
@@ -223,7 +226,10 @@ export class SessionContext {
     return null;
   }
 
-  /** The client waits for the answers to its requests now. Has the broker complete the requests that it may delay. */
+  /**
+   * Called when the client begins to wait for the answers to its requests, as after a DISCONNECT. The broker may delay
+   * a request that has no receipt, and this call asks it not to.
+   */
   expedite(): void {
     if (this.unanswered.canWait) this.broker.submit({ type: 'expedite', session: this.id });
   }

@@ -455,8 +455,9 @@ export class Session {
     const toFrameError = code === 'host-full' ? hostIsFull : code === 'store-full' ? storeIsFull : refusedByBroker;
     const frameError = toFrameError(request, message).with({ isTemporary: isTemporaryRefusal(refusal) });
     if (this.#continuesAfter(request, frameError, token)) return;
-    // Later settlements may have succeeded and get their receipts before this ERROR. Later messages are refused as
-    // well, and their replies can arrive first; the ERROR reports the earliest request.
+    // The session ends with an ERROR. Settlements that the client sent after the refused request may have succeeded,
+    // and get their receipts before this ERROR. Messages that it sent after the refused request are refused as well,
+    // and those refusals can arrive first. The ERROR reports the earliest refused request.
     if (token > this.#refusedToken) {
       assert(this.#ending !== null, 'the first refusal ends the session');
       return this.#beginFinishing(this.#ending);
@@ -522,7 +523,8 @@ export class Session {
   #accept(request: ConnectRequest): void {
     assert(this.#phase === stateAdmitting, 'a client is accepted once, and before its session ends');
     const { context } = this;
-    // `recheckAccess` skips a session that waits for its client-id.
+    // The permissions may have changed while the session waited for its client-id, and `recheckAccess` skips such a
+    // session.
     const refusal = findSessionRefusal(context, context.access);
     if (refusal !== null) return this.finish(refusal, request.receipt);
     this.#phase = stateOpen;

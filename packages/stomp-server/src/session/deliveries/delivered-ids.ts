@@ -1,11 +1,12 @@
 /**
  * The most runs of consecutive positions that are remembered. Beyond the limit, the highest runs are merged. The lowest
- * stay exact, because the messages that the client had on an earlier connection lie in the gaps between them.
+ * runs stay exact: after a reconnect, a client may acknowledge messages of its earlier connection, whose positions lie
+ * in the gaps between these runs and must not count as delivered here.
  */
 const positionRunsMax = 512;
 /**
- * The limit for the runs of copies, such as topic messages. It is low, because each message of another topic ends a
- * run, and thousands of clients can read one topic.
+ * The limit for the runs of copies, such as topic messages. It is low to save memory: a topic's positions are seldom
+ * consecutive, because other messages lie between them in the log, and thousands of clients can read one topic.
  */
 const copyRunsMax = 16;
 /** Number of masterships whose unstored messages are distinguished. */
@@ -90,7 +91,7 @@ class NumberRuns {
   }
 }
 
-/** All subscribers of a topic get the same id, which is parsed once. */
+/** The last id that `addVolatile` has parsed. All subscribers of a topic get the same id, so it is parsed only once. */
 let lastVolatile = { id: '', mastership: '', number: 0 };
 
 /**

@@ -62,7 +62,10 @@ export class Deliveries {
   hasConsumedQueue = false;
   /** See `SessionEndpoint.settlementCount`. */
   settlementCount = 0;
-  /** How far the master had applied the log when the session last asked it. */
+  /**
+   * How far the master had applied the log when the session last asked it. The session asks when an ACK or NACK names a
+   * position that this node has not applied yet (`retryWithMaster`).
+   */
   positionAtMaster = 0;
   #order = 0;
   /** The subscription of the last ACK or NACK. The next one usually names its oldest message. */
@@ -197,7 +200,8 @@ export class Deliveries {
       const queue = subscription.source === 'copies' ? '' : destination;
       const held = subscription.hold(messageId, delivery.tag, ++this.#order, queue, headerBlock.length + body.length);
       if (queue !== '' && headerBlock.length > 0) held.replyTo = REPLY_TO.valueIn(headerBlock, versionOf(envelope));
-      // The client may have a copy from an earlier connection, with the same `ack` value.
+      // The client may still hold an earlier delivery of this message, from before an acknowledgement timeout or a
+      // reconnect. An ACK for that delivery cannot be told from an ACK for this one if both have the same `ack` value.
       const mayHaveCopy = held.repeated || (isIndividual && delivery.redelivered);
       if (mayHaveCopy) this.#voidDeliveries.add(messageId, subscription.number);
       ackId = held.ackValue;
@@ -229,7 +233,10 @@ export class Deliveries {
     return deliveryCount >= (ownMax ?? this.#broker.policyOf(plainName(message.destination)).maxDeliveries);
   }
 
-  /** Tells a worker which messages it has lost, so that it does not start those in its buffer. */
+  /**
+   * Tells a worker which messages an acknowledgement timeout has taken from it, so that it does not start the jobs that
+   * are still in its buffer.
+   */
   reportRevoked({ subscription: number, tags }: Extract<Effect, { type: 'revoked' }>): void {
     const subscription = this.#byNumber.get(number);
     if (!subscription?.worker || subscription.isDraining) return;

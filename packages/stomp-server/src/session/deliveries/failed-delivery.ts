@@ -27,7 +27,8 @@ export function findFailedDelivery(
     const named = frame && deliveries.find(frame);
     return typeof named === 'object' && !(named instanceof FrameError) ? named : null;
   }
-  // After a submitted COMMIT, only the broker knows the messages that it has acknowledged.
+  // Without `frame`, the broker has refused a COMMIT that was already submitted. The session has then forgotten the
+  // messages that the transaction acknowledged, so it cannot tell whether there were any.
   if (command === 'COMMIT') return frame === undefined || deliveries.hasUnacknowledged ? 'oldest' : null;
   if (command !== 'SEND' || !deliveries.hasUnacknowledged) return null;
   const replyTo = destination?.trim();

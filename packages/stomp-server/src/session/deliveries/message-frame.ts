@@ -99,8 +99,8 @@ export function writeMessageFrame(
 }
 
 /**
- * Writes the MESSAGE that tells a worker which deliveries it has lost. It is marked by `message-id:revoked`, because no
- * sender can choose a message id.
+ * Writes the MESSAGE that tells a worker which deliveries an acknowledgement timeout has taken from it. It is marked by
+ * `message-id:revoked`, because no sender can choose a message id.
  */
 export function writeRevocation(writer: FrameWriter, subscription: Subscription, ackValues: readonly string[]): void {
   writer.begin('MESSAGE');

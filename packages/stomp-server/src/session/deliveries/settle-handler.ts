@@ -85,8 +85,10 @@ export class SettleHandler {
       });
     }
     const isAlone = this.#context.deliveries.namesEarlierDelivery(frame, held);
-    // The frame settles only `held`, but the client believes that it also settles the earlier messages. The
-    // transaction's SENDs may be the results of those messages, and would be sent again after their redelivery.
+    // `isAlone`: the message was delivered again, as after an acknowledgement timeout, and the frame names the earlier
+    // delivery. The frame then settles only `held`, but with `ack:client` the client believes that it also settles the
+    // messages before `held`. The transaction's SENDs may be the results of those messages, and would be sent again
+    // after their redelivery.
     if (isAlone && transaction !== null && held.subscription.hasOpenBefore(held)) transaction.addVoidSettlement();
     return this.#settleUpTo(frame, action, transaction, held, isAlone);
   }
@@ -98,8 +100,9 @@ export class SettleHandler {
     const covered = deliveries.findCoveredBy(frame);
     if (covered !== undefined) return this.#settleUpTo(frame, action, transaction, covered, false);
     this.submitAcks();
-    // An empty settlement tells the acknowledgement timeout that the client is working through void deliveries in its
-    // buffer.
+    // After a timeout or a reconnect, the client may first work through void deliveries in its buffer, while its open
+    // messages wait behind them. An empty settlement reports this progress, so that the acknowledgement timeout does
+    // not take the open messages too.
     const subscription = deliveries.findWaitingBehind(frame);
     if (subscription !== undefined) this.#submit(frame.command, ACK, { subscription, tags: [], receipts: [] });
     return this.#confirm(frame, transaction);

@@ -10,7 +10,7 @@ type Delivery = Extract<Effect, { type: 'deliver' }>;
 /** A longer body is shared without being copied into a frame. */
 const bodyBytesMax = 8 * 1024;
 
-/** The arguments of the last call. `frame` is null until they have been repeated. */
+/** The arguments of the last call of `writeSharedFrame`. `frame` is null until a second call has the same arguments. */
 let last: {
   readonly delivery: Delivery;
   readonly subscriptionId: string;

@@ -34,7 +34,10 @@ function actionOf(frame: Frame): KeyHeaders['action'] | undefined {
   return keyHeaders.action.type.parse(frame.header(ACTION) ?? '');
 }
 
-/** Such a frame adds no message, so it does not wait for a full queue. */
+/**
+ * Whether the frame only asks for a key or removes the message with that key. Such a frame adds no message, so it does
+ * not wait for a full queue.
+ */
 export function asksOrRemoves(frame: Frame): boolean {
   return frame.command === 'SEND' && (actionOf(frame) === 'ask' || actionOf(frame) === 'remove');
 }
@@ -82,8 +85,9 @@ export function planKey(frame: Frame, destination: string, key: KeyHeaders | nul
 }
 
 /**
- * The worker writes the job's states to `QUEUE.job-states`, under an id that the sender chooses. So the sender must
- * itself have the permission to write there.
+ * A job with a *handle* is one of the client's `submit`, whose states the producer can follow. The worker writes these
+ * states to `QUEUE.job-states`, under an id that the sender chooses. So the sender must itself have the permission to
+ * write there.
  */
 function planHandle(queue: string | undefined, { exchanges }: SessionContext): Plan {
   if (queue === undefined || !isNamedQueue(queue)) return [];

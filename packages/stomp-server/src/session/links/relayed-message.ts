@@ -36,12 +36,18 @@ const expiration = new HeaderSearch('expiration');
  * broker. The header is restored if the message returns.
  */
 const savedReplyToHeader = 'lockstep-reply-to';
-/** Preserves the time of expiry at RabbitMQ, which knows only the lifetime. */
+/** Preserves a message's time of expiry while the message is at RabbitMQ, which knows only lifetimes. */
 const savedExpiryHeader = 'lockstep-expires';
-/** Preserves a sender's own `original-destination`. Under that name, it would make the message return as a dead letter. */
+/**
+ * Preserves an `original-destination` that the sender has set itself. If the header kept its name and the message came
+ * back over a link, `deadLetterOf` could take the message for a dead letter.
+ */
 const savedOriginHeader = 'lockstep-original-destination';
 
-/** ActiveMQ's temporary destinations have the same prefixes, and colons in their names. */
+/**
+ * ActiveMQ's temporary destinations have the same prefixes as Lockstep's, but only ActiveMQ's have colons in their
+ * names.
+ */
 function isLockstepTemporary(name: string): boolean {
   return isTemporary(name) && /^[\w.-]+$/.test(bareName(name));
 }
@@ -113,10 +119,11 @@ function restoreHeaders(
 ): Uint8Array {
   const { version } = frame;
   let block = stripHeaders(frame, NOT_RELAYED);
-  // `withheld` only keeps the message from some subscribers, so a sender at the other broker gains nothing by forging
-  // it.
+  // The mark `x-lockstep-route:withheld` is kept without a check. It only keeps the message from some subscribers, so a
+  // sender at the other broker gains nothing by forging it.
   if (frame.header(routeHeader) === 'withheld') block = markWithheld(block);
-  // ActiveMQ copies the subscription's `transformation` into the messages that it has not converted.
+  // ActiveMQ copies the `transformation` of the link's SUBSCRIBE into the messages that it has not converted. That
+  // header is not the sender's, so it is removed.
   if (frame.header('transformation') === 'jms-json') block = removeAll(transformation, block, version);
   const lines: Buffer[] = [];
   const add = (name: string, value: string | undefined): void => {
@@ -138,7 +145,10 @@ function removeAll(search: HeaderSearch, block: Uint8Array, version: StompVersio
   return rest === block ? block : removeAll(search, rest, version);
 }
 
-/** Ignores headers that can't be parsed. Drops the schedule, because the message has already been delayed. */
+/**
+ * Ignores headers that can't be parsed. Drops the headers for delays and schedules, because the other broker has
+ * already obeyed them.
+ */
 function readRelayedAttributes(frame: Frame, isRabbit: boolean, nowMs: number): MessageAttributes | null {
   const hasOwnExpiry = isRabbit || frame.header('expires') !== undefined;
   const isIgnored = (name: string): boolean =>
@@ -152,15 +162,19 @@ function readRelayedAttributes(frame: Frame, isRabbit: boolean, nowMs: number): 
   });
   const attributes = read === null || read instanceof FrameError ? null : read;
   const expiresAtMs = isRabbit ? rabbitExpiryOf(frame, nowMs) : numberIn(frame, 'expires');
-  // No broker delivers a message that expired decades ago, so a smaller number is a JMS property of that name.
+  // A value of up to `unixSecondsMax`, read as milliseconds, would lie before 1974, and no broker delivers a message
+  // that has expired. Such a value comes from an application's own JMS property named `expires`, such as the date
+  // `20271231`, and sets no expiry.
   if (expiresAtMs > unixSecondsMax) return { ...(attributes ?? noAttributes), expiresAtMs };
   return withTimestamp(attributes, nowMs, Infinity);
 }
 
 /**
  * Returns the time of expiry of a message from RabbitMQ; 0: it does not expire. RabbitMQ's `expiration` is the whole
- * lifetime, however long the message has waited, so the time of sending is needed too. Several headers may give it.
- * RabbitMQ delivers no expired message, so a candidate that would put the expiry in the past is wrong, and is skipped.
+ * lifetime, however long the message has waited, so it does not tell when the message expires. The candidates for that
+ * time are, in this order: `lockstep-expires`, which a message from Lockstep has, and the lifetime added to
+ * `timestamp_in_ms` or to `timestamp`. RabbitMQ delivers no expired message, so a candidate in the past is wrong, and
+ * is skipped. Without a valid candidate, the lifetime starts anew.
  */
 function rabbitExpiryOf(frame: Frame, nowMs: number): number {
   const lifetimeMs = numberIn(frame, 'expiration');
@@ -264,7 +278,7 @@ export function sendRelayedMessage(connection: RelayConnection, message: Relayed
   connection.write('SEND', headers, body, transcodeHeaderBlock(block, version, connection.version));
 }
 
-/** RabbitMQ expects the remaining lifetime. An expired message still needs one, so it is at least 1 ms. */
+/** RabbitMQ expects the remaining lifetime. A message that has just expired gets a lifetime of 1 ms. */
 function expiryHeaders(expiresAtMs: number, { nowMs, rabbitReplyTo }: RelayOptions): [string, string][] {
   if (expiresAtMs === 0) return [];
   if (rabbitReplyTo === null) return [['expires', String(expiresAtMs)]];

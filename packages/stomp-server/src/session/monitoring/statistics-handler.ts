@@ -16,7 +16,7 @@ import type { Frame } from '../../codec/index.ts';
 import type { SessionContext, SessionOptions } from '../session-context.ts';
 import type { MapEntry, MapFormat } from './statistics-message.ts';
 
-/** The replies to a request are sent in one turn. */
+/** The limit for the replies to one request, which are all sent in one turn of the event loop. */
 const repliesMax = 1000;
 const RESET_HEADER = 'ActiveMQ.Statistics.Broker.Reset';
 

@@ -96,7 +96,10 @@ function escapeXml(text: string): string {
   return text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;');
 }
 
-/** ActiveMQ converts the XML, so two elements of the same name become an array. */
+/**
+ * ActiveMQ derives its JSON from the XML, where two elements of the same name become an array. An entry with a text
+ * value has two `<string>` elements, so it becomes `{ string: [key, value] }`.
+ */
 function toJson(entries: readonly MapEntry[]): string {
   const entry = entries.map(([key, type, value]) =>
     type === 'string' ? { string: [key, value] } : { string: key, [type]: value },

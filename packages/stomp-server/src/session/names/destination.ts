@@ -151,7 +151,7 @@ function checkMeaning(command: string, canonical: string): FrameError | null {
 
 const NO_EXCHANGES: readonly ExchangeDestination[] = [];
 
-/** Each part costs almost as much as a frame of its own. */
+/** The limit for the destinations in one list. Each of them costs almost as much as a frame of its own. */
 const partsMax = 100;
 
 /**
@@ -176,7 +176,8 @@ export function resolveDestinations(
     });
   }
   if (texts.some((text) => !hasPrefix(text.trim())) && findExchanges(command, written, names).length > 0) {
-    // The rest of a key would become a topic outside the exchange.
+    // The comma may be meant as a part of the routing key, as in `/exchange/logs/a,b`. Read as a list, `b` would become
+    // a topic outside the exchange.
     const hint = 'A comma separates destinations. In a list with an exchange, each of them needs its prefix.';
     return new FrameError({
       message: `${command}: a comma in the key of an exchange: ${quoteForError(written)}`,
@@ -210,7 +211,10 @@ export function toSendDestination(parts: readonly string[]): string {
   return parts.length === 1 ? parts[0]! : joinComposite(parts);
 }
 
-/** False if a SUBSCRIBE with this name of a queue is refused or reaches another one, because a part of it is syntax. */
+/**
+ * False if a SUBSCRIBE would read a part of the queue's name as an option or a wildcard, and so would be refused or
+ * reach another queue.
+ */
 export function isSubscribableName(queue: string): boolean {
   return withoutOptions(queue) === queue && !/(?:^|\.)#\./.test(bareName(queue));
 }

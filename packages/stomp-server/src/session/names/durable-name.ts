@@ -38,7 +38,8 @@ export function toDurableName(
       hint: 'Send a client-id in CONNECT: it is part of the name of a durable subscription.',
     });
   }
-  // RabbitMQ's UNSUBSCRIBE ends the subscription with `durable` alone.
+  // As in RabbitMQ, `durable:true` alone makes an UNSUBSCRIBE delete the subscription. A SUBSCRIBE also needs
+  // `auto-delete:false`.
   const isDurableRequested =
     (isDurable || isPersistent) && (command === 'UNSUBSCRIBE' || isDeletedWhenUnused === false);
   if (topic === undefined) return null;

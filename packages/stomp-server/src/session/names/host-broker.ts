@@ -52,6 +52,7 @@ export class HostBroker implements SessionBroker {
 
   submit(request: Request): void {
     // Plain names are canonical in the default host, and `resolveDestination` refuses names that are not plain.
+    // `cancelDelayed` is always translated, because its `mayWrite` is asked about the queues of all hosts.
     const isCanonical = this.host === defaultHost && request.type !== 'cancelDelayed';
     this.#broker.submit(isCanonical ? request : this.#translate(request));
   }

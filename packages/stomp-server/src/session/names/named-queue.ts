@@ -28,8 +28,8 @@ export function findNamedQueue(
   if (queueName === null || subscriptionName !== null || !destinations.every(isNamedTopic)) return null;
   const queue = queueNamed(queueName);
   const collected = context.broker.policyOf(queue).subscribedTopics?.map((topic) => DestinationPattern.parse(topic));
-  // The queue has no such policy. It may get one while the subscription lasts, so borrowing the name needs a permission
-  // too.
+  // The queue's policy lacks `subscribeByName`. An operator may add it while the subscription lasts, so even borrowing
+  // the name needs a permission.
   if (collected === undefined) return { queue: null, lines: [{ action: 'borrowName', destination: queue }] };
   const lines: Plan = [{ action: 'read', destination: queue }];
   if (collected.length === 0) return { queue: null, lines };

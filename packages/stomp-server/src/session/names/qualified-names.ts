@@ -113,6 +113,7 @@ function sourcesOf(literal: string, mayRead: (name: string) => boolean): readonl
   if (!isNamedTopic(literal)) return [literal, queueNamed(name.address)];
   const bound = queueNamed(bareName(literal));
   const topic = qualifiedTopicOf(bound)!;
-  // The queue is bound to the topic, so it needs the permissions for both.
+  // Consuming `/queue/A::Q` binds that queue to `/topic/A`, so the subscriber needs the permission to read both.
+  // Otherwise the source is the topic itself.
   return [literal, mayRead(topic) && mayRead(bound) ? bound : topic];
 }

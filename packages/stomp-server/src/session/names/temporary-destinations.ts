@@ -137,7 +137,10 @@ export class TemporaryDestinations {
     else if (this.#written.has(canonical)) this.#unsubscribed.add(canonical);
   }
 
-  /** Makes space by dropping a destination that the client no longer uses, for clients that create one per request. */
+  /**
+   * Makes space by dropping a destination from which the client has unsubscribed. Some clients create a temporary
+   * destination for each request, and would otherwise reach the limit.
+   */
   #dropUnused(): boolean {
     const [canonical] = this.#unsubscribed;
     if (canonical === undefined) return false;

@@ -70,8 +70,8 @@ export function completeNamedSchedule(
   );
   const digest = hash.update(headers).update(body).digest().toString('base64url', 0, 15);
   const { name, zone } = schedule.named!;
-  // An ambiguous zone is accepted only if this very definition is stored already. An earlier version may have accepted
-  // it, and programs repeat their definitions at each start.
+  // An ambiguous time zone is accepted only if this very definition is stored already. An earlier version of Lockstep
+  // may have stored the definition, and a program that repeats it at each start must not fail after an upgrade.
   if (isAmbiguousTimeZone(zone) && broker.scheduleDigestOf(destination, name) !== digest) {
     const hint = 'Name the zone by a city, such as Europe/London, America/New_York or Asia/Kolkata.';
     return refuse(`lockstep-time-zone:${zone} is ambiguous`, hint);

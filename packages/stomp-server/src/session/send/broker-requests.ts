@@ -104,7 +104,10 @@ function resolveReplyDestination(frame: Frame, parts: RequestParts): string | Fr
   return destinations instanceof FrameError ? destinations : toSendDestination(destinations);
 }
 
-/** Stored as a message, the request would leave its client waiting for an answer. */
+/**
+ * Lockstep does not answer Artemis' management requests. It refuses them, because a request that is stored as a message
+ * would leave its client waiting for an answer.
+ */
 function refuseManagement(): FrameError {
   return unsupportedFeature(
     'SEND',

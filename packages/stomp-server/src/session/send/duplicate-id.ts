@@ -40,10 +40,12 @@ export function writeCopyOf(
 ): void {
   const id = shownDuplicateId(message, version);
   if (id === '') return;
-  // Plain subscribers and browsers all get the same message, and none gets a redelivery.
+  // All plain subscribers and browsers get the same message id, and each may send the message on. The session and the
+  // subscription tell their copies apart. That is safe, because such a message is never redelivered to another
+  // subscription.
   const hasOwnCopy = isBrowser || (message.queue === undefined && isTopic(message.destination));
   const copy = hasOwnCopy ? `${messageId}-${session.slice(-sessionCharactersMax)}-${subscription}` : messageId;
-  // Queues that have received the same SEND share its message id.
+  // One SEND can put a message with the same id into several queues, so the value includes a checksum of the queue.
   const { queue = message.destination } = message;
   if (queue !== last.queue) last = { queue, checksum: checksum(plainName(queue)) };
   writer.hyphenated(COPY_OF, copy, last.checksum, crc32OfText(id));
@@ -63,7 +65,10 @@ export function duplicateKeyOf(
   return id.includes('\ufffd') ? `${id}${undecodedPartOf(frame)}` : id;
 }
 
-/** Decoding replaces all bytes that are not UTF-8 by one character, so the key of such an id ends in its non-ASCII bytes. */
+/**
+ * Decoding replaces all bytes that are not UTF-8 by one character, so different ids could get the same key. The key of
+ * an id that is not UTF-8 therefore ends in the id's non-ASCII bytes, which this function returns.
+ */
 function undecodedPartOf(frame: Pick<Frame, 'headerBytes'>): string {
   const bytes = ID_NAMES.map((name) => frame.headerBytes(name)).find((value) => value?.some(isBeyondAscii));
   if (bytes === undefined || isUtf8(bytes)) return '';
@@ -87,8 +92,10 @@ export function refuseAnonymousDuplicateKey(key: string): FrameError | null {
 }
 
 /**
- * A key that no other user's SEND has. Without a login it includes the body, because a reader of one id can often guess
- * the sender's next one. Unlike a checksum, the hash lets nobody make up another body with the same key.
+ * Returns a key that no other user's SEND has, so that a restricted user cannot make the broker drop another user's
+ * message as a duplicate. Without a login, the key includes a hash of the body, because a client that has seen one id
+ * can often guess the sender's next id and use it first. Unlike a checksum, the hash lets nobody make up another body
+ * with the same key.
  */
 export function privateDuplicateKey(key: string, user: string | null, body: Uint8Array): string {
   const owner = user ?? SEPARATOR + createHash('sha256').update(body).digest().toString('base64', 0, 18);

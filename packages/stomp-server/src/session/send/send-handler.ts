@@ -164,7 +164,7 @@ export class SendHandler {
     if (!(message instanceof FrameError) && message.attributes?.schedule?.named !== undefined)
       message = completeNamedSchedule(message, destination, context.broker);
     if (message instanceof FrameError) return message;
-    // A COMMIT checks the plans of its SENDs again.
+    // The lines for the key join the plan, because in a transaction the COMMIT checks the plans of its SENDs again.
     const plan = lines.length === 0 ? target.plan : { ...target.plan, lines: [...target.plan.lines, ...lines] };
     return this.#submit(
       frame,
@@ -307,7 +307,10 @@ export class SendHandler {
     });
   }
 
-  /** RabbitMQ's clients repeat the declaration with each SEND, so only a new stream holds up later frames. */
+  /**
+   * A queue that becomes a stream can change where a SEND to `A::Q` goes, so such later SENDs wait for this request.
+   * RabbitMQ's clients repeat the declaration with each SEND, so this applies only if the queue is no stream yet.
+   */
   #noteNewStreams(destination: string): void {
     const { broker, unanswered } = this.#context;
     if (splitComposite(destination).some((one) => isNamedQueue(one) && !broker.isStream(one)))

@@ -10,8 +10,9 @@ type Expiry = Extract<Request, { type: 'expireQueue' }>;
 
 export function planSend(destination: string, { access, restricted }: SessionContext): SendPlan {
   const unqualified = planUnqualified('write', destination);
-  // The queues of a composite share one message, which is withheld for all or for none. If the sender lacks the
-  // permission for only some `Q`, the SEND is refused.
+  // The subscribers of `Q` also get the messages of `A::Q`. If the sender may not write to `Q`, its message is
+  // *withheld* from them. The queues of a composite share one message, which is withheld for all or for none. So if the
+  // sender lacks the permission for only some `Q`, the SEND is refused.
   const isWithheld = unqualified.length > 0 && unqualified.every((line) => findDenied(access, [line]) !== null);
   // Through `A::Q`, the consumers of `Q` would get a message that the policy of `Q` has not limited. A restricted user
   // must not do that, so its plan gets the action `moveTo`, which is closed to such users.
@@ -38,7 +39,8 @@ export function planDeclarations(
   if (limits === null) return { lines: [], stream: null, expiries };
   const queues = splitComposite(destination).filter(isNamedQueue);
   const permitsAll = (action: 'define' | 'redefine'): boolean => queues.every((one) => context.permits(action, one));
-  // Only the master knows whether a queue exists.
+  // A user may be allowed to declare only new queues. Only the master knows whether a queue exists, so the request
+  // carries the scope of the user's permission.
   const scope = permitsAll('redefine') ? 'any' : permitsAll('define') ? 'new' : 'none';
   const lines = queues.map((queue) => ({ action: 'declare' as const, destination: queue }));
   return { lines, stream: { ...limits, scope }, expiries };

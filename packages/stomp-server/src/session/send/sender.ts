@@ -10,7 +10,10 @@ import { describeUser, quoteForError } from '@lockstep/kernel';
 
 import type { Frame } from '../../codec/index.ts';
 
-/** Names a restricted user in its message, and keeps its duplicate ids apart from those of all others. */
+/**
+ * Adds `user-id` to the message of a restricted user, and keeps this user's duplicate ids apart from those of all other
+ * users.
+ */
 export function withSender(message: NewMessage, frame: Frame, user: string | null): NewMessage {
   const { headerBlock, attributes } = message;
   const isNamed = user === null || frame.header('user-id') !== undefined;

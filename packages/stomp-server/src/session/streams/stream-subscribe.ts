@@ -25,7 +25,8 @@ export function withStreamHeaders<Parsed extends ReaderRequest>(
   const filtered =
     asked.filter === '' ? parsed : { ...parsed, attributes: { ...(attributes ?? noConsumerAttributes), selector } };
   if (asked.start === null && declared === null) return filtered;
-  // A topic is a stream by its policy, so only an offset makes its subscriber a reader.
+  // Only a policy can make a topic retain messages, so `x-queue-type:stream` declares nothing for a topic. Only
+  // `x-stream-offset` makes the topic's subscriber a reader.
   const isOfTopics = splitComposite(destination).every(isTopic) && (options?.durableName ?? null) === null;
   if (isOfTopics && asked.start === null) return filtered;
   const plain = { browser: false, noLocal: false, retroactive: false, durableName: null };

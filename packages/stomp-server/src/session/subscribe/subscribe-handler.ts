@@ -109,8 +109,8 @@ export class SubscribeHandler {
   }
 
   /**
-   * Subscribes to the client's own temporary queue until the client does so itself. RabbitMQ creates such
-   * subscriptions, too, with the same id.
+   * Called for a SEND whose `reply-to` is the client's own temporary queue. Subscribes to that queue until the client
+   * does so itself. As in RabbitMQ, the id of the subscription is the value of `reply-to`.
    */
   awaitReplies(id: string, destination: string): FrameError | null {
     const { temporary, deliveries } = this.#context;
@@ -219,7 +219,8 @@ export class SubscribeHandler {
     }
     const durableName = toDurableName(frame, asked, this.#context.clientId, topic);
     for (const other of others) this.#endSubscription(other, undefined);
-    // A queue that collects topics belongs to the settings, and stays.
+    // With `x-queue-name`, the client may have consumed a queue that collects topics by its policy. That queue belongs
+    // to the settings, so no UNSUBSCRIBE deletes it.
     if (subscription?.showsTopics === true) {
       this.#endSubscription(subscription, frame.header('receipt'));
       return null;
@@ -235,7 +236,8 @@ export class SubscribeHandler {
     }
     if (durableName !== null) return durableName;
     if (id === undefined) return missingHeader('UNSUBSCRIBE', 'id', frame.version);
-    // Spring's relay passes on the UNSUBSCRIBE frames of destinations that it serves itself.
+    // An unknown id is no error. Spring's broker relay passes on UNSUBSCRIBE frames even for destinations that the
+    // Spring application serves itself, whose SUBSCRIBE never came here.
     if (subscription === undefined) return this.#context.writeReceiptInOrder(frame);
     this.#endSubscription(subscription, frame.header('receipt'));
     return null;
@@ -247,7 +249,10 @@ export class SubscribeHandler {
       this.#endSubscription(subscription, undefined);
   }
 
-  /** The session is finishing, and has withdrawn its waiting messages. */
+  /**
+   * Called when the session begins to finish, after its waiting messages have been withdrawn from the output: see
+   * `#drain`.
+   */
   drainAll(): void {
     const { awaitsOutput } = this;
     for (const subscription of this.#context.deliveries.all()) this.#drain(subscription, awaitsOutput);

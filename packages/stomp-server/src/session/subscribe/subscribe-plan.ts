@@ -51,7 +51,10 @@ export function withDurableOwner(request: ParsedSubscribe, context: SessionConte
   return { ...request, options: { ...options, durableName, owner } };
 }
 
-/** Returns the private name if the user has such a subscription, and otherwise the given one. */
+/**
+ * Returns the user's private form of `name` (see `withDurableOwner`) if a subscription with that private name exists,
+ * and otherwise `name`.
+ */
 export function findDurableName(name: string, context: SessionContext): string {
   const { owner, user } = context.access;
   if (owner === null || user === null) return name;

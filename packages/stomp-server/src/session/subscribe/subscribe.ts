@@ -99,7 +99,8 @@ export function readSubscribe(frame: Frame, context: SessionContext): ParsedSubs
   if (durableName instanceof FrameError) return durableName;
   const refusal = durableName === null ? null : refuseDurable(destination);
   if (refusal !== null) return refusal;
-  // These queues outlive their connections, so `exclusive` can only keep other consumers from their messages.
+  // `exclusive` usually declares a queue that ends with its connection. The queues of durable and named subscriptions
+  // outlive their connections, so there the header only makes this consumer exclusive.
   const isShared = durableName !== null || namedQueue !== null || splitComposite(destination).some(isDurableQueue);
   const attributes = toConsumerAttributes(asked, asked.isExclusiveConsumer || (isShared && asked.isExclusiveQueue));
   if (attributes instanceof FrameError) return attributes;
@@ -180,7 +181,7 @@ function toSubscriptionOptions(
 ): SubscriptionOptions | null {
   const parts = splitComposite(destination);
   const hasTopic = parts.some(isTopic);
-  // `retroactive` also stays for a queue, because the queue may be a stream.
+  // `retroactive` is meant for topics. It is also passed on for a queue, because the queue may be a stream.
   const retroactive = isRetroactive && (!hasTopic || parts.some(isNamedTopic));
   const isLimited = pendingMessagesMax > 0 && hasTopic && durableName === null;
   if (!browser && !noLocal && !retroactive && !isLimited && durableName === null && declares === null) return null;

@@ -68,8 +68,8 @@ export class Subscription {
   readonly isBrowser: boolean;
   readonly source: MessageSource;
   /**
-   * Marks the `ack` values of a subscription that `isCumulative`, so that those of other connections find nothing here.
-   * Empty: it has none.
+   * Marks the `ack` values of a subscription that `isCumulative`, so that after a reconnect an ACK with a value from
+   * the earlier connection settles nothing here. Empty: the subscription has no stamp.
    */
   stamp = '';
   /** The declared exchanges under whose names the client has subscribed, as they were then; null: none. */
@@ -95,13 +95,19 @@ export class Subscription {
    * the topic of each message must be checked. Null: not checked yet.
    */
   ownTopics: { readonly generation: number; readonly areClosed: boolean } | null = null;
-  /** A gap came with a message that was left out, so the next message reports it. */
+  /**
+   * The broker has reported a gap with a message of a topic that is hidden from the client (`HiddenTopics`). The client
+   * does not get that message, so the next message reports the gap.
+   */
   owesGap = false;
   /** See `ParsedSubscribe.lines`. */
   lines: Plan | undefined = undefined;
   /** The unacknowledged messages of the whole session. */
   readonly #byAckId: TransitMap<string, UnacknowledgedMessage>;
-  /** Its messages whose `ack` id has a suffix, by message id. */
+  /**
+   * By message id: the subscription's messages whose `ackId` has a suffix. A message gets a suffix if the session
+   * already holds one with the same id, as when two subscriptions get the same topic message.
+   */
   readonly #copies = new Map<string, UnacknowledgedMessage[]>();
   #first: UnacknowledgedMessage | null = null;
   #last: UnacknowledgedMessage | null = null;

@@ -24,7 +24,11 @@ export class TransactionHandler {
     return this.#context.writeReceipt(frame);
   }
 
-  /** The destinations that a COMMIT makes grow. A worker that writes back to its own full queue must not wait for room. */
+  /**
+   * The destinations that a COMMIT makes grow, and for whose room it may have to wait. A queue to which the transaction
+   * sends no more than it acknowledges is left out, so that a worker that writes back to its own full queue does not
+   * wait.
+   */
   destinationsOf(frame: Frame): readonly string[] {
     const transaction = this.#context.transactions.find('COMMIT', frame.header('transaction') ?? '');
     if (transaction instanceof FrameError) return [];
@@ -92,8 +96,8 @@ export class TransactionHandler {
   }
 
   /**
-   * Whether the frame settles messages with `ack:client`. Its refusal must end the session, because the next ACK would
-   * include them.
+   * Whether the frame settles messages with `ack:client`. The refusal of such a frame must end the session, because the
+   * client's next ACK would also acknowledge these messages.
    */
   settlesCumulatively(frame: Frame): boolean {
     const { transactions, deliveries } = this.#context;

@@ -32,9 +32,12 @@ export class Transaction {
    * The ended subscription whose messages were acknowledged here and have returned to their queue. COMMIT then fails.
    */
   invalidatedBy: string | null = null;
-  /** The first refusal of one of its frames that the session has outlived. COMMIT then fails. */
+  /** With `on-refusal:continue`: the first refusal of one of the transaction's frames. COMMIT then fails. */
   refusal: FrameError | null = null;
-  /** Null unless its SENDs declare streams, and the session outlives refusals. */
+  /**
+   * Carries a refusal of the streams that the transaction's SENDs declare to its COMMIT. Null if they declare none, or
+   * if the client lacks `on-refusal:continue`, so that any refusal ends its session.
+   */
   declarations: DeclarationsOutcome | null = null;
   #hasVoidSettlement = false;
   readonly #settled: { readonly action: SettlementAction; readonly held: readonly UnacknowledgedMessage[] }[] = [];
@@ -127,7 +130,10 @@ export class Transaction {
   }
 }
 
-/** `frameObjectBytes` includes a destination of this length. A list can be hundreds of times as long. */
+/**
+ * `frameObjectBytes` includes a destination of this length. A list of destinations can be hundreds of times as long, so
+ * the rest is charged separately.
+ */
 const usualNameLength = 64;
 
 /** The open transactions of a session, within its limits and the node's budget. */
