@@ -20,7 +20,10 @@ export class AbandonedMessages {
     this.#clock = clock;
   }
 
-  /** Calls `giveBack` unless the program settles the messages, or tries again, in time. */
+  /**
+   * Calls `giveBack` after `patienceMs`, unless the program has settled the messages by then, or has put them into
+   * another transaction.
+   */
   add(messages: readonly IncomingMessage[], giveBack: () => void): void {
     for (const message of messages) this.#messages.add(message);
     if (!this.#prune()) return;

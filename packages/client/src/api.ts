@@ -24,8 +24,8 @@ export interface ConnectOptions {
   /** Login for all addresses whose part of the URI has none. */
   readonly login?: string;
   /**
-   * A function is called for each attempt to connect. If it returns a JWT, the client calls it again before that
-   * expires, and gives Lockstep the new token without a reconnect.
+   * A function is called for each attempt to connect. If the function returns a JWT, the client calls it again before
+   * the token expires, and gives Lockstep the new token without a reconnect.
    */
   readonly passcode?: string | (() => string | Promise<string>);
   /** The virtual host. Default: the host of the address. RabbitMQ needs `/` unless configured otherwise. */
@@ -105,7 +105,7 @@ export interface SendAllOptions {
 /** Where a reader continues: see `ReceivedMessage.resumeFrom`. It is plain data, which a program can store as JSON. */
 export interface StreamPlace {
   readonly offset: number;
-  /** Identifies the broker to which the offset belongs; null: it has not said. */
+  /** Identifies the broker to which the offset belongs; null: the broker has reported no origin. */
   readonly origin: string | null;
 }
 
@@ -369,8 +369,8 @@ export interface JobHandle<Result = unknown> {
   result(options?: { readonly signal?: AbortSignal }): Promise<Result>;
   /**
    * Makes the job fail with the code `cancelled`: no attempt starts afterwards, and the signal of a running one aborts.
-   * The job also leaves its queue, if the user may read and write that.
-   * Resolves to false if the job has ended otherwise.
+   * The job also leaves its queue, if the user may read and write that queue. Resolves to false if the job has ended
+   * otherwise.
    */
   cancel(): Promise<boolean>;
 }
@@ -474,8 +474,8 @@ export interface StompClient extends JobCalls {
   ): Promise<ClientWorker>;
   /**
    * Sends a request, and resolves to its reply. After a lost connection the client asks again, so the handler can run
-   * twice, with the same header `correlation-id`. Rejects with `HandlerError` if the handler has thrown. If it has
-   * returned a string, read the reply with `text()`, not with `json()`.
+   * twice, with the same header `correlation-id`. Rejects with `HandlerError` if the handler has thrown. If the handler
+   * has returned a string, read the reply with `text()`, not with `json()`.
    */
   request<Reply = unknown>(
     destination: string,

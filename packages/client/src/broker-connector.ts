@@ -82,8 +82,9 @@ export class BrokerConnector {
       const isPassing = result.code === 'unreachable' || (attemptsMax !== 0 && mayPass);
       if (!isPassing) this.#refusals++;
       const isRefused = this.#refusals >= (isFirst ? 1 : refusedReconnectsMax);
-      // With a limit of 0 attempts, the client reconnects only after an ERROR. It then tries again after a refusal, and
-      // gives up at once after any other failure.
+      // A limit of 0 attempts means no fail-over: the client reconnects only if an ERROR has ended its connection. If
+      // the broker refuses that reconnect, the client tries again, up to `refusedReconnectsMax` times. After any other
+      // failure it gives up at once.
       const isLast = attemptsMax >= 0 && this.#failedAttempts >= attemptsMax;
       if (isRefused || (isLast && (attemptsMax > 0 || result.code !== 'refused'))) throw result;
       this.#ports.onFailedAttempt(result);
@@ -117,7 +118,7 @@ export class BrokerConnector {
           continue;
         }
         failure = error;
-        // The other brokers have the same users.
+        // The broker has refused the login. The other addresses have the same users, so trying them is pointless.
         if (error.code === 'refused' && !isUncheckedLogin(error)) break;
       }
     }

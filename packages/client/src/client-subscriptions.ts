@@ -38,7 +38,9 @@ export class ClientSubscriptions {
   readonly #clock: ClientClock;
   readonly #submit: (request: ClientRequest) => Promise<void>;
   readonly #active = new Map<string, ActiveSubscription>();
-  /** The UNSUBSCRIBE frames without a receipt, by id. Messages of their subscriptions may still arrive. */
+  /**
+   * The UNSUBSCRIBE frames whose RECEIPT has not arrived yet, by id. Messages of their subscriptions may still arrive.
+   */
   readonly #ending = new Map<string, Promise<unknown>>();
   readonly #broker: () => BrokerAbilities;
   #bufferedBytes = 0;
@@ -88,7 +90,8 @@ export class ClientSubscriptions {
       unsubscribe: () => this.#remove(id),
     });
     const headers = subscribeHeaders(call, id, destination, options, given);
-    // RabbitMQ's RECEIPT does not tell that the queue is a stream.
+    // Lockstep's RECEIPT tells whether the queue is a stream, but RabbitMQ's does not. So the headers of the SUBSCRIBE
+    // count too.
     stream.isReader = headers.some(
       ([name, value]) => name === OFFSET || (name === 'x-queue-type' && value === 'stream'),
     );

@@ -69,8 +69,8 @@ export class ClientWorkers {
   }
 
   /**
-   * Resolves when all workers have stopped, or after `waitMs`. Returns null if no worker runs. Later workers start no
-   * job.
+   * Resolves when all workers have stopped, or after `waitMs`. Returns null if no worker runs. A worker that is created
+   * after this call starts no job.
    */
   stopAll(waitMs: number): Promise<unknown> | null {
     this.#isClosing = true;
@@ -165,7 +165,10 @@ function retryingRunner(attempt: JobAttempt, report: JobRunner['report']): JobRu
   };
 }
 
-/** Another broker, or one that was restored from a backup, can give the same id to another message. */
+/**
+ * Identifies a message across connections. Its id alone is not enough: after a fail-over to another broker, or to one
+ * that was restored from a backup, another message can have the same id.
+ */
 function keyOf(message: IncomingMessage): string {
   const marks = ['timestamp', 'duplicate-id'].map((name) => message.header(name));
   return [message.id, message.destination, message.body.length, ...marks].join('\n');

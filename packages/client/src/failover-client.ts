@@ -178,7 +178,7 @@ export abstract class FailoverClient implements Omit<api.StompClient, keyof api.
 
   async read<Data>(destination: string, options: api.ReadOptions = {}): Promise<api.ClientSubscription<Data>> {
     checkOptions('read', options);
-    // Such a broker would ignore the offset, and remove the messages from a queue.
+    // A broker without streams would ignore the offset, and remove the messages from a queue.
     if (!this.broker.hasStreams) throw this.broker.lacks('read', 'read a stream', 'Use subscribe.');
     const reading = { ...options, from: options.from ?? 'next' };
     return (await this.#subscribe('read', destination, reading, 'subscription')) as api.ClientSubscription<Data>;
@@ -380,7 +380,7 @@ export abstract class FailoverClient implements Omit<api.StompClient, keyof api.
     return messageFrame(destination, body, options, this.#nextId(this.#id), this.broker);
   }
 
-  /** Null if the broker delivers the message again anyway. */
+  /** Null if the message's connection or subscription has ended. The broker then delivers the message again anyway. */
   #settleFrame(message: IncomingMessage, command: 'ACK' | 'NACK', headers: HeaderList): OutgoingFrame | null {
     if (message.epoch !== this.#epoch || this.#connection === null) return null;
     // A later subscription may have the same id.
@@ -449,7 +449,10 @@ export abstract class FailoverClient implements Omit<api.StompClient, keyof api.
     else if (id === REPLIES) this.#openRequests.deliver(new IncomingMessage(frame, REPLY_SOURCE, this.#epoch, this));
   }
 
-  /** Stops reading while the program is slow, unless it waits for something that is still to be read. */
+  /**
+   * Stops reading from the socket while the subscriptions' buffers are full, unless the client waits for a receipt or a
+   * reply, or is closing.
+   */
   #controlFlow(): void {
     const mustRead = this.#requests.size > 0 || this.#openRequests.size > 0 || this.#isClosing;
     const isPaused = !mustRead && this.#subscriptions.isFull;

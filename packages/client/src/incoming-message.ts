@@ -30,7 +30,10 @@ export interface SourceSubscription {
    * that names this broker.
    */
   readonly sender?: { readonly origin: string | null };
-  /** Whether the job has timed out, and has come again into the buffer of its worker. */
+  /**
+   * Whether the broker has delivered the job again after an acknowledgement timeout, and that delivery waits in the
+   * worker's buffer.
+   */
   hasCopyOf?(job: IncomingMessage): boolean;
 }
 
@@ -56,7 +59,7 @@ export class IncomingMessage implements Job {
   isInTransaction = false;
   /** An acknowledgement timeout has taken the message from its worker, so its job should not run. */
   isRevoked = false;
-  /** Its worker has got the message again. */
+  /** The broker has delivered the message to the same worker again, as after an acknowledgement timeout. */
   isSuperseded = false;
   /** The number of the connection that delivered the message. */
   readonly epoch: number;

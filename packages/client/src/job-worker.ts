@@ -12,7 +12,10 @@ export interface JobRunner {
   readonly report: (error: unknown, message: IncomingMessage) => void;
 }
 
-/** `done`: the message is acknowledged. `left`: it returns to its queue with the subscription. Otherwise its NACK. */
+/**
+ * `done`: the message is acknowledged. `left`: the worker does not settle the message, which returns to its queue when
+ * the subscription ends. Otherwise: the options of the message's NACK.
+ */
 export type HandlerOutcome = 'done' | 'left' | NackOptions;
 
 const LOST_ADVICE = 'The job may come again. If its handler blocks the event loop for long, raise heartBeatMs.';
@@ -76,7 +79,7 @@ export class JobWorker implements ClientWorker {
     this.#unsettled++;
     const outcome = await this.#runner.run(message, this);
     // If a handler settles its message itself, it learns whether that succeeded, and may rely on the next delivery.
-    // Such a job is therefore not remembered as finished.
+    // Such a job is therefore not passed to `noteUnconfirmed`, which would make the worker skip that delivery.
     const isFinished = outcome === 'done' && !message.isSettled && !message.isInTransaction;
     // If the connection is lost, the broker may have delivered the message again, and it may be the very next job. The
     // loss is therefore reported before that job starts.

@@ -36,11 +36,11 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
   isReader = false;
   /** Where a reader continues over the next connection: behind the messages that the program gets. Null: unknown. */
   nextOffset: number | null = null;
-  /** The broker to which `nextOffset` belongs; null: it has not said. */
+  /** The broker to which `nextOffset` belongs; null: no RECEIPT has named an origin. */
   origin: string | null = null;
   /**
-   * The broker to which the offsets of the current connection belong; null: it has not said. `#hasNewOffset` tells
-   * whether `nextOffset` is such an offset.
+   * The broker to which the offsets of the current connection belong; null: no RECEIPT has named an origin.
+   * `#hasNewOffset` tells whether `nextOffset` is such an offset.
    */
   sender: { origin: string | null } = { origin: null };
   #hasNewOffset = false;
@@ -100,8 +100,8 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
   handleReceipt(offset: number | null, origin: string | null, isGap: boolean): void {
     this.isReader ||= offset !== null;
     this.sender.origin = origin ?? this.origin;
-    // The program has not seen the gap yet. `nextOffset` therefore stays, so that the request after a fail-over leads
-    // to the same gap again.
+    // The RECEIPT reports that messages are missing, but the program learns of this gap only with the next message.
+    // `nextOffset` therefore stays, so that a fail-over before that message leads to the same gap again.
     if (isGap) return;
     this.nextOffset ??= offset;
     this.#hasNewOffset = true;

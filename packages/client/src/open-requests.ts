@@ -12,7 +12,7 @@ import type { IncomingMessage } from './incoming-message.ts';
 import type { SubmitRequest } from './request-queue.ts';
 
 interface OpenRequest {
-  /** The SEND, with the time that is left. */
+  /** Returns the SEND, whose `expiration` is the time left until the request times out. */
   readonly frame: () => OutgoingFrame;
   /** Withdraws the SEND if it has no receipt yet. */
   readonly sending: AbortController;

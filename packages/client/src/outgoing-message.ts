@@ -24,7 +24,7 @@ export function messageFrame(
   checkDestination('send', destination);
   const given = toHeaderList(options.headers);
   const headers: HeaderList[number][] = [['destination', destination]];
-  // ActiveMQ and RabbitMQ forget other messages when they restart.
+  // ActiveMQ and RabbitMQ keep only messages with `persistent:true` when they restart.
   if (!hasHeader(given, 'persistent')) headers.push(PERSISTENT);
   const { duplicateId = ownId, delayMs = 0 } = options;
   if (duplicateId !== null && !hasHeader(given, 'duplicate-id')) headers.push(toHeader('duplicate-id', duplicateId));
@@ -46,8 +46,8 @@ export function frameWithBody(own: HeaderList[number][], body: unknown, given: H
   }
   const isText = typeof content === 'string';
   const bytes = isText ? encodeUtf8(content as string) : (content as Uint8Array);
-  // ActiveMQ takes a message without `content-length` for text. The program may have copied that header from another
-  // message.
+  // ActiveMQ takes a message without `content-length` for text, so a string usually gets none. But if the program gives
+  // that header, it may have copied it from another message, so the right length goes before it.
   if (!isText || (content as string).includes('\0') || hasHeader(given, 'content-length')) {
     own.push(['content-length', String(bytes.length)]);
   }

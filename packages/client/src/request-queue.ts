@@ -165,8 +165,8 @@ export class RequestQueue {
     const written = [...this.#requests.values()].filter(({ isWritten }) => isWritten);
     const named = written.find(({ id, frames }) => Number(receipt) <= id && Number(receipt) > id - frames.length);
     if (named !== undefined) return this.#take(named.id)?.reject(error);
-    // The renewal of a token can wait behind other frames until the token expires. These frames have not caused the
-    // ERROR.
+    // The broker ends a session whose token has expired, as when the SEND with the new token has waited behind blocked
+    // frames. No request has caused this ERROR, so no search begins.
     if (/^The token of .* has expired/.test(error.message)) return;
     if (this.#isSearching && written.length === 1) this.#take(written[0]!.id)?.reject(error);
     this.#isSearching = this.#requests.size > 0;

@@ -38,20 +38,25 @@ export class Responder implements JobRunner {
       if (!expectsReply) return { requeue: false, error: messageOfError(error) };
       reply = errorReply(request, error);
     }
-    // The handler has returned the request to its queue, and a later attempt answers it.
+    // The handler has called `nack` itself, so this attempt sends no reply. If the request is delivered again, a later
+    // attempt answers it.
     if (request.isRejected) return 'done';
     try {
       return await this.#send(reply, worker);
     } catch (error) {
       if ((error as StompClientError).code !== 'refused') return 'left';
       this.report(error, request);
-      // The caller can still learn that its reply was too large.
+      // The reply was refused, for example because it is too large. A short reply with that error may still reach the
+      // caller.
       await this.#ports.send(errorReply(request, error)).catch(() => {});
       return { requeue: false, error };
     }
   }
 
-  /** Waits for a full reply queue without a NACK, which would count as a failed delivery. */
+  /**
+   * Sends the reply, and repeats it after a temporary refusal, as for a full reply queue. The request gets no NACK
+   * meanwhile, because that would count as a failed delivery.
+   */
   async #send(reply: OutgoingFrame, worker: JobWorker): Promise<HandlerOutcome> {
     for (;;) {
       try {

@@ -17,7 +17,10 @@ interface DestinationWindow<Request> {
 
 /** The default of `limits.parkedBytes`. */
 const sharedBytes = 1024 * 1024;
-/** The window of a destination that is alone. */
+/**
+ * A destination's *window* is the limit for its unanswered SENDs. This is its size while no other destination has
+ * unanswered SENDs.
+ */
 const windowBytes = sharedBytes / 2;
 /** What the broker counts for a frame besides its body, with usual headers. */
 const frameBytes = 640;

@@ -73,8 +73,9 @@ export class TokenRenewal {
 }
 
 /**
- * Once the function has returned a JWT, any other text counts as a failure of the function. Such a text is usually the
- * error page of a web server. The broker would refuse it as a passcode, and the client gives up after refused logins.
+ * Wraps the program's `passcode` function. Once that function has returned a JWT, a result that is no JWT counts as a
+ * failure of the function. Such a text is usually the error page of a web server. The broker would refuse it as a
+ * passcode, and the client gives up after refused logins.
  */
 export function withTokenCheck(getToken: TokenRenewalPorts['getToken']): TokenRenewalPorts['getToken'] {
   let expectsJwt = false;

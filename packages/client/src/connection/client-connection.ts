@@ -125,7 +125,10 @@ export class ClientConnection<Parsed extends ReceivedFrame = Frame> {
     return this.#connected.find((header) => header[0] === name)?.[1] ?? '';
   }
 
-  /** Call it before a frame is written to which the broker responds. */
+  /**
+   * Bytes that the old parser holds are dropped, so call this after CONNECTED and before writing any frame to which the
+   * broker responds.
+   */
   replaceParser(parser: FrameSource<Parsed>): void {
     parser.version = this.#parser.version;
     this.#parser = parser;
@@ -376,7 +379,8 @@ export function toClientError(frame: ReceivedFrame): StompClientError {
   if (frame.command !== 'ERROR') return new StompClientError('refused', `unexpected frame ${frame.command}`);
   const [line = '', ...hint] = new TextDecoder().decode(frame.body).trim().split('\n');
   const message = refusalText(frame.header('message') ?? '', line);
-  // Lockstep has given up the connection, and has refused no frame.
+  // With this ERROR, Lockstep ends a connection whose heart-beats have stopped. It has refused no frame, so the
+  // connection counts as lost.
   if (message.startsWith('No heart-beat for ')) return new StompClientError('lost', message);
   // ActiveMQ sends a Java stack trace, which is of no use to the reader.
   const isTrace = hint.some((text) => /^\s+at |^Caused by:/.test(text));
@@ -391,8 +395,8 @@ export function toClientError(frame: ReceivedFrame): StompClientError {
 }
 
 /**
- * The reason in an ERROR frame, as one line. RabbitMQ puts it into the body only; other brokers repeat the `message`
- * header there.
+ * The reason in an ERROR frame, as one line. `line` is the first line of the body. RabbitMQ puts the reason into the
+ * body only; other brokers repeat the `message` header there.
  */
 function refusalText(message: string, line: string): string {
   if (message === '' || line === '') return message || line || 'the broker sent an ERROR';

@@ -166,7 +166,10 @@ function findBody(bytes: Uint8Array, start: number): number {
   return -1;
 }
 
-/** Null if the first line is incomplete. Fails early, so that the answer of a port without STOMP is named. */
+/**
+ * Null if the first line is incomplete. Throws as soon as the line cannot be a command. If the URI names a port without
+ * STOMP, such as an HTTP port, the error then shows what that port has answered.
+ */
 function findCommand(head: string): Frame['command'] | null {
   for (const command of COMMANDS) if (head.startsWith(command) && head[command.length] === '\n') return command;
   if (COMMANDS.some((command) => `${command}\r`.startsWith(head))) return null;

@@ -46,7 +46,7 @@ interface Name {
   last: { readonly endedMs: number; readonly tookMs: number; readonly error: Error | null } | null;
 }
 
-/** A lookup that takes longer is not waited for if the name has an address already. */
+/** If a name has an address from an earlier lookup, `resolve` waits at most this long for a new lookup. */
 const promptMs = 100;
 /** A lookup that takes longer is reported. */
 const slowMs = 1000;

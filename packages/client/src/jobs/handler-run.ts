@@ -44,7 +44,8 @@ export class HandlerRun {
   }
 
   noteRevoked(): void {
-    // A handler that has no signal runs on, and its late result may still count.
+    // An acknowledgement timeout has taken the job back. A handler that has not asked for the signal runs on, and the
+    // broker may still accept its late ACK.
     if (!this.isObserved || this.job.isSettled || this.job.isInTransaction) return;
     const advice = 'An earlier attempt still runs here. Set timeoutMs for jobs that can hang, or raise ackTimeout.';
     this.abort(new StompClientError('lost', 'an acknowledgement timeout has taken the job back', undefined, advice));
@@ -72,7 +73,10 @@ export interface OwnSettlement {
 
 const errorCharactersMax = 4000;
 const REJECTED = 'the handler has rejected the job';
-/** How long handles wait for the result of an acknowledged job, and how often a handler that still runs renews that. */
+/**
+ * A handler may acknowledge its job itself and run on. The job's handles then wait `resultWaitMs` for the result, and
+ * the worker extends this wait every `renewalMs` while the handler runs.
+ */
 const resultWaitMs = 60_000;
 const renewalMs = 15_000;
 
@@ -88,7 +92,10 @@ export class RecordedRun extends HandlerRun {
   #lastProgress: string | null = null;
   /** Resolves when the broker has answered the handler's latest ACK or NACK. */
   #ownSettlement: Promise<void> | null = null;
-  /** The handler's own NACK has made the job fail for good, with no error of its own. */
+  /**
+   * The handler's own NACK has made the job fail for good, but has named no error. If the handler throws afterwards,
+   * that error is recorded.
+   */
   #lacksError = false;
   #renewal: ClientTimer | null = null;
 

@@ -31,7 +31,10 @@ export class HandlerRuns {
     this.#findHandle = findHandle;
   }
 
-  /** The signal of a message that is no running job never aborts. */
+  /**
+   * Returns the job's current attempt, and creates it if necessary. For a message that is no running job, the result
+   * has a signal that never aborts.
+   */
   runOf(job: IncomingMessage): HandlerRun {
     if (job.jobRun === null) return this.#add(new HandlerRun(job));
     return (job.jobRun ??= new HandlerRun(job)) as HandlerRun;
@@ -43,7 +46,7 @@ export class HandlerRuns {
     if (timeoutMs !== Infinity) checkMs('work', 'timeoutMs', timeoutMs, 1);
     const call = timeoutMs === Infinity ? handler : (job: IncomingMessage) => this.#limit(handler, job, timeoutMs);
     // With `attempts: 1`, the broker gets no limit of deliveries. If the handler returns the job with a NACK, the
-    // broker therefore delivers it again.
+    // broker therefore delivers it again, so that failure must not be recorded as the last one.
     const ports = { attempts: attempts === 1 ? Infinity : attempts, report };
     return async (job) => {
       job.jobRun = null;

@@ -46,7 +46,10 @@ const SCHEDULE_OPTIONS: Record<keyof api.ScheduleOptions, true> = {
 // oxlint-disable-next-line lockstep/no-destination-literals -- the client has no `kernel`
 const SINGLE_QUEUE = /^\/queue\/(?!.*::)[^,*>]+$/;
 
-/** The whole client: it adds handles, signals and schedules, and tests its connection after a freeze. */
+/**
+ * The whole client. It adds the handles and signals of jobs, and schedules, to `FailoverClient`. It also tests its
+ * connection after the process was frozen (`WakeCheck`).
+ */
 export class JobClient extends FailoverClient implements api.StompClient {
   readonly #runtime: ClientRuntime;
   readonly #heartBeatMs: number;
@@ -88,7 +91,8 @@ export class JobClient extends FailoverClient implements api.StompClient {
     if (hasOwnKey) return add(ALIAS_HEADER);
     if (!this.broker.permitsKeys) return add(null);
     return add(KEY_HEADER).catch((error: Error) => {
-      // A stream takes the job only without a key.
+      // The job's id was sent as its key, but the queue is a stream, which refuses keys. The job is sent again without
+      // one.
       if (isLastingRefusal(error) && error.message.includes(`SEND: ${KEY_HEADER}:`)) return add(null);
       throw error;
     });

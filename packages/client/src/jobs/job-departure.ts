@@ -2,8 +2,8 @@ import type { ClientClock, ClientTimer } from '../connection/streams.ts';
 import type { JobKeys } from './job-keys.ts';
 
 /**
- * How long a handle still waits for a final record after its job has left the queue. A handler that settles its job
- * itself records the end a little later.
+ * How long a handle still waits for a final record after its job has left the queue. If the ACK and that record cannot
+ * share a transaction, the record can reach the state stream after the job has left.
  */
 const graceMs = 2000;
 

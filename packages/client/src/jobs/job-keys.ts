@@ -85,7 +85,8 @@ export class JobKeys {
       if (questions.length === questionsPerRound) break;
     }
     const answers = await Promise.all(questions);
-    // After a purge, the other jobs have probably left as well.
+    // If most jobs of a full round have left, the queue was probably purged. The other watched jobs have then left as
+    // well, so the next round begins at once.
     const haveManyLeft = answers.filter(Boolean).length > questionsPerRound / 2;
     this.#planRound(haveManyLeft ? 0 : roundMs);
   }

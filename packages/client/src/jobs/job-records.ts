@@ -8,7 +8,10 @@ export interface JobRecord extends Omit<JobStatus, 'state'> {
    * attempt.
    */
   readonly state: Exclude<JobStatus['state'], 'unknown'> | 'cancelled';
-  /** The job goes on without its key, so a missing key no longer means that the broker has removed it. */
+  /**
+   * The job goes on although the queue has no message with its key: its handler has acknowledged it, or it was
+   * delivered without the key. A missing key then does not mean that the broker has removed the job.
+   */
   readonly keyless?: true;
   /**
    * The handler has acknowledged the job, and still runs. Without a further record by this time, in milliseconds since
@@ -25,7 +28,7 @@ export const JOB_ID_HEADER = 'job-handle';
 export const JOB_QUEUE_HEADER = 'job-handle-queue';
 
 export const UNKNOWN_JOB: JobStatus = Object.freeze({ state: 'unknown', attempt: 0 });
-/** The status of a job that has its key, but no records any more. */
+/** The status of a job whose message is still in the queue, but whose records the state stream has already dropped. */
 export const WAITING_JOB: JobStatus = Object.freeze({ state: 'waiting', attempt: 0 });
 export const CANCELLATION: NonNullable<JobStatus['error']> = Object.freeze({
   message: 'the job was cancelled',

@@ -25,8 +25,8 @@ const WORKER = 'lockstepWorker';
 const BATCH = 'lockstepBatch';
 const idleMs = 30_000;
 /**
- * A worker repeats its record if the record has not come back after this time, since a limit of the stream may have
- * removed it.
+ * Before an attempt, a worker waits until it reads its own start record from the stream (`start`). It sends the record
+ * again after this time, since a limit of the stream may have removed it.
  */
 const echoMs = 5000;
 /** How often a result is offered to a stream that is full. */

@@ -16,12 +16,18 @@ const DECLARATION: HeaderList = [
   ['x-max-age', '7D'],
   ['x-max-length-bytes', String(128 * 1024 * 1024)],
 ];
-/** How long new jobs get the same first offset. */
+/**
+ * The id of a new job contains the offset of the stream's end. `findEnd` reuses that offset for this long before it
+ * asks the broker again.
+ */
 const endAgeMs = 1000;
 /** If a reader gets nothing for this long, the stream may be empty. */
 const quietMs = 250;
 
-/** Returns a function whose calls share the next run that starts after them. Runs do not overlap. */
+/**
+ * Returns a function that calls `run`, but never twice at a time. All calls that arrive while `run` is busy share one
+ * further call of `run`. So each caller gets a result whose work began after its own call.
+ */
 export function shareRuns<T>(run: () => Promise<T>): () => Promise<T> {
   let last: Promise<unknown> = Promise.resolve();
   let next: Promise<T> | null = null;
@@ -109,7 +115,8 @@ export class StateStream {
     } catch (error) {
       if (declaration === NO_HEADERS || !isLastingRefusal(error)) throw error;
       const result = await subscribe(NO_HEADERS).catch((other: unknown) => {
-        // If the queue is no stream, the first refusal says why it could not become a stream.
+        // If the second refusal only says that the queue is no stream, the first refusal is more useful: it says why
+        // the declaration has failed.
         throw /is no stream/.test((other as Error).message) ? error : other;
       });
       this.#declaration = NO_HEADERS;

@@ -49,7 +49,7 @@ const aheadBytesMax = recentBytesMax / 2;
  * recent jobs. Calls for other jobs share a search, which starts at the lowest of their first offsets.
  */
 export class StatusView {
-  /** The view has ended and may have missed records, so its callers need a new view. */
+  /** The view's reader has ended or has met a gap. The view may have missed records, so its callers need a new view. */
   hasEnded = false;
   readonly #stream: StateStream;
   readonly #reader: Promise<StateReader>;
@@ -57,7 +57,7 @@ export class StatusView {
   readonly #recent = new Backlog<KnownJob>();
   #recentBytes = 0;
   readonly #missing = new Set<KnownJob>();
-  /** During a search: what the reader has had meanwhile. */
+  /** During a search: the messages that `#reader` has got since the search began. */
   #meanwhile: StateMessage[] | null = null;
   readonly #search = shareRuns(() => this.#searchMissing());
 

@@ -66,7 +66,8 @@ export class SubmittedJob<Result> implements JobHandle<Result> {
     } finally {
       states.release();
     }
-    // The order in the stream decides between the result and the cancellation.
+    // A worker may have finished the job meanwhile. Of its result and the cancellation, the one that is first in the
+    // stream counts.
     return (await firstOf(this.#follow(undefined, 'recorded'))).error === CANCELLATION;
   }
 
@@ -114,7 +115,7 @@ export class SubmittedJob<Result> implements JobHandle<Result> {
           const needsQuestion = hasNoRecords || (wanted === 'all' && !view.hasEnded && isUnderWay(job.status!));
           const answer = needsQuestion && !departure.hasLeft ? await states.keys.ask(this.id) : null;
           if (answer === 'absent') departure.noteLeft();
-          // The job may have ended between the update and the question.
+          // The job may have ended between `view.update` and `keys.ask`, so its records are read again.
           if (hasNoRecords && answer === 'absent') await abortable(view.update(job), signal, abortedWait);
           while (!view.hasEnded && !isAborted() && isOverdue === departure.isOverdue) {
             const status = job.status === UNKNOWN_JOB && answer === 'present' ? WAITING_JOB : job.status!;

@@ -161,7 +161,7 @@ class PageStream implements ClientStream {
     this.#socket.close(normalClosure);
   }
 
-  /** The event `close` would wait for a broker that may never answer. */
+  /** Reports the close at once. The WebSocket's own event `close` would wait for a broker that may never answer. */
   destroy(): void {
     this.end();
     this.#finish(null);

@@ -45,7 +45,8 @@ export function dialSocket<Stream>(
     maxPayload: messageBytesMax,
     perMessageDeflate: false,
     finishRequest: (request) => {
-      // A WebSocket that is ended during its handshake reports that before its socket has closed.
+      // The underlying socket is reported too. A WebSocket that is ended during its handshake emits `close` before that
+      // socket has closed, and the caller may want to wait for both.
       request.once('socket', (socket) => onSocket?.(socket));
       request.once('socket', nameCertificateDates).end();
     },

@@ -63,7 +63,7 @@ export class SocketStream<Failure extends Error = Error> implements ClientStream
       // A stream with several buffered chunks may still emit them after `destroy`.
       if (!this.#isDestroyed) handlers.data(chunk);
     });
-    // A reader of the first bytes may have paused the socket.
+    // A node's listener may have paused the socket after reading its first bytes, such as the header of a proxy.
     if (socket.isPaused()) socket.resume();
   }
 
