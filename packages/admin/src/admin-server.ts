@@ -108,7 +108,7 @@ const securityHeaders = {
 /** The readiness of a node that has not started yet. */
 const startingReadiness = { ready: false, reason: stillStarting } as const;
 
-/** Stands for fastify's compilers of JSON Schema, which no route uses, and which take long to load. */
+/** Replaces fastify's compilers of JSON Schema, which no route uses, and which take long to load. */
 function unusedCompiler(): never {
   throw new Error('the admin API has no JSON Schemas for requests and answers');
 }

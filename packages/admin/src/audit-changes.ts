@@ -70,7 +70,7 @@ export function auditChanges(server: TypedServer, record: (event: AuditEvent) =>
     // An import can change the settings too.
     const { settings } = (request.answer ?? {}) as { readonly settings?: ChangeResult };
     const { changed, revision, differences } = (settings ?? request.answer ?? {}) as Partial<ChangeResult>;
-    // A dry run, or the same settings again.
+    // A dry run, or a request that repeats the current settings, changes nothing and is not recorded.
     if (changed === false && settings === undefined) return;
     const { reason, messages, user } = (request.answer ?? {}) as {
       readonly reason?: string;

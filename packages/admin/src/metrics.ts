@@ -149,7 +149,8 @@ export function addMetricsRoute(server: TypedServer, measured: MeasuredProcess):
     const hosts = node.services.hosts.list();
     if (hosts.length > 1) addHosts(metrics, hosts);
     addStatus(metrics, node.status());
-    // A new node does not know yet who may see the queues that it has received.
+    // A node that has just joined gets queues before it has caught up with the settings. Until then it does not know
+    // who may see these queues, so it reports none.
     const queues = await node.services.queueAdmin.listLocal(largestFirst('depth', omits.queues));
     addQueues(metrics, node.appliedSettings.isKnown ? queues : { ...queues, items: [] });
     // While a node replays its log, its counts are lower than before the restart, and would seem to be reset.

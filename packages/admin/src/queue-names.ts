@@ -16,8 +16,9 @@ import { parseDestination } from '@lockstep/node';
 import { isSubscribableName } from '@lockstep/stomp-server';
 
 /**
- * ActiveMQ creates a queue with such a name when a link subscribes to the pattern. Its messages can come here, and an
- * operator must be able to remove them.
+ * Begins a name such as `/queue/Consumer.*.VirtualTopic.orders`. When a link subscribes to such a pattern at ActiveMQ,
+ * ActiveMQ creates a queue with the pattern as its name. The link can bring that queue's messages here, and an operator
+ * must be able to remove them.
  */
 const patternQueues = virtualTopicQueueName('*', topicNamed(virtualTopicPrefix));
 

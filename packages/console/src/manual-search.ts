@@ -22,7 +22,7 @@ async function loadIndex(url: URL): Promise<MiniSearch<Section>> {
     searchOptions: {
       prefix: true,
       boost: { heading: 4, page: 2 },
-      // Most readers use Lockstep, and do not change it.
+      // Pages about internals rank lower, because most readers use Lockstep and do not develop it.
       boostDocument: (href: string) => (href.startsWith('internals/') ? 0.3 : 1),
     },
   });
@@ -75,7 +75,8 @@ export function startSearch(field: HTMLInputElement, results: HTMLElement): void
   };
   field.addEventListener('input', () => void update());
   field.addEventListener('keydown', ({ key }) => key === 'Enter' && results.querySelector('a')?.click());
-  // A link to a heading of this page loads nothing.
+  // A result may link to a heading of the current page. The browser then loads no new page, so the results must be
+  // hidden here.
   results.addEventListener('click', ({ target }) => {
     if (!(target instanceof HTMLAnchorElement)) return;
     field.value = '';

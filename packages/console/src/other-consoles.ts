@@ -8,7 +8,10 @@ import { seesBroker } from './console-session.ts';
 
 const known = signal<ReadonlyMap<string, string>>(new Map());
 
-/** The addresses of the nodes' consoles. They must be known before this page's node fails. */
+/**
+ * The addresses of the nodes' consoles. The page offers them when its own node stops answering, so it must learn them
+ * beforehand.
+ */
 export const consoleUrls: ReadonlySignal<ReadonlyMap<string, string>> = known;
 
 function isLoopback(host: string): boolean {

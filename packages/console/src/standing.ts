@@ -28,7 +28,10 @@ export function hostOfAlarms(): string {
   return seesBroker() ? defaultHost : currentHost;
 }
 
-/** Events announce changes. Polling finds nodes that don't answer. */
+/**
+ * The alarms. An event of the node triggers a refresh when they change. They are polled as well, because no event tells
+ * that a node has stopped answering.
+ */
 export const alarmsFeed: ReadonlySignal<PolledResource<readonly Alarm[]>> = computed(() =>
   seesBroker() ? brokerAlarms : hostAlarms,
 );

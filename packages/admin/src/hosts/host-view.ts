@@ -81,7 +81,8 @@ function listsOfHosts(services: OperatorServices, scope: HostScope): ServicesVie
       },
     },
     queueAdmin: {
-      // The caller's `prefixes` are valid only for the default host, so they are dropped for other hosts.
+      // `prefixes` narrow the list to the names that the user may see in the default host. They are not valid in other
+      // hosts, so they are dropped if the request covers any.
       list: (query) =>
         queueAdmin.list({
           ...query,

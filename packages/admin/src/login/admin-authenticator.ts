@@ -11,7 +11,10 @@ import { LoginSessions, SessionAccess } from './login-sessions.ts';
 import { isHealthCheck } from './rights.ts';
 import type { Right } from './rights.ts';
 
-/** How long a request waits for a node that is not ready for it. A change outlasts an election. */
+/**
+ * How long a request waits for a node that is not ready for it. For a change, the wait is longer than an election
+ * takes.
+ */
 const waitMs: Readonly<Record<RequestKind, number>> = {
   status: 500,
   alarms: 500,
@@ -75,7 +78,10 @@ export interface AdminClient {
   readonly onClosed: (callback: () => void) => () => void;
 }
 
-/** The directory is not asked during a session, so a user whom it has removed must not keep one for ever. */
+/**
+ * The longest session of a user from an LDAP directory. The directory is asked only at the login, so without this limit
+ * a user who is removed there could keep a session for ever.
+ */
 const directorySessionMs = 12 * 3_600_000;
 
 /** Authenticates users of the admin port. They are the same as for STOMP, with the same passcodes. */
@@ -108,7 +114,8 @@ export class AdminAuthenticator {
     const endMs = clock.monotonicMs() + waitMs[request];
     for (;;) {
       const { isWitness, membersWithLogins } = security.situation;
-      // A witness is not told when the broker gets users.
+      // A witness gets no settings with the log, so it is not told when the broker gets its first users. It therefore
+      // asks the other members again, except for a watching request after a member has answered.
       await security.settled(isWitness && (membersWithLogins === null || !isWatching(request)));
       if (!this.#shouldWait(request) || clock.monotonicMs() >= endMs) break;
       await sleep(clock, pollMs);

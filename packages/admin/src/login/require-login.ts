@@ -99,7 +99,8 @@ export function requireLogin(server: TypedServer, gate: AdminAuthenticator | nul
     if (typeof access === 'string')
       return isUnchecked(access) ? reply.code(503).send({ reason: access }) : challenge(access);
     if (readsPrivateData(url!)) {
-      // The node may have found a master during the login.
+      // A node without a master checks logins against the users that it last knew. If it has found a master during this
+      // login, it may get newer settings that revoke the user, so the admission is checked again.
       const late = await gate.findRefusal('private');
       if (late !== null) return reply.code(503).send({ reason: late.reason });
       if (access.revoked !== null) return challenge(access.revoked);
@@ -181,8 +182,8 @@ function addSessionRoutes(server: TypedServer, gate: AdminAuthenticator | null):
 }
 
 /**
- * Some checks for RabbitMQ send their passcode only after its challenge. A browser never gets `Basic`: it would prompt
- * for the passcode, and then send it with requests from any page.
+ * Some monitoring tools for RabbitMQ send their passcode only after a 401 with RabbitMQ's `Basic` challenge. A browser
+ * never gets `Basic`: it would prompt for the passcode, and then send it with requests from any page.
  */
 function challengeFor({ routeOptions: { url = '' }, headers }: FastifyRequest): string {
   const isBrowser = headers['user-agent']?.startsWith('Mozilla/') === true;

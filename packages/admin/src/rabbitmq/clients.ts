@@ -36,7 +36,8 @@ export function addClientCalls(get: AddCall): void {
       );
     });
   }
-  // Telegraf reports an error without this call. A link has neither an upstream queue nor a channel.
+  // Telegraf reports an error if this call is missing. The list is always empty: a row needs an upstream queue and a
+  // channel, and Lockstep's links have neither. They are listed as shovels.
   for (const path of ['federation-links', 'federation-links/:vhost']) get(path, () => []);
 }
 

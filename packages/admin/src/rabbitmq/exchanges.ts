@@ -25,7 +25,10 @@ import { sees, visibleQueues } from '../visible.ts';
 import { columnSelector, pathParameter, refuseCall, toRabbitName, toVhost } from './requests.ts';
 import type { AddCall, Row } from './requests.ts';
 
-/** The exchanges that work without an entry in the settings. The first one stands for the SENDs to queues. */
+/**
+ * The exchanges that work without an entry in the settings. The first one, without a name, is RabbitMQ's default
+ * exchange, through which messages go straight to queues.
+ */
 const alwaysPresent: readonly ExchangeEntry[] = ['', topicExchange, 'amq.direct', 'amq.fanout'].map((name) => {
   return { name, type: builtInExchanges.get(name) ?? 'direct' };
 });
@@ -112,7 +115,8 @@ export function addExchangeCalls(
   }
   get('queues/:vhost/:queue/bindings', async (request, _reply, vhost) => {
     const name = parseQueueName(pathParameter(request, 'queue'));
-    // Datadog asks for each queue of the list, which also has temporary ones, and fails on any error.
+    // Datadog asks for the bindings of each queue in `/api/queues`, which also lists temporary queues. It fails on any
+    // error, so a name that is not accepted here gets an empty list.
     if (name === null) return [];
     if (!sees(request.access, name)) refuseCall(403, `the user has no permission for ${name}`);
     const topic = (await request.node.services.queueAdmin.queue(name))?.topic ?? null;

@@ -84,7 +84,7 @@ function selectColumns(request: FastifyRequest, row: Row): Row {
   return columnSelector(request)(row);
 }
 
-/** An older master does not tell consumed messages from destroyed ones. */
+/** A master of an earlier version reports no `consumedPerSecond`. The rate then includes destroyed messages. */
 function consumedRateOf({ consumedPerSecond, outPerSecond }: QueueFigures): number {
   return consumedPerSecond ?? outPerSecond;
 }
@@ -253,7 +253,8 @@ async function describeBroker(request: FastifyRequest, exchanges: (host: string)
   const { broker, node, version } = request.node.status();
   const [sum, { received, delivered, ...figures }] = await Promise.all([sumQueues(request), readFigures(request)]);
   const { hostScope } = request;
-  // The figures of single hosts count only this node.
+  // For a request that is confined to virtual hosts, `figures` counts only the connections of this node, so all nodes
+  // are asked for theirs.
   const isOfBroker = hostScope === null || (hostScope.seesBroker() && !hostScope.isNamed);
   const connections = isOfBroker
     ? figures.connections

@@ -141,7 +141,8 @@ export function addBackupRoutes(server: TypedServer, ports: SettingsPorts | unde
       return await sendOutcome(reply, { ...outcome, ...more });
     } catch (error) {
       if (!(error instanceof SettingsRefusal)) throw error;
-      // The import is ended on purpose with an invalid line, so that the next import need not wait for it.
+      // The settings were refused, so the import must not take effect. An invalid line makes the master abort it now,
+      // so that the next import need not wait for this one.
       await imports.take({ ...block, text: 'refused' });
       const refusal = { done: false, why: error.why, reason: `${error.message}: nothing was imported` } as const;
       return sendOutcome(reply, refusal);

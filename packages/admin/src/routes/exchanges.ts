@@ -57,7 +57,10 @@ const schema = {
 
 type Receiver = Omit<ExchangeBinding, 'address'>;
 
-/** The queues that collect topics, by a policy or by a subscription. Empty, unused queues are in no list of queues. */
+/**
+ * The queues that collect topics, by a policy or by a subscription. The master lists no empty, unused queue, so such a
+ * queue is taken from the policies.
+ */
 async function findBoundQueues(request: FastifyRequest, policies: DestinationPolicies): Promise<readonly Receiver[]> {
   const { node, access } = request;
   const host = hostOfRequest(request);

@@ -118,8 +118,8 @@ export function addLinkRoutes(server: TypedServer): void {
   server.delete('/api/v1/backlogs/:broker', { schema: discard }, async ({ params: { broker }, node }, reply) =>
     sendOutcome(reply, await node.services.backlogs.discard(broker), 409),
   );
-  // This is a route of its own. Earlier versions would ignore a parameter of the route above, and delete the whole
-  // backlog.
+  // `oversized` is a route of its own, and not a query parameter of the route above. A node of an earlier version would
+  // ignore such a parameter, and delete the whole backlog.
   server.delete(
     '/api/v1/backlogs/:broker/oversized',
     { schema: discardOversized },

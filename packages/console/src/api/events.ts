@@ -57,7 +57,7 @@ export function subscribeToEvents(onChange: () => void): void {
 function openStream(onChange: () => void, onFailed: (source: EventSource) => void): EventSource {
   const source = new EventSource(withHost('api/v1/events'));
   source.addEventListener('error', () => {
-    // For example, the node is still starting.
+    // The browser has given up after an HTTP error, such as the 503 of a node that is still starting.
     if (source.readyState === EventSource.CLOSED) setTimeout(() => onFailed(source), againMs);
   });
   source.addEventListener('figures', ({ data }: MessageEvent<string>) => {

@@ -72,7 +72,8 @@ export class PolledResource<T> {
    * fails.
    */
   async refresh(isOutdated: boolean = false): Promise<void> {
-    // The answer to a request in flight may be older than the change.
+    // The caller may just have changed something. The answer to a request in flight may predate that change, so a new
+    // request follows it.
     while (this.#asking !== null) await this.#asking;
     clearTimeout(this.#timer);
     const startMs = performance.now();

@@ -28,7 +28,7 @@ function columnOf(
   return { key: title, title, isNumber: true, value: (member) => useOf(member)?.used ?? null, cell };
 }
 
-/** Other programs fill the disk, too. */
+/** The use of the whole file system, which includes the files of other programs. */
 function diskUseOf({ id }: MemberWithRole): Use | null {
   const disk = figuresOf(id)?.disk ?? null;
   return disk && { used: disk.totalBytes - disk.freeBytes, max: disk.totalBytes };

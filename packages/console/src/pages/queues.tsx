@@ -58,7 +58,7 @@ const columns: readonly Column<ListedQueue>[] = [
 export function Queues(): JSX.Element {
   return (
     <>
-      {/* These users have no overview. */}
+      {/* A user who may not see the whole broker has no overview page, and gets the alarms here. */}
       {!seesBroker() && <AlarmList alarms={alarmsOfHost(currentHost)} />}
       <QueuePages
         title="Queues"

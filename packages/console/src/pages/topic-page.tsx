@@ -41,7 +41,9 @@ export function TopicPage({ topic }: { readonly topic: string }): JSX.Element {
   );
 }
 
-/** Shows nothing for a pattern, because the node cannot be asked what the user may do with a pattern. */
+/**
+ * The page of a pattern must not use this button, because the node cannot be asked what the user may do with a pattern.
+ */
 function SendButton({ topic }: { readonly topic: string }): JSX.Element | null {
   if (!useActions(topic).includes('write')) return null;
   return (
@@ -51,7 +53,10 @@ function SendButton({ topic }: { readonly topic: string }): JSX.Element | null {
   );
 }
 
-/** Only topics with subscribers have figures. Outdated ones are not shown, and the rest of the page says why. */
+/**
+ * Only topics with subscribers have figures. While the node does not answer, the figures are hidden, and the other
+ * parts of the page show the error.
+ */
 function TopicFigures({ topic }: { readonly topic: string }): JSX.Element | null {
   const { value, error, isLate } = useResource<Page<TopicView>>(`api/v1/topics?search=${encodeURIComponent(topic)}`);
   const found = value?.items.find(({ name }) => name === topic);

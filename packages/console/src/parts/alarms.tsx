@@ -30,7 +30,7 @@ export function Alarms(): JSX.Element {
   );
 }
 
-/** One cause can raise an alarm for each of many queues. */
+/** Further alarms are shown on request, because one cause can raise an alarm for each of many queues. */
 const shownMax = 4;
 
 /** Shows alarms with their remedies, the most severe first. */
@@ -56,7 +56,8 @@ export function AlarmList({ alarms }: { readonly alarms: readonly Alarm[] }): JS
 
 function AlarmItem({ alarm }: { readonly alarm: AlarmGroup }): JSX.Element {
   const { severity, reason, remedy, nodes, sinceMs } = alarm;
-  // A command in the remedy can have the name of the alarm's destination.
+  // A command in the remedy can contain the name of the alarm's destination, which a client has chosen. A backtick in
+  // that name would break the markup, so the remedy is then shown as plain text.
   const hasMarkup = alarm.about?.includes('`') !== true;
   return (
     <li class={severity}>

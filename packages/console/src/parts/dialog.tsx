@@ -24,7 +24,10 @@ export interface DialogOptions {
   readonly carryOut: (fields: FormData) => Promise<string | null>;
 }
 
-/** Shows a dialog of another form. It is closed like the others. */
+/**
+ * Shows any dialog component, and not only the `ActionDialog` of `openDialog`. `DialogOutlet` closes it when the user
+ * leaves the page.
+ */
 export function showDialog(dialog: JSX.Element): void {
   open.value = { dialog, place: currentPlace() };
 }

@@ -61,7 +61,10 @@ function withoutError({ text, error }: Reason): string {
   return typeof error === 'string' ? text.slice(0, text.lastIndexOf('. ', text.length - error.length - 1)) : text;
 }
 
-/** Replaces the changing reasons of a queue that works by one that stays. */
+/**
+ * While consumers take a queue's messages, its `momentary` reasons change many times a second. Replaces them by one
+ * fixed reason, so that the page does not flicker.
+ */
 function steadied(reasons: readonly Reason[]): readonly Reason[] {
   const others = reasons.filter((reason) => !isMomentary(reason));
   if (others.length === reasons.length) return reasons;

@@ -16,7 +16,7 @@ export function Search({ label }: { readonly label: string }): JSX.Element {
   );
 }
 
-/** Whether one of the texts contains all words of the search. */
+/** Whether each word of the search occurs in at least one of the texts. */
 export function isFound(...texts: readonly (string | null)[]): boolean {
   const words = (route.value.query['search'] ?? '').toLowerCase().split(/\s+/);
   const text = texts.join(' ').toLowerCase();

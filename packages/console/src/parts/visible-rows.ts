@@ -20,7 +20,7 @@ export interface Range {
  */
 export function rangeOf(count: number, topPixels: number, windowPixels: number): Range {
   if (count <= wholeMax) return { from: 0, to: count };
-  // An even number keeps the stripes in place. Steps avoid drawing again after each scroll event.
+  // The range moves in steps of `spare` rows, so that the table is not drawn again after each scroll event.
   const first = Math.floor(-topPixels / rowPixels / spare) * spare - spare;
   const from = Math.min(Math.max(0, first), Math.max(0, count - wholeMax));
   return { from, to: Math.min(count, from + Math.ceil(windowPixels / rowPixels) + 3 * spare) };
@@ -30,8 +30,9 @@ export function rangeOf(count: number, topPixels: number, windowPixels: number):
 const phone = '(width < 52rem)';
 
 /**
- * Returns the rows of the table body to draw at the current scroll position. On a phone, names wrap, so no gap can
- * stand for rows: the list grows while the user scrolls.
+ * Returns the rows of the table body to draw at the current scroll position. An empty gap of the same height usually
+ * replaces the other rows. On a phone, names wrap, so the height of these rows is unknown. There are no gaps then, and
+ * the list grows while the user scrolls.
  */
 export function useVisibleRows(
   body: RefObject<HTMLElement | null>,

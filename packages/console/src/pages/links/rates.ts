@@ -22,7 +22,7 @@ export function noteLinks(links: readonly LinkView[], atMs: number): void {
     const before = seen.get(name);
     if (before?.atMs === atMs) continue;
     seen.set(name, { atMs, handedOver, taken });
-    // The counters start at 0 with each connection.
+    // The counters start again at 0 when the master changes. A counter that has fallen therefore gives no rate.
     if (before === undefined || handedOver < before.handedOver || taken < before.taken) continue;
     const perSecond = (count: number): number => Math.round((count * 1000) / (atMs - before.atMs));
     rates.set(name, { sent: perSecond(handedOver - before.handedOver), taken: perSecond(taken - before.taken) });
