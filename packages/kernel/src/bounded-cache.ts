@@ -5,7 +5,8 @@ const cacheBytes = 128;
 
 /*
  * The caches of a process share its heap, and their number grows with virtual hosts and links. They therefore have one
- * limit. The references are weak, because the values of a discarded cache can refer to a whole mastership.
+ * limit. `filled` lists the caches that have entries. Its references are weak, because it must not keep a discarded
+ * cache alive, whose values can refer to all the state of an ended mastership.
  */
 let bytesMax = 12 * 1024 * 1024;
 let usedBytes = 0;

@@ -4,7 +4,7 @@
  */
 export const memorySteps = {
   /**
-   * This step limits the memory that making producers wait would not free: prefetch windows shrink, topic messages are
+   * This step limits memory that slowing down the producers would not free: prefetch windows shrink, topic messages are
    * compacted, and virtual hosts with `maxBytes` get no new subscriptions. If connections and subscriptions take much
    * of the memory, only workers get new connections and subscriptions.
    */
@@ -27,7 +27,10 @@ export interface MemoryAmount {
 
 /** The memory that a node's live objects and buffers take. */
 export interface MemoryReading extends MemoryAmount {
-  /** Increases with each exact measurement. In between, a reading can be too low by less than a step. */
+  /**
+   * Increases with each exact measurement. Between two such measurements, a reading can be too low, but by less than
+   * the distance between two of the `memorySteps`.
+   */
   readonly number: number;
   /**
    * True if the operating system counts nearly the whole budget as resident. That can also happen in an empty broker.
@@ -38,8 +41,8 @@ export interface MemoryReading extends MemoryAmount {
 /** Measures the memory of a node. */
 export interface MemoryGauge {
   /**
-   * Cheap enough for each turn. `unseen`: memory that the node needs but that no reading includes. The gauge counts it
-   * when it decides how near the next step is.
+   * Cheap enough for each turn. `unseen`: memory that no reading includes, such as what a slave would need for the
+   * consumers of all nodes if it became the master. The gauge counts it when it decides how near the next step is.
    */
   read(unseen: MemoryAmount): MemoryReading;
   /**

@@ -27,7 +27,7 @@ export interface Network {
    * turn. Rejects with NetworkError (`in-use`, …).
    */
   listen(address: Address, onConnection: (connection: Connection) => void, tls?: ListenTls): Promise<Listener>;
-  /** True if `listen` would succeed; false: only `listen` can tell. No client can connect meanwhile. */
+  /** True if `listen` would succeed; false: only `listen` can tell. The test itself accepts no connections. */
   isFree?(address: Address): Promise<boolean>;
   /**
    * Resolves when connected. The caller must call `Connection.start` in the turn in which the promise resolves. Rejects
@@ -64,7 +64,7 @@ export interface ConnectionHandlers {
   sent?(): void;
   /**
    * The peer takes no more output, although input may remain: `sentBytes` is final. Called at most once, also while
-   * paused, and not at all if `close` reports the same.
+   * paused. It is not called if the whole connection closes instead, which `close` reports.
    */
   outputClosed?(): void;
   /** The peer has finished sending. Pending output can still be written. */
@@ -105,8 +105,8 @@ export interface Connection {
    */
   writeMessage?(chunks: readonly Uint8Array[]): boolean;
   /**
-   * Sets how long a large incoming message may wait for memory, unread; at first it is 0. Present only if the transport
-   * assembles whole messages (WebSocket).
+   * Sets how long a large incoming message may stay unread while it waits for its part of the `InputBudget`; at first
+   * that time is 0. Present only if the transport assembles whole messages (WebSocket).
    */
   limitMessageWait?(waitMs: number): void;
   /** Collects writes until the matching `uncork` and then sends them together. */

@@ -1,7 +1,10 @@
 import type { Clock } from './clock.ts';
 import type { Address, Connection, ConnectionHandlers, NetworkError } from './network.ts';
 
-/** The streams of the client library do not count their output, so none of it is reported as sent. */
+/**
+ * A connection, or a stream of the client library. Such a stream has no `sentBytes`, so none of its output is reported
+ * as sent.
+ */
 type Transport = Omit<Connection, 'sentBytes'> & { readonly sentBytes?: number };
 
 /**

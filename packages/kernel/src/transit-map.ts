@@ -1,11 +1,14 @@
-/** Few enough for a busy map to be renewed between two minor collections. */
+/**
+ * The least number of additions between two copies of the map. It is small enough that a busy map is copied between two
+ * minor garbage collections.
+ */
 const additionsMin = 512;
 
 /**
  * A map for entries that come and go, in the order of their insertion. A `Map` replaces its table every few deletions,
- * and once a table is in V8's old generation, so are all its successors. Each of them then keeps its deleted values
- * until a full collection. This class copies its entries into a new `Map` from time to time, so that minor collections
- * free the old tables and the deleted values.
+ * and once a table is in V8's old generation, so are all its successors. Each replaced table then keeps its deleted
+ * values until a full collection. This class copies its entries into a new `Map` from time to time, so that minor
+ * collections free the old tables and the deleted values.
  */
 export class TransitMap<Key, Value> {
   #map = new Map<Key, Value>();

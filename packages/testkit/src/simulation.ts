@@ -50,8 +50,9 @@ const resolved = Promise.resolve();
 
 /**
  * Calls back when the microtask queue is empty, including microtasks queued by others: Node starts its tick queue only
- * then. The detour over a microtask ensures this for a caller that runs in a tick itself. It costs a tenth of a turn of
- * the host's event loop and is sufficient, since code under test waits for nothing from the host.
+ * then. `nextTick` is called from a microtask, because if the caller itself runs in a tick, a further tick would run
+ * before the microtasks. This function costs a tenth of a turn of the host's event loop. A whole turn is not needed,
+ * since code under test waits for nothing from the host.
  */
 function afterMicrotasks(next: () => void): void {
   void resolved.then(() => process.nextTick(next));

@@ -117,7 +117,8 @@ export function isTopic(name: string): boolean {
 }
 
 // Temporary destinations: `/remote-temp-queue/N.OWNER`, where `N` is a number and `OWNER` identifies the subscriber.
-// The name is all that a sender needs, so `N` ends with a secret. Versions up to 0.4.0 make names without a secret.
+// Anybody who knows the name can send to the destination, so `N` ends with a secret. Versions up to 0.4.0 make names
+// without a secret.
 
 /** About 100 bits. */
 export const temporarySecretDigits = 30;

@@ -18,7 +18,10 @@ export interface NameReading {
 /** ActiveMQ's options after a name: `?consumer.prefetchSize=1&consumer.priority=3`. Any other `?` is part of the name. */
 const options = /\?((?:consumer|producer|jms)\.[^=&?]+=[^&?]*(?:&(?:consumer|producer|jms)\.[^=&?]+=[^&?]*)*)$/;
 
-/** Clients write `destination: /queue/a`, and STOMP 1.1 and 1.2 count the blank as part of the value. */
+/**
+ * Removes the options, and the blanks around the name. Some clients write `destination: /queue/a`, and STOMP 1.1 and
+ * 1.2 count the blank as part of the value.
+ */
 export function withoutOptions(written: string): string {
   return written.includes('?') ? written.trim().replace(options, '') : written.trim();
 }

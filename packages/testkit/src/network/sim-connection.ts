@@ -190,7 +190,8 @@ export class SimConnection implements Connection {
     this.#closeResult = { error };
     this.#onClosed?.();
     if (this.#handlers !== null) this.#announceClose();
-    // The system still answers packets in transit, even if the process dies before they arrive.
+    // Packets that are still on their way to this closed end must get a reset from the simulated operating system, even
+    // if the process dies before they arrive. `wake` schedules their delivery independently of the process.
     this.#incoming.wake();
   }
 

@@ -2,7 +2,10 @@ import { joinChunks } from '../disk/file-node.ts';
 import type { EventOwner, Simulation } from '../simulation.ts';
 import type { SimLink } from './sim-link.ts';
 
-/** Data that both systems buffer, sent and not yet read, before the rest stays with the sender. */
+/**
+ * The bytes that the two operating systems buffer together: sent, and not yet read. Further bytes stay in the sender's
+ * queue.
+ */
 const windowBytes = 64 * 1024;
 /** On a line with a limited bandwidth, data arrives in packets of this size. */
 const packetBytes = 1460;
