@@ -137,14 +137,15 @@ function writeFiles(directory: string, contents: ReadonlyMap<string, string>, fo
   for (const [name, text] of contents) {
     const path = join(directory, name);
     mkdirSync(dirname(path), { recursive: true });
-    // An existing file would keep its permissions, and these files have hashes and passcodes.
+    // With `--force`, an existing file is removed first. If it were overwritten, it would keep its permissions, which
+    // may be too wide for hashes and passcodes.
     rmSync(path, { force: true });
     writeFileSync(path, text, { mode: 0o600, flag: 'wx' });
   }
 }
 
 export interface Conversion {
-  /** By the paths of the files, from the directory of the output. */
+  /** The text of each output file, by its path relative to the output directory. */
   readonly contents: ReadonlyMap<string, string>;
   readonly first: ConvertedBroker;
   readonly report: Report;
@@ -152,8 +153,8 @@ export interface Conversion {
 
 /**
  * Converts the files of ActiveMQ, Artemis or RabbitMQ. The first logical broker goes into the top directory, and each
- * further one into a directory below it. `isOneBroker`: RabbitMQ's virtual hosts become those of one
- * broker. It writes nothing, and connects to nothing.
+ * further one into a directory below it. `isOneBroker`: RabbitMQ's virtual hosts become virtual hosts of one broker.
+ * This function writes nothing, and connects to nothing.
  * @throws CommandError
  */
 export async function convertFiles(

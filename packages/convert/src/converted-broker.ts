@@ -14,7 +14,10 @@ export const WATCH_GROUP = 'lockstep-watchers';
 /** The user in the node's file who applies the settings. */
 export const ADMIN_USER = 'lockstep-admin';
 
-/** The link that fetches the old broker's messages, and the secret of all such links. */
+/**
+ * The name of the link that fetches the old broker's messages. It is also the name of the secret with that link's
+ * passcode. If each virtual host has its own link, all these links share the secret.
+ */
 export const MOVE_LINK = 'old';
 
 export const mebibyte: number = 1024 * 1024;
@@ -94,7 +97,10 @@ export interface ConvertedBroker {
   virtualHosts?: readonly ConvertedHost[] | undefined;
   /** The link that fetches the old broker's messages. */
   move?: ConvertedLink | undefined;
-  /** Links to third brokers. They start after the move, because the old broker has them until then. */
+  /**
+   * The old broker's links to other brokers. They are written as comments, because the old broker keeps running them
+   * until its messages have moved to Lockstep.
+   */
   laterLinks: ConvertedLink[];
 }
 
@@ -141,7 +147,10 @@ export function addListener(broker: ConvertedBroker, listener: ConvertedListener
   return ['converted', `The listener ${formatKeys(formatListener(listener))}.`];
 }
 
-/** Raises `limits.bodyBytes` to the size. */
+/**
+ * Sets `limits.bodyBytes` to `largest`, as far as Lockstep allows. `bytes` is the size limit of the setting that gets
+ * the verdict, and `largest` is the highest such limit among all connectors.
+ */
 export function allowBodies(broker: ConvertedBroker, bytes: number, largest: number = bytes): Verdict {
   const allowed = Math.max(1024, Math.min(largest, bodyBytesMax));
   broker.limits['bodyBytes'] = formatSize(allowed);
@@ -198,7 +207,8 @@ export function isPolicy(policy: ConvertedPolicy): boolean {
 
 /**
  * Returns the lists of an entry from the groups that may read, write, and create or delete. `admin` also purges and
- * moves messages, so it needs all three. `isCreated`: whether clients create the destination.
+ * moves messages, so a group gets `admin` only if it is in all three lists. `isCreated`: whether clients create the
+ * destination.
  */
 export function toGrant(
   read: readonly string[],

@@ -26,7 +26,7 @@ export function isPlaceholder(value: string): boolean {
 }
 
 function readInput(path: string): InputFile {
-  // It reports a file that cannot be read.
+  // If the path is missing or a directory, `readConfigOrExit` ends the command with the usual error message.
   if (statSync(path, { throwIfNoEntry: false })?.isDirectory() !== false) readConfigOrExit(path, 'convert');
   // A pipe has no size, so the limit applies while reading.
   const buffer = Buffer.allocUnsafeSlow(fileBytesMax + 1);
@@ -45,7 +45,7 @@ function readInput(path: string): InputFile {
   return { path, name: basename(path), text: text.replace(/\r\n?/g, '\n') };
 }
 
-/** The files on the command line, and those next to them to which they refer. */
+/** The files on the command line, and the files in the same directories that they refer to. */
 export class InputFiles {
   readonly given: readonly InputFile[];
   readonly #used = new Set<InputFile>();

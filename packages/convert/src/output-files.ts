@@ -26,7 +26,7 @@ import type {
 export const ADMIN_PASSCODE_FILE = 'admin.passcode';
 const defaultAdminPort = 8161;
 
-/** How the link of the move reaches the old broker. */
+/** The address and login with which a link fetches the old broker's messages. */
 export interface OldBroker {
   readonly uri?: string | undefined;
   readonly login?: string | undefined;
@@ -74,7 +74,8 @@ function formatEntries({ permissions, hasAdvisories }: ConvertedAccess, watch?: 
 
 function formatHostPermissions({ name: host, watchers, content }: ConvertedHost): readonly object[] {
   const watch = watchers.length > 0 ? watchers : undefined;
-  // Without `host`, an entry for `>` would be about the whole broker.
+  // This entry names its host even if that is the default host, because without `host` an entry for `>` would apply to
+  // the whole broker.
   const rest = watch === undefined ? [] : [{ host, match: '>', watch, admin: [ADMIN_GROUP] }];
   return [...withHost(host, formatEntries(content.access!, watch)), ...rest];
 }
@@ -170,7 +171,8 @@ export async function formatFiles(broker: ConvertedBroker, old: OldBroker): Prom
       return { name, password: plainPassword === undefined ? hash : await hashPassword(plainPassword), groups };
     }),
   );
-  // In the node's file, this user keeps the node closed until the settings are applied.
+  // The administrator is also written into the node's file. A node without any user would admit every client until the
+  // settings are applied.
   const administrators: object[] = [];
   if (access !== null) {
     const passcode = newPasscode();

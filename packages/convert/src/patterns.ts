@@ -3,7 +3,7 @@ import { bareName, isNamedDestination, prefixOf } from '@lockstep/kernel';
 import { CommandError, exitCodes } from '@lockstep/platform/program';
 import { USER_PLACEHOLDER } from '@lockstep/security';
 
-/** Overlapping patterns multiply, and the work grows with the square of their number. */
+/** Limits the patterns including their intersections, because the work grows with the square of their number. */
 const wildcardPatternsMax = 3000;
 
 /** Whether the text is a queue, a topic or a pattern of them that has `>` only as its last level. */
@@ -62,7 +62,7 @@ function narrowFirst(patterns: readonly string[]): readonly string[] {
 /**
  * Builds a list in which the first matching entry decides, from rules that combine in another way. The first entry that
  * matches a destination is the intersection of all `patterns` that match it. So `decide` has to consider only the rules
- * that cover the pattern that it gets. It returns `{}` if none applies.
+ * that cover the pattern that it gets. `decide` returns `{}` if no rule applies.
  */
 export function toFirstMatch<T extends object>(
   patterns: readonly string[],
@@ -77,7 +77,7 @@ export function toFirstMatch<T extends object>(
     const overlapping = laterWildcards.filter((later) => intersectPatterns(later.match, match) !== null);
     const coverAt = overlapping.findIndex((later) => covers(later.match, match));
     const fallbacks = coverAt === -1 ? [...overlapping, { text: '{}' }] : overlapping.slice(0, coverAt + 1);
-    // Without this entry, the later ones would decide the same.
+    // The entry is left out if its destinations get the same value from the entries further down the list.
     if (fallbacks.every((later) => later.text === text)) continue;
     entries.push({ match, ...value });
     if (hasWildcard(match)) laterWildcards.unshift({ match, text });

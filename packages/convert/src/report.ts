@@ -34,7 +34,7 @@ export class Report {
   }
 }
 
-/** A difference from every other broker. */
+/** A difference in behaviour that applies to all the brokers that can be converted. */
 const QUEUE_ARGUMENTS =
   "A frame with a queue argument, such as `x-message-ttl` on SUBSCRIBE or `x-max-length`, gets an ERROR unless the queue's policy has the same value. Add entries to `destinations` for the queues that clients declare so, and that these files do not name.";
 

@@ -23,7 +23,7 @@ interface AuthorizationEntry {
   readonly admin: readonly string[];
 }
 
-/** Keeps a group from getting the rights that its name has in Lockstep. */
+/** Renames a group whose name is reserved in Lockstep, so that its members do not gain the rights of that name. */
 export function renameGroup(group: string, { anonymousGroup }: Logins): string {
   const isReserved =
     [ADMIN_GROUP, WATCH_GROUP].includes(group) || (group === ANONYMOUS_GROUP && anonymousGroup !== group);
@@ -81,7 +81,10 @@ function findDifferences(
   return differences;
 }
 
-/** Reports the queues that are those of virtual topics in Lockstep, but that ActiveMQ does not fill in the same way. */
+/**
+ * Lockstep treats every queue `Consumer.NAME.VirtualTopic.X` as the queue of a virtual topic. Adds a to-do if ActiveMQ
+ * does not fill all of these queues in that way, for example because the file has its own `destinationInterceptors`.
+ */
 export function reportVirtualQueues(source: Bean, { destinations }: ConvertedBroker, report: Report): void {
   const all = virtualTopicQueueName('*', allVirtualTopics);
   if (destinations.find(({ match }) => covers(match, all))?.['collectVirtualTopic'] === true) return;
@@ -140,7 +143,7 @@ export function convertActiveMqAccess(
   if (authentications.length + authorizations.length + unknown.length + policies.length === 0 && !hasHiddenPlugins)
     return null;
 
-  // The last plugin sees a connection first, and the others accept its result.
+  // If the file has several authentication plugins, ActiveMQ asks the last one first, and the others accept its result.
   const authentication = authentications.pop();
   for (const plugin of authentications) plugin.reportAll(['unneeded', 'A later plugin decides the logins.']);
   const logins =

@@ -6,12 +6,12 @@ import type { InputFile } from '../input-files.ts';
 import { HIDDEN, SECRET_NAME } from '../report.ts';
 import type { Report, Verdict } from '../report.ts';
 
-/** References and placeholders can multiply a small file. */
+/** Limits for the expanded file, because references and placeholders can expand a small file to a huge one. */
 const beansMax = 200_000;
 const depthMax = 64;
 const valueLengthMax = 65_536;
 
-/** ActiveMQ's classes whose elements have other names than they have. */
+/** The XML element for each of ActiveMQ's classes whose element is not simply named after the class. */
 const ELEMENT_NAMES: ReadonlyMap<string, string> = new Map([
   ['BrokerService', 'broker'],
   ['XBeanBrokerService', 'broker'],
@@ -31,7 +31,7 @@ const OPAQUE_ELEMENTS = /^(?:entry|props|constructor-arg)$/;
 export interface BeanContext {
   readonly report: Report;
   readonly placeholders: Map<string, string>;
-  /** Finds the file of an XInclude. Absent: they are not followed. */
+  /** Finds the file of an XInclude. Without this function, XIncludes are not followed. */
   readonly include?: (reference: string) => InputFile | undefined;
 }
 
@@ -44,7 +44,7 @@ export class Bean {
   readonly place: string;
   readonly parent: Bean | null;
   readonly children: Bean[] = [];
-  /** As they are written. */
+  /** The values as they are written in the file, before placeholders are filled in. */
   readonly attributes: Map<string, string> = new Map();
   readonly #context: BeanContext;
   readonly #reported = new Set<string>();
@@ -106,7 +106,7 @@ export class Bean {
     return this.children.flatMap((child) => [...(fits(child) ? [child] : []), ...child.find(name)]);
   }
 
-  /** Reports these attributes, or without any those that are not reported yet. */
+  /** Reports the given attributes. If none is given, it reports all attributes that are not reported yet. */
   report(verdict: Verdict, ...attributes: readonly string[]): void {
     const named = attributes.length > 0 ? attributes.filter((one) => this.attributes.has(one)) : this.#unreported();
     for (const attribute of named) this.#reported.add(attribute);
@@ -129,7 +129,10 @@ export class Bean {
     this.#context.report.add(this.place, quoted.join(' / '), verdict);
   }
 
-  /** Reports all that is left here and below. `explain` gets null as the attribute of an element without any. */
+  /**
+   * Reports all settings of this bean and its descendants that are not reported yet. For an element without attributes,
+   * `explain` is called with null as the attribute.
+   */
   reportRest(explain: (bean: Bean, attribute: string | null) => Verdict): void {
     const byVerdict = new Map<string, { readonly verdict: Verdict; readonly attributes: string[] }>();
     for (const attribute of this.#unreported()) {
@@ -167,7 +170,7 @@ function parseXml({ path, text }: InputFile): Element {
   }
   let problem = '';
   const onError = (_level: string, message: string): never => {
-    // The rest of the message can quote a password.
+    // Only the beginning of the parser's message is kept, because the rest can quote a password.
     problem ||= message.split(/["'\n]|: /)[0]!.trim();
     throw new Error(problem);
   };
@@ -248,7 +251,7 @@ export function readBeans(file: InputFile, context: BeanContext): Bean {
     if (top !== undefined) return add(top, parent, path);
     const value = valueOf(element, 0);
     if (value !== null) {
-      // Artemis' properties refer to its acceptors by their names.
+      // The key of an acceptor includes its name, because Artemis' broker properties refer to acceptors by name.
       const key =
         element.getAttribute('key') ?? (name === 'acceptor' ? `${name} ${element.getAttribute('name')}` : name);
       const earlier = parent.attributes.get(key);

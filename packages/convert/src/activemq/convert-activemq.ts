@@ -16,7 +16,7 @@ import type { Sources } from './logins.ts';
 import { convertMove } from './move.ts';
 import { convertNetwork, convertTransports, defaultBodyBytes } from './transports.ts';
 
-/** Eight segments of the journal. */
+/** The lowest valid `journal.hardLimitBytes`: eight segments of the default size. */
 const storeBytesMin = 512 * mebibyte;
 
 /** The `storeUsage` of ActiveMQ's example file, which ActiveMQ lowers to the free space of the disk. */
@@ -210,7 +210,10 @@ function convertBroker(source: Bean, sources: Sources, login: string | undefined
   return broker;
 }
 
-/** Reads the values of placeholders: from the beans that name them, and from other given properties files. */
+/**
+ * Reads the values of placeholders. They come from Spring's placeholder beans, from the properties files that these
+ * beans name, and from other properties files on the command line.
+ */
 function readPlaceholders(root: Bean, placeholders: Map<string, string>, { xml, files, report }: Sources): void {
   const read = (file: InputFile): void => {
     for (const { place, key, value } of readProperties(file)) {
@@ -259,7 +262,10 @@ function explainOutside(bean: Bean): Verdict {
   ];
 }
 
-/** Converts each broker in the file. `login`: the user of the link. @throws CommandError */
+/**
+ * Converts each broker in the file. `login`: the user as whom the link that fetches the messages logs in at ActiveMQ.
+ * @throws CommandError
+ */
 export function convertActiveMq(
   { xml, files, report }: Sources,
   login: string | undefined,

@@ -51,16 +51,22 @@ export function destinationsIn(bean: Bean): readonly string[] {
   return bean.find(/^(?:queue|topic)$/).flatMap(patternsOf);
 }
 
-/** After a STOMP client's NACK, ActiveMQ makes the message a dead letter at once. A lost connection never does that. */
+/**
+ * The policy that matches ActiveMQ's defaults. There, a STOMP client's NACK makes the message a dead letter at once,
+ * and a lost connection never makes it one.
+ */
 const DEFAULTS: ConvertedPolicy = { maxDeliveries: 1, countLostConnections: false };
 
 interface PolicyEntry {
   readonly pattern: string;
-  /** Returns the keys for a queue or a narrower pattern. */
+  /** Returns the policy for a destination, or a narrower pattern, that this entry covers. */
   readonly policyOf: (pattern: string) => ConvertedPolicy;
 }
 
-/** ActiveMQ uses one entry: the narrowest, and among those that only overlap the first in the alphabet. */
+/**
+ * Returns the policy of the one entry that ActiveMQ applies to `pattern`, which is the narrowest matching entry. If
+ * several entries overlap and none is narrower than the others, the first in the alphabet applies.
+ */
 function choose(entries: readonly PolicyEntry[], pattern: string): ConvertedPolicy {
   const matching = entries.filter((entry) => covers(entry.pattern, pattern));
   const narrowest = matching.filter(
@@ -71,7 +77,7 @@ function choose(entries: readonly PolicyEntry[], pattern: string): ConvertedPoli
   );
 }
 
-/** Returns the policy after it has reported the bean; nothing if a value is out of range. */
+/** Reports the bean, and returns `policy`. Returns an empty policy if Lockstep does not accept one of its values. */
 function checked(bean: Bean, policy: ConvertedPolicy, remark = '', outcome: Outcome = 'converted'): ConvertedPolicy {
   const isValid = isPolicy(policy);
   const text = `${formatKeys(policy)} in \`destinations\``;
@@ -169,7 +175,10 @@ function convertRedelivery(bean: Bean): readonly PolicyEntry[] {
   return patterns.map((pattern) => ({ pattern, policyOf: () => policy }));
 }
 
-/** Returns the keys of `redeliveryPlugin` for a pattern, and the patterns at whose borders they change. */
+/**
+ * Converts `redeliveryPlugin`. Returns the patterns that its entries name, and a function that gives the resulting
+ * policy for a pattern.
+ */
 function convertRedeliveries(source: Bean): Pick<PolicyEntry, 'policyOf'> & { readonly patterns: readonly string[] } {
   const [plugin] = source.find('redeliveryPlugin');
   if (plugin === undefined) return { patterns: [], policyOf: () => ({}) };
@@ -261,7 +270,7 @@ function convertComposite(bean: Bean, broker: ConvertedBroker): void {
 function findVirtualQueues(source: Bean): readonly string[] {
   if (source.flag('useVirtualTopics') === false) return [];
   const all = virtualTopicQueueName('*', allVirtualTopics);
-  // Interceptors in the file replace the built-in one.
+  // ActiveMQ has a default interceptor for virtual topics, which applies only if the file lists no interceptors.
   if (source.find('destinationInterceptors').length === 0) return [all];
   return source.find('virtualTopic').flatMap((bean) => {
     const hasUsualNames = (bean.get('prefix') ?? consumerPrefix('*')) === consumerPrefix('*') && !bean.get('postfix');
@@ -272,7 +281,7 @@ function findVirtualQueues(source: Bean): readonly string[] {
   });
 }
 
-/** Converts policies and virtual destinations. `queues`: the declared ones. */
+/** Converts policies and virtual destinations. `queues`: the queues that the file declares. */
 export function convertDestinations(source: Bean, queues: readonly string[], broker: ConvertedBroker): void {
   const [entries, defaults]: [PolicyEntry[], PolicyEntry[]] = [[], []];
   for (const entry of source.find('policyEntry'))

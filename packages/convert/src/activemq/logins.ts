@@ -99,7 +99,7 @@ interface LoginModule {
   /** The class without its package. */
   readonly name: string;
   readonly flag: string;
-  /** By the last two parts of their names, such as `properties.user`. */
+  /** The module's options. Each key is the last two parts of the option's name, such as `properties.user`. */
   readonly options: ReadonlyMap<string, string>;
   /** As it is written, without secrets. */
   readonly setting: string;
@@ -203,7 +203,8 @@ function convertJaas(plugin: Bean, sources: Sources): Logins {
   const users = new Map<string, User>();
   const config = findLoginConfig(sources);
   if (config === undefined) {
-    // A file that only lies next to activemq.xml may be the unused example, with the password `admin`.
+    // users.properties is used only if it is named on the command line. A file of that name that merely lies next to
+    // activemq.xml may be ActiveMQ's unused example, with the password `admin`.
     const isGiven =
       plugin.name !== 'jaasCertificateAuthenticationPlugin' &&
       files.given.some(({ name }) => name === 'users.properties');
@@ -223,7 +224,7 @@ function convertJaas(plugin: Bean, sources: Sources): Logins {
   return logins;
 }
 
-/** Converts the modules of these realms. `ofPasswords`: the one for clients without a certificate. */
+/** Converts the modules of these realms. `ofPasswords`: the realm for clients without a certificate. */
 export function convertRealms(
   config: InputFile,
   realms: readonly string[],

@@ -15,10 +15,10 @@ interface Connector {
   /** Null if the connector is for another protocol. */
   readonly kind: ConvertedListener['kind'] | null;
   readonly isSecure: boolean;
-  /** Undefined if the files do not tell them. */
+  /** `host` and `port` are undefined if the files do not tell them. */
   readonly host: string | undefined;
   readonly port: number | undefined;
-  /** By the last part of their names. */
+  /** The options in the URI. Each key is the last part of the option's name, such as `maxFrameSize`. */
   readonly options: ReadonlyMap<string, string>;
 }
 
@@ -146,8 +146,8 @@ export function convertTransports(source: Bean, broker: ConvertedBroker): string
     connector.bean.report([outcome, verdicts.map(([, text]) => text).join(' ')], 'name', 'uri');
   }
   convertKeyStores(source, broker);
-  // The old broker checked only the clients' certificates. The new broker must require logins, or a listener without
-  // TLS would admit everybody.
+  // An old broker without authentication plugins, whose connectors all require a client certificate, is protected by
+  // the certificates alone. The new broker must then require logins, or a listener without TLS would admit everybody.
   if (
     connectors.length > 0 &&
     broker.access === null &&
@@ -206,7 +206,8 @@ export function convertNetwork(source: Bean, broker: ConvertedBroker): void {
       prefetch: Math.max(0, bean.number('prefetchSize') ?? 0) || undefined,
       login: login === undefined || isPlaceholder(login) ? undefined : login,
     };
-    // `static:` connects to each of its brokers, the others to one at a time.
+    // A `static:` URI connects to each of its brokers, so each gets a link. `masterslave:` and `failover:` connect to
+    // one broker at a time, so they become one link.
     const targets = /masterslave:|failover:/.test(uri) && uris.length > 1 ? [`failover:(${uris.join(',')})`] : uris;
     const names = targets.map((target) => {
       const name = freeName(

@@ -13,14 +13,18 @@ const TUNING =
 
 const URI = /^(\w+):\/\/\[?([^?]*?)\]?(?::([^:?\]]*))?(?:\?(.*))?$/s;
 
-/** The prefix of the attributes of `acceptors`. The attribute `acceptor NAME` has the URI of the acceptor NAME. */
+/**
+ * `readBeans` turns each acceptor into an attribute of the bean `acceptors`. The attribute's name is this prefix and
+ * the acceptor's name, and its value is the acceptor's URI.
+ */
 export const ACCEPTOR = 'acceptor ';
 
 export function withAcceptorParameter(uri: string, name: string, value: string): string {
   const [, scheme = 'tcp', host = '', port = '', query = ''] = URI.exec(uri) ?? [];
   const [newHost, newPort] = [name === 'host' ? value : host, name === 'port' ? value : port];
   const options = query.split(/[;&]/).filter((option) => option !== '' && !option.trim().startsWith(`${name}=`));
-  // A secret is hidden here already, because the report would hide it only up to the first separator in it.
+  // A secret value is hidden before it enters the URI. The report hides passwords in URIs itself, but would show the
+  // part of a password that follows a separator such as `;`.
   if (name !== 'host' && name !== 'port') options.push(`${name}=${SECRET_NAME.test(name) ? HIDDEN : value}`);
   return `${scheme}://${newHost.includes(':') ? `[${newHost}]` : newHost}:${newPort}?${options.join(';')}`;
 }
@@ -67,7 +71,7 @@ function convertAcceptor(uri: string, broker: ConvertedBroker): readonly Verdict
 export function convertAcceptors(core: Bean, broker: ConvertedBroker, report: Report): string {
   for (const list of core.find('acceptors')) {
     const names = [...list.attributes.keys()].filter((name) => name.startsWith(ACCEPTOR));
-    // The texts of elements with the same name are joined with commas.
+    // If several acceptors have the same name, `readBeans` has joined their URIs with commas.
     for (const uri of names.flatMap((name) => list.get(name)!.split(/,(?=\w+:\/\/)/))) {
       const verdicts = convertAcceptor(uri, broker);
       const outcome = verdicts.some(([one]) => one === 'todo') ? 'todo' : verdicts[0]![0];

@@ -89,9 +89,10 @@ function describeSetting({ patterns }: MatchedSetting, groups: (type: string) =>
 }
 
 /**
- * Converts users and security settings; null if the broker admits everybody. `createsQueues`: whether the address
- * settings let clients create the queues of a pattern. They change at the borders of `creation.patterns`. `isComplete`
- * false: a part of the configuration is unknown, which may restrict access, or enable security.
+ * Converts users and security settings; null if the broker admits everybody.
+ * - `creation.createsQueues`: whether the address settings let clients create the queues of a pattern.
+ * - `creation.patterns`: the patterns of the address settings, between which that answer can differ.
+ * - `isComplete`: false if a part of the configuration is unknown. That part may restrict access, or enable security.
  */
 export function convertArtemisAccess(
   {

@@ -89,7 +89,10 @@ function translate(value: Values, addresses: Addresses, isQueue: boolean): Trans
   return { policy: { maxDeliveries: 0 }, differences: [text] };
 }
 
-/** Converts the address settings. Returns where they let clients create queues. */
+/**
+ * Converts the address settings. Returns their patterns, and a function that tells whether clients may create the
+ * queues of a pattern.
+ */
 export function convertAddressSettings(
   core: Bean,
   addresses: Addresses,

@@ -106,7 +106,7 @@ export class Addresses {
     return settings.toReversed().toSorted(compareMatches);
   }
 
-  /** Returns the settings that apply to a destination. Those of a declared queue are the ones of its address. */
+  /** Returns the settings that apply to a destination. A declared queue has the settings of its address. */
   matching(settings: readonly MatchedSetting[], pattern: string): readonly MatchedSetting[] {
     const address = this.#addressByQueue.get(pattern) ?? splitQualifiedName(pattern)?.address;
     const qualified = address === undefined ? [] : [pattern, queueNamed(`${address}::${bareName(pattern)}`)];

@@ -28,12 +28,15 @@ function elementOf(property: string): string {
   return ELEMENT_NAMES.get(property) ?? property.replace(/[A-Z]+/g, (capitals) => `-${capitals.toLowerCase()}`);
 }
 
-/** Reads a boolean as Artemis does. Undefined: it is none. */
+/** Reads a boolean as Artemis does. Returns undefined if the text is not a boolean. */
 function parseFlag(text: string): boolean | undefined {
   return /^(?:true|yes|y|on|1)$/i.test(text) ? true : /^(?:false|no|n|off|0)$/i.test(text) ? false : undefined;
 }
 
-/** Null: the key has a placeholder, an open quote, or the brackets of an index. */
+/**
+ * Splits a key at the dots outside quotes. Returns null if the key has a placeholder, an unclosed quote, or the
+ * brackets of an index.
+ */
 function splitKey(key: string, quote: string): readonly string[] | null {
   const parts = key.split(quote);
   if (parts.length % 2 === 0 || isPlaceholder(key)) return null;
@@ -46,7 +49,9 @@ function childOf(parent: Bean, name: string, place: string): Bean {
   return parent.children.find((bean) => bean.name === name) ?? parent.add(name, place);
 }
 
-/** Returns the last element that has this value, and adds it to the list if there is none. */
+/**
+ * Returns the last element `name` in the list whose `attribute` has this value. Adds such an element if there is none.
+ */
 function entryOf(list: Bean, name: string, attribute: string, value: string, place: string): Bean {
   const found = list.children.findLast((bean) => bean.name === name && bean.get(attribute) === value);
   if (found !== undefined) return found;
@@ -55,7 +60,7 @@ function entryOf(list: Bean, name: string, attribute: string, value: string, pla
   return added;
 }
 
-/** `value` undefined: all entries. */
+/** Removes the elements `name` whose `attribute` has this value, or all elements `name` if `value` is undefined. */
 function removeEntries(list: Bean, name: string, attribute: string, value: string | undefined, place: string): true {
   for (const bean of list.find(name)) {
     if (value !== undefined && bean.get(attribute) !== value) continue;
@@ -94,7 +99,7 @@ function changeAddressSetting(core: Bean, { levels: [match, name, ...rest], valu
 function changeAddress(core: Bean, { levels: [address, part, queue, name, ...rest], value, place }: Change): boolean {
   const list = childOf(core, 'addresses', place);
   if (value === null && part === undefined) return removeEntries(list, 'address', 'name', address, place);
-  // Every address is both a queue and a topic here.
+  // `routingTypes` needs no change, because Lockstep has both a queue and a topic for every address.
   if (part === 'routingTypes' || (part === 'name' && value === address)) return true;
   if (address === undefined || part !== 'queueConfigs' || rest.length > 0) return false;
   const parent = entryOf(list, 'address', 'name', address, place);

@@ -113,7 +113,7 @@ export function convertArtemis(
     refuse(given.map(({ path }) => path).join(', '), 'the files belong to different brokers: convert one at a time');
   const context = { report, placeholders: new Map<string, string>() };
   const start = starter ?? files.find('bootstrap.xml', named!);
-  // Its top element is `<broker>`.
+  // The top element of bootstrap.xml is `<broker>`.
   const [bootstrap = null] = start === undefined ? [] : readBeans(start, context).find('broker');
   const xml = named ?? files.find(bootstrap?.find('server')[0]?.get('configuration') ?? 'broker.xml', starter!);
   if (xml === undefined) refuse(starter!.path, 'the file only starts Artemis: name its broker.xml, too');

@@ -19,7 +19,10 @@ export interface BrokerProperties {
   readonly missing: readonly { readonly place: string; readonly name: string }[];
 }
 
-/** Artemis joins the keys of nested objects with dots, and quotes those that have one. */
+/**
+ * Turns JSON into properties as Artemis does: it joins the keys of nested objects with dots, and quotes each key that
+ * contains a dot.
+ */
 function flatten(value: unknown, key: string, file: InputFile, depth: number): readonly Property[] {
   if (!isObject(value) || depth === depthMax)
     return [
@@ -46,7 +49,10 @@ function parse(file: InputFile): readonly Property[] | null {
   }
 }
 
-/** Whether a given file has broker properties, and not users, roles or the settings of logging. Invalid JSON may have some. */
+/**
+ * Whether a given file has broker properties, and not users, roles or the settings of logging. A file with invalid JSON
+ * counts as having broker properties, because its content is unknown.
+ */
 export function hasBrokerProperties(file: InputFile): boolean {
   if (/^\s*</.test(file.text) || PROFILE.test(file.name)) return false;
   return file.name === 'broker.properties' || parse(file)?.some(({ key }) => TYPICAL_KEY.test(key)) !== false;
@@ -87,7 +93,8 @@ export function findBrokerProperties(
   const list = system.findLast(({ key }) => key === 'broker.properties');
   const named = splitList(list?.value).flatMap((path) => {
     const name = lastPartOf(path.replace(/\?.*/s, ''));
-    // The files of a directory are known only if they are given.
+    // A path that ends with a slash names a directory on the old broker's machine. The property files on the command
+    // line are taken to be its content.
     const found = name === '' ? given : [files.find(name, xml) ?? []].flat();
     if (found.length === 0) missing.push({ place: list!.place, name: name || `the files of ${path}` });
     return found;

@@ -44,12 +44,17 @@ export interface RabbitMqUser extends User {
   readonly watches: 'all' | 'own' | 'none';
 }
 
-/** Whether the user has a use in a virtual host without permissions there. */
+/**
+ * Whether the user watches or administers all virtual hosts, and is therefore kept even where it has no permissions.
+ */
 export function seesAllHosts({ groups, watches }: RabbitMqUser): boolean {
   return watches === 'all' || groups.includes(ADMIN_GROUP);
 }
 
-/** Returns the user, or the reason why there is none. `sharesBroker`: the broker has several virtual hosts. */
+/**
+ * Returns the converted user, if it can be converted, and the verdicts for the report. `sharesBroker`: the new broker
+ * has several virtual hosts.
+ */
 export function convertUser(
   definition: Definition,
   sharesBroker: boolean,
@@ -213,7 +218,11 @@ function describeRights(rights: Rights, exchanges: Exchanges, bound: readonly st
   return verdicts;
 }
 
-/** RabbitMQ compares the expression with the text of a subscription's key, whatever its wildcards match. */
+/**
+ * RabbitMQ compares a topic permission's regular expression with the text of a subscription's key, whatever its
+ * wildcards match. The verdicts name the cases in which Lockstep therefore decides differently, and limits that no
+ * pattern describes exactly.
+ */
 function describeLimits({ write, read }: KeyLimits): readonly Verdict[] {
   const texts: string[] = [];
   if (!write.isExact || !read.isExact)

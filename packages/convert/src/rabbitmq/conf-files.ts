@@ -52,7 +52,10 @@ const RENAMED: readonly (readonly [RegExp, string])[] = [
   [/^web_stomp\.port$/, 'web_stomp.tcp.port'],
 ];
 
-/** Reads the older format, a list of `{APPLICATION, [{KEY, VALUE}]}`, as the settings of the newer one. */
+/**
+ * Reads the older format, a list of `{APPLICATION, [{KEY, VALUE}]}`, and returns its settings in the notation of
+ * `rabbitmq.conf`.
+ */
 function readTerms(file: InputFile): readonly ConfSetting[] {
   const textOf = (term: Term): string =>
     typeof term === 'string' ? term : term.items.map(textOf).join(term.isTuple ? ':' : ', ');

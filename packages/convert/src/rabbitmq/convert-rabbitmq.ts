@@ -161,7 +161,7 @@ async function findAnonymousUser(conf: Conf, users: ReadonlyMap<string, User>, r
   return works ? user!.name : null;
 }
 
-/** Returns the keys of a link to the broker of an AMQP URI; null for this broker. */
+/** Returns the keys of a link to the broker of an AMQP URI; null if the URI names the local RabbitMQ itself. */
 function linkTo(
   written: unknown,
 ): { readonly uri: string; readonly login: string | undefined; readonly host: string } | null {
@@ -233,14 +233,17 @@ function defaultQueueTypeOf(vhost: string, { vhosts }: Definitions, conf: Conf):
   );
 }
 
-/** `host`: its name in a broker with several virtual hosts; null: it gets a broker of its own. */
+/**
+ * Converts one virtual host. `host` is its name in a Lockstep broker with several virtual hosts, or null if the virtual
+ * host becomes a broker of its own.
+ */
 function convertVhost(
   vhost: string,
   definitions: Definitions,
   { node, users, anonymous, conf, version }: Server,
   host: string | null,
 ): ConvertedBroker {
-  // The names of links must differ within a broker.
+  // The virtual hosts of one broker share one list of links, because the names of links must differ within a broker.
   const laterLinks = host === null ? [] : node.laterLinks;
   const broker: ConvertedBroker = { ...node, name: toId(vhost, node.name), collectors: new Map(), laterLinks };
   const exchanges = new Exchanges(definitions);
@@ -284,7 +287,7 @@ function convertToBrokers(
 ): readonly ConvertedBroker[] {
   const brokers = vhosts.map((vhost) => {
     const broker = convertVhost(vhost, ofVhost(definitions, vhost), server, null);
-    // A client of another virtual host must not end up here.
+    // If there are several brokers, `hosts` makes each refuse the clients that name another virtual host.
     return vhosts.length > 1 ? { ...broker, hosts: [vhost] } : broker;
   });
   const text =

@@ -23,7 +23,7 @@ type Section = (typeof SECTIONS)[number];
 
 export type DefinitionFields = Readonly<Record<string, unknown>>;
 
-/** Returns no fields for other values than maps. RabbitMQ writes an empty map as `[]`. */
+/** Returns the fields of a map, and no fields for any other value. RabbitMQ writes an empty map as `[]`. */
 export function fieldsOf(value: unknown): DefinitionFields {
   return isObject(value) ? value : {};
 }
@@ -75,7 +75,7 @@ export class Definition {
     this.#report = report;
   }
 
-  /** The export of a single virtual host does not name it. */
+  /** Defaults to `/`, because the items in an export of a single virtual host have no field `vhost`. */
   get vhost(): string {
     return this.text('vhost') || '/';
   }
@@ -106,7 +106,7 @@ function parseJson({ path, text }: InputFile): DefinitionFields {
   try {
     return fieldsOf(JSON.parse(text));
   } catch (error) {
-    // The message itself can quote a password.
+    // Only the position is taken from the parser's message, because the message can quote a password.
     const position = /at position (\d+)/.exec((error as Error).message)?.[1];
     const line = position === undefined ? '' : `:${text.slice(0, Number(position)).split('\n').length}`;
     return refuse(

@@ -20,20 +20,22 @@ import type { Verdict } from '../report.ts';
 import { fieldsOf, isSubscriberQueue, textOf, toQueue } from './definitions.ts';
 import type { Definition, Definitions } from './definitions.ts';
 
-/** Bindings between exchanges can multiply. */
+/** Limits the bindings that `#routes` follows, because bindings between exchanges can form a huge number of paths. */
 const routesMax = 10_000;
 
-/** An exchange is the topics that begin with its name. */
+/** An exchange of RabbitMQ. In Lockstep, it becomes the topics that begin with `prefix`. */
 export interface ConvertedExchange {
   readonly name: string;
   readonly type: string;
-  /** The topics are this text and the routing key. */
+  /** A message's topic is this prefix followed by the routing key, such as `/topic/chat.` and `room1`. */
   readonly prefix: string;
   /** Whether clients cannot publish to it. */
   readonly isInternal: boolean;
 }
 
-/** A way from an exchange to a queue. */
+/**
+ * A chain of bindings from an exchange to a queue, with the conditions that a message must meet to pass all of them.
+ */
 interface Route {
   readonly queue: string;
   /** The routing keys, as a pattern that begins with `/topic/`. */
@@ -50,7 +52,10 @@ function literalKey(key: string): string {
   return key === '' ? EMPTY_KEY : topicNamed(escapeWildcards(key));
 }
 
-/** Returns the entry of `exchanges` with which clients go on using the name; null if there can be none. */
+/**
+ * Returns the entry of `exchanges` that lets clients keep using `/exchange/NAME/KEY`; null if the exchange cannot have
+ * an entry.
+ */
 function toEntry({ name, type, prefix, isInternal }: ConvertedExchange): ExchangeEntry | null {
   if (name === topicExchange || isInternal || isExchangePattern(name)) return null;
   const topic = prefix.slice(0, -1);
@@ -132,8 +137,12 @@ export class Exchanges {
   }
 
   /**
-   * Returns the names of the queues that get a message, and whether each gets all such messages. `key`: null for the
-   * keys with which `from` gets messages.
+   * Finds the queues that get the dead letters of the queue `from`, whose dead letter exchange is `exchange`. `from` is
+   * `*` if the queue is not known by name.
+   *
+   * `key` is the dead letter routing key. If it is null, a dead letter keeps its original key, which is the name of
+   * `from` or a key of one of the bindings of `from`. `getAll` tells whether every dead letter reaches at least one of
+   * the queues.
    */
   queuesFor(
     exchange: string,
@@ -153,7 +162,9 @@ export class Exchanges {
     return { queues: [...new Set(fitting.map(({ queue }) => queue))], getAll };
   }
 
-  /** Lists the exchanges, lets the queues collect the topics of their bindings, and reports both. */
+  /**
+   * Lists the exchanges, lets the queues collect the topics of their bindings, and reports the exchanges and bindings.
+   */
   convert(broker: ConvertedBroker): void {
     broker.exchanges = this.all.flatMap((exchange) => toEntry(exchange) ?? []);
     for (const definition of this.#definitions.exchanges) definition.report(...this.#describe(definition));
@@ -247,7 +258,10 @@ export class Exchanges {
     return isPattern(pattern) ? pattern : null;
   }
 
-  /** `passed`: the exchanges on the way here. A message passes each one once. */
+  /**
+   * Follows a binding to the queues that it leads to, also through further exchanges. `passed`: the exchanges before
+   * this binding. A message passes each exchange only once.
+   */
   #routes(binding: Definition, passed: readonly string[], budget = { left: routesMax }): readonly Route[] {
     const [keys, target] = [this.#keysOf(binding), binding.text('destination')];
     if (keys === null || budget.left-- < 0 || passed.length > 100) return [];

@@ -2,9 +2,9 @@ import { hasWildcard, intersectPatterns } from '@lockstep/core';
 
 import { covers, isPattern, withIntersections } from '../patterns.ts';
 
-/** Marks in an expanded expression. No name has these characters. */
+/** Marks that stand for `^`, `$`, `.*`, `.+` and `[^.]+` in an expanded expression. No name has these characters. */
 const [START, END, ANY, SOME, LEVEL] = ['\u0001', '\u0002', '\u0003', '\u0004', '\u0005'] as const;
-/** Any one character. Only globs have it. */
+/** The mark for any one character. It is used only when an expression is expanded for globs. */
 const ONE = '\u0006';
 const MARKS: readonly string[] = [START, END, ANY, SOME, LEVEL];
 const alternativesMax = 500;
@@ -89,7 +89,10 @@ class Expansion {
   }
 }
 
-/** Returns the levels of a pattern that matches only what the text matches, and whether it matches all of that. */
+/**
+ * Converts one text of an `Expansion` to the levels of a pattern, which matches no name that the text does not match.
+ * `isExact`: the pattern also matches every name that the text matches.
+ */
 function toLevels(text: string): { readonly levels: string | null; readonly isExact: boolean } {
   const whole = `${text.startsWith(START) ? '' : ANY}${text}${text.endsWith(END) ? '' : ANY}`;
   const bare = whole
@@ -135,7 +138,8 @@ function toPatterns(
   const patterns = found.flatMap(({ levels }) => (levels === null ? [] : [prefix + levels]));
   const isExact = expansion.isExact && found.every((one) => one.isExact) && patterns.every(isPattern);
   const valid = patterns.filter(isPattern);
-  // One expression must not stop the whole conversion. The report asks for the entries that it lacks.
+  // If the patterns overlap in too many ways, `toFirstMatch` would end the whole conversion. So the patterns with
+  // wildcards are dropped, and the report asks the operator to add the missing entries.
   if (withIntersections([...valid, `${prefix}>`]) === null)
     return { patterns: valid.filter((pattern) => !hasWildcard(pattern)), isExact: false };
   return { patterns: valid, isExact: isExact && !expression.startsWith('(?i)') };
@@ -157,7 +161,8 @@ function toGlobs(expression: string, prefix: string): readonly string[] | null {
         .replace(/\*+/g, '*')
     );
   });
-  // A mark that is left over makes a text invalid.
+  // A mark without an equivalent in globs, such as `LEVEL`, stays in the text. `isPattern` refuses that text, because
+  // marks are control characters.
   return globs.every(isPattern) ? [...new Set(globs)] : null;
 }
 
@@ -166,7 +171,7 @@ function toGlobs(expression: string, prefix: string): readonly string[] | null {
  * only whole levels as wildcards, so they can be narrower than the expression. They are never wider.
  */
 export class NameSet {
-  /** The patterns at whose borders `covers` changes. */
+  /** The patterns that the set includes or excludes. A list of entries for this set needs an entry for each of them. */
   readonly patterns: readonly string[];
   /** Whether the patterns describe all names of the set. */
   readonly isExact: boolean;
@@ -238,7 +243,10 @@ export class NameSet {
     return this.#expression?.test(name) === true;
   }
 
-  /** Whether the set has the destination, or the destinations of the pattern that no narrower one of `patterns` matches. */
+  /**
+   * Whether the set has the destination. For a pattern with wildcards, narrower exceptions are ignored, because they
+   * get entries of their own: a set of all names except `a.>` covers `>`.
+   */
   covers(pattern: string): boolean {
     if (!hasWildcard(pattern))
       return this.has(pattern.slice(this.#prefix.length)) || this.roots.some((root) => covers(root, pattern));

@@ -44,7 +44,10 @@ export const DEFAULTS: ConvertedPolicy = {
   expired: 'discard',
 };
 
-/** `sources`: the arguments, and then the policies. */
+/**
+ * Merges a queue's arguments and policies. The earliest source that has a key wins, except that the lowest value wins
+ * for the keys in `LIMITS`.
+ */
 export function merge(sources: readonly DefinitionFields[]): DefinitionFields {
   const merged = Object.fromEntries(sources.toReversed().flatMap((source) => Object.entries(source)));
   for (const key of Object.keys(LIMITS)) {
@@ -71,7 +74,7 @@ export interface Translation {
   readonly remarks: readonly Verdict[];
 }
 
-/** `queue`: its name, or null for the queues of a pattern. */
+/** `queue`: the name of the queue with these settings, or null if they apply to all queues of a pattern. */
 function translateDeadLetters(settings: DefinitionFields, queue: string | null, exchanges: Exchanges): Translation {
   if (settings['dead-letter-exchange'] === undefined) return { policy: {}, remarks: [] };
   const key = settings['dead-letter-routing-key'] === undefined ? null : textOf(settings['dead-letter-routing-key']);
@@ -99,7 +102,8 @@ function translateDeadLetters(settings: DefinitionFields, queue: string | null, 
 /** Only quorum queues count deliveries, and they include those to lost connections. */
 function translateDeliveries(policy: ConvertedPolicy, { version }: QueueContext): Translation {
   if ('maxDeliveries' in policy) return { policy: { countLostConnections: true }, remarks: [] };
-  // If the version is unknown, the limit must not destroy messages.
+  // If the version is unknown, the default limit is set only for a queue that has a dead letter queue, so that a wrong
+  // guess destroys no messages.
   const hasLimit = version === null ? 'deadLetter' in policy : version >= 4;
   const text = `The files do not tell RabbitMQ's version. From 4.0 on, a quorum queue has \`maxDeliveries: ${deliveryLimit + 1}\`, and before that 0: check the value.`;
   return {

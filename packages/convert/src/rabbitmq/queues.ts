@@ -22,7 +22,9 @@ const UNSUPPORTED_KEYS: Readonly<Record<string, RegExp>> = {
     /^(?:expires|message-ttl|dead-letter-|max-length$|max-in-memory-|max-priority|overflow|queue-mode|queue-version|single-active-consumer|delivery-limit|ha-|queue-master-locator|target-group-size)/,
 };
 
-/** Every `x-queue-name` needs the permissions of its queue. */
+/**
+ * `subscribeByName`: as in RabbitMQ, a SUBSCRIBE with `x-queue-name` needs the permissions for the queue that it names.
+ */
 const QUEUE_DEFAULTS: ConvertedPolicy = { ...DEFAULTS, subscribeByName: true };
 
 function argumentsOf(queue: Definition | undefined): DefinitionFields {
@@ -189,7 +191,10 @@ function toEntries(
   return [...entries.values()];
 }
 
-/** Returns the keys for all topics, whose subscriptions are queues at RabbitMQ, and get its policies. */
+/**
+ * Returns the policy for all topics. In RabbitMQ, each subscription to a topic is a queue, so the policies that match
+ * the names of these queues apply to it.
+ */
 function convertSubscriptions(
   ruleLists: readonly (readonly Rule[])[],
   exchanges: QueueContext['exchanges'],

@@ -11,7 +11,7 @@ import type { Conf } from './conf-files.ts';
 import { fieldsOf, textOf } from './definitions.ts';
 import type { Definition, Definitions } from './definitions.ts';
 
-/** Lockstep's commands send the host of their URI in CONNECT. */
+/** These become aliases of the default host, because Lockstep's commands send the host of their URI in CONNECT. */
 const LOCAL_NAMES = ['localhost', '127.0.0.1'];
 
 /** What all virtual hosts share. */
@@ -74,7 +74,7 @@ function describeName(vhost: string, name: string, defaultVhost: string): Verdic
   return ['todo', `${cause} This virtual host has the name ${name}: let its clients send that as \`host\`.`];
 }
 
-/** The virtual hosts of RabbitMQ as those of one broker. */
+/** Joins RabbitMQ's virtual hosts into one Lockstep broker with several virtual hosts. */
 export class VirtualHosts {
   readonly #definitions: Definitions;
   readonly #server: Server;
