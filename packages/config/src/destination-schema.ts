@@ -68,7 +68,7 @@ function queue(description: string): z.ZodType<string> {
   });
 }
 
-/** Whether an entry can name this destination, or pattern, for collecting topics. */
+/** Whether the name is valid in an entry with `topics`, as the collecting queue or as one of its topics. */
 export function hasValidBareName(name: string): boolean {
   return /^[^,\p{Cc}]{1,255}$/u.test(bareName(name));
 }

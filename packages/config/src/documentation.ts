@@ -49,7 +49,10 @@ Keep \`users\`, \`ldap\`, \`oidc\`, \`permissions\`, \`restricted\`, \`hosts\`, 
 const USERS_VARIABLE = `\`LOCKSTEP_USERS\` has an entry \`NAME:PASSWORD\` or \`NAME:PASSWORD:GROUP,GROUP\` for each user, separated by blanks or line ends.
 The password is a hash as \`lockstep passwd\` prints it, or the password itself, without blanks and colons.`;
 
-/** Errors spell out the allowed values. The page explains each notation once, so its tables only name it. */
+/**
+ * Short names for the long descriptions of allowed values that error messages use. The generated page explains each
+ * notation once, so its tables need only the short name.
+ */
 const notations: readonly (readonly [RegExp, string])[] = [
   [/^a (size|time) of at least (\w+), such as .*/, '$1 ≥ $2'],
   [/^a (size|time), such as [^;]*/, '$1'],
@@ -75,7 +78,10 @@ function cell(text: string): string {
   return linkPages(text).replaceAll('|', '\\|');
 }
 
-/** Descriptions name pages by their path in the repository, because editors show them too. */
+/**
+ * Turns paths such as `docs/operate/security.md` into Markdown links. The descriptions of keys have plain paths,
+ * because editors also show these descriptions, from the JSON Schema.
+ */
 function linkPages(text: string): string {
   return text.replaceAll(/docs\/(operate|clients)\/([a-z-]+)\.md(#[a-z-]+)?/g, (_path, folder, page, anchor = '') => {
     const target = folder === 'operate' ? `${page}.md` : `../${folder}/${page}.md`;

@@ -66,7 +66,7 @@ interface Values {
 const reservedTopics = reservedTopicPrefixes.map((prefix) => prefix.slice(0, -1));
 const remedy = 'give this entry another `topic`';
 
-/** Returns why an entry is invalid whatever the others are; null if it is not. */
+/** Returns why an entry is invalid by itself, regardless of the other entries; null if it is valid. */
 function explainEntry(entry: ExchangeEntry): string | null {
   const { name, type, topic } = entry;
   if (name === topicExchange) return 'is built in: its keys are the topics themselves, so remove this entry';

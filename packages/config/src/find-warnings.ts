@@ -50,9 +50,11 @@ export function findWarnings(file: YamlFile | null, values: ConfigValues, merged
   });
   for (const key of ['permissions', 'destinations'] as const) {
     for (const { index, match, reason } of findCoveredEntries(values[key] ?? [])) {
-      // The first entry for the whole broker names its administrators, so it has an effect even behind a wider entry.
+      // The first entry for the whole broker names the broker's administrators, so it has an effect even if an earlier
+      // entry matches all its destinations.
       if (key === 'permissions' && index === values.permissions!.findIndex(isRuleOfBroker)) continue;
-      // An entry that only sets `topics` has an effect too, because that key counts in every matching entry.
+      // An entry that only sets `topics` has an effect even if an earlier entry covers it, because that key counts in
+      // every matching entry.
       const written = Object.keys(getIn(merged.values, [key, index]) ?? {});
       if (written.includes('topics') && written.every((one) => /^(?:host|match|topics|selector)$/.test(one))) continue;
       const path = [key, index, 'match'];
@@ -131,7 +133,10 @@ function findUnreachableQueues({ destinations = [] }: ConfigValues): Finding[] {
   });
 }
 
-/** Finds entries that make `A::A` a stream, but not `A`. They are valid, because the stream may be used alone. */
+/**
+ * Finds entries that make `A::A` a stream, but not `A`. `A::A` is Artemis' qualified name for the queue `A`. Such an
+ * entry is not an error, because clients may use only the qualified name.
+ */
 function findLoneAliasStreams({ destinations = [] }: ConfigValues): Finding[] {
   return forEachHost(destinations, (ofHost, placeOf, host) =>
     ofHost.flatMap(({ host: own = defaultHost, match, stream }, index) => {
@@ -268,8 +273,9 @@ function explainLiteralWildcards(pattern: string, isOfPolicy: boolean): string |
 }
 
 /**
- * Warns of a pattern that names only the topic `amq.fanout`, if `exchanges` lists that exchange. Without such an entry
- * the exchange is that single topic, so settings that were written before the entry name only that topic.
+ * Warns of the pattern `/topic/amq.fanout`. The caller asks only if `exchanges` lists amq.fanout. While the exchange is
+ * not listed, all its messages go to that one topic. Once it is listed, a message with a key goes to
+ * `/topic/amq.fanout.KEY`, which a pattern from before the change does not match.
  */
 function explainFanout(pattern: string): string | null {
   if (pattern !== topicNamed('amq.fanout')) return null;

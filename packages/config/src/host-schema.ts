@@ -6,7 +6,10 @@ import { quoteValue } from './config-error.ts';
 
 const nameAllowed = '1 to 255 bytes without control characters, and neither / nor *';
 
-/** The key with which an entry names its virtual host. `others`: allowed values that are no such name. */
+/**
+ * The key with which an entry names its virtual host. `others`: the values that are allowed besides names of virtual
+ * hosts.
+ */
 export function hostKey(description: string, others: readonly string[] = [defaultHost, everyHost]): z.ZodType<string> {
   const allowed =
     others.length === 0
@@ -66,7 +69,10 @@ export function checkHostNames({ virtualHosts = [], hosts = [] }: HostValues): F
   });
 }
 
-/** A misspelt name would leave a host without its permissions or limits. */
+/**
+ * Finds entries that name an unknown virtual host. A misspelt name would leave the intended host without its
+ * permissions or limits.
+ */
 export function checkHostReferences(values: HostValues): Finding[] {
   const known = new Set([undefined, defaultHost, everyHost, ...(values.virtualHosts ?? []).map(({ name }) => name)]);
   const allowed = 'must be a name in `virtualHosts`, in the same file or settings; `lockstep hosts add` adds one';
@@ -80,7 +86,7 @@ export function checkHostReferences(values: HostValues): Finding[] {
 
 /**
  * Runs a check of a list once for each host that its entries name, with the entries that apply there. `placeOf` returns
- * the index of one of these in the whole list.
+ * the index in `entries` for an index in `ofHost`.
  */
 export function forEachHost<Entry extends { readonly host?: string | undefined }, Result>(
   entries: readonly Entry[],

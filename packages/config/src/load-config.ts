@@ -73,12 +73,15 @@ export interface LoginFile {
 export interface NodeSettings extends SettledValues {
   /** Warnings for the log about settings that are probably mistakes. */
   readonly warnings: readonly string[];
-  /** Descriptions of the keys that need users, if there are none, and of the named secrets without a value. */
+  /**
+   * `unprotected` describes the keys that need users, if the configuration has no users. `missingSecrets` describes the
+   * named secrets that have no value.
+   */
   readonly unprotected: readonly string[];
   readonly missingSecrets: readonly string[];
   /** The keys of the broker's settings that the node's own configuration sets. */
   readonly localKeys: readonly string[];
-  /** These keys as they are written in the node's file, with their secrets. */
+  /** Returns the keys of the broker's settings as they are written in the node's file, with their secrets. */
   readonly fileEntries: () => SettingsDocument;
   /** Returns the node's own configuration together with these settings of the broker. @throws ConfigError */
   readonly withDocument: (document: SettingsDocument) => NodeSettings;
@@ -93,7 +96,7 @@ interface SettledValues {
   readonly admin: Address | null;
   /** Whether the admin port accepts requests without a login. */
   readonly adminIsOpen: boolean;
-  /** Whether it refuses users without `admin` or `watch`. */
+  /** Whether the admin port refuses users without `admin` or `watch`. */
   readonly adminIsForOperators: boolean;
   /** Whether the admin port uses HTTPS, with the certificate in `tls`. */
   readonly adminIsSecure: boolean;
@@ -166,8 +169,9 @@ export interface NodeIdentity {
 }
 
 /**
- * For commands that open no ports. Their shell lacks the users and secrets that the service has in its variables, so
- * the rules for a running node do not apply. @throws ConfigError
+ * Loads only the node's identity, for commands that open no ports. The rules for a running node are not checked,
+ * because the operator's shell may lack the variables with users and secrets that the service has.
+ * @throws ConfigError
  */
 export function loadNodeIdentity(sources: ConfigSources): NodeIdentity {
   const { merged, values } = parse(sources, null);
@@ -316,7 +320,7 @@ function settle(
     adminHosts: values.admin?.hosts ?? null,
     cluster: {
       members,
-      // Other nodes may join a broker whose only member is this node.
+      // The node listens for other nodes even if `members` lists only itself, because other nodes may join later.
       listen: cluster.members === undefined ? null : (cluster.listen ?? memberAddress),
       witness: cluster.witness,
       refusedMeansDead: cluster.refusedMeansDead,
@@ -392,7 +396,8 @@ function settleMemory(
   heapBytes: number | undefined,
 ): Pick<LimitOptions, 'halfSentBytes' | 'indexBytes' | 'heapBytes'> & { readonly processBytes: number } {
   const halfBytes = Math.floor(processBytes / 2);
-  // The full index must leave the program and its caches enough room below the first step of `memorySteps`.
+  // The index of waiting messages gets half of the budget, less up to 64 MiB. The process must stay below the first
+  // step of `memorySteps` even with a full index, and the program and its caches need room as well.
   const indexBytes = halfBytes - Math.min(64 * mebibyte, Math.max(0, halfBytes - 64 * mebibyte));
   const heapBytesMax = limits.processBytes === undefined ? Infinity : halfBytes - programHeapBytes;
   return {

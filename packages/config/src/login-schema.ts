@@ -106,8 +106,8 @@ export function checkFilters({ ldap }: LoginValues): Finding[] {
 }
 
 /**
- * Drops the placeholder of a missing secret. A bind with it would count towards the lockout of an account that all
- * nodes use.
+ * If this node lacks the secret that `passcode` names, `passcode` holds a placeholder, which this function drops. A
+ * bind with the placeholder would be a wrong password, and could lock the directory account that all nodes use.
  */
 function withoutMissingSecret(ldap: LdapSettings): LdapSettings {
   return ldap.passcode === missingSecret ? { ...ldap, passcode: undefined } : ldap;

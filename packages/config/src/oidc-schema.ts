@@ -5,7 +5,10 @@ import { durationKey, matchingKey, pathKey, sectionKey } from './leaves.ts';
 import { anyText, hostOfUrl } from './login-schema.ts';
 import type { LoginValues } from './login-schema.ts';
 
-/** Anybody who can change the keys on their way can log in as anybody. */
+/**
+ * Whether the node may fetch the issuer's public keys from this URL: it must use HTTPS, or HTTP on loopback, and
+ * contain no credentials. An attacker who could replace the keys in transit could sign tokens for any user.
+ */
 export function isTrustedUrl(text: string): boolean {
   if (!URL.canParse(text)) return false;
   const url = new URL(text);

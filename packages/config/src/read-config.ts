@@ -61,7 +61,8 @@ export function measureMemory(memoryBytes: number = usableMemory()): {
   const options = [process.env['NODE_OPTIONS'], ...process.execArgv].join(' ');
   const [, mebibytes] = [...options.matchAll(/--max[-_]old[-_]space[-_]size=([1-9]\d*)/g)].at(-1) ?? [];
   const limit = oldGenerationOf(getHeapStatistics().heap_size_limit, memoryKnownToRuntime());
-  // By itself, Node.js would give a container of 256 MiB a heap of the same size, and an option can ask for more.
+  // By itself, Node.js would give a container of 256 MiB a heap of the same size, and `--max-old-space-size` can ask
+  // for even more. So only half of the memory counts as heap, or with that option at most three quarters.
   const wanted = mebibytes === undefined ? memoryBytes / 2 : Number(mebibytes) * 2 ** 20;
   const heapBytes = Math.min(wanted, limit, 0.75 * memoryBytes);
   return { memoryBytes, heapBytes: Math.max(heapBytes / 4, heapBytes - programHeapBytes) };

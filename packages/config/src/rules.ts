@@ -346,7 +346,8 @@ export function checkRules(
     halfSent,
     carried,
     diskLimits,
-    // Version 0.3.0 has stored settings that break these rules. Refusing them would close the broker after an upgrade.
+    // Stored settings are exempt from these rules, because version 0.3.0 accepted settings that break them. Refusing
+    // such settings would close the broker after an upgrade.
     ...(isStored ? [] : [checkFilters, userLevels, checkHostReferences]),
   ];
   return placeFindings(

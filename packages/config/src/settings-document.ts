@@ -32,7 +32,10 @@ export function pickDocument(values: Readonly<Record<string, unknown>>): Setting
   return Object.fromEntries(Object.entries(values).filter(([key]) => documentKeys.includes(key)));
 }
 
-/** Local users are added to those of the document, and win by name. For all other keys the document wins. */
+/**
+ * Combines the node's own configuration with the broker's settings. The users of both are kept, and a local user
+ * replaces the document's user of the same name. For all other keys, the document wins.
+ */
 export function overlayDocument(local: MergedSources, document: SettingsDocument): MergedSources {
   const usersOf = (values: SettingsDocument) => (values['users'] ?? []) as readonly { readonly name: string }[];
   const localNames = new Set(usersOf(local.values).map(({ name }) => name));

@@ -12,7 +12,10 @@ export interface Setting {
   readonly path: ConfigPath;
   /** Converts the text of the flag to the value of the key. */
   readonly read: (text: string) => unknown;
-  /** It has no flag, because other users of the machine can read command lines, and errors do not show it. */
+  /**
+   * The value is a secret. Errors do not show it, and only its variable can set it, because other users of the machine
+   * can read command lines.
+   */
   readonly isSecret?: boolean;
 }
 
@@ -131,7 +134,8 @@ function setIn(values: Record<string, unknown>, path: ConfigPath, value: unknown
   let at = values;
   for (const step of path.slice(0, -1)) {
     const below = at[step];
-    // A value that should be a map is replaced, so that the flag can be set.
+    // If the file has no map at this step, as in `admin: 8161`, an empty map replaces its value, so that the key of the
+    // flag can be set.
     if (!isObject(below)) at[step] = {};
     at = at[step] as Record<string, unknown>;
   }
@@ -156,7 +160,7 @@ export interface ConfigSources {
   readonly exists: (path: string) => boolean;
   /** Whether the broker's settings in that data directory have users; absent: they have none. */
   readonly brokerHasUsers?: (data: string) => boolean;
-  /** See `UserSettings.isHashedHere`; absent: no hash is. */
+  /** See `UserSettings.isHashedHere`. Absent: this process has made none of the hashes. */
   readonly isHashedHere?: (hash: string | null) => boolean;
 }
 
@@ -179,7 +183,7 @@ export class PathReader {
     const isOfFile = this.#merged.fromFile(path) && file !== null;
     const absolute = resolvePath(isOfFile ? file.directory : workingDirectory, text);
     const expanded = EXPANDED.exec(text)?.[0];
-    // A directory with this literal name may exist and be in use.
+    // If a path with this literal name exists, it is accepted, because the node may already be using it.
     if (expanded !== undefined && !exists(absolute)) {
       const allowed = `must be written in full: ${expanded} is not expanded here, and would be the name of a directory`;
       this.problems.push({ where: this.#merged.origin(path), key: path.join('.'), given: `'${text}'`, allowed });

@@ -32,7 +32,7 @@ export async function hashListedPasswords(
 
 /**
  * Parses `NAME:HASH` or `NAME:HASH:GROUP,GROUP` for each user, separated by white space.
- * @throws TypeError without a part of the text, which may be a password
+ * @throws TypeError whose message quotes nothing of the text, because the text may contain a password
  */
 export function parseUserList(text: string): readonly ListedUser[] {
   return entriesOf(text).map((entry, index) => {

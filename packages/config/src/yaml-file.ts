@@ -15,7 +15,10 @@ export interface YamlFile {
   locate(path: ConfigPath): string;
   /** All keys and values as they are written in the file. */
   readonly scalars: readonly WrittenScalar[];
-  /** A character that looks like a blank but is not one. It is the cause of all other errors. Null: there is none. */
+  /**
+   * The first character that looks like a blank but is not one; null: there is none. If the file has errors, this
+   * character is reported as their probable cause.
+   */
   readonly oddBlank: ConfigProblem | null;
 }
 
@@ -61,7 +64,10 @@ export function parseYamlFile(name: string, typed: string): YamlFile {
   };
 }
 
-/** The parser limits what aliases may expand to, and only throws when the values are built. */
+/**
+ * Builds the values. The parser reports two errors only at this step: aliases that expand to too many values, and an
+ * invalid merge key.
+ */
 function valuesOf(document: Document, where: string): unknown {
   try {
     return document.toJS() ?? {};

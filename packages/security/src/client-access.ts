@@ -67,7 +67,10 @@ export class ClientAccess implements Access {
     return this.#findChangeOfLogin() ?? this.#security.findRefusal(this.#entrance)?.reason ?? null;
   }
 
-  /** Returns the same client under other settings. `isRepeated`: it logs in again, with what it has sent before. */
+  /**
+   * Returns the same client under other settings. This is for previews of a change. `isRepeated`: the client is assumed
+   * to reconnect with the same CONNECT, instead of keeping its connection.
+   */
   under(security: CurrentSecurity, isRepeated: boolean): ClientAccess {
     return new ClientAccess(security, this.#entrance, this.user, isRepeated ? this.#nextEntry(security) : this.#entry);
   }

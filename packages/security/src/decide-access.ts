@@ -57,7 +57,7 @@ export function decideHostAccess(
   const host = hostOf(destination);
   const rules = hosts.rulesOf(host);
   // A schedule can hold a message for any destination, so reading the schedules needs `read` for all queues and topics.
-  // An administrator of the broker is exempt, because a backup shows them anyway.
+  // An administrator of the broker is exempt, because that user can see the schedules in a backup anyway.
   if (action === 'read' && isScheduleQueue(destination) && !hosts.administersBroker(requester)) {
     const unread = [allQueues, allTopics].find((all) => rules?.grants(requester, 'read', all) === false);
     if (unread !== undefined) return { permission: 'read', destination: unread };
@@ -83,8 +83,8 @@ function directoryOfHost(all: DestinationDirectory, host: string): DestinationDi
 }
 
 /**
- * Decides about one line of a plan, for all protocols; null: the user may do it. Composite destinations and patterns
- * require the permission for each member.
+ * Decides about one action that a request needs, for all protocols; null: the user may do it. Composite destinations
+ * and patterns require the permission for each member.
  */
 export function decideAccess(
   requester: Requester,
@@ -113,8 +113,8 @@ function gravestOf(denials: readonly (Denial | null)[]): Denial | null {
 }
 
 /**
- * Adds to a denial how the user's name is spelled as a level of a destination. If that spelling has escapes, the user
- * may have left them out.
+ * Adds to a denial how the user's name is spelled as a level of a destination. This is done only if that spelling has
+ * escapes, because the user may have been denied for leaving them out.
  */
 function addUserLevel(denial: Denial, { user }: Grantee, rules: PermissionRules): Denial {
   const userLevel = user === null ? null : levelOfUser(user);
@@ -122,7 +122,10 @@ function addUserLevel(denial: Denial, { user }: Grantee, rules: PermissionRules)
   return rules.resemblesUserDestination(denial.destination ?? '') ? { ...denial, userLevel } : denial;
 }
 
-/** Earlier versions created queues with commas in their names. */
+/**
+ * Splits a composite destination into its members. If a part lacks a prefix such as `/queue/`, the text is taken as a
+ * single name, because earlier versions created queues with commas in their names.
+ */
 function splitDestination(destination: string): readonly string[] {
   const parts = splitComposite(destination);
   return parts.every(hasPrefix) ? parts : [destination];

@@ -93,7 +93,8 @@ function admitRequest(node: NodeSituation, port: AdminPort, request: RequestKind
     return isInformed || request === 'change' ? notCaughtUp : withoutSettings;
   if (node.hasLogins) return 'users';
   if (node.settings === 'unusable') return unusableSettings;
-  // On loopback, the port stays open for `lockstep users add`.
+  // A node that needs users and has none keeps an admin port on loopback open, so that `lockstep users add` can add the
+  // first user.
   return findMissingLogins(node, isExposed) ?? 'anybody';
 }
 
@@ -106,7 +107,8 @@ function findLastServed(node: NodeSituation): RequestKind {
   const { contact, hasLogins } = node;
   const hasMaster = contact === 'catching-up' || contact === 'caught-up';
   if (knowsLogins(node)) return contact === 'caught-up' ? 'change' : hasMaster ? 'local' : 'private';
-  // Without a master, the node has nothing of the broker that it could give away.
+  // From here on, the node does not know the broker's settings. While it has no master, it has no data of the broker
+  // that a request could reveal, so its local users may make more kinds of requests.
   if (hasLogins) return hasMaster ? 'watch' : 'private';
   if (contact === 'no-broker') return 'diagnosis';
   return hasMaster ? 'status' : 'alarms';

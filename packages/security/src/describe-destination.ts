@@ -39,7 +39,8 @@ export function describeDestination(name: string, directory: DestinationDirector
   const itself = { kind: 'ordinary', sources: [], origins: [name], isAlias: aliasTargetOf(name) !== null } as const;
   if (isTemporary(name)) return { ...itself, kind: 'temporary' };
   if (isDurableQueue(name)) {
-    // A consumer that subscribes before the subscription exists could receive messages of any topic.
+    // A client can subscribe to `/dsub/NAME` before that durable subscription exists. The subscription may later be
+    // bound to any topic, so all topics count as its sources until then.
     const bound = directory.topicOf(name) ?? allTopics;
     const [topics, queue] = [splitComposite(bound), queueOfNamedSubscription(name, bound)];
     const takesQueue = queue !== null && directory.isSubscribedByName?.(queue) === true;

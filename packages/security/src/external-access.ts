@@ -24,7 +24,10 @@ export interface GroupPermissions {
   recheckSessions(): void;
 }
 
-/** Checks a further token. A text is the reason to refuse it; null: the keys of the issuer cannot be fetched now. */
+/**
+ * Checks a token with which a client renews its login. Resolves with the user, with the reason to refuse the token, or
+ * with null if the keys of the issuer cannot be fetched now.
+ */
 type CheckToken = (token: string) => Promise<ExternalIdentity | string | null>;
 
 export interface ExternalAccessParts {
@@ -53,7 +56,10 @@ export class ExternalAccess implements Access {
   readonly token?: RenewableToken;
   readonly #parts: ExternalAccessParts;
   #identity: ExternalIdentity;
-  /** Renewals take effect in the order of their frames. A session can outlive a refusal, and try again. */
+  /**
+   * The latest renewal. Each renewal waits for the previous one, so that they take effect in the order of their frames.
+   * A refused renewal need not end the session, so further renewals can follow it.
+   */
   #lastRenewal: Promise<string | null> = Promise.resolve(null);
   /**
    * The token of the latest renewal, if it could not be checked because the issuer is down. The previous token applies

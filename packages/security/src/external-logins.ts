@@ -61,7 +61,10 @@ export interface DirectoryLogin {
 const directoryChecksMax = 8;
 const passcodeLengthMax = 1024;
 const issuerUnavailable = 'the keys of the issuer cannot be fetched now: try again later';
-/** Spares the directory the searches for a client that reconnects at once. */
+/**
+ * How long a refusal by the directory is cached. This spares the directory the searches for a refused client that
+ * reconnects at once.
+ */
 const refusalCacheMs = 5000;
 const probeIntervalMs = { working: 30_000, failing: 3000 };
 
@@ -96,15 +99,18 @@ class Source<Settings> {
 }
 
 /**
- * Admits the users of a directory, and clients with tokens. Neither can take the name of a configured user, who would
- * lose durable subscriptions and the trust in `user-id` to them.
+ * Admits the users of a directory, and clients with tokens. Neither may log in under the name of a configured user,
+ * because they could then take over that user's durable subscriptions and send that name as `user-id`.
  */
 export class ExternalLogins {
   readonly #services: LoginServices;
   readonly #permissions: GroupPermissions;
   readonly #hasher: Pick<PasswordHasher, 'fingerprint'>;
   readonly #clock: Clock;
-  /** Apart from the queue of configured users, who never wait for the directory. */
+  /**
+   * The logins that wait for the directory. Configured users have a separate queue, so they never wait for the
+   * directory.
+   */
   readonly #queue: PasswordQueue;
   /** The directory's answers, by the fingerprint of name and password. */
   readonly #cache = new Map<string, { readonly verdict: ExternalIdentity | LoginRefusal; readonly untilMs: number }>();
@@ -147,7 +153,10 @@ export class ExternalLogins {
     this.#seenGroups.clear();
   }
 
-  /** The directory is asked at the next login of this user, or with null of every user. Sessions continue. */
+  /**
+   * Forgets the cached logins of this user, or with null of all users, so that their next login asks the directory.
+   * Open sessions continue.
+   */
   forgetLogins(user: string | null): void {
     this.#forgettings++;
     for (const [fingerprint, { verdict }] of this.#cache) {
@@ -155,7 +164,10 @@ export class ExternalLogins {
     }
   }
 
-  /** The directory gets passwords again that it has refused, also that of `bindDn`. */
+  /**
+   * Forgets which passwords the directory has refused, including the passcode of `bindDn`, so that they are sent to the
+   * directory again. A reload calls it.
+   */
   forgetRefusals(): void {
     for (const [fingerprint, { verdict }] of this.#cache) if ('refusal' in verdict) this.#cache.delete(fingerprint);
     this.#ldap?.forgetRefusals();
@@ -203,7 +215,10 @@ export class ExternalLogins {
     );
   }
 
-  /** Calls `answer` before or after it returns. The result removes the login from the queue. */
+  /**
+   * Calls `answer` before or after it returns. Returns a function that removes the login from the queue; null if the
+   * login was not queued.
+   */
   admitByDirectory(
     { login, passcode, sessionMs }: DirectoryLogin,
     from: ConnectionOrigin,
@@ -224,8 +239,8 @@ export class ExternalLogins {
     const answerFromCache = (): boolean => {
       const cached = this.#cache.get(fingerprint);
       if (cached !== undefined && this.#clock.monotonicMs() < cached.untilMs) decide(cached.verdict);
-      // No server worked for a check that ran while this login waited. The login fails at once, instead of waiting for
-      // the same timeouts again.
+      // While this login waited in the queue, the check of another login found that no server works. This login fails
+      // at once, instead of waiting for the same timeouts again.
       else if (this.#outages !== outagesBefore) decide('unavailable');
       else return false;
       return true;
@@ -280,7 +295,10 @@ export class ExternalLogins {
     return this.#checkToken(token, trace);
   }
 
-  /** Asks again if the settings have changed during the check. */
+  /**
+   * Checks a login at the directory or issuer that `current` returns. If a change of the settings replaces that source
+   * during the check, the login is checked again at the new source.
+   */
   async #ask(
     current: () => Source<unknown> | null,
     login: string,

@@ -34,8 +34,8 @@ export class HostPermissions {
     this.virtualHosts = new Map(virtualHosts.map((host) => [host.name, host]));
     this.#rules = permissions && new ByHost(permissions, (rules) => new PermissionRules(rules));
     this.#brokerAdmins = permissions?.find(isRuleOfBroker)?.admin ?? [];
-    // The broker's watchers come from the first entry for the whole broker, and also from the first one that has `host:
-    // '*'`. An earlier entry for '>' without `host` does not hide that one.
+    // The broker's watchers come from the first entry for the whole broker, and also from the first one that has
+    // `host: '*'`. So an earlier entry for '>' without `host` does not hide the watchers of the entry with `host: '*'`.
     const ofBroker = permissions?.filter(isRuleOfBroker) ?? [];
     this.#brokerWatchers = [ofBroker[0], ofBroker.find(({ host }) => host === everyHost)].flatMap(
       (rule) => rule?.watch ?? [],

@@ -15,8 +15,8 @@ const comparisonPattern = new RegExp(`^(${attribute})([<>~]?)$`);
 const extensiblePattern = new RegExp(`^(${attribute})?(:dn)?(?::(${name}))?:$`, 'i');
 
 /**
- * Encodes a search filter (RFC 4515); null if the text is none. Like `ldapsearch`, it accepts white space between the
- * parts. The parser of ldapts does not, and it reads `\c3\bc` as two characters instead of two bytes.
+ * Encodes a search filter (RFC 4515); null if the text is not a valid filter. Like `ldapsearch`, it accepts white space
+ * between the parts. The parser of ldapts does not, and it reads `\c3\bc` as two characters instead of two bytes.
  */
 export function encodeFilter(text: string): BerElement | null {
   // A value cannot contain a parenthesis, so each token is an opening with its operator, a closing, or an assertion.

@@ -27,7 +27,7 @@ export class LoginCache {
     }
   }
 
-  /** A passcode that was wrong may be correct after the change. */
+  /** Forgets the wrong logins, because a passcode that was wrong may be correct after a change of the users. */
   passwordsChanged(): void {
     this.#wrong.clear();
   }

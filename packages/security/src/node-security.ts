@@ -68,10 +68,16 @@ type Answer = (admission: Admission) => void;
 
 const noOthers: OtherMembers = { withUsers: null, isKnown: true, ask: () => Promise.resolve() };
 const caughtUp: NodeProgress = { isWitness: false, contact: 'caught-up', knowsSettings: true };
-/** A node reads no CONNECT before it has caught up, so a login only waits for the last steps of its start. */
+/**
+ * How often a STOMP login that arrives before the node is ready checks again. The wait is short: a node reads no
+ * CONNECT before it has caught up, so only the last steps of its start remain.
+ */
 const readyPollMs = 10;
 
-/** For the log only. Many clients send the name of the server as `host`. */
+/**
+ * Added to the log line, but not to the client's ERROR, when a CONNECT names an unknown `host`. Many clients send the
+ * name of the server as `host`.
+ */
 const hostsAdvice =
   '; if it is a name of this broker, make it an alias of the default host with `lockstep hosts aliases add`';
 
@@ -307,7 +313,7 @@ export class NodeSecurity implements NodeAccess {
     const answerOnce: Answer = (ofLogin) => {
       if (!isPending) return;
       isPending = false;
-      // At the admin port, each request names its own host.
+      // Only a STOMP login enters a virtual host here. At the admin port, each request names its own host.
       const admission = policy.entrance === undefined ? this.#enterHost(ofLogin, claim) : ofLogin;
       if (admission.outcome === 'refused') {
         const login = claim.login === undefined ? null : withoutToken(claim.login);
@@ -364,7 +370,10 @@ export class NodeSecurity implements NodeAccess {
     return null;
   }
 
-  /** The login of a token is ignored, unless it names a configured user, whose password can have any form. */
+  /**
+   * Whether the passcode is checked as a token. The header `login` is then ignored. If `login` names a configured user,
+   * the passcode is checked as that user's password, even if it looks like a token.
+   */
   #isTokenLogin({ login = '', passcode = '' }: ConnectCredentials): boolean {
     return this.acceptsTokens && isToken(passcode) && !this.#users.has(login);
   }
@@ -416,7 +425,8 @@ export class NodeSecurity implements NodeAccess {
     if (decideFromCache()) return null;
     const hash = (password === null ? undefined : parsePasswordHash(password)) ?? UNKNOWN_USER_HASH;
     const withdraw = this.#queue.add(from.remote.host, {
-      // The queue remembers the names of failed logins, which can be as long as a frame's headers.
+      // The queue gets a fingerprint instead of the name, because it remembers the names of failed logins, and a name
+      // can be as long as a frame's headers.
       login: this.#hasher.fingerprint(login, ''),
       isLeaving: () => from.isLeaving?.() === true,
       answerFromCache: decideFromCache,

@@ -117,10 +117,10 @@ interface Place {
 }
 
 /**
- * Checks passwords one at a time by default, so that a flood of logins uses at most one CPU and one of the worker threads that
- * disk access needs too. Addresses take turns, and so do the names of an address: a flood or repeated guesses delay
- * only themselves. Clients that may be gone come last. A `Lock` does not fit here, because it serves in order of
- * arrival.
+ * Checks passwords one at a time by default, so that a flood of logins uses at most one CPU and one of the worker
+ * threads that disk access needs too. Addresses take turns, and so do the names of an address: a flood or repeated
+ * guesses delay only themselves. Clients that have closed their side of the connection (`isLeaving`) come last. A
+ * `Lock` does not fit here, because it serves in order of arrival.
  */
 export class PasswordQueue {
   readonly #checksMax: number;
@@ -130,7 +130,10 @@ export class PasswordQueue {
   readonly #throttle: LoginThrottle;
   readonly #clock: Clock;
   #waiting = 0;
-  /** The running checks. Each name at an address has at most one, so that guesses can't overtake their delay. */
+  /**
+   * The running checks. Each name at an address has at most one, so that parallel guesses cannot avoid the delay that
+   * follows a wrong passcode.
+   */
   readonly #checking = new Set<string>();
   /** Expires when the first delayed login may be checked. */
   #delayTimer: Timer | null = null;

@@ -71,7 +71,10 @@ interface CompiledRule extends PermissionRule {
 }
 
 export const EVERY_GROUP = '*';
-/** Longer names bypass the index, which remembers recent names: a client can send very long ones. */
+/**
+ * Names above this length are not looked up in the index. The index caches recent names, and a client could fill that
+ * cache with very long ones.
+ */
 const indexedLengthMax = 1024;
 /**
  * A value for `{user}` that stands for all users whose level does not occur in the destination's name. It matches no
@@ -81,9 +84,10 @@ const levelOfOthers = '\0';
 
 /**
  * Evaluates the permission entries. The first rule that matches a destination applies; without a match, access is
- * denied. A subscription with wildcards requires permission from every rule that applies to a part of it, up to the first
- * rule that covers all of it. A rule with `{user}` matches only the client's own destinations. Nothing is stored for a
- * user, because there can be millions. Artemis' `A::Q` also needs the permissions for `A` (`#namesOf`).
+ * denied. A subscription with wildcards requires permission from every rule that applies to a part of it, up to the
+ * first rule that covers all of it. A rule with `{user}` matches only the client's own destinations. Nothing is cached
+ * for each user, because there can be millions of users. Artemis' `A::Q` also needs the permissions for `A`
+ * (`#namesOf`).
  */
 export class PermissionRules {
   readonly #rules: readonly CompiledRule[];
@@ -292,8 +296,8 @@ export class PermissionRules {
   }
 
   /**
-   * The rules that may apply, in order: for a pattern all, and for a name those that match it, up to the first without
-   * `{user}`.
+   * Returns the rules that may apply to the destination, in order. For a pattern, these are all rules. For a name, they
+   * are the rules that match it, up to and including the first rule without `{user}`.
    */
   #candidatesFor(destination: string): readonly CompiledRule[] {
     if (destination.length > indexedLengthMax || hasWildcard(destination)) return this.#rules;

@@ -4,20 +4,23 @@ import type { ConnectionAccess } from './connection-access.ts';
 import type { Grantee } from './permission-rules.ts';
 import type { SecuritySettings, VirtualHostSettings } from './security-settings.ts';
 
-/** What the admin port needs to know of some settings. See `NodeSecurity`. */
+/** What the admin port needs to know of the settings in force, or of proposed settings. See `NodeSecurity`. */
 export interface PortSecurity extends Pick<SecuritySettings, 'hosts' | 'permissions'> {
   readonly virtualHosts: ReadonlyMap<string, VirtualHostSettings>;
   isOperator(who: Grantee): boolean;
 }
 
-/** What a monitoring tool gets from a route. A text is the reason why it gets nothing. */
+/**
+ * What a monitoring tool sees at a route of the admin API: whether it sees the whole broker, and which virtual hosts. A
+ * string is the reason why it sees nothing.
+ */
 export type MonitorView = { readonly isWhole: boolean; readonly hosts: readonly string[] } | string;
 
 export interface Monitor {
   readonly route: string;
   /** Null: the tool has needed no login. */
   readonly login: Access | null;
-  /** The admin port's own decision, for any settings. */
+  /** Returns what the admin port would show this tool under the given settings. */
   readonly viewUnder: (security: PortSecurity, login: Access) => MonitorView;
 }
 
@@ -28,8 +31,8 @@ const monitorsMax = 200;
 const lengthMax = 255;
 
 /**
- * Who has connected or monitored since the node's start. A change of the settings can shut them out although they are not
- * connected at that moment.
+ * Remembers the clients and monitoring tools that have connected since the node's start. The preview of a change of the
+ * settings uses them, because the change can shut out a client that is not connected at that moment.
  */
 export class RecentAccess {
   /**

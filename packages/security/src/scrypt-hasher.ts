@@ -49,8 +49,9 @@ export class ScryptHasher implements PasswordHasher {
 }
 
 /**
- * Returns the hash for a user whose hash is `current`. It stays if it is one of this password, because a new hash
- * disconnects the user's clients. A hash of another broker is weak, and is always replaced.
+ * Returns the hash to store when a user's password is set. If the user's `current` hash already matches the password,
+ * it is kept, because a new hash disconnects the user's clients. A hash in another broker's format is weak, and is
+ * always replaced.
  */
 export async function hashUnlessSame(password: string, current: unknown): Promise<string> {
   if (typeof current !== 'string') return hashPassword(password);

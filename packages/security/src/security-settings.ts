@@ -28,7 +28,7 @@ export interface VirtualHostSettings {
 export interface RestrictedSettings extends RestrictedLimits {
   /** The groups whose users are restricted; `*`: every client. */
   readonly groups: readonly string[];
-  /** The groups whose users are not, whatever other groups they have. */
+  /** The groups whose users are not restricted, whatever other groups they have. */
   readonly except: readonly string[];
 }
 
@@ -38,7 +38,7 @@ export interface LdapSettings {
   readonly startTls?: boolean | undefined;
   readonly ca?: string | undefined;
   readonly bindDn?: string | undefined;
-  /** Also absent if `bindDn` needs it and the node lacks the secret. */
+  /** The password of `bindDn`. It is absent if none is configured, and if it names a secret that this node lacks. */
   readonly passcode?: string | undefined;
   readonly userBase: string;
   readonly userAttribute: string;
@@ -80,7 +80,10 @@ export interface SecuritySettings {
   readonly virtualHosts?: readonly VirtualHostSettings[] | undefined;
   /** Whether a node without users refuses clients: it listens beyond loopback, or has permissions. */
   readonly needsUsers?: boolean;
-  /** Whether the node cannot use the broker's settings, so that these are only its local users. */
+  /**
+   * Whether the node cannot use the broker's settings, so that `users` has only the users of the node's own
+   * configuration.
+   */
   readonly isUnusable?: boolean;
   /**
    * Whether the broker's settings have users. The users in the node's file are then meant to be local, and are not
@@ -102,8 +105,9 @@ export function hasLogins({
 }
 
 /**
- * Returns for each section a text of the keys that decide who a user is; null if it is absent. Sessions end when it
- * changes, and continue when servers or times do.
+ * Returns the realm of `ldap` and of `oidc`; null for an absent section. A realm is a text made of the keys that decide
+ * a user's name and groups. The sessions of these users end when the realm changes. They continue when other keys
+ * change, such as servers or timeouts.
  */
 export function realmsOf({
   ldap,

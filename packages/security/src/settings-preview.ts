@@ -106,7 +106,10 @@ export class SettingsPreview implements AccessPreview {
   }
 }
 
-/** Returns the same login under other settings. `isRepeated`: the client logs in again with what it has sent before. */
+/**
+ * Returns the same login under other settings. `isRepeated`: the client is assumed to reconnect with the same CONNECT,
+ * instead of keeping its connection.
+ */
 function rebind(login: Access, security: Security, isRepeated: boolean): Access {
   if (login instanceof ClientAccess) return login.under(security, isRepeated);
   if (!(login instanceof ExternalAccess)) return login;

@@ -37,7 +37,10 @@ export interface LoginTest {
   readonly groups: readonly string[];
   /** The virtual hosts that the user can enter; absent: the broker has only the default one. */
   readonly hosts?: readonly string[];
-  /** Those that apply in these hosts, or in the one that the login names. */
+  /**
+   * The permissions that apply in the hosts that the user can enter. If the login names a host, only those of that
+   * host.
+   */
   readonly permissions: readonly GrantedPermission[];
   readonly warnings: readonly string[];
 }
@@ -156,7 +159,8 @@ async function tryConfiguredUser(
   };
   if (security.user(name)?.password === null)
     return fail(`${name} has no password, and can log in with a certificate only`);
-  // The test enters as a request to the admin port, because at an entrance for STOMP a witness would never answer.
+  // The test enters as a request to the admin port, because it must also work at a witness. A witness is never ready
+  // for STOMP clients, so a STOMP login would wait there for ever.
   const entrance = { port: 'exposed-admin', request: 'local' } as const;
   const listener = security.forListener({ anonymous: false, listener: 'admin', entrance });
   const admission = await new Promise<Admission>((resolve) => {

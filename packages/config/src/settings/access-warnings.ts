@@ -102,7 +102,8 @@ export function* findStrandedSubscriptions(
   const newGroups = groupsByOwner(after);
   const named = [...(after.restricted?.groups ?? []), ...(before.restricted?.except ?? [])];
   const restrictsMore = named.some((group) => isRestricted([group]) && !wasRestricted([group]));
-  // Only the directory or the issuer knows the groups of its users.
+  // An owner who is not in `users` logs in through LDAP or with a token. The broker does not know the groups of such an
+  // owner, so it can only warn that the owner may become restricted.
   const mayRestrictOthers = restrictsMore && hasLogins({ ...after, users: [] });
   const certain: string[] = [];
   const possible: string[] = [];

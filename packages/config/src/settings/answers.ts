@@ -59,10 +59,16 @@ export interface SettingsEffect {
   /** Connected clients that are disconnected, lose `read` or `write`, or cannot connect to the same host again. */
   readonly clients: number;
   readonly disconnected: number;
-  /** Values of `host` that clients have sent for the default host, and that are refused unless they become aliases. */
+  /**
+   * Values of `host` that clients have sent for the default host, and that the broker refuses after the change unless
+   * they become aliases.
+   */
   readonly aliases: readonly string[];
   readonly access: { readonly items: readonly AccessChange[]; readonly count: number };
-  /** Present messages that the change removes, without the conditional losses. */
+  /**
+   * `destroyed` and `deadLettered` count the stored messages that the change removes, without the losses that have
+   * `isConditional`.
+   */
   readonly destroyed: number;
   readonly deadLettered: number;
   readonly isEstimate: boolean;

@@ -39,7 +39,10 @@ export interface ChangeRequest {
   readonly allowOpen: boolean;
   /** Whether the change may remove a virtual host that has messages. */
   readonly force?: boolean;
-  /** In an `adoption`, the files of the members may still set the changed keys. */
+  /**
+   * An `adoption` copies entries from a node's file into the broker's settings. So, unlike the other kinds, it is not
+   * refused if the members' files still set the changed keys.
+   */
   readonly kind: 'document' | 'entry' | 'adoption';
 }
 
@@ -47,7 +50,7 @@ type SettingsNode = Pick<RunningNode, 'queues' | 'services'>;
 
 /** Each revision is one entry of the log, and each node parses it in one turn. */
 export const documentCharactersMax: number = 4 * 1024 * 1024;
-/** How often a change without a base revision is made again after another one came first. */
+/** How often a change without a base revision is tried, if concurrent changes keep taking the next revision first. */
 const attemptsMax = 20;
 
 export function documentOf({ document }: SettingsRevision): SettingsDocument {
@@ -191,7 +194,8 @@ function checkAdministrators(before: SecuritySettings, after: SecuritySettings, 
     ({ name, password, groups }) => password !== null && rules.administersBroker({ user: name, groups }),
   );
   if (administrators.length === 0) {
-    // Only the directory or the issuer knows the members of its groups.
+    // No entry of `users` is an administrator, but a user of LDAP or with a token may be one. The broker does not know
+    // the members of their groups, so it only checks that some group could administer it.
     const groups = ['', ...(permissions?.find(isRuleOfBroker)?.admin ?? []), ...(after.restricted?.except ?? [])];
     const hasAdminGroup = groups.some((group) => rules.administersBroker({ user: null, groups: [group] }));
     if (hasAdminGroup && hasLogins({ ...after, users: [] }))
@@ -215,7 +219,7 @@ interface PlannedChange {
 
 /** What a change means for the members, each of which has a file of its own. */
 interface Review {
-  /** Why members cannot use it. */
+  /** Why members cannot use the changed settings. */
   readonly problems: readonly string[];
   readonly openings: readonly string[];
   readonly overrides: readonly FileOverride[];

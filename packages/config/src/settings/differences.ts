@@ -28,7 +28,10 @@ export function entriesOf(document: SettingsDocument, section: EntrySection): re
   return (document[section] ?? []) as readonly SettingsEntry[];
 }
 
-/** Lists the differences between two valid documents. The order of users, links and virtual hosts is none. */
+/**
+ * Lists the differences between two valid documents. A different order of users, links or virtual hosts does not count
+ * as a difference.
+ */
 export function findDifferences(before: SettingsDocument, after: SettingsDocument): readonly Difference[] {
   return documentKeys.flatMap((section): readonly Difference[] => {
     const [old, fresh] = [before[section], after[section]];

@@ -30,13 +30,15 @@ export interface EntryEdit {
   readonly section: EntrySection;
   /** The `name` or `match` of the entry. */
   readonly name: string;
-  /** For a permission, a policy or an exchange: its `host`. Absent: the one in `values`, or else none. */
+  /** The `host` of a permission, a policy or an exchange. Default: the `host` in `values`, if there is one. */
   readonly host?: string | undefined;
   /** `add` needs a new entry, `change` and `remove` an existing one. `set` adds or changes. */
   readonly action: 'add' | 'change' | 'set' | 'remove';
   /** The keys to set. Null removes a key. */
   readonly values: SettingsEntry;
-  /** The index of the entry afterwards. Absent: it stays, and a new one goes where it takes effect. */
+  /**
+   * The index of the entry afterwards. Absent: an existing entry keeps its place, and `insertEntry` places a new one.
+   */
   readonly position?: number | undefined;
 }
 
@@ -50,8 +52,9 @@ const nouns = {
 } as const;
 
 /**
- * Returns the changed document, which is not validated. A pattern is read as in a frame, so a list stands for several
- * entries. @throws SettingsRefusal
+ * Returns the changed document, which is not validated. A pattern in `edit.name` is read like the destination of a
+ * frame, so a comma-separated list stands for several entries.
+ * @throws SettingsRefusal
  */
 export function editEntry(document: SettingsDocument, edit: EntryEdit): SettingsDocument {
   const { section, name, action, values } = edit;
@@ -78,7 +81,7 @@ function editNamedEntry(document: SettingsDocument, edit: EntryEdit): SettingsDo
     throw new SettingsRefusal('busy', `the settings of the broker already have the ${subject}`);
   const [old] = index === -1 ? [] : entries.splice(index, 1);
   if (action !== 'remove') {
-    // A misspelt key stays, so that the validation reports it.
+    // Null removes a key. An unknown key is kept even with null, so that the validation reports the misspelling.
     const isSet = ([one, value]: [string, unknown]): boolean => value !== null || !knownKeys[section]!.includes(one);
     const entry = Object.fromEntries(
       Object.entries({ ...(host !== undefined && { host }), [key]: name, ...old, ...values }).filter(isSet),

@@ -30,7 +30,10 @@ const warningsMax = 20;
 /** Clients can use these exchanges without an entry. */
 const unlisted: Entries = ['amq.direct', 'amq.fanout'].map((name) => ({ name, type: builtInExchanges.get(name)! }));
 
-/** Returns a warning for each exchange that changes while it has subscriptions, because these keep their topics. */
+/**
+ * Returns a warning for each exchange that changes while it has subscriptions. An existing subscription keeps the
+ * topics that the exchange had when the client subscribed.
+ */
 export async function describeExchangeChanges(
   { services }: Pick<RunningNode, 'services'>,
   clock: Clock,
@@ -68,7 +71,7 @@ function describe(exchange: string, noun: string, names: readonly string[]): str
   return escapeControls(`the exchange ${exchange} changes, and has ${formatQuantity(names.length, noun)}: ${list}`);
 }
 
-/** Returns the names of the subscribers by their exchange, if that changes. */
+/** Returns the names of the subscribers of each exchange whose entry changes. */
 function* findAffected(
   subscribers: readonly Subscriber[],
   before: Entries,

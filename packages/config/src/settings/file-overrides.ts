@@ -14,7 +14,10 @@ import { entriesOf } from './differences.ts';
 
 type LocalSettings = Pick<NodeSettings, 'security' | 'localKeys'>;
 
-/** Returns the entries of a node's own configuration that apply in place of what the document says, or lacks. */
+/**
+ * Returns the entries of a node's own configuration that prevail over the broker's settings in `document`: users that
+ * the document lacks or defines differently, and other keys that the document lacks.
+ */
 export function findPrevailing({ security, localKeys }: LocalSettings, document: SettingsDocument): FileEntries {
   const shared = new Map(entriesOf(document, 'users').map((user) => [String(user['name']), user]));
   const users = security.users.filter(({ name, password, groups, link }) => {
@@ -66,9 +69,12 @@ export interface FileOverridesPorts {
 }
 
 /**
- * Reports entries of a node's file that undo a change of the broker's settings: a user who was removed or changed, or a
- * key that applies again. The history is too short to show this for ever, so the node notes these entries in a file,
- * until they are deleted from its configuration.
+ * Reports entries of a node's file that undo a change of the broker's settings. For example, an operator removes the
+ * user ann from the broker's settings, but the node's file still has her, so she can still log in at this node.
+ * Likewise, a key of the file applies again once the broker's settings no longer have that key.
+ *
+ * To detect this, the node must know which entries of its file the broker's settings once had. The history keeps only
+ * the latest revisions, so the node notes these entries in `overrides.json`, until they are deleted from its file.
  */
 export class FileOverrides {
   readonly #ports: FileOverridesPorts;
@@ -129,7 +135,8 @@ export class FileOverrides {
     try {
       await writeCheckedJson(this.#ports.disk, fileName, 'shared', shared);
     } catch (error) {
-      // The log reports a broken disk itself, and the next revision brings another attempt.
+      // A warning is enough: the replicated log reports a broken disk itself, and the next revision causes another
+      // attempt to write the file.
       this.#ports.log.warn(`${fileName} was not written`, { why: (error as Error).message });
     }
     this.#stored = shared;

@@ -6,7 +6,10 @@ import type { SettingsDocument } from '../settings-document.ts';
 export interface DocumentChange {
   readonly before: SettingsDocument;
   readonly after: SettingsDocument;
-  /** Whether only one entry changes. If that removes the last entry of the settings, it is no accident. */
+  /**
+   * Whether the command changes only one entry. Such a command may remove the last entry of the settings without
+   * `--allow-open`, because the operator has named that entry.
+   */
   readonly isSingleEntry: boolean;
   /** The nodes that are not known to have local logins. */
   readonly withoutLocalLogins: readonly string[];
@@ -20,7 +23,8 @@ export function findOpenings({ before, after, isSingleEntry, withoutLocalLogins 
     const nodes = `${withoutLocalLogins.length === 1 ? 'node' : 'nodes'} ${formatList(withoutLocalLogins.toSorted())}`;
     openings.push(`it leaves ${nodes} without users, so anybody could do everything`);
   }
-  // Permissions in the nodes' files do not make this safe, because nobody has compared them with the removed ones.
+  // Removing all permissions counts as an opening even if the nodes' files have permissions, which then apply. Nobody
+  // has checked that they are as strict as the removed ones.
   if (before['permissions'] !== undefined && after['permissions'] === undefined)
     openings.push("it removes all permissions, so every user may do everything, unless a node's file has some");
   if (before['restricted'] !== undefined && after['restricted'] === undefined)

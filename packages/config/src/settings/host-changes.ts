@@ -54,8 +54,9 @@ export async function checkHostChanges(
 }
 
 /**
- * Call it when the revision is in force. `areRecorded`: the revision lists the removed hosts, so the master deletes
- * their contents. Returns warnings.
+ * Completes the removal of virtual hosts, and returns warnings. Call it when the revision that removes them is in
+ * force. If that revision lists the removed hosts (`areRecorded`), the master deletes their contents, and this function
+ * only waits. Otherwise this function requests the deletion itself.
  */
 export async function finishRemovals(
   removals: Removals,

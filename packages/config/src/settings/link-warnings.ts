@@ -6,9 +6,9 @@ import type { NodeSettings } from '../load-config.ts';
 type Compared = Pick<NodeSettings, 'destinations' | 'links' | 'security'>;
 
 /**
- * Warns of the limits of policies at which subscribers would miss a part of the backlog of a linked broker. A limit
- * gets no warning if the broker had both links and that limit before the change. `isLinked`: other brokers have opened
- * links to this one.
+ * Warns of policies whose `maxMessages` or `maxBytes` could drop topic messages from a linked broker, which sends its
+ * whole backlog at once after an outage. A limit gets no warning if the broker had both links and that limit before the
+ * change. `isLinked`: other brokers have opened links to this one.
  */
 export function findLinkWarnings(before: Compared, after: Compared, isLinked: boolean): readonly string[] {
   const known = isLinked || expectsLinks(before) ? describeLossyLimits(before.destinations) : [];

@@ -60,8 +60,8 @@ const newerValues: readonly NewerValue[] = [
 
 /** Returns a line for each value of a valid document that needs a higher feature level than the one in use. */
 export function findValuesAboveLevel(document: SettingsDocument, level: number): string[] {
-  // The node that makes a change has waited for the level `featureLevels.settings`. A node that sees a lower level is
-  // only behind, and cannot judge the values.
+  // The node that proposes a change has waited until the cluster reached the level `featureLevels.settings`. If the
+  // node that checks the change sees a lower level, it has not caught up with the log yet, and cannot judge the values.
   if (level < featureLevels.settings) return [];
   return newerValues
     .filter(([feature, , isUsed]) => level < featureLevels[feature] && isUsed(document))

@@ -35,7 +35,9 @@ export class PolicyChanges {
     this.#after = new DestinationPolicies(after);
   }
 
-  /** Returns the changes, those with the most queues first. An entry counts also if no queue matches it yet. */
+  /**
+   * Returns the changes, those with the most queues first. An edited entry is listed even if no queue matches it yet.
+   */
   *find(queues: readonly Pick<QueueStatus, 'name' | 'topic'>[]): Steps<readonly PolicyChange[]> {
     const [old, fresh] = [this.#before.rules, this.#after.rules];
     const cost = 1 + old.length + fresh.length;

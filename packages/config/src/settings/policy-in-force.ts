@@ -125,7 +125,7 @@ export function describePolicy(policies: DestinationPolicies, name: string, topi
     .map((key) => {
       const value = rule?.[key] ?? defaultRule[key];
       const text = formatValue(key, value);
-      // Only `alarmAfter` has no default.
+      // Only `alarmAfter` can be undefined. The time after which faults raise an alarm is then shown as its value.
       return { key, value: value ?? faultAlarmMs, text, entry: value === defaultRule[key] ? null : entry };
     });
   const collected = policies.rulesNaming(destination).flatMap((one) => {

@@ -42,7 +42,8 @@ export interface EmbeddedBroker {
   readonly data: string;
   /**
    * Resolves when the broker has a master, and this node serves clients. `createBroker` has waited for that already,
-   * unless there are other members. Clients can connect earlier: they wait, too. A standby member is ready after a takeover.
+   * unless there are other members. A client that connects before the node is ready waits until it is. A standby member
+   * is ready after a takeover.
    * @throws BrokerError with the obstacle when `signal` aborts, the broker closes, or a takeover has replaced this node
    */
   ready(signal?: AbortSignal): Promise<void>;
@@ -75,8 +76,8 @@ export interface EmbeddedBroker {
     /** The new master has everything that was confirmed until this time, in milliseconds since 1970; null: unknown. */
     readonly reachedMs: number | null;
     /**
-     * The number of messages that were confirmed until `reachedMs`, and that the new master lacks all the same; null:
-     * unknown.
+     * The number of messages up to `position` whose contents the new master has not received or has lost, even if they
+     * were confirmed before `reachedMs`; null: unknown.
      */
     readonly lacking: number | null;
   }>;

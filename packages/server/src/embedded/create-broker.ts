@@ -17,7 +17,8 @@ const nodeMin = [20, 19] as const;
  */
 export async function createBroker(options: CreateBrokerOptions = {}): Promise<EmbeddedBroker> {
   requireNodeVersion(process.versions.node);
-  // Now, because the application may change it while the broker starts.
+  // The working directory is read before the first `await`, because the application may change it while the broker
+  // starts.
   const directory = workingDirectory();
   // An application that imports this package loads the broker only if it starts one.
   const { startEmbedded } = await import('./start-embedded.ts');

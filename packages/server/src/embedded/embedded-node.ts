@@ -10,7 +10,7 @@ import type { EmbeddedBroker, VirtualHostOptions, QueuedMessage, QueueSummary } 
 
 const schemes: Readonly<Record<ListenerKind, string>> = { stomp: 'tcp', stomps: 'ssl', ws: 'ws', wss: 'wss' };
 
-/** How often `ready` looks. */
+/** How often `ready` and `started` check the node's readiness. */
 const readyCheckMs = 5;
 const queuesPerPage = 1000;
 const messagesPerPage = 1000;
@@ -125,7 +125,7 @@ export class EmbeddedNode implements EmbeddedBroker {
     return { leader, position, reachedMs, lacking };
   }
 
-  /** Like `ready`, but a node whose site does not serve is not waited for. */
+  /** Waits like `ready`, but returns at once on a standby member, and on a node that a takeover has replaced. */
   async started(): Promise<void> {
     const isWaiting = (): boolean =>
       !this.#node.readiness().ready && !['standby', 'replaced'].includes(this.#node.status().role);
@@ -165,7 +165,7 @@ export class EmbeddedNode implements EmbeddedBroker {
   }
 
   async #fail(error: Error): Promise<void> {
-    // Parts of a broken node may refuse to close, and the cause is more important.
+    // Errors while closing a broken node are ignored, so that they do not hide the error that broke it.
     await this.close().catch(() => {});
     if (this.#failureListeners.length === 0) {
       queueMicrotask(() => {

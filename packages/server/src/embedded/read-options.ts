@@ -28,7 +28,8 @@ export function withDefaults(given: Values, temporary: string | null): Values {
   const journal = given['journal'] ?? {};
   // A temporary data directory needs no syncs, because it is deleted anyway.
   const unsynced = temporary === null || typeof journal !== 'object' ? {} : { journal: { fsync: 'never', ...journal } };
-  // The cores belong to the application, so it has to ask for threads.
+  // An embedded broker shares the cores with the application, so it starts client threads only if the options ask for
+  // them.
   return {
     listeners: freePorts,
     clientThreads: 0,

@@ -13,7 +13,10 @@ interface Notice {
   readonly part: number;
 }
 
-/** Programs usually renew a certificate when a third of its life is left. */
+/**
+ * The warning begins with at most a quarter of the life left, so that it does not precede an automatic renewal, which
+ * usually happens with a third left.
+ */
 const warningNotice: Notice = { ms: 30 * dayMs, part: 1 / 4 };
 const criticalNotice: Notice = { ms: 2 * dayMs, part: 1 / 10 };
 const noNotice: Notice = { ms: 0, part: 0 };
@@ -137,8 +140,9 @@ function isCertificate(block: string): boolean {
 }
 
 /**
- * Returns an alarm if members with the same `cluster.tls.ca` would refuse this node's own certificate. Connections
- * outlive a reload, so without it the mistake would show only when they break.
+ * Returns an alarm if members with the same `cluster.tls.ca` would refuse this node's own certificate. Open connections
+ * between members outlive a reload, so without this alarm a wrong certificate would show only when a member has to
+ * reconnect.
  */
 export function peerCertificateAlarms(files: readonly CertificateFile[]): readonly AlarmCondition[] {
   const certificate = files.find(({ about }) => about === 'cluster.tls');

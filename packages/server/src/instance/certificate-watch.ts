@@ -6,7 +6,10 @@ import type { AlarmCondition } from '@lockstep/node';
 import type { CertificateFile } from './certificate-alarms.ts';
 
 const readIntervalMs = 2000;
-/** Programs replace a certificate and its key within this time. */
+/**
+ * The delay of the alarm about changed files that cannot be used. A renewal writes the certificate and its key one
+ * after the other, and is expected to finish within this time.
+ */
 const replacementMs = 60_000;
 
 export interface RenewedCertificates {

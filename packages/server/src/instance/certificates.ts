@@ -71,7 +71,7 @@ export function readLoginFile({ key, path }: LoginFile): readonly CertificateFil
   return [];
 }
 
-/** `key`: the one that names the file. @throws CommandError with exit code 2 */
+/** `key`: the key of the configuration that names the file. @throws CommandError with exit code 2 */
 function readCertificate(key: string, path: string): Buffer {
   const pem = readConfigOrExit(path, key);
   if (parseCertificate(pem) !== null) return pem;
@@ -80,8 +80,9 @@ function readCertificate(key: string, path: string): Buffer {
 }
 
 /**
- * Refuses files with a damaged certificate. A start accepts a damaged authority beside an intact one, and an alarm
- * reports it; a reload must not lose an authority that clients need.
+ * Refuses files with a damaged certificate. A reload uses this check, so that it does not drop an authority that
+ * clients need. The start of a node is less strict: it accepts a damaged authority beside an intact one, and an alarm
+ * reports the damage.
  * @throws CommandError with exit code 2
  */
 export function requireIntact({ files }: Pick<Certificates, 'files'>): void {
@@ -92,8 +93,9 @@ export function requireIntact({ files }: Pick<Certificates, 'files'>): void {
 }
 
 /**
- * For files that have changed without a reload. Refuses them if they would work less well than the files in force:
- * nobody has asked the node to use them, so a renewal may have replaced only some of them so far.
+ * Checks files that have changed on disk without a reload. Refuses them if a certificate is damaged, is not valid at
+ * this time, or is no longer trusted by `cluster.tls.ca`. No operator has said that the files are ready, so a renewal
+ * may have replaced only some of them so far.
  * @throws CommandError with exit code 2
  */
 export function requireUsable(

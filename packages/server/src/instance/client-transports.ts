@@ -49,8 +49,8 @@ export class ClientTransports {
     const count = countClientThreads(clientThreads, usableCores, settings.limits.processBytes);
     const common = { keepAliveMs, slots: sockets.slots, state: this.#state, clock, log };
     this.threads = count === 0 ? null : new ClientThreads({ count, canSharePorts: canSharePorts(), ...common });
-    // At low rates, a thread costs more for plain TCP than it saves. So with `auto`, plain TCP stays on the main
-    // thread.
+    // With `clientThreads: auto`, plain TCP stays on the main thread, because at low message rates a client thread
+    // costs more for plain TCP than it saves.
     const isMoved = ({ kind }: ListenerSettings): boolean => clientThreads !== 'auto' || kind !== 'stomp';
     this.listeners = settings.listeners.map((listener, index) => {
       const { kind, listen, advertise, anonymous } = listener;

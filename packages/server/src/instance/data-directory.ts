@@ -13,7 +13,10 @@ import type { SettingNames } from './failures.ts';
 
 export const ownerName = 'owner.json';
 
-/** The reserve takes two segments of a disk, and a journal without messages up to four. */
+/**
+ * The disk must hold at least this many segments. The journal keeps a reserve of two segments, and uses up to four even
+ * without messages.
+ */
 const segmentsPerDiskMin = 16;
 const segmentStepBytes = 64 * 1024;
 

@@ -72,7 +72,7 @@ function withoutEndlessRetries(flushSync: () => void, onProgress: () => void): v
       }
     } catch (error) {
       const { code } = error as NodeJS.ErrnoException;
-      // A stalled reader: see `retryEAGAIN`.
+      // The reader has stalled but is still there. pino retries the write as long as `retryEAGAIN` allows.
       if (code === 'EAGAIN' || code === 'EBUSY') throw error;
       isLost = true;
     }

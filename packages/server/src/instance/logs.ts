@@ -66,7 +66,8 @@ const waitingLinesMax = 10_000;
 
 /**
  * The separate file of the audit trail, if one is configured. `logrotate` may move the file: `reopen` creates a new
- * one. Lines are rare, so each is written at once. After a failure they wait for the next line, or for `flush`.
+ * one. Lines are rare, so each is written at once. If a write fails, the line is kept, and tried again with the next
+ * line or by `flush`.
  */
 export class AuditFile {
   readonly #logError: (message: string, fields: LogFields) => void;

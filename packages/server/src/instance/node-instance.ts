@@ -47,7 +47,10 @@ import type { ReloadOptions } from './reload.ts';
 import { unlistedMemberAlarms } from './unlisted-members.ts';
 import { followPermissions } from './witness-permissions.ts';
 
-/** Long enough for a greeting from a site that has taken over, with TLS on a line of 200 ms for a round trip. */
+/**
+ * How long an empty node waits before it founds a new broker. If another site has taken over from this node, that
+ * site's greeting must arrive first. This time suffices for it, with TLS on a line with a round trip of 200 ms.
+ */
 const foundingWaitMs = 1000;
 
 export type StartNode = (options: BrokerNodeOptions) => Promise<RunningNode>;
@@ -217,8 +220,9 @@ export class NodeInstance {
   }
 
   /**
-   * First finishes a pending move of the node's data into a folder (`finishSetAside`). The stored settings move with
-   * that data, and must not be used then.
+   * Returns the broker's settings that are stored in the data directory. The node's data may be waiting to be moved
+   * into a subfolder, for example because a takeover has replaced this node. That move is finished first
+   * (`finishSetAside`). The stored settings move with that data, so outdated settings are not used.
    */
   async #readStoredSettings(): Promise<ReturnType<typeof readStoredDocument>> {
     const { data } = this.settings;
@@ -290,7 +294,10 @@ export class NodeInstance {
   }
 }
 
-/** The admin port opens long before the node has read its log, and needs the broker's users from the start. */
+/**
+ * Adds the broker's settings from the data directory to the node's configuration. The admin port opens long before the
+ * node has read its log, and needs the broker's users from the start.
+ */
 function withStored(settings: NodeSettings, stored: SettingsDocument | null): NodeSettings {
   try {
     return stored === null || settings.cluster.witness === true ? settings : settings.withDocument(stored);

@@ -86,7 +86,7 @@ export function processAlarms(
     () => (loaded.gaps.length === 0 ? [] : [settingsIncomplete(loaded.gaps)]),
     () => certificateAlarms(loaded.certificates, clock),
     () => {
-      // The signatures are checked once, and not every two seconds.
+      // The signatures are verified only when the files in force change, and not at each check of the alarms.
       if (checked.files !== loaded.certificates)
         checked = { files: loaded.certificates, alarms: peerCertificateAlarms(loaded.certificates) };
       return checked.alarms;

@@ -87,7 +87,10 @@ export class Reloader implements SettingsFollower {
   #exchangeNames: ReturnType<typeof exchangesByHost> | null = null;
   #certificates: readonly CertificateFile[];
   #trust: LinkTrust;
-  /** The listeners of the start, with the paths of their own certificates from the last reload; null: there was none. */
+  /**
+   * The listeners with which the node was started, with the paths of their own certificates from the last reload; null
+   * before the first reload.
+   */
   #listeners: readonly ListenerSettings[] | null = null;
   #ownTls: ReadonlyMap<string, ClientTls>;
   #refusal: string | null = null;
@@ -168,7 +171,8 @@ export class Reloader implements SettingsFollower {
     const inForce = all.filter((file) => sectionOf(file) === section);
     requireUsable(files, inForce, nowMs);
     await requireConnectable(files, inForce);
-    // A reload or a revision has come in between. The watch tries again if the files still differ.
+    // A reload or a revision of the settings has replaced the certificates during the `await`. `CertificateWatch` tries
+    // again if the files still differ from those in force.
     if (all !== this.#certificates) return;
     use();
     this.#certificates = [...this.#certificates.filter((file) => sectionOf(file) !== section), ...files];
@@ -193,7 +197,8 @@ export class Reloader implements SettingsFollower {
       return [filesOf(section, clusterTls, pem), () => options.peers.renewTls(pem)];
     }
     const link = links.find((_, i) => section === `links.${i}.tls`);
-    // Logins read their authorities for each connection.
+    // The section is `ldap` or `oidc`. Nothing has to be put in force, because each connection to a directory or an
+    // issuer reads the file of authorities again.
     if (link === undefined)
       return [loginFiles.filter(({ key }) => key === `${section}.ca`).flatMap(readLoginFile), () => {}];
     const trust = readTrust(section, link);
@@ -302,7 +307,8 @@ export class Reloader implements SettingsFollower {
         return [];
       }
     });
-    // The policies come first, because the sessions are checked at once, and some permissions depend on them.
+    // The policies are reloaded before the permissions. `security.reload` checks all sessions at once, and some of its
+    // decisions depend on the policies.
     destinations.reload(fresh.destinations, fresh.security.virtualHosts);
     clientTransports.security.reload(fresh.security);
     this.#exchangeNames = exchangesByHost(fresh.exchanges);
@@ -319,7 +325,11 @@ export class Reloader implements SettingsFollower {
       });
   }
 
-  /** The files in force still work, so even an unexpected error only refuses the reload. @throws CommandError */
+  /**
+   * Reads and checks the certificates for a reload. Even an unexpected error only refuses the reload, because the files
+   * in force still work.
+   * @throws CommandError
+   */
   async #readOwnCertificates(settings: NodeSettings): Promise<Certificates> {
     try {
       const certificates = readCertificates({ ...settings, links: [], loginFiles: [] });
@@ -457,7 +467,8 @@ const restartKeys: Readonly<Record<string, (settings: NodeSettings) => unknown>>
 };
 
 /**
- * The listeners change only at the next start. Until then, a port beyond loopback that requires a login must keep it.
+ * Refuses settings without users if the running node has a port beyond loopback that requires a login. The file may
+ * have removed that port, but listeners change only at the next start, so the port would be open to anybody until then.
  * @throws CommandError with exit code 2
  */
 function requireLogins(settings: NodeSettings, fresh: NodeSettings): void {

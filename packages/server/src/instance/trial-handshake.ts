@@ -34,7 +34,7 @@ export async function tryPeerHandshake(files: readonly CertificateFile[]): Promi
   return refusal;
 }
 
-/** Node.js 22 has `duplexPair` only from 22.6 on. */
+/** Returns one end of a pipe in memory. `duplexPair` of Node.js would do, but version 22 has it only from 22.6 on. */
 function createPipeEnd(otherEnd: () => Duplex): Duplex {
   return new Duplex({
     read() {},

@@ -4,11 +4,12 @@ import type { AlarmCondition } from '@lockstep/node';
 import type { ReplicatedLogStatus } from '@lockstep/raft-log';
 
 /**
- * An empty node whose file lists only itself founds a broker, unless a member calls it within a second. That is right
- * for a single node, but not once its broker has grown: if it lost its disk while the others are down, it would serve
- * clients without any messages. Returns the alarm about such a file.
+ * Returns an alarm if the broker has several members, but `cluster.members` in this node's file lists only the node
+ * itself. With such a file, a node with an empty disk founds a new broker, unless a member calls it within a second. So
+ * if this node lost its disk while the others are down, it would serve clients without any messages.
  *
- * The file need not list standby members, because a restored node would add the members in its file as voters.
+ * Standby members do not count, and the remedy leaves them out of the list, because a restored node would add the
+ * members in its file as voters.
  */
 export function unlistedMemberAlarms(
   { members: listed, witness }: Pick<NodeSettings['cluster'], 'members' | 'witness'>,

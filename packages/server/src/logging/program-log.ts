@@ -16,7 +16,8 @@ export interface ProgramLogOptions {
 
 /**
  * The log of a node. Every line has `level`, `time` (ISO 8601, UTC), `broker`, `node`, the fields of the call, and
- * `msg`. No line has the secret of a temporary destination, with which its reader could forge replies.
+ * `msg`. The secret part of a temporary destination's name is removed from every line, because a reader of the log
+ * could use it to forge replies.
  */
 export interface ProgramLog extends Logger {
   /** Writes the line at any log level, such as the line by which scripts detect that the node is ready. */

@@ -25,14 +25,15 @@ interface Repeats {
 
 /**
  * Writes the first lines of a kind immediately. Further ones are folded into one line per period: the last of them,
- * with their count (`folded`). A kind is a level and a message, without numbers and destinations, with its cause. Lines
- * of level `debug` pass unchanged.
+ * with their count (`folded`). Lines are of the same kind if they have the same level, message and cause (the field
+ * `refusal`, `reason` or `why`), ignoring numbers and destinations. Lines of level `debug` pass unchanged.
  */
 export class RepeatFolder implements Logger {
   readonly #log: Logger;
   readonly #clock: Clock;
   /**
-   * Ordered by their last folded line, so that after repeated changes of a state, the line written last is the latest.
+   * The kinds, ordered by their last folded line. If a state changes back and forth, such as a link that goes down and
+   * up, the line that is written last at the end of the period thus shows the current state.
    */
   readonly #kinds = new Map<string, Repeats>();
   readonly #causes = new Map<string, Set<string>>();

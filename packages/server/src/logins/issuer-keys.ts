@@ -75,7 +75,10 @@ class KeysFetch {
     return url;
   }
 
-  /** TLS reaches from this node to the issuer, also through a proxy. */
+  /**
+   * Returns the options for a request to the issuer. With a proxy, TLS runs through a tunnel and still ends at the
+   * issuer.
+   */
   async #connectionTo(url: URL): Promise<RequestOptions> {
     const { lookups, environment } = this.#network;
     const proxy = findProxy(url, environment);

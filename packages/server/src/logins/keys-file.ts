@@ -9,7 +9,7 @@ export interface KeysFile {
   readonly isPem: boolean;
 }
 
-/** @throws Error that never quotes the file, which may be another one than intended. */
+/** @throws Error that never quotes the file, because a wrong path may lead to a file with secrets. */
 export function parseKeysFile(text: string, path: string): KeysFile {
   const blocks = text.match(/-----BEGIN ((?:RSA )?PUBLIC KEY|CERTIFICATE)-----[^-]+-----END \1-----/g);
   try {

@@ -69,7 +69,10 @@ const accountStates: readonly (readonly [RegExp, string])[] = [
   [/\bdata 53[01]\b/, 'the account may not log in at this time or from this machine'],
 ];
 
-/** OpenLDAP refuses a page size above its limit, and does not name the limit. null: without pages. */
+/**
+ * The page sizes that a search tries in turn; null: without pages. OpenLDAP refuses a page size above its limit, and
+ * does not name the limit.
+ */
 const pageSizes = [500, 100, 10, null];
 
 /**

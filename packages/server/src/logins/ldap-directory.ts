@@ -34,7 +34,10 @@ const limitResults: ReadonlySet<number> = new Set([
   results.adminLimitExceeded,
 ]);
 
-/** OpenLDAP reports a lock in its answer to a bind only with `ppolicy_use_lockout`. */
+/**
+ * The attribute that shows a locked account. The node reads it because OpenLDAP reports the lock in its answer to a
+ * bind only with `ppolicy_use_lockout`.
+ */
 const lockAttribute = 'pwdAccountLockedTime';
 const stateAttributes = [...claimAttributes, lockAttribute, ...primaryGroupAttributes];
 
@@ -42,7 +45,10 @@ const stateAttributes = [...claimAttributes, lockAttribute, ...primaryGroupAttri
 interface Attempt {
   readonly login: string;
   readonly passcode: string;
-  /** Present if an administrator tries the login. The directory then also gets a password that was wrong before. */
+  /**
+   * Present if an administrator tries the login with `lockstep users test`. The password is then sent to the directory
+   * even if the directory has refused it before.
+   */
   readonly trace: LoginTrace | undefined;
   /** The password is correct, and the server searches for the groups. */
   awaitsGroups: boolean;
@@ -79,7 +85,9 @@ export class LdapDirectory implements LoginService {
       } catch (error) {
         const reason = describeFailure(error);
         if (attempt.awaitsGroups && !(error instanceof LdapError)) {
-          // The groups of one user can take too long at a server that works for all others.
+          // The search for the user's groups has failed without an answer from the server, as after a timeout. The
+          // server is not recorded as failed, because the groups of one user can take too long at a server that works
+          // for all other users.
           this.#refuseAndLog(attempt, 'groups', `${server}: ${reason}`);
           verdict = { refusal: `the directory has not returned the user's groups: ${tryAgainLater}`, isShown: true };
         } else {
@@ -99,7 +107,8 @@ export class LdapDirectory implements LoginService {
       await this.#findUser(connection, 'unknown user');
       await findGroups(connection, this.#settings, this.#unknownUser, 'unknown user');
     };
-    // One after the other, because the servers of a directory may count wrong passwords together.
+    // The servers are probed one after the other. If the passcode of `bindDn` is wrong, parallel binds would cause
+    // several failures, which the servers of a directory may count together towards a lockout.
     for (const server of this.#orderedServers) {
       await this.#atServer(server, ask).then(
         () => this.failures.delete(server),
@@ -151,7 +160,8 @@ export class LdapDirectory implements LoginService {
     } catch (error) {
       if (!(error instanceof LdapError)) throw error;
       const isOverLimit = attempt.awaitsGroups && limitResults.has(error.result);
-      // Users have different rights to search, and none at all while they must change their password.
+      // If users search with their own passwords, a refused search is about that user and not about the server. Users
+      // have different rights to search, and none at all while they must change their password.
       const lacksRights = this.#searchesAsUser && accountResults.has(error.result);
       if (!isOverLimit && !lacksRights) throw error;
       const cause = isOverLimit ? "the user's groups exceed a limit of the directory" : 'the user cannot search';
@@ -177,8 +187,9 @@ export class LdapDirectory implements LoginService {
     const dn = bindDn.replaceAll('{name}', () => (bindDn.includes('=') ? escapeDnValue(login) : login));
     const refusal = await this.#bindUser(connection, attempt, { dn, attributes: new Map() });
     const entry = refusal ?? (await this.#findEntry(connection, attempt));
-    // A second bind is avoided, because a one-time password is valid for only one. It is needed if the first bind may
-    // have been as another entry than the one that the search has found.
+    // The first bind has used the name from `bindDn`, which may belong to another entry than the search has found. The
+    // password is then checked again with a bind as the found entry. That second bind is skipped if both are known to
+    // be the same entry, because a one-time password is valid for only one bind.
     if ('refusal' in entry || (await isBoundAs(connection, dn, entry))) return entry;
     return (await this.#bindUser(connection, attempt, entry)) ?? entry;
   }
@@ -243,7 +254,8 @@ export class LdapDirectory implements LoginService {
   async #identify(connection: LdapConnection, attempt: Attempt, entry: LdapEntry): Promise<ExternalIdentity> {
     const { login } = attempt;
     const { userAttribute, groupBase } = this.#settings;
-    // The server may spell the name of the attribute differently.
+    // The user's names are the values of all returned attributes except `stateAttributes`, because the server may
+    // return `userAttribute` under another spelling.
     const others = stateAttributes.map((one) => one.toLowerCase()).filter((one) => one !== userAttribute.toLowerCase());
     const names = [...entry.attributes].flatMap(([type, values]) => (others.includes(type) ? [] : values.map(String)));
     // The directory ignores case and some blanks. Its own spelling makes all variants one user.
@@ -290,7 +302,7 @@ function escapeDnValue(value: string): string {
   return value.replace(/["#+,;<=>\\ ]/g, (character) => `\\${character.charCodeAt(0).toString(16)}`);
 }
 
-/** Any result shows that the server works. */
+/** Ignores an error that the server has answered with. Errors of the connection are thrown. */
 function ignoreResult(error: unknown): undefined {
   if (!(error instanceof LdapError)) throw error;
 }

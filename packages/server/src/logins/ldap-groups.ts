@@ -23,7 +23,8 @@ export async function findGroups(
     filter: template.replace(/\{(dn|name)\}/g, (_, key) => escapeFilterValue(key === 'dn' ? user.dn : name)),
     attributes: [groupAttribute],
   });
-  // The server may spell the name of the attribute differently.
+  // The values of all returned attributes are taken, because the server may return `groupAttribute` under another
+  // spelling.
   return groups.flatMap(({ attributes }) => [...attributes.values()].flat().map(String));
 }
 

@@ -18,7 +18,10 @@ const unusableAccountPauseMs = 60_000;
 /** For this long after a successful bind, further binds at that server run side by side instead of one at a time. */
 const confirmedMs = 1000;
 
-/** Usual lockout policies forget a failure after 10 to 30 minutes. Some never do, so the pauses grow. */
+/**
+ * The pause after a wrong password: one hour, doubled with each further refusal, up to a day. Usual lockout policies
+ * forget a failure after 10 to 30 minutes, but some never do, so the pauses grow.
+ */
 function pauseHours(refusals: number): number {
   return Math.min(2 ** (refusals - 1), 24);
 }
@@ -64,7 +67,8 @@ export class ServiceAccount {
     const { server } = connection;
     const isConfirmed = (): boolean =>
       this.#clock.monotonicMs() - (this.#acceptedAtMs.get(server) ?? -Infinity) < confirmedMs;
-    // Once the passcode has worked somewhere, a server that hangs must not hold up the others.
+    // All servers share one lock until one of them has accepted the passcode. From then on each server has its own
+    // lock, so that a server that hangs does not hold up the others.
     const key = this.#acceptedAtMs.size === 0 ? '' : server;
     const lock = this.#locks.get(key) ?? new Lock();
     this.#locks.set(key, lock);
@@ -119,11 +123,17 @@ export interface PasswordClaim {
   readonly passcode: string;
   /** Changes when the account gets a new password; empty if the directory does not show that. */
   readonly version: string;
-  /** Changes with anything in the entry, at some servers also with each failure; null if it is of no use. */
+  /**
+   * The `modifyTimestamp` of the user's entry. It changes with the password, but also with anything else in the entry,
+   * at some servers even with each failed bind. Null if the entry lacks it, or has attributes of a password policy.
+   */
   readonly modified: string | null;
 }
 
-/** Active Directory, the password policy of OpenLDAP, and FreeIPA. */
+/**
+ * The attributes with the time of the last password change, in Active Directory, in the password policy of OpenLDAP,
+ * and in FreeIPA.
+ */
 const versionAttributes = ['pwdLastSet', 'pwdChangedTime', 'krbLastPwdChange'];
 
 /** The attributes of a user's entry that `claimOf` reads. */

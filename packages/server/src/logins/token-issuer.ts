@@ -43,7 +43,7 @@ export class TokenIssuer implements LoginService {
     let keys = this.#clock.monotonicMs() < this.#keysUntilMs ? this.#keys : null;
     let claims = keys && (await this.#verify(token, keys.find));
     if (claims === null) {
-      // The issuer may have a new key.
+      // No keys are cached, or none of the cached keys has signed the token. The issuer may have a new key.
       keys = await this.#fetchKeys();
       claims = keys && (await this.#verify(token, keys.find));
     }
@@ -90,7 +90,8 @@ export class TokenIssuer implements LoginService {
     }
     trace?.({ step: 'name', detail: `${name}, from the claim ${nameClaim}`, failed: false });
     const given = findClaim(claims, groupsClaim);
-    // RFC 8693 §4.2. In other claims, a blank is part of the group's name.
+    // `scope` and `scp` are lists that are separated by blanks (RFC 8693 §4.2). In other claims, a blank is part of the
+    // group's name.
     const listed = typeof given === 'string' && /^(scope|scp)$/.test(groupsClaim) ? given.split(' ') : [given].flat();
     const groups = listed.filter((group) => typeof group === 'string');
     trace?.({
@@ -145,7 +146,10 @@ async function verifyWithAny(token: string, keys: JWTVerifyGetKey, options: JWTV
   }
 }
 
-/** The path can have names that contain dots themselves, as URLs and the ids of clients do. The longest name wins. */
+/**
+ * Returns the claim at a dotted path, such as `realm_access.roles`. A name in the path can contain dots itself, as URLs
+ * and the ids of clients do, so the longest name that exists is tried first.
+ */
 function findClaim(outer: unknown, path: string): unknown {
   if (typeof outer !== 'object' || outer === null) return undefined;
   for (let end = path.length; end > 0; end = path.lastIndexOf('.', end - 1)) {
