@@ -34,7 +34,10 @@ export class AdminUrl extends URL {
   readonly ca: Buffer | null;
   /** The virtual host that each request names. */
   virtualHost: string | undefined;
-  /** Not null if the URL is the default, and belongs to the cluster that runs in the working directory. */
+  /**
+   * The nodes of the `lockstep cluster` that runs in the working directory. It is set only if the user has given no URL
+   * and the default URL belongs to one of these nodes.
+   */
   localNodes: LocalNodes | null = null;
 
   constructor(text: string, ca: Buffer | null) {

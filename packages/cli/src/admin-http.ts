@@ -60,8 +60,8 @@ export interface SilenceLimits {
 }
 
 /**
- * Sends a node small requests while it works on another one. Resolves with true when it accepts a connection but then
- * sends nothing, as a suspended process does, and with false when `signal` is aborted.
+ * Sends a node small requests while it works on the command's real request. Resolves with true when the node accepts a
+ * connection but then sends nothing, as a suspended process does, and with false when `signal` is aborted.
  */
 export async function waitForSilence(
   url: URL,

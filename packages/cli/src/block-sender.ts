@@ -8,7 +8,10 @@ import type { CommandPorts } from './offline/command-ports.ts';
 const proxiedBlockCharacters = 256 * 1024;
 /** Timeout of a request. The master waits for a majority's disks, and other nodes may first have to find it. */
 const answerMs = 120_000;
-/** A block with a large message gets time for a line this slow. */
+/**
+ * The lowest speed of the network for which a block's timeout is long enough. It extends the timeout of a block with a
+ * large message.
+ */
 const slowLineCharactersPerMs = 10;
 
 interface BlockAnswer {

@@ -24,8 +24,9 @@ import {
 
 /**
  * Validates the file as `start` does with these flags, but without the environment. Unlike `start`, it refuses an
- * expired certificate, and a `cluster.tls.ca` without its root. The settings of a broker are valid, too, also if they rely
- * on the users and secrets of nodes.
+ * expired certificate, and a `cluster.tls.ca` without its root. The file can also hold the settings of a broker instead
+ * of a node's configuration. Missing users and secrets are then only warnings, because the nodes' own files may have
+ * them.
  * @throws ConfigError, CommandError
  */
 export async function checkConfig(file: string, { node }: { readonly node?: string }): Promise<void> {

@@ -47,7 +47,8 @@ export async function importIntoRunning(
   const { damages } = checked;
   const settings = checked.settings && { document: checked.settings };
   const change = settings && { ...settings, allowOpen: flags.allowOpen === true };
-  // The dry run also lets the broker accept the messages of the hosts that the settings add.
+  // `checkSettings` sends the settings as a dry run. This also announces the virtual hosts that the settings add, so
+  // that the broker accepts their messages before the settings are applied.
   if (settings !== null) await checkSettings(settings, flags);
   const blocks = new BlockSender(ports);
   const closingLine = await sendExport(checked, flags, blocks, ports);
@@ -67,7 +68,10 @@ export async function importIntoRunning(
   else if (changed !== undefined) printChange(changed, flags);
 }
 
-/** The fields of `--json`. `hosts` and `policies` name the change that has added the hosts and applied the policies. */
+/**
+ * Returns the fields of `--json` about the change of the settings. `settings` has the change. `hosts` repeats it if it
+ * adds virtual hosts, and `policies` repeats it if the file or the change has policies.
+ */
 function describeChange(document: SettingsDocument | undefined, change: ChangeResult | undefined): object {
   const { differences = [] } = change ?? {};
   const addsHosts = differences.some((one) => one.section === 'virtualHosts' && one.change === 'added');
@@ -77,8 +81,10 @@ function describeChange(document: SettingsDocument | undefined, change: ChangeRe
 }
 
 /**
- * Begins an import, and sends all lines of the export but the closing one, which it returns. `isThisVersion`: the receiver
- * ignores the lines of a log, which earlier masters take for damage.
+ * Begins an import, and sends all lines of the export but the closing one, which it returns.
+ *
+ * A backup or a file of `members rejoin` also has lines with a saved log or state, which a master of an earlier version
+ * takes for damage. They are therefore left out, unless the receiver is known to ignore them (`isThisVersion`).
  */
 export async function sendExport(
   { file, damages }: CheckedExport,
@@ -107,7 +113,7 @@ export async function sendExport(
   return lines.end();
 }
 
-/** The receiver checks each line and the checksum itself. */
+/** Sends the lines as they are, without parsing them. The receiver checks each line and the checksum itself. */
 async function sendUnchanged(
   file: string,
   blocks: BlockSender,

@@ -311,7 +311,8 @@ export async function run(args: readonly string[], startNode?: StartNode): Promi
 function report(error: unknown): number {
   // commander has already printed the message.
   if (error instanceof CommanderError) return error.exitCode === 0 ? exitCodes.fine : exitCodes.usage;
-  // By name, because the configuration and the lock are loaded only by commands that need them.
+  // These errors are recognized by name and not with `instanceof`, because their modules are loaded only by the
+  // commands that need them.
   if (error instanceof Error && error.name === 'ConfigError') {
     printError(error.message);
     return exitCodes.usage;

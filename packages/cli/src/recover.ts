@@ -35,7 +35,10 @@ export interface RecoverFlags {
 }
 
 export interface RecoveryOptions extends RecoverFlags {
-  /** For `restore`: a preview is no failure, the caller says what comes next, and the configured nodes join by themselves. */
+  /**
+   * Set by `lockstep restore`. A run without `--yes` is then not an error, and the caller prints the next steps. The
+   * other nodes of `cluster.members` can then join without `lockstep members add`.
+   */
   readonly isRestore?: boolean;
 }
 

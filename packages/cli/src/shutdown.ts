@@ -75,7 +75,8 @@ export class Shutdown {
     this.#isStopping = true;
     const { log, settings } = this.#instance;
     const advice = adviceFor(error, settings.data);
-    // Nothing has failed in this process: its data belongs to a history that the broker has left.
+    // These two errors are not faults of the process, so they are logged without a stack. Either another cluster has
+    // replaced this node's cluster, or the other members have forgotten entries that this node knows to be committed.
     if (error instanceof OutdatedDataError || error instanceof DivergenceError)
       log.error(`this node stops: ${message}`, { advice });
     else log.fatal(`this node stops: ${message}`, { advice, stack });

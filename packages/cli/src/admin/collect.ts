@@ -136,7 +136,7 @@ function encodeHeader(name: string, size: number, atMs: number): Buffer {
     [116, octal(0, 7)],
     [124, octal(size, 11)],
     [136, octal(Math.floor(atMs / 1000), 11)],
-    // The checksum field counts as spaces in the checksum.
+    // The checksum is computed with spaces in its own field.
     [148, ' '.repeat(8)],
     [156, '0'],
     [257, 'ustar\x0000'],

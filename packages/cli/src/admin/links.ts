@@ -115,14 +115,15 @@ export async function controlLink(type: keyof typeof confirmations, link: string
   printText(flags.json === true ? jsonText(outcome) : confirmations[type](link));
 }
 
-/** Returns whether the name, which may also be a queue's, is a link's. */
+/** Returns whether the argument of `pause` or `resume` names a link. Otherwise it names a queue. */
 export async function isLink(name: string, flags: AdminFlags): Promise<boolean> {
   if (hasPrefix(name) || flags.host !== undefined) return false;
   try {
     const known = (await askAdmin(adminUrlOf(flags), 'GET', '/api/v1/links')) as readonly LinkView[];
     return known.some((link) => link.name === name);
   } catch (error) {
-    // The following request for the queue reports the error, or waits for a master.
+    // If the links cannot be listed, the name is taken for a queue. The caller's request for that queue then reports
+    // the error, or waits for a master.
     if (error instanceof CommandError) return false;
     throw error;
   }

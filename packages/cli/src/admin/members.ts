@@ -15,7 +15,7 @@ export interface ChangeFlags extends AdminFlags {
 
 const remarks: Partial<Record<MemberWithRole['part'], string>> = { joining: ', will vote', leaving: ', leaving' };
 
-/** For people. */
+/** Formats the members as a table. */
 export function showMembers({ by, confirmed, members }: MembersAnswer): string {
   const rows = members.map((member) => [...memberRow(member, remarks[member.part]), member.version ?? '–']);
   const table = textTable([...memberColumns, 'version'], rows);
@@ -46,7 +46,7 @@ export async function addMember(member: string, flags: ChangeFlags): Promise<voi
   }
   const id = checkedId(member.slice(0, at));
   const { witness = false, standby = false } = flags;
-  // Nodes of older versions refuse a key that they do not know.
+  // `standby` is sent only if it is true, because nodes of older versions refuse a key that they do not know.
   const body = { id, address: formatAddress(address), witness, ...(standby ? { standby } : {}) };
   const url = adminUrlOf(flags);
   const before = (await askAdmin(url, 'GET', '/api/v1/status')) as NodeStatus;

@@ -38,7 +38,8 @@ function describeStream(stream: QueueStatus['stream']): readonly string[] {
 
 /** Formats queues as a table, the deepest first. */
 function showQueues(queues: readonly QueueStatus[], { node, master }: NodeStatus): string {
-  // A node that has restarted applies the rest of its log only when a master confirms it.
+  // Without a master, the list can be incomplete: a node that has restarted applies the rest of its log only when a
+  // master confirms those entries.
   const doubt = `Node ${node} knows no master. Until it does, queues and messages that are stored can be missing here.`;
   if (queues.length === 0) return master === null ? doubt : 'there are no queues with messages or consumers';
   const rows = queues

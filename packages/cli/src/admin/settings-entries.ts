@@ -19,7 +19,10 @@ type Edit = Omit<EntryEdit, 'section'> & {
   readonly aliases?: readonly string[];
 };
 
-/** A person is asked before messages are destroyed or values of `host` stop working; a script is not. */
+/**
+ * Sends the change of one entry. On a terminal, it first asks the user if the change would destroy messages, or refuse
+ * values of `host` that clients have sent. In a script, it asks nothing.
+ */
 async function edit(change: Edit, flags: SettingsFlags): Promise<void> {
   const asks = process.stdin.isTTY && flags.yes !== true && flags.dryRun !== true;
   const addsNames = change.action === 'add' && (change.section === 'virtualHosts' || change.section === 'hosts');
@@ -91,7 +94,7 @@ export async function changeUser(command: 'add' | 'passwd' | 'set', name: string
   const { group, link, password } = flags;
   if (command === 'set' && group === undefined && link === undefined)
     throw new CommandError(exitCodes.usage, 'name what to change: --group, --link or --no-link');
-  // The password stays on this machine.
+  // Only the hash is sent to the broker, so the password stays on this machine.
   const readHash = async (): Promise<string> => {
     const given = await readPassword(password === false ? undefined : password);
     return hashUnlessSame(given, command === 'add' ? null : passwordOf((await readSettings(flags)).document, name));

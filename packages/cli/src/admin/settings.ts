@@ -33,7 +33,10 @@ export interface SettingsFlags extends AdminFlags {
 
 /** A change may wait for a new master, and then for each member. */
 const changeMs = 40_000;
-/** A pipeline that has forgotten `--yes` must not hang. */
+/**
+ * How long a question waits for its answer if standard input is not a terminal. A script that has forgotten `--yes`
+ * must not hang.
+ */
 const pipedAnswerMs = 10_000;
 
 /** @throws CommandError */
@@ -88,7 +91,7 @@ export async function applySettings(file: string | undefined, flags: SettingsFla
 }
 
 export async function adoptSettings(file: string | undefined, flags: SettingsFlags): Promise<void> {
-  // The secrets of the file stay on this machine.
+  // Each secret in the file is replaced by `{ secret: NAME }`, so that its value is not sent to the broker.
   const named = file === undefined ? null : nameSecrets(pickDocument((await readYamlFile(file, 'adopt')).yaml.values));
   const hidden = named === null ? {} : { document: named.document };
   const result = (await confirmChange('/api/v1/settings/adopt', hidden, flags)) as AdoptionResult;
@@ -119,7 +122,10 @@ export async function requestChange(
   return (await askAdmin(adminUrlOf(flags), 'POST', path, request, changeMs)) as ChangeResult;
 }
 
-/** Shows the change and asks, unless the flags say otherwise. It is refused if the settings change meanwhile. */
+/**
+ * Shows the change and asks, unless the flags say otherwise. The broker refuses the change if somebody else has changed
+ * the settings between the preview and the answer.
+ */
 export async function confirmChange(path: string, body: object, flags: SettingsFlags): Promise<ChangeResult> {
   if (flags.yes === true || flags.dryRun === true) return printChange(await requestChange(path, body, flags), flags);
   const plan = await requestChange(path, body, flags, { dryRun: true });

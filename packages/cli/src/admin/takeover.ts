@@ -33,7 +33,7 @@ export async function requestTakeover(flags: TakeoverFlags): Promise<void> {
 
 /**
  * Adds a remedy to the error of a node that does not know the broker's settings. Such a node refuses every request that
- * needs a permission, and can't know that the master will not return.
+ * needs a permission, until it has caught up with a master. If the first site is lost, that never happens.
  */
 function addRemedy(error: unknown): never {
   if (!(error instanceof CommandError) || !error.message.includes(unknownSettings)) throw error;

@@ -47,9 +47,9 @@ export class Load {
   readonly #body: Buffer;
   readonly #clients: StompClient[] = [];
   readonly #timers: NodeJS.Timeout[] = [];
-  /** Figures that are currently recorded. */
+  /** Each sent and received message is counted in all of these. The list is empty outside the measurement. */
   figures: readonly LoadFigures[] = [];
-  /** Totals since the start. `sent` excludes refused messages; `open` counts sends that are not complete. */
+  /** Totals since the start. `sent` excludes refused messages; `pendingCount` counts sends that are not complete. */
   sent: number = 0;
   received: number = 0;
   pendingCount: number = 0;

@@ -25,7 +25,9 @@ export class LivePicture {
     this.#isShown = isWanted && process.stderr.isTTY === true;
   }
 
-  /** Also records all figures in `measured`. */
+  /**
+   * Starts the measurement: the load records its figures in `measured`, and on a terminal the progress line appears.
+   */
   begin(measured: LoadFigures): void {
     this.#load.figures = [measured];
     if (!this.#isShown) return;

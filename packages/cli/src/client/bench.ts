@@ -71,7 +71,8 @@ export async function bench(uri: string, flags: BenchFlags): Promise<void> {
 /** Waits until all sent messages have arrived, or until no more arrive. */
 async function waitForRemaining(load: Load, { consumers, destinations }: LoadPlan): Promise<void> {
   const [first] = destinations;
-  // On a topic, each consumer receives its own copy.
+  // Only for a queue does the number of received messages show that all have arrived. On a topic, each consumer
+  // receives its own copy, so the wait ends when no more messages arrive.
   const isComplete = (): boolean => load.pendingCount === 0 && isNamedQueue(first!) && load.received >= load.sent;
   let before = load.received + load.pendingCount;
   let changedMs = performance.now();

@@ -16,7 +16,7 @@ function limitReconnects(uri: string, patient: boolean): string {
   if (!uri.startsWith('failover:')) return uri;
   const options = [];
   if (!/\b(?:startupM|m)axReconnectAttempts=/.test(uri))
-    // The very first attempt has no delay before it.
+    // One more attempt at the start gives the same total time, because the very first attempt has no delay before it.
     options.push(`startupMaxReconnectAttempts=${reconnectAttemptsMax + 1}`);
   if (!patient && !/\bmaxReconnectAttempts=/.test(uri)) options.push(`maxReconnectAttempts=${reconnectAttemptsMax}`);
   if (options.length === 0) return uri;

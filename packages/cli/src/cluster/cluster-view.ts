@@ -32,7 +32,8 @@ export class ClusterView {
   /** The node that serves as master. A paused node may believe that it is the master, but does not count. */
   get master(): string | null {
     const masters = this.nodes.filter(({ condition, role }) => condition === 'running' && role === 'master');
-    // For a moment after a pause, the old master does not know the new one.
+    // A paused master that is resumed reports itself as master for a moment, until it learns of its successor. The node
+    // that became master last is then preferred.
     return masters.find(({ id }) => id === this.#lastMaster)?.id ?? masters[0]?.id ?? null;
   }
 
@@ -74,7 +75,8 @@ export class ClusterView {
   /** Records a change of a node's process. Returns the text to show. */
   recordCondition(id: string, condition: NodeProcessState, what: string): string {
     const node = this.node(id);
-    // A master that has lost contact still counts while no other node has taken over.
+    // If no node reports itself as master, as when the master has lost its majority, the last known master still counts
+    // as the master.
     const wasMaster = node.condition === 'running' && (this.master ?? this.#lastMaster) === id;
     node.condition = condition;
     if (condition !== 'running') node.role = null;

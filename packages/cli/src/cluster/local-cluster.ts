@@ -184,7 +184,7 @@ export class LocalCluster {
     void this.#announceWhenOpen();
   }
 
-  /** The slaves open their ports a moment after the election. */
+  /** Calls `onReady` when all nodes accept clients. The slaves open their ports only a moment after the election. */
   async #announceWhenOpen(): Promise<void> {
     const untilMs = performance.now() + portsWaitMs;
     for (const { layout } of this.#members.values())

@@ -83,7 +83,7 @@ async function isLinked({ nodes, linksTo }: BrokerLayout): Promise<boolean> {
     const links = (await (await fetch(`http://${nodes[0]!.admin}/api/v1/links`, { signal })).json()) as LinkView[];
     return linksTo.every((id) => links.some(({ name, state }) => name === id && state === 'open'));
   } catch {
-    // The node has no master yet, or its process reports the problem.
+    // The node has no master yet, or it has failed. The caller asks again, and `LocalCluster` reports a failed process.
     return false;
   }
 }

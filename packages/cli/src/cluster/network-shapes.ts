@@ -36,7 +36,8 @@ export function parseNetworkPlan(brokers: string | undefined, shape: string | un
 
 /**
  * Assigns the nodes and links to the brokers. The first broker opens all of its links itself, because only the side
- * that opens a link can turn off `preferLocal`.
+ * that opens a link can turn off `preferLocal`. Messages that are sent to the first broker are thus shared with the
+ * consumers at the other brokers.
  */
 export function brokerLayouts(layout: readonly NodeLayout[], shape: NetworkPlan['shape']): readonly BrokerLayout[] {
   const ids = [...new Set(layout.map(({ broker }) => broker!))];

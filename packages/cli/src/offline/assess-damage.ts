@@ -29,7 +29,10 @@ export function damageJson({ severity, consequence, messages, ...damage }: Asses
 
 const listedMessagesMax = 1000;
 
-/** Intact messages that the damage discards with their transactions or subscriptions. */
+/**
+ * Returns the intact messages that are discarded because the damage has hit another entry of their transaction, or the
+ * entry that created their subscription.
+ */
 export function abandonedMessages({ abandoned, unsubscribed }: OfflineState): readonly LostMessage[] {
   const messages = [
     ...abandoned.filter(({ queue }) => queue !== null),

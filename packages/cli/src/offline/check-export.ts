@@ -18,7 +18,7 @@ export interface CheckExportFlags {
   readonly json?: boolean;
   /** Omits what is damaged instead of refusing the file. */
   readonly partial?: boolean;
-  /** Receives all messages, instead of their own queues. */
+  /** The queue that receives all messages, instead of the queues that they came from. */
   readonly queue?: string;
   /** Imports only the messages of this queue. */
   readonly only?: string;
@@ -36,7 +36,7 @@ export type ExportDamage = Pick<ExportFileError, 'line' | 'detail'>;
 /** An export that `checkExport` has read. */
 export interface CheckedExport {
   readonly file: string;
-  /** The first thousand places. */
+  /** The first thousand damaged places in the file. */
   readonly damages: readonly ExportDamage[];
   /** The number of messages that the flags select. */
   readonly messages: number;
@@ -49,7 +49,7 @@ const printedMax = 20;
 
 /** What an export contains, as far as the flags select it. */
 export interface ExportScan {
-  /** The first thousand of `count` places. */
+  /** The first thousand damaged places in the file. `count` is the number of all damaged places. */
   readonly damages: readonly ExportFileError[];
   readonly count: number;
   /** Messages, bindings and streams. */
@@ -136,7 +136,11 @@ export async function checkExport(
   return { file, damages: damages.map(({ line, detail }) => ({ line, detail })), messages, settings };
 }
 
-/** The log or state in a damaged file cannot be trusted, so `--partial` imports it like an export. @throws CommandError */
+/**
+ * Whether `--partial` is given and the file is damaged. The saved log or state in such a file cannot be trusted, so the
+ * caller imports only its messages, as from a plain export.
+ * @throws CommandError
+ */
 export async function isDamagedExport(
   file: string,
   { partial }: CheckExportFlags,
@@ -158,8 +162,9 @@ export async function readExportedSettings(file: string, damages: readonly Expor
 }
 
 /**
- * Returns the settings in a damaged file if they are valid, otherwise null. Only a restore into an empty node takes
- * them, because the new broker would otherwise have no users and no policies.
+ * Returns the settings in a damaged file if they are valid, otherwise null. No checksum confirms them, so `import`
+ * refuses them. A restore into an empty node uses them anyway, because the new broker would otherwise have no users and
+ * no policies.
  */
 export async function salvageSettings(file: string): Promise<SettingsDocument | null> {
   const settings = await findSettings(file);
@@ -182,7 +187,7 @@ export async function isExport(file: string): Promise<boolean> {
   );
 }
 
-/** For exported settings that lack a virtual host with messages. */
+/** Returns the error for an import whose settings would remove a virtual host that has messages. */
 export function refuseHostRemoval(host: string, messages: number): CommandError {
   return new CommandError(
     exitCodes.failed,

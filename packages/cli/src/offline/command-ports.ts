@@ -39,7 +39,8 @@ export const thisMachine: MachinePorts = {
     await requireKnownFormats(await requireStoppedNode(directory));
     return surveyFiles(new NodeDisk(directory), quiet);
   },
-  // The size comes first: an unread stream of a missing file would end the process with its own error.
+  // `statSync` comes first, so that it throws for a missing file. A stream of that file would emit an error that nobody
+  // handles, and end the process.
   read: (file) => ({ bytes: statSync(file).size, chunks: createReadStream(file) }),
   print: printText,
   warn: printError,

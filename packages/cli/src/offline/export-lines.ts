@@ -85,7 +85,7 @@ export async function eachExportLine(
     reader.finish();
   } catch (error) {
     if (error instanceof ExportFileError) {
-      // A file without an intact first line is probably no export.
+      // `--partial` is not suggested if the first line is damaged, because such a file is probably not an export.
       const isDamaged = error.isSkippable && error.line !== 1;
       const remedy = isDamaged ? '; `--partial` imports the intact messages' : '';
       throw new CommandError(exitCodes.failed, `${file}, ${error.message}: nothing was imported${remedy}`, error);

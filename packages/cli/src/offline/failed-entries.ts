@@ -1,7 +1,10 @@
 import type { ApplyError } from '@lockstep/core';
 import type { Damage, Survey } from '@lockstep/raft-log/offline';
 
-/** The entries at which a bug throws, by index. They are intact, and count as damaged. */
+/**
+ * The log entries that cannot be applied because of a bug, with the error, by index. Their bytes are intact, but they
+ * are treated as damaged.
+ */
 export type FailedEntries = ReadonlyMap<number, ApplyError>;
 
 /** Adds a damaged record for each failed entry. */

@@ -33,8 +33,9 @@ export function findLosses(
     isLastUnknown ||
     state.lost.some((index) => !messages.has(index)) ||
     state.abandoned.some(({ isSettling }) => isSettling) ||
-    // A message for a second queue waits until the master has written a copy of its record. If the lost entry was that
-    // copy, the master writes it again, although a consumer may have had the lost copy.
+    // If a message is to enter a queue that already holds the same record, as after a move, it waits until the master
+    // has logged a copy of that record (`PendingCopies`). If the lost entry was such a copy, the master writes the copy
+    // again, although a consumer may already have received the lost one.
     (messages.size > 0 && state.broker.replica.pendingCopies > 0);
   return { isEndLost, messages, mayHideDeliveries };
 }

@@ -37,7 +37,7 @@ export interface ImportFlags extends CheckExportFlags {
 }
 
 const newOwner: DataOwner = { broker: 'lockstep', node: 'a' };
-/** Each block waits for the disk. */
+/** The blocks are large, because each block waits for a sync of the disk. */
 const blockCharacters = 8 * 1024 * 1024;
 
 /**
@@ -87,8 +87,8 @@ function warnOfHostLimits(log: SingleMemberLog, settings: SettingsDocument): voi
 
 /**
  * Imports an export into an empty directory, whose node replaces the broker that made the export. That broker may have
- * gone on after the export, so the messages get unused ids and are marked. The caller keeps nodes from starting until
- * this function has finished (`restorePath`). @throws CommandError, DiskError
+ * gone on after the export, so the messages get ids that it has not used, and are marked as redelivered. The caller
+ * keeps nodes from starting until this function has finished (`restorePath`). @throws CommandError, DiskError
  */
 export async function restoreExport(
   disk: Disk,
@@ -104,14 +104,15 @@ export async function restoreExport(
   // The imported messages get ids too, so the log first skips those that the lost broker may have used.
   await continueAfterLoss();
   await importIntoDisk(disk, owner, checked, { json, allowOpen: true }, true);
-  // Only a state with an origin can mark the messages that wait for linked brokers.
+  // The next step must also mark the messages that wait for linked brokers as redelivered. The state stores that mark
+  // only if it has a `StreamOffsets.origin`, which shows that the feature level allows the mark.
   const log = await open();
   try {
     await log.beginOrigin(ports.random);
   } finally {
     await log.close();
   }
-  // This marks the messages as redelivered.
+  // A second skip marks the imported messages as redelivered.
   await continueAfterLoss();
 }
 
@@ -127,7 +128,7 @@ async function importIntoDisk(
   const log = await SingleMemberLog.open(disk, owner, undefined, isRestoring);
   let imports: ImportService | null = null;
   try {
-    // The node's file is unknown here.
+    // The node's configuration file is unknown here, so the node is assumed to have no local users.
     const change = { before: log.settings, isSingleEntry: false, withoutLocalLogins: [owner.node] };
     const openings = settings === null || flags.allowOpen === true ? [] : findOpenings({ ...change, after: settings });
     if (openings.length > 0)
@@ -144,7 +145,7 @@ async function importIntoDisk(
     const blocks = new BlockSender({ post }, blockCharacters);
     const messages = await blocks.end(await sendExport(checked, flags, blocks, thisMachine, true));
     warnOfLeftOut(checked, messages, thisMachine);
-    // The node decides by this file whether it may listen beyond loopback.
+    // A starting node reads `settings.json` to decide whether it may listen beyond loopback.
     if (settings !== null) await writeSettingsFile(disk, await log.addSettings(settings));
     warnOfHostLimits(log, document);
     return messages;

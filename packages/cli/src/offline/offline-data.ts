@@ -92,7 +92,7 @@ export async function requireKnownFormats(directory: string): Promise<void> {
 export async function surveyOfflineData(path: string, quiet: boolean, fromEntry = 0): Promise<OfflineData> {
   const directory = await requireStoppedNode(path);
   const found = await surveyDisk(directory, quiet, fromEntry);
-  // A node that was started in the meantime would have changed the data.
+  // Checks again, because a node that was started during the survey would have changed the data.
   await requireStoppedNode(directory);
   return found;
 }

@@ -191,7 +191,10 @@ async function repairImports(
   return imports.replacements;
 }
 
-/** An interrupted repair leaves live messages whose records it has already replaced. */
+/**
+ * Whether the record of a live message exists. An interrupted repair may have replaced the record by `lostCommand`
+ * without removing the message from the state yet. Such a record counts as missing.
+ */
 async function hasMessage(finder: RecordFinder, position: LogPosition): Promise<boolean> {
   const bytes = finder.bytesOf(position);
   if (bytes === 0 || bytes > recordHeaderBytes + lostCommand.length) return bytes > 0;
@@ -228,7 +231,10 @@ class Replay {
     this.#lacksBeginning = lacksBeginning;
   }
 
-  /** The entry may have belonged to any open transaction, and a transaction that lacks an entry has no effect. */
+  /**
+   * Records a lost entry, and abandons all open transactions. The entry may have belonged to any of them, and a
+   * transaction that lacks an entry has no effect.
+   */
   lose(index: number): void {
     this.lost.push(index);
     // The entry was a message of an import, whose other messages take effect without it.

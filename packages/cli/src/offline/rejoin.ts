@@ -26,8 +26,10 @@ const asidePrefix = 'replaced-';
 const identityName = 'identity.json';
 
 /**
- * Saves the log of a node of a replaced site, with an export of its later messages, and moves its data into a folder of the data
- * directory, which may be a mount point. The node then waits to be added. Can be repeated after a crash.
+ * Prepares a stopped node of a site that a takeover has replaced, so that it can be added as a standby member. It saves
+ * the node's log in `file`, with an export of the messages that the other site lacks. Then it moves the data into a
+ * subfolder of the data directory. The directory itself is not renamed, because it may be a mount point. The command
+ * can be repeated after a crash.
  * @throws CommandError
  */
 export async function rejoin(data: string, file: string, flags: RejoinFlags): Promise<void> {
@@ -163,8 +165,8 @@ async function writeFile<Result>(
 }
 
 /**
- * Moves the data into a folder, and returns the folder's name. The order goes into the identity first, so that the
- * node's next start finishes an interrupted move.
+ * Moves the data into a folder, and returns the folder's name. The intention to move is first written into
+ * `identity.json`, so that the node's next start finishes an interrupted move.
  */
 async function setAside(disk: Disk, { identity, configuration: at }: Survey): Promise<string> {
   const { clusterId, node, leftBehind, aside } = identity!;

@@ -36,7 +36,10 @@ export interface RepairPlan {
   readonly mayHideStreams?: boolean;
   /** Linked brokers may get messages again. */
   readonly repeatsTransfers: boolean;
-  /** The lost messages that never reach the state, and that the counts of their queues lack so far. */
+  /**
+   * Lost messages that the replay never adds to the state, because their entries are damaged or abandoned. The repair
+   * still has to count them as lost in the accounts of their queues.
+   */
   readonly uncounted: readonly PlacedMessage[];
 }
 
@@ -66,7 +69,10 @@ export async function planRepair(found: OfflineData, nowMs: number): Promise<Rep
   return { ...plan, ...losses, damages: [interruption, ...damages], lossText: unknownText };
 }
 
-/** `present` has the damage that the interrupted repair has left or caused, and any that has occurred since. */
+/**
+ * Merges the stored plan of an interrupted repair (`earlier`) with a plan for the data as it is now (`present`).
+ * `present` has the damage that the interrupted repair has left or caused, and any damage that has occurred since.
+ */
 async function continuePlan(found: OfflineData, earlier: RepairPlan, present: RepairPlan): Promise<RepairPlan> {
   const files = new Set(earlier.damages.map(({ file }) => file));
   const ids = new Set(
@@ -105,7 +111,10 @@ async function withoutCounted(
   return [...byCommand.values()];
 }
 
-/** Includes the intact entries that have no effect without the damaged ones, so that nobody adds `--yes` unaware of them. */
+/**
+ * Describes what the repair loses. The text also names the intact entries that are discarded together with the damaged
+ * ones, so that the operator knows of them before adding `--yes`.
+ */
 export function lossText(data: OfflineData, damages: readonly AssessedDamage[]): string {
   const damagedText = damagedMessagesText(data, damages);
   const entries = discardedText(data.state);
@@ -126,7 +135,7 @@ function damagedMessagesText({ state }: OfflineData, damages: readonly AssessedD
   return `at ${lacksEnd(damages) ? 'least' : 'most'} ${formatCount(lost.size, 'message')} lost`;
 }
 
-/** The lost messages that never reach the state, as far as their destinations are known. */
+/** Returns the lost messages that the replay never adds to the state, as far as their destinations are known. */
 function findUnstoredMessages(damages: readonly AssessedDamage[], state: OfflineState): readonly PlacedMessage[] {
   const stored = new Set<number>(state.bodiless.map(({ position }) => position));
   const destinations = new Map<number, string>();

@@ -88,7 +88,8 @@ export function keepIn(directory: string): (path: string, backupName: string) =>
   return async (path, backupName) => {
     const kept = join(directory, backupName, path);
     await mkdir(dirname(kept), { recursive: true, mode: 0o700 });
-    // The new file replaces this name; the link preserves the old bytes. An interrupted repair may have made it.
+    // The hard link keeps the old content when the repaired file takes over the name. An interrupted repair may already
+    // have made the link.
     if (!existsSync(kept)) await link(join(directory, path), kept);
   };
 }
@@ -96,7 +97,7 @@ export function keepIn(directory: string): (path: string, backupName: string) =>
 /**
  * Discards the damaged data. After a crash at any point, no node starts until another call has done the rest.
  * @param keep is called with the path of each file before it is replaced, and with `RepairPlan.backupName`.
- * @param conclude is called when the data is repaired, while a crash would still lead to another call.
+ * @param conclude is called when the data is repaired, but before the repair is marked as finished.
  * @param isRecovery the node also leaves its cluster, and becomes the only member of a new one.
  */
 export async function repairDisk(
@@ -117,8 +118,8 @@ export async function repairDisk(
   const { survey, state } = await rewriteFiles(disk, found, (path) => keep(path, plan.backupName));
   const { isEndLost, mayHideDeliveries, messages, repeatsTransfers } = plan;
   const records = new Set(state.bodiless.map(({ position }) => position));
-  // A broker numbers the messages that it sends over links. If it has forgotten some numbers, it must begin a new
-  // series.
+  // A broker numbers the messages that it sends over links. If the damage has made it forget some of these numbers, or
+  // lose messages that may have had one, its links must begin a new series.
   const affectsLinks = repeatsTransfers || (state.broker.replica.hasLinked && records.size > 0);
   const losses = {
     isEndLost,
@@ -167,7 +168,10 @@ async function rewriteFiles(
   return { survey, state };
 }
 
-/** Removes messages whose records are missing from the state, and counts all lost ones, through the log. */
+/**
+ * Appends entries to the log that remove the messages without a record from their queues, and count the other lost
+ * messages. If a stream may have lost messages, its readers get `gap:true` when they resume.
+ */
 async function discardLostMessages(
   disk: Disk,
   { identity }: Survey,

@@ -44,8 +44,8 @@ export function systemPorts(): OfflinePorts {
 }
 
 /**
- * Refuses a topic message that waited for this very broker: only a running master can apply the selectors of the
- * subscriptions.
+ * Refuses a topic message that another broker had kept for the broker into which it is now imported. The message would
+ * have to go to this broker's subscriptions, and only a running master can apply their selectors.
  */
 function refuseOwnMessage({ queue }: ImportedMessage): never {
   const text = `a message of ${plainName(queue)} waits for the subscriptions of this very broker`;
@@ -184,7 +184,7 @@ export class SingleMemberLog {
           return hasFailed() ? 0 : 1;
         },
       },
-      // The node's configuration is unknown here.
+      // The node's configuration is unknown here, so its limits of disk and memory do not apply.
       limits: {
         commandBytesMax: entryBytesMax,
         storeBytesMax: Infinity,
@@ -204,7 +204,10 @@ export class SingleMemberLog {
     await this.#waitUntil(() => this.#replica.applied >= this.#proposed);
   }
 
-  /** Gives the state the origin of its offsets, as its first master would. */
+  /**
+   * Gives the state a random `StreamOffsets.origin`, which identifies this broker's stream offsets. Usually the first
+   * master does that.
+   */
   async beginOrigin(random: Random): Promise<void> {
     await this.#waitForLevel(featureLevels.streamRecords);
     await this.#propose(beginRecordsCommand(Buffer.from(random.bytes(8)).toString('hex')));

@@ -22,7 +22,8 @@ function countMessages({ state }: OfflineData): { readonly messages: number; rea
   // The messages of schedules are in no queue.
   const jobs = state.broker.replica.listSchedules().length;
   const known = queues.reduce((sum, { depth }) => sum + depth, jobs);
-  // Messages that wait for linked brokers are not counted, so their missing records are not subtracted.
+  // `known` leaves out the topic messages that wait for linked brokers. So of the messages without a record, only those
+  // of queues are subtracted.
   const topics = new Set(
     Array.from(state.broker.replica.linkRecovery.topicMessages(), ({ destination }) => destination),
   );

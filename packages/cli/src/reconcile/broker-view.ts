@@ -32,7 +32,7 @@ export class BrokerView {
       const { basis } = (await ports.post(path, {}, answerMs)) as Answer;
       return basis && new BrokerView(ports, basis);
     } catch (error) {
-      // An earlier version lacks the route.
+      // A node of an earlier version lacks this route of the admin API.
       if (error instanceof CommandError && error.cause === 404) return null;
       throw error;
     }

@@ -28,7 +28,10 @@ export interface MissingMessage {
    * imported with the time of its next run.
    */
   readonly send: { readonly id: string; readonly timestampMs: number; readonly isOfSchedule: boolean } | null;
-  /** The broker may have had the message, and nothing shows any more whether it has. */
+  /**
+   * The message belongs to a transaction that may or may not have been committed before the takeover, so the broker may
+   * have had it. See `#findDoubt`.
+   */
   readonly isDoubtful: boolean;
 }
 
@@ -180,21 +183,24 @@ export class MissingMessages {
   }
 
   /**
-   * The source's cluster may itself have imported messages from older logs. If the broker has taken those logs, it has
-   * these messages, and `imported` has their positions in the source. Otherwise it gets them from the source, and
-   * `inherited` has the older logs, which it need not compare afterwards.
+   * The source is the log that is being compared. Its cluster may itself have imported messages from older logs, in
+   * reconciliations of its own. This method sorts those reconciliations into two groups:
+   * - The broker has taken the same older logs, and so has their messages. `imported` has the positions of these
+   *   messages in the source.
+   * - The broker has not taken them, and gets their messages from the source. `inherited` has these older logs, which
+   *   the broker need not compare afterwards.
    *
    * An inherited log counts as known only after the source's messages are selected, because the two logs begin with the
-   * same entries. For example, site A has the entries 1 to 20. D takes over at entry 13, and imports 14 to 20. Then D is
-   * lost, and the broker starts from a backup of entry 10. The entries 11 to 13 are in A's log, but the broker must get
-   * them from D's disk.
+   * same entries. For example, site A has the entries 1 to 20. D takes over at entry 13, and imports 14 to 20. Then D
+   * is lost, and the broker starts from a backup of entry 10. The entries 11 to 13 are in A's log, but the broker must
+   * get them from D's disk.
    */
   #sortReconciliations({ replica }: OldLog, shared: number): { imported: Ranges; inherited: readonly LogExtent[] } {
     const imported: [number, number][] = [];
     const inherited: LogExtent[] = [];
     for (const { from, position, logs } of replica.state.recoveries.reconciliations) {
       if (position <= shared) continue;
-      // `restore --only` has compared no log.
+      // A reconciliation without logs comes from `restore --only`, which compares none. It never counts as taken.
       const isTaken = logs.length > 0 && logs.every((log) => this.#hasTaken(log));
       if (isTaken) imported.push([from, position]);
       else inherited.push(...logs);
@@ -240,8 +246,8 @@ export class MissingMessages {
         if (isTemporary(destination) || declarations.exclusiveOf(destination) !== undefined) continue;
         // A log that lacks the entry that made a subscription has put no message into the queue of that subscription.
         const bound = declarations.bindingOf(destination)?.position ?? 0;
-        // If the term of the subscription's entry is uncertain, take the lowest, so that the terms of the messages
-        // decide.
+        // If the subscription's entry is compacted, only a range is known for its term. The lowest term is assumed, so
+        // that the terms of the subscription's messages decide whether the broker has had them.
         const binding = entryIdAt(log.head, bound);
         const isBoundHere = own.has({ ...binding, termMax: binding.termMin });
         const mayBeOwn = isBoundHere || bound > shared.position || isRetainedQueue(destination);

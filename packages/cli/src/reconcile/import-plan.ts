@@ -94,7 +94,7 @@ export class ImportPlan {
   readonly bindings: Map<string, ExportedBinding> = new Map();
   readonly newBindings: Set<string> = new Set();
   readonly newStreams: Map<string, ExportedStream> = new Map();
-  /** Numbers of messages by queue. */
+  /** How many messages are left out, by queue and reason. */
   readonly leftOut: Map<string, Map<OmissionReason, number>> = new Map();
   readonly #displaced: FurtherSend[] = [];
   readonly #broker: BrokerView;
@@ -179,7 +179,8 @@ export class ImportPlan {
    * duplicate. If it did not know the id of 7, it would store 7 as the last value.
    */
   #noteDisplaced({ log, unreadable }: LogDifference, chosen: readonly PlannedMessage[]): void {
-    // The broker must not confirm a message that a subscription still lacks.
+    // A producer that repeats a SEND with a known id gets a RECEIPT, and nothing is stored. So no ids are made known if
+    // some missing messages are unreadable: a subscription may still need the repeated SEND.
     if (unreadable > 0) return;
     const topics = new Set(chosen.flatMap(({ isLastValue, sentTo }) => (isLastValue ? [sentTo] : [])));
     for (const { destination, id, timestampMs } of log.replica.state.duplicateIds.all())
@@ -320,7 +321,8 @@ export class ImportPlan {
    */
   #requirePolicy({ log, hasHad }: LogDifference, queue: string): void {
     const old = isRetainedQueue(queue) ? log.replica.state.declarations.bindingOf(queue) : undefined;
-    // If the broker has had the stream, its own operator has ended the retention.
+    // If the broker once had the topic's stream and no longer retains the topic, an operator has ended the retention
+    // there on purpose. The messages are then left out without an error.
     if (this.#isPartial || (old !== undefined && hasHad(old.position))) return;
     const name = isRetainedQueue(queue) ? topicOfRetained(plainName(queue)) : `the stream ${plainName(queue)}`;
     const host = hostOf(queue) === defaultHost ? '' : ` in the virtual host ${hostOf(queue)}`;

@@ -27,7 +27,8 @@ export function refuseCopy(log: OldLog, broker: BrokerView): string | null {
   const { head } = log;
   const lineage = lineageOfLog(log);
   if (head.broker === broker.basis.broker || descendsFrom(broker.lineage, lineage)) return null;
-  // `describeStranger` has the remedies for a log without a common past.
+  // A log without a common ancestor is not refused here. The caller refuses it with `describeStranger`, which names the
+  // remedies for that case.
   if (sharedEnd(lineage, broker.lineage) === null) return null;
   const source = head.savedAtMs === undefined ? `the log of node ${head.node}` : head.node;
   return `${source} belongs to the broker ${head.broker}, and this is ${broker.basis.broker}, which was not made from it: check the source and \`--admin\`; \`lockstep import\` adds the messages of another broker`;

@@ -82,8 +82,8 @@ export class MissedRuns {
     if (old.length === 0 || old.some(({ position }) => known.has(entryIdAt(head, position)))) return null;
     if (!this.#declared.has(topic))
       this.#declared.set(topic, (await this.#broker.ask(this.#shared, 'topics', [topic]))[0]!);
-    // The broker runs the schedule when it has got it (at the position `since`) and the schedule is due. So its run has
-    // reached a subscription that existed at `since`, or before the time of the run.
+    // The broker has had the schedule from the position `since` on, and runs it when it is due. So the broker's own run
+    // has reached a subscription that existed at `since`, or before the time of the run.
     const isReached = this.#declared
       .get(topic)!
       .some((one) => one.declaration.queue === queue && (one.position <= since || one.usedMs < message.timestampMs));

@@ -182,7 +182,10 @@ export class OldLog {
     if (!isPastShared) onShared();
   }
 
-  /** Without a snapshot, the broker's own subscriptions tell where the messages of topics went. */
+  /**
+   * A log without a snapshot, such as that of a witness, does not show which subscriptions existed before its first
+   * entry. This method takes them from the running broker, so that the replay can put topic messages into their queues.
+   */
   async #borrowState(broker: BrokerView, shared: number, topics: readonly string[]): Promise<void> {
     const { state } = this.replica;
     state.copies.isEnabled = true;

@@ -145,12 +145,14 @@ export function reconcileWith(
       }
       const log = new OldLog(head, logs);
       await log.loadBase();
-      // `import` and `--from-entry` are the operator's word that these messages belong here.
+      // With `lockstep import` or `--from-entry`, the operator has stated that these messages belong to this broker. So
+      // the log is not refused as that of a test broker.
       const isOrdered = options.isForSuccessors === true || options.fromEntry !== null;
       const refusal = isOrdered ? null : refuseCopy(log, broker);
       if (refusal !== null) return refusal;
       // A file of `rejoin` names the first entry that the cluster which took over lacks. If the running broker is the
-      // file's own cluster, and not the one that took over, that entry says nothing about what it lacks.
+      // file's own cluster, and not the one that took over, that entry says nothing about what the running broker
+      // lacks.
       const isTrusted = !isOwn && options.isForSuccessors !== true;
       const lineage = missing.lineageOf(
         log,

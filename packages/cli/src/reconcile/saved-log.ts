@@ -30,7 +30,10 @@ export interface LogSummary {
   readonly terms: readonly TermRun[];
   /** The terms of the entries that the node knows to be committed. Files of version 0.5 lack this field. */
   readonly history?: History | undefined;
-  /** The cluster that has made the node set this log aside. */
+  /**
+   * The id of the cluster that has replaced this node's cluster, if it has told the node to move this log into a
+   * subfolder.
+   */
   readonly successorId?: string | undefined;
   /** When the backup was made. Other sources lack this field. */
   readonly savedAtMs?: number | undefined;

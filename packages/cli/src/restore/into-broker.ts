@@ -172,8 +172,9 @@ async function findLacking(
       messages.push({ log, live, queue: destination, timestampMs: message.timestampMs, send: null, isDoubtful: false });
   }
   if (seen.size === 0 && !log.replica.hasQueue(queue) && log.replica.topicOf(queue) === null) return null;
-  // The queue's own declarations count as new, so the import makes them again. With `shared: 0`, all present messages
-  // count as newer, so the import displaces none.
+  // The result makes `ImportPlan` treat the queue's binding and stream declaration as unknown to the broker, so that
+  // the import makes them again. With `shared: 0`, all messages that the queue has now count as newer than the restored
+  // ones, so the import displaces none of them.
   const { declarations } = log.replica.state;
   const own = [declarations.bindingOf(queue)?.position, declarations.streamOf(queue)?.position];
   return { log, shared: 0, messages, unreadable, hasHad: (position) => !own.includes(position), isRequested: true };

@@ -134,7 +134,8 @@ function requireSameOwner(own: Source, flags: NodeRestoreFlags): void {
  * but not its settings and acknowledgements. @throws CommandError
  */
 function requireLatest(own: Source, states: readonly Source[]): void {
-  // Terms alone do not tell: an old copy of a disk gets a later term when a node starts with it.
+  // Another source is newer if it has committed entries beyond the end of this log, or if its log ends later. The first
+  // test is needed because an old copy of a disk gets a later term when a node starts with it.
   const newer = states.find(
     (other) =>
       other.committedIndex > own.lastIndex || (other.clusterId === own.clusterId && byLatestEnd(other, own) < 0),
@@ -242,7 +243,7 @@ function planLinks(
       without: null,
       lines: [`  opened at the start: ${which}; for a test, choose another id with \`--broker\``],
     };
-  // `settings apply` refuses a damaged file.
+  // For a damaged backup, the remedy is not `settings apply`, because that command refuses a damaged file.
   const way = isDamaged
     ? 'add them to its settings again'
     : '`lockstep settings apply BACKUP` brings all settings back';
@@ -353,8 +354,9 @@ function ownerOf(
 }
 
 /**
- * The directory also counts as empty if its node has only waited for the other members, or if a restore into it was
- * interrupted. @throws CommandError
+ * Refuses a directory with the data of a node. A directory also counts as empty if a node has started in it but stored
+ * no entry, or if a restore into it was interrupted.
+ * @throws CommandError
  */
 async function requireEmpty(directory: string): Promise<void> {
   if (!existsSync(directory)) return;

@@ -94,7 +94,10 @@ class SourceCopies {
   }
 }
 
-/** A container with a read-only file system can write only to the data directory of its node. */
+/**
+ * Returns the folder for copies of the sources: the system's temporary folder, or the node's data directory if that
+ * folder is not writable, as in a container with a read-only file system.
+ */
 async function findTemporaryFolder(): Promise<string> {
   const file = process.env['LOCKSTEP_CONFIG'];
   if (file === undefined || isWritable(tmpdir())) return tmpdir();
