@@ -12,7 +12,7 @@ interface Reader {
 export interface MessageStreamEvents {
   /** Called when the buffer has grown or shrunk by this number of bytes, or a reader has started. */
   changed(bytes: number): void;
-  /** Asks the broker for no more messages. False: it cannot do that. */
+  /** Asks the broker for no more messages. Returns false if the broker does not know `drain`, as other products do not. */
   drain(): boolean;
   /** The program has ended the subscription. */
   unsubscribe(): Promise<void>;

@@ -49,7 +49,7 @@ export class ReplicatedState {
     this.messages.changes.noteName(queue);
     this.onRareChange?.();
   });
-  /** The callback tells whether the log has reached feature level 6: the streams have an origin from that entry on. */
+  /** The callback tells whether the log has reached feature level 6: only then do the streams have an origin. */
   readonly links: ReplicatedLinkState = new ReplicatedLinkState(() => this.messages.streams.hasOrigin);
   readonly proposalSequences: ProposalSequences = new ProposalSequences();
   /** All queue objects, including empty ones. */

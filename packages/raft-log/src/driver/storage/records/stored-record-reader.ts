@@ -54,9 +54,12 @@ export class StoredRecordReader {
   }
 
   /**
-   * This disk has copies without known damage of all records from `position` to the returned one, in the record store,
-   * or in the log at or below `committedIndex`. More may follow. `position` − 1: it has none of `position`.
-   * Skips whole files, because there may be millions of records.
+   * Returns the end of a range that begins at `position`, and whose records are all on this disk without known damage:
+   * in the record store, or in the log at or below `committedIndex`. If the disk lacks the record at `position`, the
+   * range is empty, and the result is `position` − 1.
+   *
+   * The range ends with its file at the latest, so the disk may also have the next record. It covers a whole file where
+   * possible, because a caller may have to check millions of records.
    */
   heldThrough(position: number, committedIndex: number): number {
     if (position <= committedIndex) {
