@@ -109,7 +109,7 @@ const limits = sectionKey(
       '1MiB',
       'Memory for the index of waiting messages, about 32 bytes for each message. When it is used up, SENDs are refused; ACKs continue. Default: half of `processBytes`, less 64 MiB.',
     ).optional(),
-    memoryBytes: bytesKey('1KiB', 'Has no effect. It keeps older files valid.').prefault('64MiB'),
+    memoryBytes: bytesKey('1KiB', 'Has no effect. The key keeps older configuration files valid.').prefault('64MiB'),
     connections: countKey(
       'Maximum number of client connections to this node. Each needs a file descriptor (`ulimit -n`). A node that is short of memory admits fewer.',
     ).prefault(10_000),

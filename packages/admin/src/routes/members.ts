@@ -118,7 +118,7 @@ export const nodeStatusSchema: z.ZodType<NodeStatus> = z
     takeover: z
       .object({
         number: countSchema('Counts the takeovers of the broker'),
-        position: countSchema('Last log entry that it has kept'),
+        position: countSchema('Last log entry that the takeover has kept'),
       })
       .exactOptional()
       .describe('The takeover that has made or replaced the site of this node'),
@@ -186,9 +186,11 @@ const takeover = {
       changed: z.boolean().describe('False without `yes`'),
       planned: z.boolean(),
       leader: nodeIdSchema('The new master. Before a planned switch: the member with the longest log'),
-      position: countSchema('Last log entry that it has'),
-      reachedMs: timestampSchema('It has all that was committed until this time; null: unknown').nullable(),
-      lacking: countSchema('Messages up to `position` that it has not received or has lost; null: unknown').nullable(),
+      position: countSchema('Last log entry that the new master has'),
+      reachedMs: timestampSchema('The new master has all that was committed until this time; null: unknown').nullable(),
+      lacking: countSchema(
+        'Messages up to `position` that the new master has not received or has lost; null: unknown',
+      ).nullable(),
       members: z.array(nodeIdSchema('Member of the site that takes over')).readonly(),
       former: z.array(nodeIdSchema('Member of the other site')).readonly(),
       ahead: z.array(nodeIdSchema('Member with later entries, which it sets aside')).readonly().optional(),

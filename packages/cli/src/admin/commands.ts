@@ -69,7 +69,10 @@ function addLinkCommands(program: Command): void {
     .command('discard')
     .description('delete the messages of topics that wait for a permanently lost broker, and end its subscriptions')
     .argument('<broker>', 'id of the broker, as shown by `lockstep links`')
-    .option('--oversized', 'delete only the messages that are too large to reach the broker, which need not be lost')
+    .option(
+      '--oversized',
+      'delete only the messages that are too large to reach the broker; the broker may be connected',
+    )
     .action(async (broker: string, _flags: AdminFlags, command: Command) =>
       (await import('./links.ts')).discardBacklog(broker, command.optsWithGlobals<AdminFlags>()),
     );

@@ -222,7 +222,7 @@ export class Exchanges {
       if (this.#autoDeleted.has(name)) {
         return [
           'todo',
-          `It ends with the consumers of ${queue}, and \`topics\` would not. Let them subscribe to ${topic} with \`x-queue-name\`.`,
+          `In RabbitMQ, this binding ends with the consumers of ${queue}, but an entry in \`topics\` would stay. Let these consumers subscribe to ${topic} with \`x-queue-name\`.`,
         ];
       }
       const others = this.all.filter(
@@ -235,7 +235,7 @@ export class Exchanges {
       if (others.length > 0) {
         return [
           'todo',
-          `${topic} also matches the topics of ${others.map((one) => one.name).join(', ')}. Give ${queue} narrower \`topics\` in \`destinations\`, or this one if its consumers may read those.`,
+          `${topic} also matches the topics of ${others.map((one) => one.name).join(', ')}. Give ${queue} narrower \`topics\` in \`destinations\`, or give it ${topic} if its consumers may also read the messages of those exchanges.`,
         ];
       }
       return collectTopics(

@@ -40,7 +40,7 @@ const causes: Readonly<Record<TopicDropCause, readonly [reason: TopicDropReason,
   ],
   'link-down': [
     'dropped',
-    'no link led to the broker of a subscriber, and they had persistent:false or were replies after the first minute; see `lockstep links`, or send them as persistent to a named destination',
+    'no link led to the broker of a subscriber, and they had persistent:false or were replies that were sent after the first minute of the outage; see `lockstep links`, or send them as persistent to a named destination',
   ],
   'link-refused': [
     'dropped',

@@ -116,7 +116,7 @@ export const sendKinds: Readonly<Record<SendKind, KindDescription>> = {
   storedTopic: describe(
     'stored topic',
     'is a topic',
-    'the same, for its durable subscriptions and the queues that collect it',
+    'a topic or an exchange, for the durable subscriptions and the queues that collect its messages',
   ),
   listedTopic: describe('topic in a list', 'is a topic in a list', 'a topic among several destinations'),
   temporaryTopic: subscriptionKinds.temporaryTopic,

@@ -32,7 +32,7 @@ const schedule: Treatments = {
   scheduleCommand: refusedWith('Send the command when it is due.'),
 };
 
-const notTemporary = refusedWith('A named schedule would outlive it. Use a queue or a topic.');
+const notTemporary = refusedWith('A named schedule would outlive a temporary destination. Use a queue or a topic.');
 const namedSchedule: Treatments = { ...schedule, temporaryQueue: notTemporary, temporaryTopic: notTemporary };
 const yearly = { AMQ_SCHEDULED_CRON: '0 0 1 1 *' };
 

@@ -9,8 +9,10 @@ export interface DelayedMessagesPorts {
   /** The message is due. It may have been removed or delayed again in the meantime. */
   readonly onDue: (position: number) => void;
   /**
-   * The queue's messages, in which a search can find dropped entries again by their `notBeforeMs`. Null: the due times
-   * are not those of the messages (`QueueDispatch.examineAt`), so all entries are kept.
+   * The queue's messages, in which a search can find dropped entries again by their `notBeforeMs`.
+   *
+   * Null for the times at which a link wants to be offered a message again, for example after a refusal
+   * (`QueueDispatch.examineAt`). The queue does not store these times, so no entry may be dropped.
    */
   readonly list: Pick<QueueMessages, 'length' | 'findFrom' | 'position' | 'notBeforeMs'> | null;
 }

@@ -10,8 +10,10 @@ interface Loan {
 }
 
 /**
- * The empty queues that were filled beyond the limits, by virtual host. `CostAdmission` allows only a few such queues
- * at a time. Each queue counts until consumers have emptied it. If one of its messages becomes a dead letter, that
+ * The queues that were empty, and have then got messages although the broker or their virtual host was at a limit.
+ * `CostAdmission` allows only a few such queues in each virtual host at a time.
+ *
+ * Each queue counts until consumers have emptied it. If one of its messages becomes a dead letter, that
  * frees no room, so the queue then counts until its dead letter queue is empty as well.
  */
 export class Credit {

@@ -24,8 +24,9 @@ export function parseClientDestination(destination: string): string {
 }
 
 /**
- * Encodes the owner of a client-id as consumer attributes. The owner is written as a selector, which has no effect
- * there, because masters of every version read and keep selectors. Nodes of earlier versions send no owner.
+ * Encodes the owner of a client-id as consumer attributes. The owner is written as a selector, because that is an
+ * attribute that masters of every version read and keep. The selector filters nothing, since the queue of a client-id
+ * has no messages. Nodes of earlier versions send no owner.
  */
 export function ownerAttributes(login: string | undefined): ConsumerAttributes {
   const selector =
