@@ -23,9 +23,12 @@ const UNMEASURED: readonly MapEntry[] = [
 
 /** `bytesMax`: the limit of the destination; Infinity: none. */
 export function destinationEntries(broker: string, figures: NamedFigures, bytesMax: number): readonly MapEntry[] {
+  // Lockstep's client reads this key for `counts`. ActiveMQ lacks it, because its delayed messages are in no queue.
+  const ofDelayed: readonly MapEntry[] = figures.delayed === 0 ? [] : [['delayedCount', 'long', figures.delayed]];
   return [
     ['destinationName', 'string', toActiveMqName(figures.name)],
     ...commonEntries(broker, figures),
+    ...ofDelayed,
     ...usageEntries('memory', figures.bytes, bytesMax === Infinity ? 0 : bytesMax),
   ];
 }
@@ -46,9 +49,7 @@ export function brokerEntries(
 }
 
 function commonEntries(broker: string, figures: DestinationFigures): readonly MapEntry[] {
-  const { messages, bytes, unsettled, delayed } = figures;
-  // ActiveMQ has no such key, because its delayed messages are in no queue.
-  const ofDelayed: readonly MapEntry[] = delayed === 0 ? [] : [['delayedCount', 'long', delayed]];
+  const { messages, bytes, unsettled } = figures;
   return [
     ['brokerName', 'string', broker],
     ['brokerId', 'string', broker],
@@ -61,7 +62,6 @@ function commonEntries(broker: string, figures: DestinationFigures): readonly Ma
     ['consumerCount', 'long', figures.consumers],
     ['averageMessageSize', 'long', messages === 0 ? 0 : Math.round(bytes / messages)],
     ...UNMEASURED,
-    ...ofDelayed,
   ];
 }
 
