@@ -307,8 +307,11 @@ export class SessionSubscriptions {
   }
 
   /**
-   * Stops the deliveries to a subscription. Has no effect if the master has not confirmed the subscription yet, because
-   * an attachment would then confirm it without its binding.
+   * Stops the deliveries to a subscription. Has no effect while the master has not confirmed the subscription.
+   *
+   * Suppose that an unconfirmed durable subscription began to drain, and the master changed. This node would report the
+   * consumer to the new master with a prefetch of 0, like one that has left, and the master stores no binding for such a
+   * consumer. The client would then get a RECEIPT for a subscription that does not exist.
    */
   drain(session: EdgeSession, { subscription: number, withdrawn }: Extract<Request, { type: 'drain' }>): void {
     if (!hasFeature(this.#parts.options, 'drainingConsumers')) return;

@@ -79,7 +79,8 @@ export class TraitColumns {
   }
 
   setKey(slot: number, key: StoredKey | undefined): void {
-    // oxlint-disable-next-line unicorn/no-new-array -- a queue that runs empty needs one for each message, and `Array.from` is slow
+    // If consumers keep a queue empty, its chunk is reset after each message, and needs a new array of keys.
+    // oxlint-disable-next-line unicorn/no-new-array -- `Array.from` is too slow for a call with each message
     this.#keys ??= new Array<StoredKey | undefined>(this.#capacity);
     this.#keys[slot] = key;
     this.#hasOutdated ||= key?.isOutdated === true;
