@@ -150,7 +150,8 @@ async function findLacking(
   plan: ImportPlan,
 ): Promise<LogDifference | null> {
   const [messages, seen]: [MissingMessage[], Map<string, number>] = [[], new Map()];
-  const [queueOfSchedules, nowMs] = [inHostOf(queue, scheduleQueue), systemPorts().clock.wallMs()];
+  const queueOfSchedules = inHostOf(queue, scheduleQueue);
+  const nowMs = systemPorts().clock.wallMs();
   let unreadable = 0;
   for (const listed of isForwardQueue(queue) ? log.replica.linkRecovery.topicMessages() : log.replica.messages()) {
     const destination = listed.destination === queueOfSchedules ? queueOfSchedules : queue;

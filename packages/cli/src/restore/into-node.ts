@@ -257,7 +257,9 @@ function describeRenaming(original: string, { broker }: DataOwner): readonly str
 
 function describeState(log: OldLog, index: number): readonly string[] {
   const { replica, head } = log;
-  let [messages, schedules, lacking] = [0, 0, 0];
+  let messages = 0;
+  let schedules = 0;
+  let lacking = 0;
   for (const { position, destination } of replica.messages()) {
     if (!log.has(position)) lacking++;
     else if (isScheduleQueue(destination)) schedules++;

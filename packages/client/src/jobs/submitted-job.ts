@@ -11,8 +11,8 @@ interface WaitOptions {
 }
 
 /**
- * The statuses that a call wants. `all`: every change. `end`: only the final status, so the call need not update a
- * status that is under way. `recorded`: the last recorded status, even if the job has left its queue.
+ * The statuses that a call wants. `all`: every change. `end`: only the final status, so the call need not update the
+ * status of an unfinished job. `recorded`: the last recorded status, even if the job has left its queue.
  */
 type Wanted = 'all' | 'end' | 'recorded';
 

@@ -5,8 +5,8 @@ import type { SeriesId } from './series-id.ts';
 
 /**
  * Why a receiver refuses a message. `gone`: the destination was deleted for good, and the message with it. `message`:
- * this one message is unacceptable, for example because it is too large. `destination`: messages for that destination
- * are refused for now.
+ * this one message is unacceptable, for example because it is too large. `destination`: the destination accepts no
+ * messages at present, for example because it is full. The sender tries again later.
  */
 export type TransferRefusal = 'gone' | 'message' | 'destination';
 

@@ -14,7 +14,7 @@ export class OutdatedMessages {
   readonly #context: MasterContext;
   /** The newly outdated messages that have not been examined yet. */
   readonly #fresh = new Fifo<readonly [Queue, number]>();
-  /** The rest of a pass over all outdated messages; null: none is under way. */
+  /** The rest of a pass over all outdated messages; null: no pass is running. */
   #pass: Iterator<readonly [Queue, number], undefined> | null;
   #isRetrySet = false;
 

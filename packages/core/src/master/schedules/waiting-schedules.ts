@@ -47,7 +47,9 @@ export class WaitingSchedules {
    * schedule's record is on its way from the disk.
    */
   retry(run: (position: number) => boolean, isReading: (position: number) => boolean): number {
-    let [lines, done, bytes] = [Math.min(triedMax, this.#lines.size), 0, 0];
+    let lines = Math.min(triedMax, this.#lines.size);
+    let done = 0;
+    let bytes = 0;
     const mayTry = ({ size }: WaitingSchedule): boolean =>
       done < triedMax && (bytes === 0 || bytes + size <= triedBytesMax);
     for (const [name, line] of this.#lines) {
