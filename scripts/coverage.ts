@@ -30,11 +30,15 @@ const [named] = program.processedArgs;
 
 /** Returns whether all tests have passed. */
 function runTests(paths: readonly string[]): boolean {
-  const { status } = spawnSync(process.execPath, ['scripts/build/testing/run-suite.js', 'unit,scenarios', ...paths], {
-    cwd: root,
-    env: { ...process.env, SHORT_RUN: '1', NODE_V8_COVERAGE: counters },
-    stdio: 'inherit',
-  });
+  const { status } = spawnSync(
+    process.execPath,
+    ['scripts/build/testing/run-suite.js', 'unit,long,scenarios', ...paths],
+    {
+      cwd: root,
+      env: { ...process.env, SHORT_RUN: '1', NODE_V8_COVERAGE: counters },
+      stdio: 'inherit',
+    },
+  );
   return status === 0;
 }
 

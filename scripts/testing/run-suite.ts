@@ -33,7 +33,7 @@ const program = commandOf(
     `
 Suites: ${suites.map(({ name }) => name).join(', ')}
 
-pnpm test                     ${suites[0].name}: all tests that need nothing but Node.js
+pnpm test                     ${suites[0].name}: the quick tests of all packages, and short simulations
 pnpm test cluster             one suite
 pnpm test clients,browser     several suites, side by side
 pnpm test cluster/members     test files with this in their path, of any suite

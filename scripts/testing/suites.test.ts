@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import t from 'tap';
@@ -22,23 +22,36 @@ t.test('every test file belongs to a suite, and files with short runs also to th
     all.filter((file) => !run.has(file)),
     [],
   );
-  const unit = new Set([...files('unit'), ...files('programs')]);
+  const unit = new Set(['unit', 'long', 'programs'].flatMap(files));
   t.same(
     all.filter((file) => file.startsWith('packages/') && !unit.has(file)),
     [],
-    'the unit tests have all tests of the packages, but for the long ones with processes and sockets',
+    'the unit tests have all tests of the packages, but for those of the suites `long` and `programs`',
   );
   for (const file of ['packages/raft-log/build/test/driver/storage/crash.prop', 'test/build/simulation/seeds'])
     t.ok(files('searches').includes(`${file}.test.js`), file);
   t.end();
 });
 
+t.test('the unit tests have files of every package, and none of the suite `long`', (t) => {
+  const packagesOf = (paths: readonly string[]): unknown =>
+    new Set(paths.filter((file) => file.startsWith('packages/')).map((file) => file.split('/')[1]));
+  const unit = files('unit');
+  t.same(packagesOf(unit), new Set(readdirSync(join(root, 'packages'))));
+  t.same(
+    files('long').filter((file) => unit.includes(file) || !existsSync(join(root, file))),
+    [],
+    'each long file exists, and runs only in its own suite',
+  );
+  t.end();
+});
+
 t.test('files in shared folders share processes, and the slowest files of all suites start first', (t) => {
   const order = (...choices: readonly Choice[]): unknown => groupsOf(choices).map(({ files }) => files);
   const [unit] = suites;
-  const shared = Array.from({ length: 17 }, (_, i) => `packages/core/build/test/${i}.test.js`);
+  const shared = Array.from({ length: 33 }, (_, i) => `packages/core/build/test/${i}.test.js`);
   const lone = 'test/build/fences/lint-fences.test.js';
-  t.same(order({ suite: unit, files: [...shared, lone] }), [[lone], shared.slice(0, 16), shared.slice(16)]);
+  t.same(order({ suite: unit, files: [...shared, lone] }), [shared.slice(0, 32), shared.slice(32), [lone]]);
   const reversed = order({ suite: { ...unit, isReversed: true }, files: shared });
   t.same(reversed, [shared.slice(1).toReversed(), shared.slice(0, 1)]);
   const suite = { ...unit, slowest: ['b', 'd'] };

@@ -1,3 +1,5 @@
+import { longFiles } from './long-files.ts';
+
 /** A test suite: which compiled files belong to it, and how they run. */
 export interface Suite {
   readonly name: string;
@@ -70,7 +72,7 @@ const sharing = {
   alone: [
     ...commands,
     'packages/platform/build/test',
-    'packages/server/build/test/instance',
+    ...['event-loop.', 'log-escapes.', 'log-output.'].map((name) => `packages/server/build/test/instance/${name}`),
     'packages/server/build/test/embedded/create-broker.test.js',
   ],
 };
@@ -111,18 +113,24 @@ export const suites: readonly [Suite, ...Suite[]] = [
       'test/build/docs',
     ],
     files: ['test/build/deploy/manifests.test.js', firstSeeds],
-    without: [...chaos, ...growth, bystander, ...longPrograms],
+    without: [...chaos, ...growth, bystander, ...longPrograms, ...longFiles],
     slowest: [firstSeeds],
     ...sharing,
     startsProgram: commands,
     fileSecondsMax: 600,
     env: { SHORT_RUN: '1' },
   },
+  { name: 'long', folders: [], files: longFiles, ...sharing, fileSecondsMax: 600, env: { SHORT_RUN: '1' } },
   {
     name: 'scenarios',
     folders: ['test/build/simulation', 'test/build/fuzz'],
     without: [firstSeeds, furtherSeeds, 'test/build/simulation/steady'],
-    slowest: named('simulation', 'seeds', 'headers/header-matrix'),
+    slowest: [
+      ...named('simulation', 'seeds', 'headers/header-matrix', 'laws/laws', 'neighbours/neighbours'),
+      ...named('simulation/networks', 'networks', 'parts'),
+    ],
+    // A simulation is slow until V8 has optimised the broker's code, which it does once in each process.
+    together: ['test/build/simulation'],
     fileSecondsMax: 900,
     env: { SHORT_RUN: '1' },
   },

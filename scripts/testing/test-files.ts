@@ -12,8 +12,8 @@ export interface Choice {
 /** Files of a suite that run in one process. */
 export type Group = Choice;
 
-/** Files that share a process: enough to make loading their modules cheap, few enough to keep all cores busy to the end. */
-const groupFilesMax = 16;
+/** Files that share a process: enough to make loading and optimising their modules cheap, few enough to keep all cores busy to the end. */
+const groupFilesMax = 32;
 
 /** Compiled test files below a folder, relative to the root. `*` stands for one folder name. */
 export function filesBelow(root: string, folder: string): readonly string[] {
@@ -65,11 +65,13 @@ export function filesOf(root: string, suite: Suite, parts: readonly string[] = [
 }
 
 /**
- * Returns the groups in the order in which they start: the slowest files of all suites, then the other files that need a process of their
- * own, and last the shared processes.
+ * Returns the groups in the order in which they start: the slowest files of all suites, then the shared processes, and last
+ * the other files that need a process of their own. Those are the shortest groups, so the cores end together.
  */
 export function groupsOf(choices: readonly Choice[]): readonly Group[] {
-  const [slow, lone, shared]: [Group[], Group[], Group[]] = [[], [], []];
+  const slow: Group[] = [];
+  const shared: Group[] = [];
+  const lone: Group[] = [];
   for (const { suite, files } of choices) {
     const sharing: string[] = [];
     for (const file of files) {
@@ -81,5 +83,5 @@ export function groupsOf(choices: readonly Choice[]): readonly Group[] {
     if (suite.isReversed === true) sharing.reverse();
     while (sharing.length > 0) shared.push({ suite, files: sharing.splice(0, groupFilesMax) });
   }
-  return [...slow, ...lone, ...shared];
+  return [...slow, ...shared, ...lone];
 }

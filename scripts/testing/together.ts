@@ -18,7 +18,8 @@ const ofTheRoot = new Set(['bailout', 'comment', 'end', 'plan', 'stdin', 'stdinO
 
 /** Makes tap's root object, which test files call, act on the subtest of the current file. */
 function redirectTap(file: Test): void {
-  for (const name of Object.keys(tap)) {
+  // tap does not export `setTimeout`. A file's time limit must not apply to the files after it.
+  for (const name of [...Object.keys(tap), 'setTimeout']) {
     const method: unknown = Reflect.get(file, name);
     if (typeof method === 'function' && !ofTheRoot.has(name)) Reflect.set(t, name, method.bind(file));
   }
