@@ -58,6 +58,8 @@ users: [{ name: ann, password: '${hash}' }]
   const login = ['--login', 'ann', '--passcode-file', join(directory, 'passcode')];
   const wrong = ['--login', 'ann', '--passcode-file', join(directory, 'wrong')];
   const uri = `tcp://${String(stomp)}`;
+  // At this log level, the node does not report its election. A client with a failover: URI waits for it.
+  t.match(await lockstep(['browse', `failover:(${uri})`, '/queue/a', ...login]), { code: 0 });
   const advisories = await Subscriber.to('/topic/ActiveMQ.Advisory.Audit', Number(String(stomp).split(':')[1]));
   t.teardown(() => advisories.socket.destroy());
   t.equal((await lockstep(['send', uri, '/queue/a', 'x', ...login])).code, 0);
@@ -104,7 +106,7 @@ users: [{ name: ann, password: '${hash}' }]
   const directory = t.testdir({ 'lockstep.yaml': config });
   const node = started(['start', '--config', join(directory, 'lockstep.yaml'), '--data', join(directory, 'data')]);
   t.teardown(() => node.child.kill('SIGKILL'));
-  const { stomp } = await node.line('ready');
+  const { stomp } = await node.serving();
   for (const user of ['eve', 'joe']) await lockstep(['send', `tcp://${user}:x@${String(stomp)}`, '/queue/a', 'x']);
   t.match(await node.line('cannot write the audit file'), { path: '/dev/full', reason: /ENOSPC/ });
   node.child.kill('SIGTERM');

@@ -60,8 +60,10 @@ export class Program {
 
   /** Resolves to the line `ready` when the node is also the master. Needs the log level `info`. */
   async serving(): Promise<Line> {
-    await this.line('role master');
-    return this.line('ready');
+    const ready = await this.line('ready');
+    // A node that was elected during its start logs no change of its role.
+    if (ready['role'] !== 'master') await this.line('role master');
+    return ready;
   }
 
   #take(line: Line): void {

@@ -18,7 +18,7 @@ function starting(t: Test, more: readonly string[] = []): Program {
 async function broker(t: Test): Promise<string> {
   const program = started(['start', '--data', t.testdir({}), '--stomp', '0']);
   t.teardown(() => program.child.kill('SIGKILL'));
-  return `tcp://${String((await program.line('ready'))['stomp'])}`;
+  return `tcp://${String((await program.serving())['stomp'])}`;
 }
 
 t.test('SIGHUP during the start of a node reloads the configuration when the node is ready', async (t) => {
@@ -100,7 +100,7 @@ destinations: [{ match: '>', timeToLive: 30d, deleteIdle: 30d }]
   const directory = t.testdir({ 'lockstep.yaml': config });
   const node = started(['start', '--config', `${directory}/lockstep.yaml`, '--data', `${directory}/data`]);
   t.teardown(() => node.child.kill('SIGKILL'));
-  const { stomp, ws } = await node.line('ready');
+  const { stomp, ws } = await node.serving();
   t.match(await lockstep(['send', `ws://${String(ws)}`, '/queue/a', 'x']), { code: 0 });
   t.match(await lockstep(['receive', `tcp://${String(stomp)}`, '/queue/a']), { code: 0, stdout: 'x\n' });
   node.child.kill('SIGTERM');

@@ -32,8 +32,8 @@ export async function makeData(t: Test, snapshotBytes = '100MB', messageCount = 
   });
   const data = join(directory, 'data');
   const config = join(directory, 'lockstep.yaml');
-  const node = started(['start', '--config', config, '--data', data, '--stomp', '0', '--log-level', 'warn']);
-  const uri = `tcp://${String((await node.line('ready'))['stomp'])}`;
+  const node = started(['start', '--config', config, '--data', data, '--stomp', '0']);
+  const uri = `tcp://${String((await node.serving())['stomp'])}`;
   const bodies = Array.from({ length: messageCount }, (_, i) => bodyOf(i));
   for (let from = 0; from < messageCount; from += 500) {
     await lockstep(['send', uri, '/queue/a', ...bodies.slice(from, from + 500)]);

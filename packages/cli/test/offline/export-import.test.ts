@@ -86,7 +86,7 @@ t.test('the clients of a broker receive messages that were imported from another
   t.equal((await lockstep(['export', data, `${file}-2`])).code, 0);
   t.ok(readFileSync(file).equals(readFileSync(`${file}-2`)));
   const node = started(['start', '--data', data, '--stomp', '0']);
-  const uri = `tcp://${String((await node.line('ready'))['stomp'])}`;
+  const uri = `tcp://${String((await node.serving())['stomp'])}`;
   const got = await lockstep(['receive', uri, '/queue/a', '--count', String(made.waiting.length)]);
   node.child.kill('SIGTERM');
   await node.ended;

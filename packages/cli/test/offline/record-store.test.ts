@@ -50,7 +50,7 @@ t.test('verify names a damaged live record in the record store, and repair disca
   t.match(await report(data), { ok: true, messages: 980 });
   t.same(await exportedMessages(t, data), left);
   const node = started(['start', '--data', data, '--stomp', '0']);
-  const uri = `tcp://${String((await node.line('ready'))['stomp'])}`;
+  const uri = `tcp://${String((await node.serving())['stomp'])}`;
   const got = await lockstep(['receive', uri, '/queue/a', '--count', String(left.length - 1)]);
   node.child.kill('SIGKILL');
   t.same(
@@ -91,8 +91,8 @@ t.test('verify names the messages in a missing file of the record store', async 
     waiting,
     expectedMessages(made).filter((line) => waiting.includes(line)),
   );
-  const node = started(['start', '--data', data, '--stomp', '127.0.0.1:0', '--log-level', 'warn']);
-  const uri = `tcp://${String((await node.line('ready'))['stomp'])}`;
+  const node = started(['start', '--data', data, '--stomp', '127.0.0.1:0']);
+  const uri = `tcp://${String((await node.serving())['stomp'])}`;
   t.match(await lockstep(['receive', uri, '/queue/a', '--count', String(waiting.length - 1)]), { code: 0 });
   node.child.kill('SIGTERM');
   t.notMatch((await node.ended).stdout, /"level":"error"/, 'the node does not look for the discarded messages');

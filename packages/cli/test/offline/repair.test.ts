@@ -96,8 +96,8 @@ t.test('a single node can be repaired and started without its stored votes', asy
 
 t.test('repair reports the messages of a durable subscription whose creation is lost', async (t) => {
   const data = join(t.testdir({}), 'data');
-  const node = started(['start', '--data', data, '--stomp', '127.0.0.1:0', '--log-level', 'warn']);
-  const uri = `tcp://${String((await node.line('ready'))['stomp'])}`;
+  const node = started(['start', '--data', data, '--stomp', '127.0.0.1:0']);
+  const uri = `tcp://${String((await node.serving())['stomp'])}`;
   const client = await connect(uri, { headers: { 'client-id': 'c' } });
   await client.subscribe('/topic/t', { headers: { 'activemq.subscriptionName': 's' } });
   await client.close();

@@ -100,7 +100,7 @@ t.test('verify names the message of a damaged live record, and repair discards o
   t.equal((await lockstep(['verify', data])).code, 0);
   t.same(await exportedMessages(t, data), left);
   const node = started(['start', '--data', data, '--stomp', '0']);
-  const uri = `tcp://${String((await node.line('ready'))['stomp'])}`;
+  const uri = `tcp://${String((await node.serving())['stomp'])}`;
   const got = await lockstep(['receive', uri, '/queue/a', '--count', String(left.length - 1)]);
   node.child.kill('SIGKILL');
   t.same(
