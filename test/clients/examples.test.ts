@@ -154,9 +154,12 @@ class LocalCluster {
     return (await this.#ask(8162, 'GET', '/api/v1/queues')).includes(`"name":"/queue/${queue}","depth":0,`);
   }
 
-  /** The messages of a queue, as JSON. */
+  /** The messages of a queue, as JSON. Only a master can list them, and a busy machine causes elections. */
   async messages(queue: string): Promise<string> {
-    return this.#ask(8162, 'GET', `/api/v1/queues/${queue}/messages`);
+    return until(`a master to list ${queue}`, async () => {
+      const answer = await this.#ask(8162, 'GET', `/api/v1/queues/${queue}/messages`);
+      return !answer.startsWith('HTTP/1.1 503') && answer;
+    });
   }
 
   /** Sends an HTTP request from the shell, because only programs on the host reach its ports. */

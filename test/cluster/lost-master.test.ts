@@ -16,7 +16,9 @@ const cases = [
 for (const [name, destination, headers] of cases) {
   t.test(`the workers of ${name} go on during the lease of a silent master`, async (t) => {
     // The lease outlasts the test, so only the master's death ends it.
-    const cluster = await ProcessCluster.start({ config: 'cluster: { lease: 1h, electionMs: 1500ms }' });
+    const cluster = await ProcessCluster.start({
+      config: 'cluster: { lease: 1h, masterWait: 10m }\nlimits: { sendWait: 10m }',
+    });
     t.teardown(() => cluster.stop(!t.passing()));
     const master = await cluster.settled();
     const slaves = cluster.nodes.filter((node) => node !== master);

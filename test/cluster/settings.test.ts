@@ -22,6 +22,11 @@ async function statusOf({ adminPort }: ProcessNode, login: string, path = 'users
   return (await fetch(`http://127.0.0.1:${adminPort}/api/v1/${path}`, { headers }).catch(() => null))?.status ?? null;
 }
 
+/** Returns an empty text if the node has stored no settings yet. */
+async function storedSettings({ data }: ProcessNode): Promise<string> {
+  return readFile(`${data}/settings.json`, 'utf8').catch(() => '');
+}
+
 t.test('users and policies change under load and through a fail-over, and all nodes end the same', async (t) => {
   const faults: FaultScript = async ({ cluster, progress, run }) => {
     const master = await cluster.settled();
@@ -39,8 +44,10 @@ t.test('users and policies change under load and through a fail-over, and all no
     await progress(200);
     cluster.revive(master);
     await cluster.settled();
-    const stored = async ({ data }: ProcessNode): Promise<string> => readFile(`${data}/settings.json`, 'utf8');
-    await until('the old master to store the settings', async () => (await stored(master)) === (await stored(slave)));
+    await until('the old master to store the settings', async () => {
+      const stored = await storedSettings(master);
+      return stored !== '' && stored === (await storedSettings(slave));
+    });
     const view = (await (await cluster.ask(master, '/api/v1/settings')).json()) as SettingsView;
     t.equal(view.revision, 5, 'each change is one revision');
     for (const node of cluster.nodes) t.match(await (await cluster.ask(node, '/api/v1/users')).text(), 'bob');
@@ -128,7 +135,7 @@ t.test('a node reads its stored settings in both formats, and ignores them when 
     const body = { section: 'users', name, action: 'set', values: { password: hash } };
     t.equal((await cluster.ask(a, '/api/v1/settings/entries', { method: 'POST', body })).status, 200);
   }
-  await until('node c to store the users', async () => (await readFile(file, 'utf8').catch(() => '')).includes('bob'));
+  await until('node c to store the users', async () => (await storedSettings(c)).includes('bob'));
   await Promise.all(cluster.nodes.map((node) => cluster.kill(node)));
   const text = await readFile(file, 'utf8');
 
@@ -159,6 +166,8 @@ t.test(
         .status;
     };
     t.same([await edit(a, 'root:secret', 'root'), await edit(c, 'root:secret', 'bob')], [200, 200]);
+    // The answer waits only briefly for the disk of node c.
+    await until('node c to store the users', async () => (await storedSettings(c)).includes('bob'));
     await cluster.kill(c);
     t.equal(await edit(a, 'root:secret', 'bob', 'remove'), 200);
     for (const node of [a, b]) cluster.signal(node, 'SIGSTOP');
