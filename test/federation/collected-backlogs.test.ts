@@ -30,7 +30,9 @@ t.test('a full queue that misses a backlog raises an alarm, and with reject-publ
   ];
   const heal = await cut(network, 'branch', 'hub');
   const sent = numbered('m', 3000);
-  for (const topic of ['whole', 'durable', 'lossy']) await send(branch, `/topic/${topic}`, sent);
+  for (const topic of ['whole', 'durable']) await send(branch, `/topic/${topic}`, sent);
+  // The limit of 500 does not count the messages that are on their way into the log, and a link can have 4,000 of them.
+  await send(branch, '/topic/lossy', numbered('m', 5000));
   heal();
   await until('the backlogs', () => workers.every((worker) => bodiesOf(worker).length >= sent.length));
   t.same(workers.map(bodiesOf), [sent, sent]);
