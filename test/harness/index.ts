@@ -8,6 +8,7 @@ export { ClientSocket } from './client-socket.ts';
 export { readQueueCounts } from './queue-counts.ts';
 export type { QueueCounts } from './queue-counts.ts';
 export { freePorts } from './free-ports.ts';
+export { ImitatedBranch } from './imitated-branch.ts';
 export { ProcessCluster } from './process-cluster.ts';
 export type { ProcessClusterOptions, ProcessNode } from './process-cluster.ts';
 export { Network } from '../federation/network.ts';

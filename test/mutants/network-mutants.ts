@@ -96,7 +96,7 @@ export const networkMutants: readonly NetworkMutant[] = [
     after(
       masterLinks,
       opening,
-      `for (const { broker } of [...port.state.interests()])
+      `for (const { broker } of port.state.interests())
         context.interests.endAll(broker, (changes) => port.propose({ type: 'interests', changes }), () => true);`,
     ),
   ),

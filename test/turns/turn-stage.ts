@@ -57,7 +57,7 @@ export interface Work {
 export class TurnStage {
   readonly world: SimWorld = new SimWorld('turns');
   readonly nodes: BrokerNode[] = [];
-  readonly #clients: SimProcess = this.world.host('clients').start();
+  readonly clients: SimProcess = this.world.host('clients').start();
   #work = { longestTurn: 0, total: 0 };
 
   /** `policies`: entries of `destinations`. With them, the nodes also check for alarms and keep a history. */
@@ -107,7 +107,7 @@ export class TurnStage {
     const { simulation } = this.world;
     let before = workDone();
     const isReached = await simulation.runUntil(() => {
-      const turn = simulation.stepOwner === this.#clients ? 0 : workDone() - before;
+      const turn = simulation.stepOwner === this.clients ? 0 : workDone() - before;
       this.#work = { longestTurn: Math.max(this.#work.longestTurn, turn), total: this.#work.total + turn };
       const result = isDone();
       before = workDone();
@@ -141,8 +141,13 @@ export class TurnStage {
 
   /** Opens connections that have sent nothing yet. */
   async open(node: BrokerNode, count: number): Promise<TurnClient[]> {
+    return (await this.dial(node, count)).map((connection) => new TurnClient(connection));
+  }
+
+  /** Like `open`, but the caller starts the connections. */
+  async dial(node: BrokerNode, count: number): Promise<Connection[]> {
     const { bound } = node.listeners[0]!;
-    const connect = async (): Promise<TurnClient> => new TurnClient(await this.#clients.network.connect(bound, waitMs));
+    const connect = async (): Promise<Connection> => this.clients.network.connect(bound, waitMs);
     return this.finish(Promise.all(Array.from({ length: count }, connect)));
   }
 

@@ -162,11 +162,11 @@ export class Replica {
   }
 
   /**
-   * Number of messages that commands have added to queues or removed, as a measure of the cost of applying them. The
-   * count starts anew when `restore` replaces the state.
+   * Number of messages that commands have added to queues or removed, and of interests that they have changed, as a
+   * measure of the cost of applying them. The count starts anew when `restore` replaces the state.
    */
   get changeCount(): number {
-    return this.#state.messages.counts.changes;
+    return this.#state.messages.counts.changes + this.#state.links.interestChangeCount;
   }
 
   /** Position of the last applied command, or of a snapshot that contains it; 0: none. */

@@ -1,3 +1,4 @@
+import { fc } from '@lockstep/testkit';
 import t from 'tap';
 import { NetworkDemand, LinkFilter, passAll } from '../src/index.ts';
 import type { LinkFilterOptions, BrokerDemand } from '../src/index.ts';
@@ -14,6 +15,10 @@ class Net {
   readonly links: string[] = [];
   /** The number of announced routes. */
   announced = 0;
+  /** The number of announced routes that their receivers have not kept. */
+  dropped = 0;
+  /** Whether the hello of a broker has its `networkTtl`. */
+  statesTtl = false;
 
   constructor(links: readonly string[], networkTtl: number = 8) {
     for (const name of links.join('')) this.brokers[name] ??= broker(name, networkTtl);
@@ -23,8 +28,9 @@ class Net {
 
   open(link: string, filter: LinkFilterOptions = { include: [], exclude: [] }): void {
     const [one = '', other = ''] = link;
-    this.brokers[one]!.openLink(link, other, new LinkFilter(filter));
-    this.brokers[other]!.openLink(link, one, passAll);
+    const helloOf = (name: string) => (this.statesTtl ? this.brokers[name]!.options : {});
+    this.brokers[one]!.openLink(link, other, new LinkFilter(filter), true, helloOf(other));
+    this.brokers[other]!.openLink(link, one, passAll, true, helloOf(one));
     this.links.push(link);
   }
 
@@ -47,6 +53,8 @@ class Net {
           if (advert === null) continue;
           said = true;
           for (const { set, unset } of advert.brokers) this.announced += set.length + unset.length;
+          const routes = advert.brokers.flatMap(({ set }) => set);
+          this.dropped += routes.filter((route) => !this.brokers[to]!.mayUse(link, route)).length;
           this.brokers[to]!.applyAnnouncement(link, advert);
         }
       }
@@ -148,4 +156,31 @@ t.test('the end of the demand for a topic is announced to a broker that was disc
   t.equal(net.brokers['c']!.findRoute('/topic/t', 'a')?.route.want, null);
   t.same(net.paths('c', '/topic/t'), [], 'there is no route for the topic');
   t.end();
+});
+
+t.test('a broker that states its networkTtl keeps the same routes, and is told of none that it drops', async (t) => {
+  const names = ['a', 'b', 'c', 'd', 'e'];
+  const links = names.flatMap((one, i) => names.slice(i + 1).map((other) => one + other));
+  const limits = fc.array(fc.constantFrom(1, 1, 2, 3, 8), { minLength: names.length, maxLength: names.length });
+  const steps = fc.array(fc.constantFrom(...links, ...links, ...names), { minLength: 10, maxLength: 30 });
+  const property = fc.property(limits, steps, (ttls, toggled) => {
+    const [silent, stating] = [false, true].map((statesTtl) => {
+      const net = new Net([]);
+      net.statesTtl = statesTtl;
+      for (const [i, name] of names.entries()) net.brokers[name] = broker(name, ttls[i]);
+      return net;
+    });
+    return toggled.every((step) => {
+      const [one, other] = [silent!, stating!].map((net) => {
+        const site = net.brokers[step];
+        if (site !== undefined) site.setDemand('/topic/t', site.localDemand('/topic/t') === null ? want : null);
+        else if (net.links.includes(step)) net.close(step);
+        else net.open(step);
+        net.runUntilIdle();
+        return JSON.stringify(names.map((name) => net.paths(name, '/topic/t')));
+      });
+      return one === other && stating!.dropped === 0;
+    });
+  });
+  t.doesNotThrow(() => fc.assert(property));
 });

@@ -4,6 +4,7 @@ import t from 'tap';
 import { NetworkDemand, InterestSynchronizer, passAll } from '../src/index.ts';
 
 const holdMs = 1000;
+const noRules = { hasFilters: () => false, isCutOff: () => false, isKept: () => false };
 
 /** Broker `a`, which reaches broker `c` over a link to `b`. */
 class Bench {
@@ -13,7 +14,7 @@ class Bench {
 
   constructor(before: readonly RemoteInterest[] = []) {
     for (const interest of before) this.interests.set(interest);
-    this.keeper = new InterestSynchronizer(this.demand, before, holdMs, 0, () => false);
+    this.keeper = new InterestSynchronizer(this.demand, this.interests.groups(), holdMs, 0, noRules);
     this.demand.openLink('l', 'b', passAll);
   }
 

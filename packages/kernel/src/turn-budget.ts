@@ -66,6 +66,12 @@ export class TurnQueue {
     this.#scheduleRenewal();
   }
 
+  /** Like `runLater`, but the work goes before all queued work. */
+  runNext(work: () => void): void {
+    this.#older.push(work);
+    this.#scheduleRenewal();
+  }
+
   /** Runs work that costs one unit: at once if the budget allows it and no other work is queued. */
   run(work: () => void): void {
     const counted = (): void => {

@@ -118,7 +118,7 @@ export class MissingMessages {
     let interests: readonly RemoteInterest[] | null = null;
     await log.replay(this.#broker, shared.position, () => {
       open.push(new Set(openParts(log.replica.state)));
-      interests = [...log.replica.state.links.interests.all()];
+      interests = log.replica.state.links.interests.all();
     });
     const ownLacking = this.#broker.basis.successions.map(({ lacking }) => lacking);
     const openRanges = open.map((parts) => toRanges(parts));

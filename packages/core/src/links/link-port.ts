@@ -7,7 +7,7 @@ import type { ForwardedMessage } from './forwarded-message.ts';
 import type { Founding } from './founding.ts';
 import type { LinkCommand, TopicBinding } from './link-command.ts';
 import type { TransferRefusal, SeriesProgress } from './received-series.ts';
-import type { RemoteInterest } from './remote-interests.ts';
+import type { InterestGroup } from './remote-interests.ts';
 import type { LinkedBroker } from './series-id.ts';
 import type { LinkEntry } from '../model/commands/links.ts';
 import type { LinkExit, LinkList, NetworkLinks } from './network-links.ts';
@@ -276,8 +276,8 @@ export interface LinkStatePort {
   received(lane: string): SeriesProgress | undefined;
   /** Like `received`, for all senders and links. */
   receivedSeries(): Iterable<SeriesProgress>;
-  /** The topics that other brokers want. An interest is such demand in the log, where it outlasts the link. */
-  interests(): Iterable<RemoteInterest>;
+  /** The topics that each other broker wants. An interest is such demand in the log, where it outlasts the link. */
+  interests(): readonly InterestGroup[];
   /** The latest topics whose last durable subscription at this broker was deleted. A new master announces their end. */
   endedTopics(): Iterable<string>;
 }

@@ -1,4 +1,7 @@
-import { DestinationPattern, hasWildcard } from '../model/destinations/destination-pattern.ts';
+import { hostOf } from '@lockstep/kernel';
+
+import { DemandTable } from './demand-table.ts';
+import { keyInHost } from './hosted-ids.ts';
 
 /** Orders the announcements of a broker's demand: incarnation, mastership, change. Compared from left to right. */
 export type DemandStamp = readonly [incarnation: number, mastership: number, change: number];
@@ -23,68 +26,75 @@ export interface RemoteInterest {
   readonly via?: readonly string[];
 }
 
+/** The interests of one broker in one virtual host. */
+export interface InterestGroup {
+  readonly broker: string;
+  readonly host: string;
+  readonly byDestination: ReadonlyMap<string, RemoteInterest>;
+}
+
 /**
  * The topics whose messages other brokers receive, as a part of the replicated state. The entry that stores a message
  * also determines its receivers, independent of later masters and failed links.
  */
 export class RemoteInterests {
-  readonly #byDestination = new Map<string, Map<string, RemoteInterest>>();
-  readonly #patterns = new Map<string, DestinationPattern>();
+  readonly #table = new DemandTable<RemoteInterest>();
+  /** By `keyInHost`. No group is empty. */
+  readonly #groups = new Map<string, InterestGroup & { readonly byDestination: Map<string, RemoteInterest> }>();
 
   get(destination: string, broker: string): RemoteInterest | undefined {
-    return this.#byDestination.get(destination)?.get(broker);
+    return this.#table.get(destination, broker);
   }
 
-  *all(): IterableIterator<RemoteInterest> {
-    for (const brokers of this.#byDestination.values()) yield* brokers.values();
+  all(): readonly RemoteInterest[] {
+    return this.#table.all();
+  }
+
+  groups(): readonly InterestGroup[] {
+    return [...this.#groups.values()];
   }
 
   set(interest: RemoteInterest): void {
     const { destination, broker } = interest;
-    const brokers = this.#byDestination.get(destination);
-    if (brokers !== undefined) {
-      brokers.set(broker, interest);
-      return;
-    }
-    this.#byDestination.set(destination, new Map([[broker, interest]]));
-    const pattern = hasWildcard(destination) ? DestinationPattern.parse(destination) : undefined;
-    if (pattern !== undefined) this.#patterns.set(destination, pattern);
+    this.#table.set(destination, interest);
+    const host = hostOf(destination);
+    const key = keyInHost(broker, host);
+    if (!this.#groups.has(key)) this.#groups.set(key, { broker, host, byDestination: new Map() });
+    this.#groups.get(key)!.byDestination.set(destination, interest);
   }
 
   delete(destination: string, broker: string): void {
-    const brokers = this.#byDestination.get(destination);
-    if (brokers?.delete(broker) !== true || brokers.size > 0) return;
-    this.#byDestination.delete(destination);
-    this.#patterns.delete(destination);
+    this.#table.delete(destination, broker);
+    const key = keyInHost(broker, hostOf(destination));
+    const interests = this.#groups.get(key)?.byDestination;
+    interests?.delete(destination);
+    if (interests?.size === 0) this.#groups.delete(key);
   }
 
   /** Returns the brokers that receive messages of that topic, sorted and without duplicates. */
   brokersFor(topic: string): readonly string[] {
-    const found = new Set(this.#byDestination.get(topic)?.keys());
-    for (const [destination, pattern] of this.#patterns)
-      if (pattern.covers(topic)) for (const broker of this.#byDestination.get(destination)!.keys()) found.add(broker);
+    const found = new Set<string>();
+    for (const destination of this.#namesOf(topic))
+      for (const { broker } of this.#table.named(destination)) found.add(broker);
     return [...found].toSorted();
   }
 
   /** Returns the names and patterns by which the broker wants the topic's messages. */
   covering(topic: string, broker: string): readonly string[] {
-    const patterns = [...this.#patterns].flatMap(([destination, pattern]) =>
-      pattern.covers(topic) ? [destination] : [],
-    );
-    return [topic, ...patterns].filter((destination) => this.get(destination, broker) !== undefined);
+    return this.#namesOf(topic).filter((destination) => this.get(destination, broker) !== undefined);
   }
 
   /**
    * Whether some other broker has a durable interest in the topic, which means that it stores the messages in a queue.
    */
   hasDurable(topic: string): boolean {
-    const isDurable = (destination: string): boolean => {
-      for (const { durable } of this.#byDestination.get(destination)?.values() ?? []) if (durable) return true;
-      return false;
-    };
-    if (isDurable(topic)) return true;
-    for (const [destination, pattern] of this.#patterns)
-      if (pattern.covers(topic) && isDurable(destination)) return true;
+    for (const destination of this.#namesOf(topic))
+      for (const { durable } of this.#table.named(destination)) if (durable) return true;
     return false;
+  }
+
+  /** The topic, and the patterns that match it. */
+  #namesOf(topic: string): readonly string[] {
+    return [topic, ...this.#table.patternsOf(topic)];
   }
 }

@@ -4,7 +4,7 @@ import type { Connection } from '@lockstep/kernel';
 import { FrameParser, FrameWriter, StompError, writeError } from '@lockstep/stomp-server/codec';
 import type { CodecLimits, Frame } from '@lockstep/stomp-server/codec';
 
-import { parsedBytesOf } from '../demand/demand-room.ts';
+import { exceedsWhenParsed } from '../demand/demand-room.ts';
 import { faultTexts } from '../link/link-fault.ts';
 import type { LinkMessage } from '../link/messages.ts';
 import { isControlFrame, readTransferNumber, readLinkMessage, writeLinkMessage } from './link-frames.ts';
@@ -25,6 +25,8 @@ export const linkFrameLimits: CodecLimits = {
 export interface LinkHeartBeats {
   noteSent(): void;
   noteReceived(): void;
+  /** While the connection is not read, its silence does not count. */
+  setReading(isReading: boolean): void;
   stop(): void;
 }
 
@@ -32,10 +34,15 @@ export interface LinkHeartBeats {
 const framesPerTurnMax = 400;
 /** Towards `framesPerTurnMax`, a control frame counts as one more frame for every this many bytes of its body. */
 const controlBytesPerFrame = 128;
+/** A control frame with a larger body is *large*. It announces about a hundred routes or more. */
+const smallControlBytesMax = 8192;
 
 export interface LinkConnectionEvents {
-  /** More frames are waiting. Call `pull` after other work has had its turn; the connection is paused until then. */
-  more(): void;
+  /**
+   * More frames are waiting. Call `pull` after other work has had its turn; the connection is paused until then.
+   * `isLarge`: the next frame is a large control frame, which takes milliseconds.
+   */
+  more(isLarge: boolean): void;
   message(message: LinkMessage<ForwardedMessage>): void;
   /** If present, the first frame comes from the slave that relays the connection, and names its virtual host. */
   readonly relayed?: ((host: string) => void) | undefined;
@@ -62,6 +69,8 @@ export class LinkConnection {
   #hasHost = false;
   /** Frames wait for `pull`. */
   #isWaiting = false;
+  /** The large control frame with which the next `pull` begins. */
+  #largeFrame: Frame | null = null;
 
   /** Starts the connection. `demandBytesMax`: see `MasterLinksOptions`. */
   constructor(
@@ -150,14 +159,20 @@ export class LinkConnection {
 
   /** See `LinkConnectionEvents.more`. */
   pull(): void {
-    if (this.#isWaiting) this.#connection.resume();
+    if (this.#isWaiting) {
+      this.#connection.resume();
+      this.#beats?.setReading(true);
+    }
     this.#isWaiting = false;
     try {
       for (let taken = 0; !this.#isOver; taken++) {
-        if (taken >= framesPerTurnMax) return this.#wait();
-        const frame = this.#parser.next();
+        if (taken >= framesPerTurnMax) return this.#wait(null);
+        const hasWaited = this.#largeFrame !== null;
+        const frame = this.#largeFrame ?? this.#parser.next();
+        this.#largeFrame = null;
         if (frame === null) return;
         const isControl = isControlFrame(frame);
+        if (isControl && frame.bodyLength > smallControlBytesMax && !hasWaited) return this.#wait(frame);
         if (isControl) taken += Math.floor(frame.bodyLength / controlBytesPerFrame);
         this.#handleFrame(frame, isControl);
       }
@@ -167,10 +182,12 @@ export class LinkConnection {
     }
   }
 
-  #wait(): void {
+  #wait(largeFrame: Frame | null): void {
     this.#isWaiting = true;
+    this.#largeFrame = largeFrame;
     this.#connection.pause();
-    this.#events.more();
+    this.#beats?.setReading(false);
+    this.#events.more(largeFrame !== null);
   }
 
   #handleFrame(frame: Frame, isControl: boolean): void {
@@ -185,7 +202,7 @@ export class LinkConnection {
       return this.#abort(reason, Number.isSafeInteger(refused) ? refused : null);
     }
     // Versions up to 0.4.0 announce all demand in one frame, and parsing such a frame could exhaust the heap.
-    if (isControl && parsedBytesOf(frame.body) > this.#demandBytesMax)
+    if (isControl && exceedsWhenParsed(frame.body, this.#demandBytesMax))
       return this.#refuse(faultTexts['too-much-demand'], null);
     const message = frame.command === 'SEND' || frame.command === 'MESSAGE' ? readLinkMessage(frame) : null;
     if (message === null)

@@ -199,7 +199,7 @@ export function readControl(text: string): ControlMessage | null {
 }
 
 function readMessage(fields: Fields): ControlMessage | null {
-  const { type, bytesPerSecondMax, messageBytesMax } = fields;
+  const { type, networkTtl, bytesPerSecondMax, messageBytesMax } = fields;
   switch (type) {
     case 'hello':
       return {
@@ -214,6 +214,7 @@ function readMessage(fields: Fields): ControlMessage | null {
         ...(fields['takesParts'] === true ? { takesParts: true } : {}),
         ...(fields['knowsCollectors'] === true ? { knowsCollectors: true } : {}),
         ...(fields['holdsLanes'] === true ? { holdsLanes: true } : {}),
+        ...(networkTtl === undefined ? {} : { networkTtl: readPositive(networkTtl) }),
         ...(fields['formerClaims'] === undefined ? {} : { formerClaims: readFormerClaims(fields['formerClaims']) }),
         ...(fields['filter'] === undefined ? {} : { filter: readFilter(fields['filter']) }),
         ...(bytesPerSecondMax === undefined ? {} : { bytesPerSecondMax: readPositive(bytesPerSecondMax) }),

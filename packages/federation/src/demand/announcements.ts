@@ -1,10 +1,6 @@
 import type { DemandAnnouncement, BrokerAnnouncement, DemandRoute } from './demand-route.ts';
-import { compareStamps } from '@lockstep/core';
 import { inHost, temporaryDestinationDemand } from '@lockstep/kernel';
-import type { FoundRoute } from './best-routes.ts';
-import { RouteCost } from './demand-room.ts';
-import type { DemandUsage } from './demand-room.ts';
-import { comparePaths, isStoredRoute, presenceIn } from './demand-route.ts';
+import { presenceIn } from './demand-route.ts';
 
 type RouteOf = (broker: string, destination: string) => DemandRoute | undefined;
 
@@ -38,6 +34,8 @@ export class Announcements implements AnnouncementProgress {
    */
   #batch: Changes = new Map();
   #changes: Changes = new Map();
+  /** See `markAll`. */
+  readonly #unlisted = new Map<string, () => Iterable<string>>();
   #batchNumber = 0;
   #awaitedBatch = 1;
   #isComplete = false;
@@ -69,6 +67,25 @@ export class Announcements implements AnnouncementProgress {
     const destinations = this.#changes.get(broker);
     if (destinations === undefined) this.#changes.set(broker, new Map([[destination, route]]));
     else destinations.set(destination, route ?? destinations.get(destination));
+  }
+
+  /**
+   * Marks all routes to that broker for the first batch. `list` is called only when the batch reaches that broker,
+   * because a hub cannot list the routes of all its branches in one turn.
+   */
+  markAll(broker: string, list: () => Iterable<string>): void {
+    this.#unlisted.set(broker, list);
+    // `#takeUrgent` looks for the first of these, and the second keeps the broker's place in the batch.
+    this.markChanged(broker, this.#temporary);
+    this.markChanged(broker, this.#presence);
+  }
+
+  /** Lets the marked routes of that broker follow all other routes that are marked now. */
+  moveToEnd(broker: string): void {
+    const destinations = this.#changes.get(broker);
+    if (destinations === undefined) return;
+    this.#changes.delete(broker);
+    this.#changes.set(broker, destinations);
   }
 
   /**
@@ -115,7 +132,8 @@ export class Announcements implements AnnouncementProgress {
     for (const changes of [this.#batch, this.#changes])
       for (const [broker, destinations] of changes) {
         if (destinations.has(this.#temporary)) moveChange(changes, parts, broker, this.#temporary);
-        if (destinations.has(this.#presence) && routeOf(broker, this.#presence) === undefined)
+        const isListed = !this.#unlisted.has(broker);
+        if (isListed && destinations.has(this.#presence) && routeOf(broker, this.#presence) === undefined)
           moveChange(changes, parts, broker, this.#presence);
       }
   }
@@ -128,6 +146,7 @@ export class Announcements implements AnnouncementProgress {
     const taken = [...parts.values()].reduce((sum, part) => sum + part.size, 0);
     let left = Math.max(1, count - taken);
     for (const [broker, destinations] of this.#batch) {
+      this.#list(broker, destinations);
       for (const destination of destinations.keys()) {
         if (destination === this.#presence) continue;
         if (left-- === 0) return;
@@ -140,6 +159,13 @@ export class Announcements implements AnnouncementProgress {
       const isOutdated = this.#changes.get(broker)?.has(this.#presence) === true;
       moveChange(this.#batch, isOutdated ? this.#changes : parts, broker, this.#presence);
     }
+  }
+
+  /** Adds the routes that `markAll` has left out to the broker's part of the batch. */
+  #list(broker: string, destinations: Map<string, DemandRoute | undefined>): void {
+    for (const destination of this.#unlisted.get(broker)?.() ?? [])
+      if (destination !== this.#temporary && !destinations.has(destination)) destinations.set(destination, undefined);
+    this.#unlisted.delete(broker);
   }
 
   #announceBroker(
@@ -182,100 +208,4 @@ function moveChange(from: Changes, to: Changes, broker: string, destination: str
   to.set(broker, target.set(destination, source.get(destination) ?? target.get(destination)));
   source.delete(destination);
   if (source.size === 0) from.delete(broker);
-}
-
-/** The routes to other brokers that each neighbour has announced. */
-export class AnnouncedRoutes {
-  /** By link, broker and destination. */
-  readonly #byLink = new Map<string, Map<string, Map<string, DemandRoute>>>();
-  readonly #costs = new Map<string, RouteCost>();
-
-  /**
-   * Returns the memory that the routes use now, and what an announcement over `link` would add. `links` is the number
-   * of this broker's open links.
-   */
-  measure(
-    link: string,
-    { isComplete, brokers }: DemandAnnouncement,
-    mayUse: (route: DemandRoute) => boolean,
-    links: number,
-  ): DemandUsage {
-    const change = new RouteCost();
-    for (const { broker, set, unset } of brokers) {
-      const known = isComplete ? undefined : this.#byLink.get(link)?.get(broker);
-      for (const destination of unset) change.add(known?.get(destination), -1);
-      for (const route of set) {
-        change.add(known?.get(route.destination), -1);
-        if (mayUse(route)) change.add(route, 1);
-      }
-    }
-    let all = 0;
-    for (const cost of this.#costs.values()) all += cost.bytesWith(links);
-    const own = this.#costs.get(link)?.bytesWith(links) ?? 0;
-    return { all, own, added: change.bytesWith(links) - (isComplete ? own : 0) };
-  }
-
-  /** Drops all routes that were announced over that link. Returns their destinations by broker. */
-  removeLink(link: string): ReadonlyMap<string, string[]> {
-    const before = this.#byLink.get(link) ?? new Map<string, Map<string, DemandRoute>>();
-    this.#byLink.delete(link);
-    this.#costs.delete(link);
-    return new Map([...before].map(([broker, routes]) => [broker, [...routes.keys()]]));
-  }
-
-  /** Applies an announcement. Routes that `mayUse` rejects are dropped. */
-  applyAnnouncement(
-    link: string,
-    { broker, set, unset }: BrokerAnnouncement,
-    mayUse: (route: DemandRoute) => boolean,
-  ): void {
-    const brokers = this.#byLink.get(link) ?? new Map<string, Map<string, DemandRoute>>();
-    this.#byLink.set(link, brokers);
-    const routes = brokers.get(broker) ?? new Map<string, DemandRoute>();
-    brokers.set(broker, routes);
-    const cost = this.#costs.get(link) ?? new RouteCost();
-    this.#costs.set(link, cost);
-    const replace = (destination: string, route: DemandRoute | undefined): void => {
-      cost.add(routes.get(destination), -1);
-      cost.add(route, 1);
-      if (route === undefined) routes.delete(destination);
-      else routes.set(destination, route);
-    };
-    for (const destination of unset) replace(destination, undefined);
-    for (const route of set) replace(route.destination, mayUse(route) ? route : undefined);
-    if (routes.size === 0) brokers.delete(broker);
-  }
-
-  /**
-   * Whether that link has announced the broker's route for this destination, or any route to the broker if no
-   * destination is given.
-   */
-  leadsTo(link: string, broker: string, destination?: string): boolean {
-    const routes = this.#byLink.get(link)?.get(broker);
-    return routes !== undefined && (destination === undefined || routes.has(destination));
-  }
-
-  /** The routes to that broker that have arrived, one for each link. */
-  *findAll(broker: string, destination: string): IterableIterator<FoundRoute> {
-    for (const [link, brokers] of this.#byLink) {
-      const route = brokers.get(broker)?.get(destination);
-      if (route !== undefined) yield { broker, link, route };
-    }
-  }
-
-  /**
-   * The latest route to that broker that has arrived; among equally recent ones, the shortest. Stored routes
-   * (`toStoredRoute`) do not count, because no message can take them.
-   */
-  findBest(broker: string, destination: string): FoundRoute | undefined {
-    let best: FoundRoute | undefined;
-    for (const found of this.findAll(broker, destination))
-      if (!isStoredRoute(found.route) && (best === undefined || compareFound(found, best) < 0)) best = found;
-    return best;
-  }
-}
-
-function compareFound(left: FoundRoute, right: FoundRoute): number {
-  const order = compareStamps(right.route.since, left.route.since) || comparePaths(left.route.path, right.route.path);
-  return order || (left.link < right.link ? -1 : 1);
 }

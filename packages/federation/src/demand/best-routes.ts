@@ -1,4 +1,4 @@
-import { DestinationPattern, hasWildcard } from '@lockstep/core';
+import { DemandTable } from '@lockstep/core';
 import { BoundedCache } from '@lockstep/kernel';
 
 import type { DemandRoute } from './demand-route.ts';
@@ -19,39 +19,32 @@ const routeBytes = 8;
  * match, too.
  */
 export class BestRoutes {
-  readonly #byDestination = new Map<string, Map<string, FoundRoute>>();
-  readonly #patterns = new Map<string, DestinationPattern>();
+  readonly #table = new DemandTable<FoundRoute>();
   /** Results of `routesFor` since the last change, because routing calls it for each message. */
   readonly #cache = new BoundedCache<readonly FoundRoute[]>();
 
+  /** Whether any broker has a route for exactly that name. */
+  has(destination: string): boolean {
+    return this.#table.has(destination);
+  }
+
   get(destination: string, broker: string): FoundRoute | undefined {
-    return this.#byDestination.get(destination)?.get(broker);
+    return this.#table.get(destination, broker);
   }
 
   set(found: FoundRoute): void {
     this.#cache.clear();
-    const { destination } = found.route;
-    const brokers = this.#byDestination.get(destination);
-    if (brokers !== undefined) {
-      brokers.set(found.broker, found);
-      return;
-    }
-    this.#byDestination.set(destination, new Map([[found.broker, found]]));
-    const pattern = hasWildcard(destination) ? DestinationPattern.parse(destination) : undefined;
-    if (pattern !== undefined) this.#patterns.set(destination, pattern);
+    this.#table.set(found.route.destination, found);
   }
 
   delete(destination: string, broker: string): void {
     this.#cache.clear();
-    const brokers = this.#byDestination.get(destination);
-    if (brokers?.delete(broker) !== true || brokers.size > 0) return;
-    this.#byDestination.delete(destination);
-    this.#patterns.delete(destination);
+    this.#table.delete(destination, broker);
   }
 
   /** Routes of exactly that name, which may be a pattern. */
   routesNamed(destination: string): readonly FoundRoute[] {
-    return [...(this.#byDestination.get(destination)?.values() ?? [])].filter(({ route }) => route.want !== null);
+    return [...this.#table.named(destination)].filter(({ route }) => route.want !== null);
   }
 
   /**
@@ -62,15 +55,10 @@ export class BestRoutes {
     const known = this.#cache.get(destination);
     if (known !== undefined) return known;
     const found = [...this.routesNamed(destination)];
-    for (const [text, pattern] of this.#patterns)
-      if (pattern.covers(destination))
-        found.push(...this.routesNamed(text).filter(({ route }) => !isExcepted(destination, route)));
+    for (const pattern of this.#table.patternsOf(destination))
+      found.push(...this.routesNamed(pattern).filter(({ route }) => !isExcepted(destination, route)));
     this.#cache.set(destination, found, arrayBytes + found.length * routeBytes);
     return found;
-  }
-
-  *all(): IterableIterator<FoundRoute> {
-    for (const brokers of this.#byDestination.values()) yield* brokers.values();
   }
 }
 

@@ -64,15 +64,25 @@ export function fitsDemand(bytesMax: number, ...parts: readonly DemandUsage[]): 
   return added <= 0 || own + added <= linkShare * (bytesMax - (all - own));
 }
 
-/** Approximate memory in bytes to parse that JSON, in which a comma follows most values. */
-export function parsedBytesOf(json: Uint8Array): number {
-  const comma = 0x2c;
+const comma = 0x2c;
+const parsedValueBytes = 48;
+
+/** Whether parsing that JSON, in which a comma follows most values, takes more memory than `bytesMax`. */
+export function exceedsWhenParsed(json: Uint8Array, bytesMax: number): boolean {
+  const bytesWith = (values: number): number => 2 * json.length + parsedValueBytes * values;
+  if (bytesWith(json.length) <= bytesMax) return false;
   let values = 0;
   for (const byte of json) if (byte === comma) values++;
-  return 2 * json.length + 48 * values;
+  return bytesWith(values) > bytesMax;
 }
 
-/** A pattern is also kept as a list of its levels. */
+/** A pattern may also be kept as a list of its levels. */
 function nameBytesOf(destination: string): number {
-  return 2 * destination.length + (hasWildcard(destination) ? bytesPerLevel * destination.split('.').length : 0);
+  return 2 * destination.length + (hasWildcard(destination) ? bytesPerLevel * countLevels(destination) : 0);
+}
+
+function countLevels(destination: string): number {
+  let levels = 1;
+  for (let dot = destination.indexOf('.'); dot !== -1; dot = destination.indexOf('.', dot + 1)) levels++;
+  return levels;
 }

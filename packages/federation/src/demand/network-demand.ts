@@ -1,10 +1,11 @@
 import { compareStamps, LinkFilter } from '@lockstep/core';
-import type { DemandStamp, LinkExit, LocalDemand, RemoteInterest } from '@lockstep/core';
+import type { DemandStamp, LinkExit, RemoteInterest } from '@lockstep/core';
 import { assert, hostOf, inHost, isNamedTopic, plainName, temporaryDestinationDemand } from '@lockstep/kernel';
 
 import { BestRoutes, LostRoutes } from './best-routes.ts';
 import type { FoundRoute } from './best-routes.ts';
-import { AnnouncedRoutes, Announcements } from './announcements.ts';
+import { AnnouncedRoutes } from './announced-routes.ts';
+import { Announcements } from './announcements.ts';
 import type { AnnouncementProgress } from './announcements.ts';
 import type { DemandUsage } from './demand-room.ts';
 import {
@@ -15,7 +16,8 @@ import {
   presenceDestination,
   presenceIn,
 } from './demand-route.ts';
-import type { DemandAnnouncement, DemandRoute, BrokerDemand, ExclusiveClaim, FormerClaims } from './demand-route.ts';
+import type { DemandAnnouncement, DemandRoute, BrokerDemand } from './demand-route.ts';
+import { ExclusiveClaims } from './exclusive-claims.ts';
 
 export interface NetworkDemandOptions {
   /** This broker's id. */
@@ -29,6 +31,12 @@ export interface NetworkDemandOptions {
   readonly founded?: number;
 }
 
+/** The fields of `LinkHello` that decide which routes a neighbour gets. */
+interface PeerAbilities {
+  readonly knowsCollectors?: boolean;
+  readonly networkTtl?: number;
+}
+
 interface Neighbour {
   readonly peer: string;
   readonly filter: LinkFilter;
@@ -36,6 +44,8 @@ interface Neighbour {
   readonly announcements: Announcements | null;
   /** See `LinkHello.knowsCollectors`. */
   readonly knowsCollectors: boolean;
+  /** The most hops of a route that the neighbour gets: the lower `networkTtl` of the two brokers. */
+  readonly hopsMax: number;
 }
 
 /** A destination for which another broker's demand has changed. */
@@ -60,6 +70,8 @@ const replies: BrokerDemand = { credit: null, durable: false, selectors: null };
 export const isTopicDemand = (destination: string): boolean =>
   isNamedTopic(destination) || plainName(destination) === temporaryDestinationDemand;
 
+export const isQueueDemand = (destination: string): boolean => !isPresence(destination) && !isTopicDemand(destination);
+
 /**
  * The demand of all brokers in the network, as their neighbours announce it. It is held in the master's memory only.
  * Each broker announces to a neighbour its best route to every broker with demand, except routes that pass through that
@@ -68,16 +80,12 @@ export const isTopicDemand = (destination: string): boolean =>
  */
 export class NetworkDemand {
   readonly options: NetworkDemandOptions;
+  readonly claims: ExclusiveClaims = new ExclusiveClaims(this);
   readonly #localRoutes = new Map<string, DemandRoute>();
   readonly #localPath: readonly string[];
   /** The topics whose local demand has ended, the earliest end first. The value is whether that demand was durable. */
   readonly #ended = new Map<string, boolean>();
   #changeCount = 0;
-  /**
-   * After a change of master: the queues whose consumers may be at a node that has not attached yet. Each has this
-   * broker's exclusive claim under the previous master, if a neighbour has reported it.
-   */
-  readonly #waiting = new Map<string, ExclusiveClaim | null>();
   #isComplete = true;
   /**
    * This broker's first incarnation. It is announced with the first route of each virtual host (the demand for
@@ -93,6 +101,10 @@ export class NetworkDemand {
   /** The filters on the way of each general route. */
   readonly #filters = new WeakMap<DemandRoute, readonly LinkFilter[]>();
   readonly #neighbours = new Map<string, Neighbour>();
+  /** The neighbours to which this broker passes on the routes of other brokers. The others learn only its own. */
+  readonly #relayedTo = new Map<string, Neighbour>();
+  /** The queues and patterns of queues for which other brokers have routes. */
+  readonly #remoteQueues = new Set<string>();
   readonly #announced = new AnnouncedRoutes();
   readonly #best = new BestRoutes();
   readonly #lost = new LostRoutes();
@@ -103,6 +115,8 @@ export class NetworkDemand {
    * Caches a route as neighbours learn it, and its path with this broker in front: all announcements share one copy.
    */
   readonly #forwardedRoutes = new WeakMap<DemandRoute, DemandRoute>();
+  /** Caches the results of `#withoutLinks`. */
+  readonly #routesWithoutLinks = new WeakMap<DemandRoute, DemandRoute>();
   readonly #forwardedPaths = new WeakMap<readonly string[], readonly string[]>();
 
   constructor(options: NetworkDemandOptions) {
@@ -127,11 +141,13 @@ export class NetworkDemand {
     this.#isComplete = false;
   }
 
-  /** All local demand is set. */
+  /** All local demand is set, and so are the interests that this broker passes on. */
   complete(): void {
     this.#isComplete = true;
     for (const route of this.#localRoutes.values())
       if (isPresence(route.destination)) this.#markChanged(this.options.broker, route.destination);
+    // The general route ends each passed-on interest that has not come before it: see `isWithdrawn`.
+    for (const { announcements } of this.#relayedTo.values()) announcements?.moveToEnd(this.options.broker);
   }
 
   /** Sets the demand of this broker's own consumers for the destination; null: there is none. */
@@ -184,6 +200,7 @@ export class NetworkDemand {
    * Passes on another broker's interest that has no route (`toStoredRoute`). With `route` undefined, it stops doing so.
    */
   setStored(broker: string, destination: string, route: DemandRoute | undefined): void {
+    if (route === undefined && !this.#stored.has(broker)) return;
     const routes = this.#stored.get(broker) ?? new Map<string, DemandRoute>();
     // Announcing an unchanged interest again would restore it at a neighbour that has discarded it.
     if (route !== undefined && compareStamps(route.since, routes.get(destination)?.since ?? [0, 0, 0]) === 0) return;
@@ -205,33 +222,38 @@ export class NetworkDemand {
    */
   isWithdrawn({ broker, destination, since, via = [] }: RemoteInterest): boolean {
     if (this.#findAdmitting(broker, destination).some((route) => compareStamps(since, route.since) < 0)) return true;
-    if (since[2] !== 0 || via.length === 0 || this.#announced.findAll(broker, destination).next().done !== true)
-      return false;
+    if (since[2] !== 0 || via.length === 0 || this.#announced.findAll(broker, destination).length > 0) return false;
     // A neighbour announces its own routes last, so its general route shows that its announcement is complete.
     return this.#findAdmitting(via[0]!, destination).some(({ path }) => path.length === 1);
   }
 
-  /** Adds a link that has connected. It has received and sent no announcements yet. `announces`: it will send some. */
+  /**
+   * Adds a link that has connected. It has received and sent no announcements yet. `announces`: it will send some. The
+   * last parameter is the peer's hello.
+   */
   openLink(
     link: string,
     peer: string,
     filter: LinkFilter,
     announces: boolean = true,
-    knowsCollectors: boolean = true,
+    { knowsCollectors = false, networkTtl = Infinity }: PeerAbilities = { knowsCollectors: true },
   ): void {
     this.closeLink(link);
     if (!this.#localRoutes.has(presenceIn(filter.host))) this.#setPresence(presenceIn(filter.host));
     const announcements = announces ? new Announcements(filter.host) : null;
-    this.#neighbours.set(link, { peer, filter, announcements, knowsCollectors });
+    const hopsMax = Math.min(networkTtl, this.options.networkTtl);
+    const neighbour = { peer, filter, announcements, knowsCollectors, hopsMax };
+    this.#neighbours.set(link, neighbour);
+    if (hopsMax > 1) this.#relayedTo.set(link, neighbour);
     if (announcements === null) return;
-    for (const { broker, route } of this.#best.all()) announcements.markChanged(broker, route.destination);
-    for (const [broker, routes] of this.#stored)
-      for (const destination of routes.keys()) announcements.markChanged(broker, destination);
+    const others = hopsMax > 1 ? [...this.#announced.brokers(), ...this.#stored.keys()] : [];
+    for (const broker of others) announcements.markAll(broker, () => this.#destinationsOf(broker));
     for (const destination of this.#localRoutes.keys()) announcements.markChanged(this.options.broker, destination);
   }
 
   /** Removes a link that has disconnected, and the routes over it. */
   closeLink(link: string): void {
+    this.#relayedTo.delete(link);
     if (this.#neighbours.delete(link)) this.#removeRoutes(link);
   }
 
@@ -263,7 +285,7 @@ export class NetworkDemand {
 
   /** The memory for the routes to other brokers, before an announcement over that open link is applied. */
   measure(link: string, announcement: DemandAnnouncement): DemandUsage {
-    return this.#announced.measure(link, announcement, (route) => this.mayUse(link, route), this.#neighbours.size);
+    return this.#announced.measure(link, announcement, (route) => this.mayUse(link, route), this.#relayedTo.size);
   }
 
   /**
@@ -278,6 +300,11 @@ export class NetworkDemand {
 
   hasNeighbour(link: string): boolean {
     return this.#neighbours.has(link);
+  }
+
+  /** Whether the neighbour behind the link learns the demand of other brokers than this one. */
+  relaysTo(link: string): boolean {
+    return this.#relayedTo.has(link);
   }
 
   /** Whether an announcement for the link is due. */
@@ -326,8 +353,13 @@ export class NetworkDemand {
   }
 
   /** See `AnnouncedRoutes.leadsTo`. The route need not be the best one. */
-  leadsTo(link: string, broker: string, destination?: string): boolean {
+  leadsTo(link: string, broker: string, destination: string): boolean {
     return this.#announced.leadsTo(link, broker, destination);
+  }
+
+  /** See `AnnouncedRoutes.linksTo`. */
+  linksTo(broker: string): Iterable<string> {
+    return this.#announced.linksTo(broker);
   }
 
   /** Whether the links of the virtual host lead to that broker. A neighbour counts when its announcement is complete. */
@@ -336,72 +368,20 @@ export class NetworkDemand {
     return route !== undefined && (isPresence(route.destination) || route.path.length > 1);
   }
 
-  /**
-   * Turns the demand of local clients into the demand that is announced, with a claim if they include an exclusive
-   * consumer. A new claim ranks after all known claims of its priority, whatever the clocks say. But the claim of a
-   * consumer that already holds messages ranks first, because that consumer was exclusive under the previous master.
-   */
-  withClaim(local: LocalDemand | null, queue: string, nowMs: number): BrokerDemand | null {
-    const former = this.#waiting.get(queue) ?? null;
-    this.#waiting.delete(queue);
-    if (local === null) return null;
-    const { exclusive, waitsForNode = false, ...want } = local;
-    if (waitsForNode) this.#waiting.set(queue, former);
-    if (waitsForNode && former !== null) return { ...want, exclusive: former };
-    if (exclusive === undefined) return want;
-    const before = this.localDemand(queue)?.exclusive;
-    if (before?.priority === exclusive.priority) return { ...want, exclusive: before };
-    const known = this.routesFor(queue).map(({ route }) => (route.want?.exclusive?.sinceMs ?? 0) + 1);
-    const sinceMs = exclusive.holdsMessages ? 0 : Math.max(Math.floor(nowMs), ...known);
-    return { ...want, exclusive: { priority: exclusive.priority, sinceMs } };
-  }
-
   /** The demand of this broker's own consumers for exactly that name. */
   localDemand(destination: string): BrokerDemand | null {
     return this.#localRoutes.get(destination)?.want ?? null;
   }
 
-  /** Destinations that this broker or others have announced, some of them more than once. */
-  *destinations(): IterableIterator<string> {
+  /** The destinations of this broker's own demand, and the other brokers' queues that the link may announce. */
+  *destinationsFor(link: string): IterableIterator<string> {
     yield* this.#localRoutes.keys();
-    for (const { route } of this.#best.all()) yield route.destination;
+    if (this.relaysTo(link)) yield* this.#remoteQueues;
   }
 
-  /** The route to the queue's exclusive consumer; undefined: there is none, or it is a client of this broker. */
-  findExclusive(queue: string): FoundRoute | undefined {
-    let winner: FoundRoute | undefined;
-    let best = this.localDemand(queue)?.exclusive;
-    for (const found of this.routesFor(queue)) {
-      const claim = found.route.want?.exclusive;
-      if (claim === undefined) continue;
-      const order = best === undefined ? -1 : best.priority - claim.priority || claim.sinceMs - best.sinceMs;
-      if (order < 0 || (order === 0 && found.broker < (winner?.broker ?? this.options.broker)))
-        [winner, best] = [found, claim];
-    }
-    return winner;
-  }
-
-  /** The claims of another broker to queues of that virtual host; null: it has none. */
-  claimsOf(broker: string, host: string): FormerClaims | null {
-    const queues: [string, ExclusiveClaim][] = [];
-    for (const { broker: owner, route } of this.#best.all())
-      if (owner === broker && route.want?.exclusive !== undefined && hostOf(route.destination) === host)
-        queues.push([route.destination, route.want.exclusive]);
-    return queues.length === 0 ? null : { broker, queues };
-  }
-
-  /** Gives this broker's exclusive consumers the rank that they had under its previous master. */
-  restoreClaims({ broker, queues }: FormerClaims): void {
-    if (broker !== this.options.broker) return;
-    for (const [queue, exclusive] of queues) {
-      const want = this.localDemand(queue);
-      if (want === null) continue;
-      // The consumer may be at a silent node.
-      const isAwaited = this.#waiting.has(queue);
-      if (isAwaited) this.#waiting.set(queue, exclusive);
-      if (isAwaited || (want.exclusive?.priority === exclusive.priority && exclusive.sinceMs < want.exclusive.sinceMs))
-        this.setDemand(queue, { ...want, exclusive });
-    }
+  /** The best route for each destination that the broker has announced. */
+  routesTo(broker: string): readonly DemandRoute[] {
+    return [...this.#announced.destinationsOf(broker)].flatMap((one) => this.#best.get(one, broker)?.route ?? []);
   }
 
   /** The virtual hosts whose links lead to that broker. */
@@ -447,13 +427,18 @@ export class NetworkDemand {
     assert(path.length <= this.options.networkTtl, 'no route has more hops than the network allows');
   }
 
+  /** The destinations for which this broker may pass on the demand of another one. */
+  #destinationsOf(broker: string): readonly string[] {
+    return [...this.#announced.destinationsOf(broker), ...(this.#stored.get(broker)?.keys() ?? [])];
+  }
+
   #nextStamp(): DemandStamp {
     return [this.options.incarnation, this.options.mastership, ++this.#changeCount];
   }
 
   /** The general routes to the broker whose filters are known, and admit the destination. */
   #findAdmitting(broker: string, destination: string): readonly DemandRoute[] {
-    return [...this.#announced.findAll(broker, presenceIn(hostOf(destination)))].flatMap(({ link, route }) => {
+    return this.#announced.findAll(broker, presenceIn(hostOf(destination))).flatMap(({ link, route }) => {
       if (route.want?.filters === undefined) return [];
       const last = this.#neighbours.get(link)!.filter;
       if (!this.#filters.has(route))
@@ -497,9 +482,12 @@ export class NetworkDemand {
       const before = this.#best.get(destination, broker);
       if (best === undefined) this.#best.delete(destination, broker);
       else this.#best.set(best);
-      if (best !== undefined) this.#lost.delete(destination, broker);
-      else if (before !== undefined && !isPresence(destination) && !isTopicDemand(destination)) lost.push(before);
       this.#markChanged(broker, destination, best?.route);
+      if (!isQueueDemand(destination)) continue;
+      if (this.#best.has(destination)) this.#remoteQueues.add(destination);
+      else this.#remoteQueues.delete(destination);
+      if (best !== undefined) this.#lost.delete(destination, broker);
+      else if (before !== undefined) lost.push(before);
     }
     if (lost.length > 0) this.#lost.add(lost);
   }
@@ -514,7 +502,8 @@ export class NetworkDemand {
 
   #markChanged(broker: string, destination: string, route?: DemandRoute): void {
     const isSubscribed = route !== undefined && route.want !== null && isTopicDemand(destination);
-    for (const neighbour of this.#neighbours.values()) {
+    const neighbours = broker === this.options.broker ? this.#neighbours : this.#relayedTo;
+    for (const neighbour of neighbours.values()) {
       neighbour.announcements?.markChanged(broker, destination, route);
       if (isSubscribed && this.#routeFor(neighbour, broker, destination) !== undefined)
         neighbour.announcements?.awaitRoute(broker, destination);
@@ -523,7 +512,7 @@ export class NetworkDemand {
 
   /** The route as announced to that neighbour; undefined: the neighbour does not learn about it. */
   #routeFor(
-    { peer, filter, knowsCollectors }: Neighbour,
+    { peer, filter, knowsCollectors, hopsMax }: Neighbour,
     broker: string,
     destination: string,
   ): DemandRoute | undefined {
@@ -534,8 +523,18 @@ export class NetworkDemand {
       : (best?.route ?? this.#stored.get(broker)?.get(destination));
     if (route === undefined || broker === peer || !this.isRouteAround(route.path, peer)) return undefined;
     if (!isAnnounced(destination, filter) || (isCollecting(route) && !knowsCollectors)) return undefined;
-    if (isLocal) return this.isComplete || !isPresence(destination) ? route : undefined;
-    return route.path.length < this.options.networkTtl ? this.#forwardRoute(route, best?.link) : undefined;
+    if (!isLocal) return route.path.length < hopsMax ? this.#forwardRoute(route, best?.link) : undefined;
+    if (!isPresence(destination)) return route;
+    if (!this.isComplete) return undefined;
+    return hopsMax > 1 ? route : this.#withoutLinks(route);
+  }
+
+  /** Returns the general route for a neighbour that learns no route beyond this broker, and so can use none of its links. */
+  #withoutLinks(route: DemandRoute): DemandRoute {
+    if (route.want?.links === undefined) return route;
+    const known = this.#routesWithoutLinks.get(route) ?? { ...route, want: { ...route.want, links: [] } };
+    this.#routesWithoutLinks.set(route, known);
+    return known;
   }
 
   /**

@@ -269,7 +269,8 @@ export class Link<M> implements LinkCapacity {
     this.#state = 'greeting';
     const { self, name, sends, takes } = this.#options;
     const abilities = { locates: true, closesCredit: true, takesParts: true, knowsCollectors: true, holdsLanes: true };
-    const hello = { type: 'hello', ...self, link: name, sends, takes, ...abilities } as const;
+    const { networkTtl } = this.#demand.options;
+    const hello = { type: 'hello', ...self, link: name, sends, takes, networkTtl, ...abilities } as const;
     const formerClaims = this.#formerClaims;
     out.push({ type: 'send', message: formerClaims === null ? hello : { ...hello, formerClaims } });
   }
@@ -281,7 +282,7 @@ export class Link<M> implements LinkCapacity {
     // arrived, the claims from the connection before it stay.
     const { host } = this.#options.filter;
     if (this.#demand.findRoute(presenceIn(host), this.peer))
-      this.#formerClaims = this.#demand.claimsOf(this.peer, host);
+      this.#formerClaims = this.#demand.claims.claimsOf(this.peer, host);
     this.#demand.closeLink(this.name);
     this.#outgoing.stop(refused);
     this.#incoming = new IncomingMessages(this.#store, this.#incoming.confirmedCount);
@@ -386,9 +387,8 @@ export class Link<M> implements LinkCapacity {
     this.#hasRemoteDemand = false;
     this.#isRerouting = false;
     this.#nextAnnouncementMs = nowMs;
-    if (hello.formerClaims !== undefined) this.#demand.restoreClaims(hello.formerClaims);
-    const { broker, knowsCollectors = false } = hello;
-    this.#demand.openLink(this.name, broker, this.#options.filter, this.#announcesDemand, knowsCollectors);
+    if (hello.formerClaims !== undefined) this.#demand.claims.restoreClaims(hello.formerClaims);
+    this.#demand.openLink(this.name, hello.broker, this.#options.filter, this.#announcesDemand, hello);
     this.#announceDemand(nowMs, out);
     return undefined;
   }

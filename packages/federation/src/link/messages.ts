@@ -30,6 +30,11 @@ export interface LinkHello {
    */
   readonly holdsLanes?: boolean;
   /**
+   * This side drops routes with more hops, so the other side need not announce them. Absent: it runs an older program,
+   * or is not Lockstep.
+   */
+  readonly networkTtl?: number;
+  /**
    * The claims that the other side's exclusive consumers had when the link last broke. A new master there does not know
    * them.
    */

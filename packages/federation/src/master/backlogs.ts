@@ -1,5 +1,5 @@
 // The messages that wait for unreachable brokers, or are bound to links that are down.
-import type { BoundCopy, LinkPort, RemoteBacklog } from '@lockstep/core';
+import type { BoundCopy, InterestGroup, LinkPort, RemoteBacklog } from '@lockstep/core';
 import { forwardQueueName, hostOf } from '@lockstep/kernel';
 
 import type { NetworkDemand } from '../demand/network-demand.ts';
@@ -12,18 +12,28 @@ import { forwardQueueIn } from '../routing/replaced-brokers.ts';
  */
 export function awayBacklogs(port: LinkPort, demand: NetworkDemand): readonly RemoteBacklog[] {
   const found = new Map<string, RemoteBacklog>();
+  const isAway = ({ broker, host }: { broker: string; host: string }): boolean =>
+    !demand.isReached(host, broker) || port.forwards.kept.has(forwardQueueIn(host, broker));
   const add = (broker: string, host: string, subscriptions: number, messages: number, bytes: number): void => {
     const isReached = demand.isReached(host, broker);
-    if (isReached && !port.forwards.kept.has(forwardQueueIn(host, broker))) return;
     const sum = found.get(broker) ?? { broker, durableSubscriptions: 0, messages: 0, bytes: 0 };
     const durableSubscriptions = sum.durableSubscriptions + subscriptions;
     const amounts = { durableSubscriptions, messages: sum.messages + messages, bytes: sum.bytes + bytes };
     found.set(broker, { ...sum, ...amounts, ...(isReached && { isReplaced: true }) });
   };
-  for (const { broker, host, messages, bytes } of port.forwards.queues()) add(broker, host, 0, messages, bytes);
-  for (const { broker, destination, durable } of port.state.interests())
-    if (durable) add(broker, hostOf(destination), 1, 0, 0);
+  for (const { broker, host, messages, bytes } of port.forwards.queues().filter(isAway))
+    add(broker, host, 0, messages, bytes);
+  for (const group of port.state.interests().filter(isAway)) {
+    const subscriptions = countDurable(group);
+    if (subscriptions > 0) add(group.broker, group.host, subscriptions, 0, 0);
+  }
   return [...found.values()];
+}
+
+export function countDurable({ byDestination }: InterestGroup): number {
+  let count = 0;
+  for (const { durable } of byDestination.values()) if (durable) count++;
+  return count;
 }
 
 /** Returns the topic copies that are bound to the link, and have not taken another route. */
@@ -36,9 +46,37 @@ function* reroutableCopies(port: LinkPort, link: string): Iterable<NonNullable<B
   }
 }
 
-/** See `LinkStore.canReroute`. */
-export function canReroute(port: LinkPort, router: MessageRouter, link: string): boolean {
-  const [nowMs, checked] = [port.now(), new Set<string>()];
+/** The brokers to which the copies of a series are addressed. `last`: the last number that was examined. */
+interface Addressees {
+  readonly last: number;
+  readonly hostsByBroker: ReadonlyMap<string, string>;
+}
+
+const addresseesBySeries = new WeakMap<object, Addressees>();
+
+/**
+ * False if no broker that the link's copies are for has a route. That is the usual case for a branch that is away, and
+ * the answer then takes no look at the thousands of copies that its link may hold.
+ */
+function reachesAddressee(port: LinkPort, demand: NetworkDemand, link: string): boolean {
+  const series = port.state.bound(link);
+  if (series === null) return false;
+  if (addresseesBySeries.get(series)?.last !== series.last) {
+    const hostsByBroker = new Map<string, string>();
+    for (const { topic, to } of reroutableCopies(port, link))
+      for (const [broker] of to) hostsByBroker.set(broker, hostOf(topic));
+    addresseesBySeries.set(series, { last: series.last, hostsByBroker });
+  }
+  for (const [broker, host] of addresseesBySeries.get(series)!.hostsByBroker)
+    if (demand.findAnyRoute(host, broker) !== undefined) return true;
+  return false;
+}
+
+/** See `LinkStore.canReroute`. Each turn asks this for each link that is down. */
+export function canReroute(port: LinkPort, demand: NetworkDemand, router: MessageRouter, link: string): boolean {
+  if (!reachesAddressee(port, demand, link)) return false;
+  const nowMs = port.now();
+  const checked = new Set<string>();
   for (const { topic: destination, path, size: bytes, to } of reroutableCopies(port, link))
     for (const [broker] of to) {
       if (checked.has(`${destination} ${broker}`)) continue;
@@ -57,8 +95,7 @@ export function purgeBacklog(
   isOpen: (link: string) => boolean,
 ): void {
   const queues = new Set<string>();
-  for (const one of port.state.interests())
-    if (one.broker === broker) queues.add(forwardQueueName(one.destination, broker));
+  for (const one of port.state.interests()) if (one.broker === broker) queues.add(forwardQueueIn(one.host, broker));
   for (const one of port.forwards.queues()) if (one.broker === broker) queues.add(one.name);
   // The copies on links that are down return to the queues. Rerouting also leaves them bound to their links, until
   // `release` deletes them.

@@ -3,8 +3,7 @@ import type { LinkPort } from '@lockstep/core';
 import { hostOf } from '@lockstep/kernel';
 
 import type { NetworkDemand } from '../demand/network-demand.ts';
-import { isTopicDemand } from '../demand/network-demand.ts';
-import { isPresence } from '../demand/demand-route.ts';
+import { isQueueDemand } from '../demand/network-demand.ts';
 import type { AvailableCredit } from '../link/link-credit.ts';
 import type { MessageRouter } from '../routing/message-router.ts';
 import type { RemoteDemandPort } from './remote-demand-port.ts';
@@ -51,7 +50,7 @@ export class CreditWatch {
 
   /** Starts to watch the credit keys of a link that has connected. */
   open(link: string, host: string): void {
-    const all = this.#demand.destinations();
+    const all = this.#demand.destinationsFor(link);
     this.#watched.set(link, { host, changed: new Set(), polled: new Set(), busy: new Set(), all, isBehind: false });
   }
 
@@ -70,12 +69,25 @@ export class CreditWatch {
     this.#watched.get(link)?.changed.add(creditKey);
   }
 
-  /** The demand or the credit for `creditKey` has changed, which concerns all links of its host except `except`. */
-  markChanged(creditKey: string, except: string | null): void {
-    if (!isCreditKey(creditKey)) return;
+  /** This broker's own demand for `creditKey` has changed, which concerns all links of its host. */
+  markLocalChange(creditKey: string): void {
+    this.#mark(creditKey, () => true);
+  }
+
+  /** Another broker's demand or credit for `creditKey` has changed. `except`: the link that has brought the credit. */
+  markRemoteChange(creditKey: string, except: string | null): void {
+    this.#mark(creditKey, (link) => link !== except && this.#mayAnnounce(link, creditKey));
+  }
+
+  #mark(creditKey: string, concerns: (link: string) => boolean): void {
+    if (!isQueueDemand(creditKey)) return;
     const ofKey = hostOf(creditKey);
-    for (const [link, { host, changed }] of this.#watched)
-      if (host === ofKey && link !== except) changed.add(creditKey);
+    for (const [link, { host, changed }] of this.#watched) if (host === ofKey && concerns(link)) changed.add(creditKey);
+  }
+
+  /** False: the broker behind the link learns of no demand for `creditKey`, and so cannot use credit for it. */
+  #mayAnnounce(link: string, creditKey: string): boolean {
+    return this.#demand.relaysTo(link) || this.#demand.localDemand(creditKey) !== null;
   }
 
   /** The queue or its consumers may have more room than before. */
@@ -97,7 +109,7 @@ export class CreditWatch {
         return waiting;
       });
       const room = freeCapacity + forwardable;
-      const isEnded = room === 0 && !this.#isWanted(creditKey, peer);
+      const isEnded = !this.#mayAnnounce(link, creditKey) || (room === 0 && !this.#isWanted(creditKey, peer));
       // The queue's limits hold credit back until some of its messages are gone.
       const isLimited = queueSpace < room || transitSpace < forwardable;
       const isBusy = !isEnded && (room === 0 || freeCapacity * 2 < totalCapacity || isLimited || hasBacklog);
@@ -114,17 +126,13 @@ export class CreditWatch {
   }
 }
 
-function isCreditKey(destination: string): boolean {
-  return !isPresence(destination) && !isTopicDemand(destination);
-}
-
 /** Removes the credit keys for this turn from the sets, and returns them. */
 function takeDue(watched: WatchedKeys): ReadonlySet<string> {
   const { host, changed, polled, busy } = watched;
   for (let i = 0; i < examinedPerTurnMax && watched.all !== null; i++) {
     const next = watched.all.next();
     if (next.done === true) watched.all = null;
-    else if (isCreditKey(next.value) && hostOf(next.value) === host) changed.add(next.value);
+    else if (isQueueDemand(next.value) && hostOf(next.value) === host) changed.add(next.value);
   }
   const due = new Set<string>();
   const take = (from: Set<string>, count: number): void => {

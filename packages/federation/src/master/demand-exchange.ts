@@ -1,9 +1,9 @@
 import type { ForwardedMessage } from '@lockstep/core';
 import { allQueues, defaultHost, inHost } from '@lockstep/kernel';
 
-import { completesDemand, isCollecting, isPresence } from '../demand/demand-route.ts';
+import { completesDemand, isCollecting } from '../demand/demand-route.ts';
 import type { DemandAnnouncement } from '../demand/demand-route.ts';
-import { isTopicDemand } from '../demand/network-demand.ts';
+import { isQueueDemand } from '../demand/network-demand.ts';
 import type { LinkMessage } from '../link/messages.ts';
 import { noteAnnouncedLinks } from '../routing/announced-links.ts';
 import type { BrokerLink } from './broker-links.ts';
@@ -36,7 +36,7 @@ export class DemandExchange {
     demand.wantReplies(defaultHost);
   }
 
-  /** Call it once all nodes have reported their demand, or were given up. */
+  /** Call it once all nodes have reported their demand or were given up, and the stored interests are copied. */
   #complete(): void {
     const { port, demand } = this.#context;
     // The log lists the topics whose durable subscriptions have ended. A broker that was away at the time has not heard
@@ -104,20 +104,20 @@ export class DemandExchange {
 
   /** Takes over the changes in the demand of this broker's clients. */
   updateLocalDemand(): void {
-    const { port, demand, creditWatch } = this.#context;
+    const { port, demand, interests, creditWatch } = this.#context;
     for (const destination of port.localDemand.takeChanged()) {
       const before = demand.localDemand(destination);
       const local = port.localDemand.demandFor(destination);
-      const want = demand.withClaim(local, destination, port.now());
+      const want = demand.claims.withClaim(local, destination, port.now());
       demand.setDemand(destination, want);
-      creditWatch.markChanged(destination, null);
+      creditWatch.markLocalChange(destination);
       // The queue's exclusive consumer may have moved between a local client and a link.
       const hasOtherClaim = want?.exclusive !== before?.exclusive;
       // Or this broker has begun or ceased to collect a queue that others collect too.
       const hasCollectors = demand.routesNamed(destination).some(({ route }) => isCollecting(route));
       if (hasOtherClaim || hasCollectors) port.dispatch.handleDemandChange([destination]);
     }
-    if (!demand.isComplete && port.localDemand.isComplete) this.#complete();
+    if (!demand.isComplete && port.localDemand.isComplete && interests.hasCopiedAll) this.#complete();
   }
 
   /** Applies the changes in the demand of other brokers, and ends the interests whose time is up. */
@@ -133,10 +133,10 @@ export class DemandExchange {
 
     const queues = new Set<string>();
     for (const { destination } of demanded) {
-      if (!isPresence(destination) && !isTopicDemand(destination)) queues.add(destination);
+      if (isQueueDemand(destination)) queues.add(destination);
     }
     if (queues.size === 0) return;
-    for (const queue of queues) creditWatch.markChanged(queue, null);
+    for (const queue of queues) creditWatch.markRemoteChange(queue, null);
     port.dispatch.handleDemandChange(queues);
     this.isFlushDue = true;
   }
@@ -147,7 +147,7 @@ export class DemandExchange {
     for (const [name, link] of links) {
       for (const creditKey of link.takeResumed()) {
         remoteDemand.resume(creditKey, name);
-        creditWatch.markChanged(creditKey, name);
+        creditWatch.markRemoteChange(creditKey, name);
       }
     }
     const resumed = remoteDemand.takeResumed();

@@ -77,6 +77,8 @@ export class ForwardReader {
    */
   #network = { sending: [] as readonly AnyLink[], networkLinksVersion: 0 };
   #queues: readonly ForwardQueue[] = [];
+  /** The queues that each link may read in this turn, by the link's name. */
+  readonly #queuesByLink = new Map<string, ForwardQueue[]>();
   #nowMs = 0;
   #dueMs = Infinity;
 
@@ -110,7 +112,10 @@ export class ForwardReader {
   beginTurn(): void {
     const { port, links } = this.#context;
     [this.#queues, this.#nowMs, this.#dueMs] = [this.#port.queues(), port.now(), Infinity];
-    if (this.#queues.length > 0 || this.#cursors.size > 0) this.#updateCursors();
+    if (this.#queues.length > 0 || this.#cursors.size > 0) {
+      this.#updateCursors();
+      this.#assignQueues();
+    }
     for (const link of links.values())
       for (const { destination, addressee } of link.takeReleased())
         this.#cursors
@@ -128,11 +133,10 @@ export class ForwardReader {
    * for the link any more. `keepsLogOrder`: no message may go before an older one of another broker or origin.
    */
   read(link: AnyLink, keepsLogOrder: boolean): number {
-    if (this.#queues.length === 0 || !link.isSending) return Infinity;
+    const queues = this.#queuesByLink.get(link.name);
+    if (queues === undefined || !link.isSending) return Infinity;
     const { remoteDemand } = this.#context;
-    const sources = this.#queues
-      .filter((queue) => !queue.isPaused && queue.host === link.filter.host && this.#leadsTo(link.name, queue))
-      .map((queue) => this.#open(queue, link));
+    const sources = queues.filter(({ host }) => host === link.filter.host).map((queue) => this.#open(queue, link));
     const bindings = this.#choose(link, sources, keepsLogOrder);
     if (bindings.length > 0 && !this.#port.bind(link.name, bindings)) {
       for (let i = 0; i < bindings.length; i++) remoteDemand.returnCredit({ link: link.name, creditKey: null });
@@ -257,15 +261,24 @@ export class ForwardReader {
     for (const cursor of this.#cursors.get(queue)!.values()) cursor.returnTo(message);
   }
 
+  #assignQueues(): void {
+    this.#queuesByLink.clear();
+    for (const queue of this.#queues.filter(({ isPaused }) => !isPaused))
+      for (const link of this.#linksTo(queue)) {
+        if (!this.#queuesByLink.has(link)) this.#queuesByLink.set(link, []);
+        this.#queuesByLink.get(link)!.push(queue);
+      }
+  }
+
   /**
-   * Whether the link can carry messages to the queue's broker. A missing route does not rule that out: a neighbour
-   * whose best route leads back through this broker announces none, although it may have a way around a filter.
+   * The links that can carry messages to the queue's broker. A missing route does not rule a link out: a neighbour whose
+   * best route leads back through this broker announces none, although it may have a way around a filter.
    */
-  #leadsTo(link: string, { broker, host }: ForwardQueue): boolean {
+  #linksTo({ broker, host }: ForwardQueue): Iterable<string> {
     const { demand } = this.#context;
-    if (demand.leadsTo(link, broker)) return true;
     const { routes } = this.#port;
-    return routes.hasFilters(host) && demand.isReached(host, broker) && routes.allLinksTo(broker, host).includes(link);
+    if (!routes.hasFilters(host) || !demand.isReached(host, broker)) return demand.linksTo(broker);
+    return new Set([...demand.linksTo(broker), ...routes.allLinksTo(broker, host)]);
   }
 
   #open(queue: ForwardQueue, link: AnyLink): Source {

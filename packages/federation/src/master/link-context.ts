@@ -58,14 +58,11 @@ export function createLinkContext(port: LinkPort, self: LinkedBroker, options: M
     isDeclared: (queue) => port.localDemand.isDeclared(queue),
     now: () => port.now(),
   });
-  const interests = new InterestSynchronizer(
-    demand,
-    port.state.interests(),
-    holdMs,
-    port.now(),
-    (interest) => isCutOff(port.forwards, demand, interest),
-    (interest) => isKeptInterest(port.forwards, interest),
-  );
+  const interests = new InterestSynchronizer(demand, port.state.interests(), holdMs, port.now(), {
+    hasFilters: (host) => port.forwards.routes.hasFilters(host),
+    isCutOff: (interest) => isCutOff(port.forwards, demand, interest),
+    isKept: (interest) => isKeptInterest(port.forwards, interest),
+  });
   return {
     port,
     self,

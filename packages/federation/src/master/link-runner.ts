@@ -138,10 +138,10 @@ export class LinkRunner {
         return creditWatch.availableFor(name, links.get(name)!.peer);
       },
       countBinding: () => port.countBinding(name),
-      canReroute: () => canReroute(port, router, name),
+      canReroute: () => canReroute(port, demand, router, name),
       hasRoomFor: (announcement) => {
         const ofRoutes = demand.measure(name, announcement);
-        const ofInterests = interests.measure(name, announcement);
+        const ofInterests = interests.measure(name, this.#hostOf(name), announcement);
         return fitsDemand(options.demandBytesMax, ofRoutes, ofInterests);
       },
     };

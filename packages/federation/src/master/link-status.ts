@@ -7,6 +7,7 @@ import type { NetworkDemand } from '../demand/network-demand.ts';
 import type { LinkDetails, LinkStore } from '../link/link-types.ts';
 import type { Link } from '../link/link.ts';
 import { isOtherProduct } from '../link/messages.ts';
+import { countDurable } from './backlogs.ts';
 import type { FurtherLink, LinkRefusal, RemoteCapacity } from './broker-links.ts';
 
 /** Part of the names of links that other brokers open: `<broker id>/<its name for the link>`. */
@@ -73,9 +74,7 @@ export function isStillNeeded(port: LinkPort, route: LinkList): boolean {
     port.forwards.routes.allLinksTo(broker, host).includes(route.name);
   return (
     port.forwards.queues().some(({ broker, host }) => isBehind(broker, host)) ||
-    [...port.state.interests()].some(
-      ({ broker, destination, durable }) => durable && isBehind(broker, hostOf(destination)),
-    )
+    port.state.interests().some((group) => isBehind(group.broker, group.host) && countDurable(group) > 0)
   );
 }
 
@@ -199,8 +198,8 @@ export function peerStore(
     latestIncarnation: ({ broker, hostMark }: LinkedBroker) => {
       const peer = port.state.bound(link)?.peer;
       let latest = peer?.broker === broker && peer.hostMark === hostMark ? peer.incarnation : 0;
-      for (const { broker: owner, destination, since } of port.state.interests())
-        if (owner === broker && hostOf(destination) === host) latest = Math.max(latest, since[0]);
+      const group = port.state.interests().find((one) => one.broker === broker && one.host === host);
+      for (const { since } of group?.byDestination.values() ?? []) latest = Math.max(latest, since[0]);
       return latest;
     },
     isTwin: ({ broker, incarnation }) =>

@@ -112,11 +112,12 @@ export class MasterLinks {
 
   /** Does all work that is due. A link of this broker that has not been added by then counts as removed. */
   processTurn(): void {
-    const { port, links, outboxes, proposals, creditWatch } = this.#context;
+    const { port, links, outboxes, interests, proposals, creditWatch } = this.#context;
     this.#exchange.isFlushDue = false;
 
     // What the log did not accept in earlier turns goes before all new proposals.
     proposals.retry();
+    if (!interests.hasCopiedAll) interests.copySome();
 
     // The links learn what local clients want and can take, so that their ticks announce it and grant credit.
     this.#exchange.updateLocalDemand();
@@ -163,7 +164,7 @@ export class MasterLinks {
   /** Milliseconds until the broker's `flush` and `processTurn` are due even if nothing happens; Infinity: never. */
   get nextTurnInMs(): number {
     const { port, links, demand, interests, proposals } = this.#context;
-    if (this.#exchange.isFlushDue || demand.hasMoreChanges) return 0;
+    if (this.#exchange.isFlushDue || demand.hasMoreChanges || !interests.hasCopiedAll) return 0;
     if (!proposals.isEmpty) return retryMs;
     let nextMs = Math.min(interests.nextMs, this.#forwards.nextMs, this.#releases.nextCheckMs);
     for (const link of links.values()) nextMs = Math.min(nextMs, link.nextMs);

@@ -57,7 +57,7 @@ export class RemoteDemandPort implements RemoteDemandSource {
   consumersFor(queue: string): readonly RemoteConsumer[] {
     const { demand, links, prefersLocal, isDeclared } = this.#parts;
     const routes = demand.routesFor(queue);
-    const exclusiveLink = demand.findExclusive(queue)?.link;
+    const exclusiveLink = demand.claims.findExclusive(queue)?.link;
     return [...links.values()].flatMap((link): RemoteConsumer[] => {
       const { name, peer, messageBytesMax: bytesMax } = link;
       const behind = routes.filter((found) => found.link === name);

@@ -1,19 +1,31 @@
-import { compareStamps, RemoteInterests } from '@lockstep/core';
-import type { InterestChange, RemoteInterest } from '@lockstep/core';
+import { compareStamps, keyInHost } from '@lockstep/core';
+import type { InterestChange, InterestGroup, RemoteInterest } from '@lockstep/core';
 import { assert, hostOf, isNamedTopic } from '@lockstep/kernel';
 
 import { interestBytesOf } from '../demand/demand-room.ts';
 import type { DemandUsage } from '../demand/demand-room.ts';
 import type { FoundRoute } from '../demand/best-routes.ts';
-import { isPresence, toStoredRoute } from '../demand/demand-route.ts';
+import { isPresence, presenceIn, toStoredRoute } from '../demand/demand-route.ts';
 import type { DemandAnnouncement, DemandRoute } from '../demand/demand-route.ts';
 import { isTopicDemand } from '../demand/network-demand.ts';
 import type { NetworkDemand, DemandChange } from '../demand/network-demand.ts';
+import { BrokerInterests } from './broker-interests.ts';
 
 /** Interests that expire in one call, and thus in one entry of the log. */
 const expiredPerCallMax = 1000;
+/** Once a call has copied or examined this many interests, it leaves those of further brokers to the next call. */
+const visitedPerCallMax = 5000;
 /** How long an interest outlasts the filters that cut it off. Its topic may be moving to a link that connects later. */
 const cutOffMs = 10_000;
+
+/** What the filters of the network's links, and the former clusters of a broker, mean for its interests. */
+export interface InterestRules {
+  /** False: no interest of that virtual host is cut off. */
+  hasFilters(host: string): boolean;
+  isCutOff(interest: RemoteInterest): boolean;
+  /** The interest is of a former cluster of its broker (`ReplacedBrokers`), so no announcement changes or ends it. */
+  isKept(interest: RemoteInterest): boolean;
+}
 
 /**
  * Keeps the replicated interests consistent with the demand that the master learns from other brokers. A route
@@ -21,42 +33,53 @@ const cutOffMs = 10_000;
  * broken link misses nothing. While it has no route, a durable interest is passed on to neighbours, and any other
  * interest ends after `holdMs`. A withdrawal cannot pass a filter, so an interest also ends when filters have cut it
  * off.
+ *
+ * The work for one broker does not depend on the interests of the others (ADR 0063).
  */
 export class InterestSynchronizer {
   readonly #demand: NetworkDemand;
-  /** The interests as they will be once all returned changes are in the log. */
-  readonly #interests = new RemoteInterests();
-  readonly #bytesByBroker = new Map<string, number>();
   readonly #holdMs: number;
-  /** Since when interests have had no route; by destination, then broker. */
-  readonly #unreachableSince = new Map<string, Map<string, number>>();
-  readonly #isCutOff: (interest: RemoteInterest) => boolean;
-  readonly #isKept: (interest: RemoteInterest) => boolean;
+  readonly #startedMs: number;
+  readonly #rules: InterestRules;
+  /** By `keyInHost`. */
+  readonly #brokers = new Map<string, BrokerInterests>();
+  /** The interests of the replicated state that are not in `#brokers` yet, by `keyInHost`. */
+  readonly #uncopied = new Map<string, InterestGroup>();
   /** When the interests that are cut off end. */
   readonly #endsMs = new WeakMap<RemoteInterest, number>();
+  /** No broker is due before this time. */
   #nextMs = Infinity;
 
   /**
-   * `interests`: those in the replicated state when the mastership begins. They have no routes until links announce
-   * demand. `isKept`: the interest is of a former cluster of its broker (`ReplacedBrokers`), so no announcement changes
-   * or ends it.
+   * `stored`: the interests in the replicated state when the mastership begins. They have no routes until links
+   * announce demand.
    */
   constructor(
     demand: NetworkDemand,
-    interests: Iterable<RemoteInterest>,
+    stored: Iterable<InterestGroup>,
     holdMs: number,
     nowMs: number,
-    isCutOff: (interest: RemoteInterest) => boolean,
-    isKept: (interest: RemoteInterest) => boolean = () => false,
+    rules: InterestRules,
   ) {
-    this.#isCutOff = isCutOff;
-    this.#isKept = isKept;
     this.#demand = demand;
     this.#holdMs = holdMs;
-    for (const interest of interests) {
-      this.#interests.set(interest);
-      this.#count(interest.destination, interest.broker, 1);
-      this.#markUnreachable(interest.destination, interest.broker, nowMs);
+    this.#startedMs = nowMs;
+    this.#rules = rules;
+    for (const group of stored) this.#uncopied.set(keyInHost(group.broker, group.host), group);
+    this.copySome();
+  }
+
+  /** False: `copySome` has work, and some durable interests are not passed on to the neighbours yet. */
+  get hasCopiedAll(): boolean {
+    return this.#uncopied.size === 0;
+  }
+
+  /** Copies the stored interests of the next brokers. A broker whose interests are needed earlier is copied then. */
+  copySome(): void {
+    let left = visitedPerCallMax;
+    for (const { broker, host } of this.#uncopied.values()) {
+      left -= this.#of(broker, host).size;
+      if (left <= 0) return;
     }
   }
 
@@ -65,9 +88,9 @@ export class InterestSynchronizer {
     return this.#nextMs;
   }
 
-  /** Lets the next `applyChanges` examine all interests that have no route. */
+  /** Lets the next calls of `applyChanges` examine all interests that have no route. */
   recheck(): void {
-    this.#nextMs = 0;
+    for (const interests of this.#brokers.values()) this.#examineAt(interests, 0);
   }
 
   /**
@@ -80,40 +103,42 @@ export class InterestSynchronizer {
   ): readonly InterestChange[] {
     const changes: InterestChange[] = [];
     for (const { destination, broker } of demanded) {
-      // A general route is the last part of an announcement, which may have withdrawn interests by not naming them.
-      if (isPresence(destination)) this.recheck();
+      if (isPresence(destination)) this.#handleGeneralRoute(broker, hostOf(destination));
       if (!isTopicDemand(destination)) continue;
-      const change = this.#updateInterest(destination, broker, nowMs);
+      const change = this.#updateInterest(this.#of(broker, hostOf(destination)), destination, nowMs);
       if (change !== null) changes.push(change);
     }
     for (const stored of this.#demand.takeStored()) this.#adopt(stored, nowMs, changes);
-    if (nowMs >= this.#nextMs) this.#endExpired(nowMs, changes);
+    if (nowMs >= this.#nextMs) this.#examineDue(nowMs, changes);
     return changes;
   }
 
   /** The durable interests of a broker in a virtual host. */
   durableOf(broker: string, host: string): readonly RemoteInterest[] {
-    return [...this.#interests.all()].filter(
-      (one) => one.durable && one.broker === broker && hostOf(one.destination) === host,
-    );
+    return this.#of(broker, host)
+      .all()
+      .filter(({ durable }) => durable);
   }
 
   /**
    * Like `NetworkDemand.measure`, for the interests. The interests of the brokers that the announcement names count as
-   * `own`.
+   * `own`. `host`: the link's virtual host.
    */
-  measure(link: string, { brokers }: DemandAnnouncement): DemandUsage {
-    let [all, own, added] = [0, 0, 0];
-    for (const bytes of this.#bytesByBroker.values()) all += bytes;
+  measure(link: string, host: string, { brokers }: DemandAnnouncement): DemandUsage {
+    let own = 0;
+    let added = 0;
     for (const { broker, set } of brokers) {
-      own += this.#bytesByBroker.get(broker) ?? 0;
+      const interests = this.#find(broker, host);
+      own += interests?.bytes ?? 0;
       for (const route of set) {
         const { destination, want } = route;
-        const isNew = want !== null && this.#interests.get(destination, broker) === undefined;
+        const isNew = want !== null && interests?.get(destination) === undefined;
         if (isNew && isTopicDemand(destination) && this.#demand.mayUse(link, route))
           added += interestBytesOf(destination);
       }
     }
+    let all = 0;
+    for (const { bytes } of this.#brokers.values()) all += bytes;
     return { all, own, added };
   }
 
@@ -127,49 +152,15 @@ export class InterestSynchronizer {
     propose: (changes: readonly InterestChange[]) => boolean,
     hasHost: (host: string) => boolean,
   ): boolean {
-    const ends = ({ broker: owner, destination }: RemoteInterest): boolean =>
-      owner === broker && hasHost(hostOf(destination)) && this.#demand.findRoute(destination, broker) === undefined;
-    return this.#endWhere(ends, propose);
+    const interests = this.#select((one) => one.broker === broker && hasHost(one.host));
+    const ending = interests.filter(({ destination }) => this.#demand.findRoute(destination, broker) === undefined);
+    return this.#endIfProposed(ending, propose);
   }
 
   /** Like `endAll`, for the interests of all brokers in a virtual host. */
   endHost(host: string, propose: (changes: readonly InterestChange[]) => boolean): boolean {
-    return this.#endWhere(({ destination }) => hostOf(destination) === host, propose);
-  }
-
-  #endWhere(
-    ends: (interest: RemoteInterest) => boolean,
-    propose: (changes: readonly InterestChange[]) => boolean,
-  ): boolean {
-    const ending = [...this.#interests.all()].filter(ends);
-    if (!propose(ending.map(({ destination, broker }) => ({ destination, broker, interest: null })))) return false;
-    for (const { destination, broker } of ending) this.#end(destination, broker);
-    return true;
-  }
-
-  checkInvariants(): void {
-    for (const [destination, brokers] of this.#unreachableSince)
-      for (const [broker, sinceMs] of brokers) {
-        const interest = this.#interests.get(destination, broker);
-        assert(interest !== undefined, 'only an interest that exists is unreachable');
-        assert(interest.durable || this.#nextMs <= sinceMs + this.#holdMs, 'an unreachable interest expires in time');
-      }
-  }
-
-  #endExpired(nowMs: number, changes: InterestChange[]): void {
-    const [dueMs, countMax] = [this.#nextMs, changes.length + expiredPerCallMax];
-    this.#nextMs = Infinity;
-    for (const [destination, brokers] of this.#unreachableSince) {
-      if (changes.length >= countMax) {
-        this.#nextMs = dueMs;
-        return;
-      }
-      for (const [broker, sinceMs] of brokers) {
-        const interest = this.#interests.get(destination, broker)!;
-        if (this.#hasEnded(interest, sinceMs, nowMs)) changes.push(this.#end(destination, broker));
-        else if (!interest.durable) this.#nextMs = Math.min(this.#nextMs, sinceMs + this.#holdMs);
-      }
-    }
+    const ending = this.#select((one) => one.host === host);
+    return this.#endIfProposed(ending, propose);
   }
 
   /** Whether an interest ends after its broker has been unreachable for this long. */
@@ -177,15 +168,116 @@ export class InterestSynchronizer {
     return !durable && unreachableMs >= this.#holdMs;
   }
 
-  #hasEnded(interest: RemoteInterest, sinceMs: number, nowMs: number): boolean {
-    if (this.#isKept(interest)) return false;
+  checkInvariants(): void {
+    for (const interests of this.#brokers.values()) {
+      assert(this.#nextMs <= interests.dueMs, 'a broker is examined when it is due');
+      for (const [destination, sinceMs] of interests.unreachableSince) {
+        const interest = interests.get(destination);
+        assert(interest !== undefined, 'only an interest that exists is unreachable');
+        const expiresInTime = interest.durable || interests.dueMs <= sinceMs + this.#holdMs;
+        assert(expiresInTime, 'an unreachable interest expires in time');
+      }
+    }
+  }
+
+  /** Like `#find`, but adds the broker if it is unknown. */
+  #of(broker: string, host: string): BrokerInterests {
+    return this.#find(broker, host) ?? this.#add(broker, host);
+  }
+
+  /** Returns the broker's interests, which it first copies from the replicated state if that has not happened yet. */
+  #find(broker: string, host: string): BrokerInterests | undefined {
+    const key = keyInHost(broker, host);
+    const stored = this.#uncopied.get(key);
+    if (stored === undefined) return this.#brokers.get(key);
+    this.#uncopied.delete(key);
+    const interests = this.#add(broker, host);
+    for (const interest of stored.byDestination.values()) {
+      interests.set(interest);
+      this.#markUnreachable(interests, interest.destination, this.#startedMs);
+    }
+    // A general route that has arrived meanwhile may end some of them.
+    if (this.#dependsOnOthers(interests)) this.#examineAt(interests, 0);
+    return interests;
+  }
+
+  #add(broker: string, host: string): BrokerInterests {
+    const interests = new BrokerInterests(broker, host);
+    this.#brokers.set(keyInHost(broker, host), interests);
+    return interests;
+  }
+
+  #select(isSelected: (one: { broker: string; host: string }) => boolean): readonly RemoteInterest[] {
+    const selected = [...this.#brokers.values(), ...this.#uncopied.values()].filter(isSelected);
+    return selected.flatMap(({ broker, host }) => this.#of(broker, host).all());
+  }
+
+  #endIfProposed(ending: readonly RemoteInterest[], propose: (changes: readonly InterestChange[]) => boolean): boolean {
+    if (!propose(ending.map(({ destination, broker }) => ({ destination, broker, interest: null })))) return false;
+    for (const { destination, broker } of ending) this.#end(this.#of(broker, hostOf(destination)), destination);
+    return true;
+  }
+
+  /** A general route is the last part of an announcement, which may have withdrawn interests by not naming them. */
+  #handleGeneralRoute(broker: string, host: string): void {
+    const own = this.#of(broker, host);
+    for (const interests of this.#brokers.values()) {
+      const isAffected = interests === own || (interests.host === host && this.#dependsOnOthers(interests));
+      if (isAffected) this.#examineAt(interests, 0);
+    }
+  }
+
+  /**
+   * Whether the general route of another broker can end some of these interests. That broker may have passed them on,
+   * or the links that it names may cut them off.
+   */
+  #dependsOnOthers({ broker, host, hasIndirect }: BrokerInterests): boolean {
+    if (hasIndirect) return true;
+    return this.#demand.findRoute(presenceIn(host), broker) !== undefined && this.#rules.hasFilters(host);
+  }
+
+  #examineAt(interests: BrokerInterests, dueMs: number): void {
+    interests.dueMs = Math.min(interests.dueMs, dueMs);
+    this.#nextMs = Math.min(this.#nextMs, dueMs);
+  }
+
+  #examineDue(nowMs: number, changes: InterestChange[]): void {
+    const countMax = changes.length + expiredPerCallMax;
+    let left = visitedPerCallMax;
+    this.#nextMs = Infinity;
+    for (const [key, interests] of this.#brokers) {
+      if (interests.dueMs <= nowMs && left > 0 && changes.length < countMax) {
+        left -= interests.unreachableSince.size;
+        this.#examine(interests, nowMs, changes, countMax);
+      }
+      if (interests.size === 0) this.#brokers.delete(key);
+      else this.#nextMs = Math.min(this.#nextMs, interests.dueMs);
+    }
+  }
+
+  /** Ends the interests without a route whose time is up, until `changes` has `countMax` entries. */
+  #examine(interests: BrokerInterests, nowMs: number, changes: InterestChange[], countMax: number): void {
+    const { dueMs } = interests;
+    interests.dueMs = Infinity;
+    for (const [destination, sinceMs] of interests.unreachableSince) {
+      if (changes.length >= countMax) return this.#examineAt(interests, dueMs);
+      const interest = interests.get(destination)!;
+      if (this.#hasEnded(interests, interest, sinceMs, nowMs)) changes.push(this.#end(interests, destination));
+      else if (!interest.durable) this.#examineAt(interests, sinceMs + this.#holdMs);
+    }
+  }
+
+  #hasEnded(interests: BrokerInterests, interest: RemoteInterest, sinceMs: number, nowMs: number): boolean {
+    if (this.#rules.isKept(interest)) return false;
     if (this.hasExpired(interest, nowMs - sinceMs) || (interest.durable && this.#demand.isWithdrawn(interest)))
       return true;
-    const endMs = this.#isCutOff(interest)
-      ? Math.min(this.#endsMs.get(interest) ?? Infinity, nowMs + cutOffMs)
-      : Infinity;
+    if (!this.#rules.isCutOff(interest)) {
+      this.#endsMs.delete(interest);
+      return false;
+    }
+    const endMs = Math.min(this.#endsMs.get(interest) ?? Infinity, nowMs + cutOffMs);
     this.#endsMs.set(interest, endMs);
-    if (endMs > nowMs) this.#nextMs = Math.min(this.#nextMs, endMs);
+    if (endMs > nowMs) this.#examineAt(interests, endMs);
     return endMs <= nowMs;
   }
 
@@ -193,76 +285,68 @@ export class InterestSynchronizer {
   #adopt({ broker, route }: FoundRoute, nowMs: number, changes: InterestChange[]): void {
     const { destination } = route;
     if (!isNamedTopic(destination) || this.#demand.findRoute(destination, broker) !== undefined) return;
-    const known = this.#interests.get(destination, broker);
-    if (known?.durable === true && (compareStamps(known.since, route.since) >= 0 || this.#isKept(known))) return;
+    const interests = this.#of(broker, hostOf(destination));
+    const known = interests.get(destination);
+    if (known?.durable === true && (compareStamps(known.since, route.since) >= 0 || this.#rules.isKept(known))) return;
     const interest = interestOf(broker, route);
     if (this.#demand.isWithdrawn(interest)) return;
-    changes.push(this.#set(interest));
-    this.#markUnreachable(destination, broker, nowMs);
+    changes.push(this.#set(interests, interest));
+    this.#markUnreachable(interests, destination, nowMs);
   }
 
   /** Updates the interest after a change of its route. */
-  #updateInterest(destination: string, broker: string, nowMs: number): InterestChange | null {
-    const known = this.#interests.get(destination, broker);
+  #updateInterest(interests: BrokerInterests, destination: string, nowMs: number): InterestChange | null {
+    const { broker } = interests;
+    const known = interests.get(destination);
     const route = this.#demand.findRoute(destination, broker)?.route;
     if (route === undefined) {
       if (known === undefined) return null;
-      if (this.#hasEnded(known, nowMs, nowMs)) return this.#end(destination, broker);
-      this.#markUnreachable(destination, broker, nowMs);
+      if (this.#hasEnded(interests, known, nowMs, nowMs)) return this.#end(interests, destination);
+      this.#markUnreachable(interests, destination, nowMs);
       return null;
     }
     const { since, want } = route;
-    if (known !== undefined && this.#isKept(known)) {
-      if (want === null) this.#markUnreachable(destination, broker, nowMs);
-      else this.#markReachable(destination, broker);
+    if (known !== undefined && this.#rules.isKept(known)) {
+      if (want === null) this.#markUnreachable(interests, destination, nowMs);
+      else this.#markReachable(interests, destination);
       return null;
     }
     const order = known === undefined ? 1 : compareStamps(since, known.since);
     // Even an outdated announcement shows that the broker is reachable. A bridge stamps its announcements with a clock,
     // which may have been set back.
-    if (want !== null) this.#markReachable(destination, broker);
+    if (want !== null) this.#markReachable(interests, destination);
     // An outdated announcement that took a longer path.
     if (order < 0) return null;
-    if (want === null) return known === undefined ? null : this.#end(destination, broker);
+    if (want === null) return known === undefined ? null : this.#end(interests, destination);
     if (order === 0 && known!.durable === want.durable) return null;
-    return this.#set(interestOf(broker, route));
+    return this.#set(interests, interestOf(broker, route));
   }
 
-  #set(interest: RemoteInterest): InterestChange {
+  #set(interests: BrokerInterests, interest: RemoteInterest): InterestChange {
     const { destination, broker } = interest;
-    if (this.#interests.get(destination, broker) === undefined) this.#count(destination, broker, 1);
-    this.#interests.set(interest);
+    interests.set(interest);
     return { destination, broker, interest };
   }
 
-  #end(destination: string, broker: string): InterestChange {
-    this.#markReachable(destination, broker);
-    this.#count(destination, broker, -1);
-    this.#interests.delete(destination, broker);
-    return { destination, broker, interest: null };
+  #end(interests: BrokerInterests, destination: string): InterestChange {
+    this.#markReachable(interests, destination);
+    interests.delete(destination);
+    return { destination, broker: interests.broker, interest: null };
   }
 
-  #count(destination: string, broker: string, sign: 1 | -1): void {
-    const bytes = (this.#bytesByBroker.get(broker) ?? 0) + sign * interestBytesOf(destination);
-    if (bytes === 0) this.#bytesByBroker.delete(broker);
-    else this.#bytesByBroker.set(broker, bytes);
-  }
-
-  #markReachable(destination: string, broker: string): void {
-    this.#demand.setStored(broker, destination, undefined);
-    const interest = this.#interests.get(destination, broker);
+  #markReachable(interests: BrokerInterests, destination: string): void {
+    this.#demand.setStored(interests.broker, destination, undefined);
+    const interest = interests.get(destination);
     if (interest !== undefined) this.#endsMs.delete(interest);
-    const brokers = this.#unreachableSince.get(destination);
-    if (brokers?.delete(broker) === true && brokers.size === 0) this.#unreachableSince.delete(destination);
+    interests.unreachableSince.delete(destination);
   }
 
-  #markUnreachable(destination: string, broker: string, nowMs: number): void {
-    const interest = this.#interests.get(destination, broker)!;
+  #markUnreachable(interests: BrokerInterests, destination: string, nowMs: number): void {
+    const interest = interests.get(destination)!;
+    const { broker, unreachableSince } = interests;
     if (interest.durable) this.#demand.setStored(broker, destination, toStoredRoute(interest));
-    else this.#nextMs = Math.min(this.#nextMs, nowMs + this.#holdMs);
-    const brokers = this.#unreachableSince.get(destination);
-    if (brokers === undefined) this.#unreachableSince.set(destination, new Map([[broker, nowMs]]));
-    else if (!brokers.has(broker)) brokers.set(broker, nowMs);
+    else this.#examineAt(interests, nowMs + this.#holdMs);
+    if (!unreachableSince.has(destination)) unreachableSince.set(destination, nowMs);
   }
 }
 

@@ -106,6 +106,8 @@ export class Site implements ConnectionPort {
   featureLevel = 4;
   /** A change takes effect with the next mastership. */
   demandBytesMax: number = Infinity;
+  /** A change takes effect with the next mastership. */
+  networkTtl = 8;
   collectors: readonly Collector[] = [];
   broker: Broker;
   links: MasterLinks | null = null;
@@ -291,7 +293,8 @@ export class Site implements ConnectionPort {
     this.#realise(effects);
     const port = this.broker.master!.links;
     if (port !== null && this.links === null) {
-      const options = { broker: this.name, random, renewals, networkTtl: 8, replayDelay: { ms: 100, msMax: 5000 } };
+      const { networkTtl } = this;
+      const options = { broker: this.name, random, renewals, networkTtl, replayDelay: { ms: 100, msMax: 5000 } };
       this.links = MasterLinks.open(port, { ...options, holdMs: 600_000, demandBytesMax: this.demandBytesMax }, this);
       for (const plan of this.plans) this.links?.add(plan);
     }

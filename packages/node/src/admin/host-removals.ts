@@ -1,6 +1,6 @@
 import { featureLevels } from '@lockstep/core';
 import type { Broker } from '@lockstep/core';
-import { hostOf, sleep, wholeHostName } from '@lockstep/kernel';
+import { sleep, wholeHostName } from '@lockstep/kernel';
 import type { Clock, Logger, Timer } from '@lockstep/kernel';
 
 import type { LinkService } from '../links/link-service.ts';
@@ -142,8 +142,8 @@ export class HostRemovals {
   async #discardBacklog(host: string): Promise<boolean> {
     const { broker, links, nodeLinks } = this.#ports;
     const bound = broker.replica.state.links.linksWithCopies(host);
-    const interests = broker.mastershipNumber === 0 ? [] : [...broker.replica.state.links.interests.all()];
-    if (bound.length === 0 && !interests.some(({ destination }) => hostOf(destination) === host)) return false;
+    const interests = broker.mastershipNumber === 0 ? [] : broker.replica.state.links.interests.groups();
+    if (bound.length === 0 && !interests.some((group) => group.host === host)) return false;
     nodeLinks.discardHost(host);
     for (const link of bound) await links.execute({ type: 'release', link });
     await this.#pause(closingCheckMs);

@@ -1,7 +1,7 @@
 import type { ForwardedMessage } from '@lockstep/core';
 import { LinkConnection } from '@lockstep/federation';
 import type { LinkMessage } from '@lockstep/federation';
-import type { Clock, Connection } from '@lockstep/kernel';
+import type { Clock, Connection, TurnQueue } from '@lockstep/kernel';
 import { HeartBeats } from '@lockstep/stomp-server';
 
 /** The connection of a link, to another Lockstep broker or to a bridge that acts as one. */
@@ -37,8 +37,26 @@ export interface EstablishedTransport {
  */
 export const heartBeatMs = 5000;
 
+/**
+ * The steps of `LinkWirePorts.demandTurns` in one turn of the event loop. With more, the master would write interests
+ * to its log faster than it applies them, and the receipts of its clients would wait behind them.
+ */
+export const demandStepsPerTurn = 1;
+
+/**
+ * A link waits behind the other links for its first large frame, and then goes first until it has had this many. When
+ * all branches connect to a new master, each is therefore served as soon as its own subscriptions are known. If the
+ * links took turns, all of them would be served only at the end.
+ */
+const largeFramesInRow = 20;
+
 export interface LinkWirePorts {
   readonly clock: Clock;
+  /**
+   * The work that can change thousands of routes: a large announcement, or the loss of a connection. All links of a
+   * node share this queue, because a hub can get such work from all its branches at once (ADR 0063).
+   */
+  readonly demandTurns: TurnQueue;
   /** See `MasterLinksOptions.demandBytesMax`. Absent: no limit. */
   readonly demandBytesMax?: number;
 }
@@ -47,18 +65,28 @@ export interface LinkWirePorts {
 export function openLinkConnection(
   connection: Connection,
   connects: boolean,
-  { clock, demandBytesMax }: LinkWirePorts,
+  { clock, demandTurns, demandBytesMax }: LinkWirePorts,
   events: LinkTransportEvents,
   relayed?: (host: string) => void,
 ): LinkConnection {
+  let largeFrames = 0;
+  const pullLarge = (): void => {
+    demandTurns.spend();
+    wire.pull();
+  };
+  const more = (isLarge: boolean): void => {
+    if (!isLarge) clock.atTurnEnd(() => wire.pull());
+    else if (largeFrames++ % largeFramesInRow === 0) demandTurns.runLater(pullLarge);
+    else demandTurns.runNext(pullLarge);
+  };
   const wire: LinkConnection = new LinkConnection(
     connection,
     connects ? 'SEND' : 'MESSAGE',
     {
       message: (message) => events.message(wire, message),
       relayed,
-      more: () => clock.atTurnEnd(() => wire.pull()),
-      lost: (reason, refused) => events.lost(wire, reason, refused),
+      more,
+      lost: (reason, refused) => demandTurns.run(() => events.lost(wire, reason, refused)),
     },
     demandBytesMax,
   );

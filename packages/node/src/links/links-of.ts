@@ -1,5 +1,5 @@
 import { featureLevels } from '@lockstep/core';
-import { defaultHost, hostOf, inHost } from '@lockstep/kernel';
+import { defaultHost, hostOf, inHost, TurnQueue } from '@lockstep/kernel';
 import type { Broker } from '@lockstep/core';
 import { absentLinks, MasterLinks } from '@lockstep/federation';
 import type { LocalStore } from '@lockstep/federation';
@@ -10,6 +10,7 @@ import { dialLink, LinkConnector } from './link-connector.ts';
 import { LinkService } from './link-service.ts';
 import { LinkListener } from './link-listener.ts';
 import type { LinkedNode } from './link-listener.ts';
+import { demandStepsPerTurn } from './link-transport.ts';
 import { NodeLinks } from './node-links.ts';
 import { RenewalPacer } from './renewal-pacer.ts';
 
@@ -25,7 +26,9 @@ export function createNodeLinking(node: LinkedNode): NodeLinking {
   const { options, broker, runner } = node;
   const { clock, random, log: logger, checksInvariants = false } = options;
   const { demandBytesMax } = nodeLimits(options.limits);
+  const demandTurns = new TurnQueue(clock, demandStepsPerTurn);
   const connector = new LinkConnector({
+    demandTurns,
     demandBytesMax,
     broker: options.broker,
     clock,
@@ -39,6 +42,7 @@ export function createNodeLinking(node: LinkedNode): NodeLinking {
   const links: NodeLinks = new NodeLinks(options.links?.settings ?? [], {
     broker: options.broker,
     clock,
+    demandTurns,
     demandBytesMax,
     logger,
     open: (networkOptions, connections) => {

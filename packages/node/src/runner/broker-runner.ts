@@ -27,8 +27,8 @@ import type { RunnerOptions } from './runner-options.ts';
 import { Traffic } from '../watch/traffic.ts';
 
 /**
- * Number of messages that applied commands may add to or remove from queues in one turn; a single command may exceed
- * it. About 3 ms of CPU time, and several times as much in a process that has just started.
+ * The changes that applied commands may make in one turn (`Replica.changeCount`); a single command may exceed this
+ * number. About 3 ms of CPU time, and several times as much in a process that has just started.
  */
 const changesPerTurn = 2500;
 

@@ -1,6 +1,7 @@
 import { noAttributes } from '@lockstep/core';
 import type { ForwardedMessage } from '@lockstep/core';
 import type { LinkMessage } from '@lockstep/federation';
+import { TurnQueue } from '@lockstep/kernel';
 import type { Clock } from '@lockstep/kernel';
 import { openNodeConnection, parseBrokerUri } from '@lockstep/client/connection';
 import type { ClientConnection } from '@lockstep/client/connection';
@@ -83,6 +84,7 @@ class Bench {
       broker: 'paris',
       random: new SimRandom('marks'),
       clock,
+      demandTurns: new TurnQueue(clock, 1),
       dial,
       storeOf: () => store,
       now: () => 7,

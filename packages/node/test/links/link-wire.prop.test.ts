@@ -80,6 +80,7 @@ const control: fc.Arbitrary<Message> = fc.oneof(
     takes: fc.boolean(),
     closesCredit: fc.constant(true),
     takesParts: fc.constant(true),
+    networkTtl: fc.integer({ min: 1 }),
     bytesPerSecondMax: fc.integer({ min: 1 }),
     messageBytesMax: fc.integer({ min: 1 }),
     formerClaims: objectOf({
@@ -223,7 +224,7 @@ t.test('each large part of an announcement takes a turn of its own', async (t) =
   const from = new LinkConnection(near, 'SEND', { message() {}, more() {}, lost() {} });
   const to = new LinkConnection(far, 'MESSAGE', {
     message: (message) => events.push(message.type === 'demand' && message.announcement.isLastPart === true),
-    more: () => events.push('turn'),
+    more: (isLarge) => events.push(isLarge ? 'shared turn' : 'turn'),
     lost() {},
   });
   const brokers = [{ broker: 'b', set: [], unset: Array.from({ length: 5000 }, (_, i) => `/queue/q.${i}`) }];
@@ -231,8 +232,8 @@ t.test('each large part of an announcement takes a turn of its own', async (t) =
     from.send({ type: 'demand', announcement: { isComplete: false, isLastPart, brokers } });
   from.flush();
   far.receive(near.take(), Infinity);
-  to.pull();
-  t.same(events, [false, 'turn', true, 'turn']);
+  for (let i = 0; i < 3; i++) to.pull();
+  t.same(events, ['shared turn', false, 'turn', 'shared turn', true, 'turn']);
 });
 
 t.test('an invalid link message ends the connection with an ERROR', async (t) => {

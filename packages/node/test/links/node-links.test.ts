@@ -1,5 +1,6 @@
 import type { AdvisoryEvent, ForwardedMessage } from '@lockstep/core';
 import type { ConnectionPort, LinkDetails, LinkInput, LinkPhase } from '@lockstep/federation';
+import { TurnQueue } from '@lockstep/kernel';
 import type { Clock, Connection, LogFields } from '@lockstep/kernel';
 import t from 'tap';
 
@@ -111,6 +112,7 @@ class FakeLinks implements BrokerLinks {
     this.#states.set(name, { name, state, peer: 'far', downSinceMs: null, lastError, ...counts });
   }
 }
+const demandTurns = new TurnQueue(frozenClock, Infinity);
 
 class Bench {
   readonly masterships: FakeLinks[] = [];
@@ -132,6 +134,7 @@ class Bench {
       bridges: { admits: () => true, obstacles: [] },
       broker: 'paris',
       clock: frozenClock,
+      demandTurns,
       logger: { debug: line, info: line, warn: line, error: line },
       open: (_options, port) => {
         if (!this.canOpen) return null;
@@ -148,7 +151,7 @@ class Bench {
       dial: async () => {
         const result = this.dials.shift() ?? new Error('nobody is there');
         if (result instanceof Error) throw result;
-        return wrapLockstepConnection(result, { clock: frozenClock });
+        return wrapLockstepConnection(result, { clock: frozenClock, demandTurns });
       },
       advise: (event) => void this.advisories.push(event),
       idOfTransfer: () => null,

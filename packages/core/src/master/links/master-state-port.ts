@@ -3,7 +3,7 @@ import { isTopic } from '@lockstep/kernel';
 import type { BoundSeries } from '../../links/bound-series.ts';
 import type { LinkStatePort } from '../../links/link-port.ts';
 import type { SeriesProgress } from '../../links/received-series.ts';
-import type { RemoteInterest } from '../../links/remote-interests.ts';
+import type { InterestGroup } from '../../links/remote-interests.ts';
 import type { BoundCopy } from '../../state/links/replicated-link-state.ts';
 import type { ReplicatedState } from '../../state/replicated-state.ts';
 
@@ -39,8 +39,8 @@ export class MasterStatePort implements LinkStatePort {
     return [...this.#state.links.received.values()].map(({ progress }) => progress);
   }
 
-  interests(): Iterable<RemoteInterest> {
-    return this.#state.links.interests.all();
+  interests(): readonly InterestGroup[] {
+    return this.#state.links.interests.groups();
   }
 
   endedTopics(): Iterable<string> {

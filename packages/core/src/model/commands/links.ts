@@ -1,4 +1,4 @@
-import { assert } from '@lockstep/kernel';
+import { assert, encodeText } from '@lockstep/kernel';
 import type { ByteReader } from '@lockstep/kernel';
 import type { Founding } from '../../links/founding.ts';
 import { hasHistory } from '../../links/forwarded-message.ts';
@@ -237,9 +237,12 @@ function readBindings(input: ByteReader): readonly QueueBinding[] {
   });
 }
 
-/** An interest with `via` needs the feature `interestPaths`. */
+/**
+ * An interest with `via` needs the feature `interestPaths`. The destination bypasses the cache of `writeText` and
+ * `readText`, because a hub's million destinations would displace the names that recur.
+ */
 export function writeInterest(out: ByteWriter, { destination, broker, interest }: InterestChange): void {
-  writeText(out, destination);
+  out.prefixed(encodeText(destination));
   writeText(out, broker);
   if (interest === null) return out.byte(0);
   const { durable, since, via } = interest;
@@ -249,7 +252,8 @@ export function writeInterest(out: ByteWriter, { destination, broker, interest }
 }
 
 export function readInterest(input: ByteReader): InterestChange {
-  const [destination, broker] = [readText(input), readText(input)];
+  const destination = input.text();
+  const broker = readText(input);
   const code = input.byte();
   if (code === 0) return { destination, broker, interest: null };
   const since = [input.number(), input.number(), input.number()] as const;

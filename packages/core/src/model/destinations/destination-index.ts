@@ -7,14 +7,15 @@ const valueBytes = 32;
 
 /** One level of the patterns. `*` is stored like a name. */
 class Level<T> {
-  readonly next = new Map<string, Level<T>>();
+  /** Null at the last level of a pattern. An empty map would take more memory than the rest of the level. */
+  next: Map<string, Level<T>> | null = null;
   /** Values of patterns that end at this level. */
   ends: Set<T> | null = null;
   /** Values of patterns that continue with `>`. */
   rest: Set<T> | null = null;
 
   get isEmpty(): boolean {
-    return this.next.size === 0 && this.ends === null && this.rest === null;
+    return this.next === null && this.ends === null && this.rest === null;
   }
 }
 
@@ -25,19 +26,19 @@ class Level<T> {
 export class DestinationIndex<T> {
   readonly #byName = new Map<string, Set<T>>();
   readonly #root = new Level<T>();
-  /** Patterns with levels after a `>`. They are rare and are checked one by one. */
-  readonly #innerRestPatterns = new Map<string, { readonly pattern: DestinationPattern; readonly values: Set<T> }>();
+  /** See `isIrregular`. Such patterns are rare, and are checked one by one. */
+  readonly #irregularPatterns = new Map<string, { readonly pattern: DestinationPattern; readonly values: Set<T> }>();
   readonly #noValues: ReadonlySet<T> = new Set();
   /** Results of recent searches since the last change of a pattern. */
   readonly #cache = new BoundedCache<ReadonlySet<T>>();
 
   /** Adds a value once for each name or pattern. */
   add(nameOrPattern: string, value: T): void {
-    if (hasInnerMultiLevelWildcard(nameOrPattern)) {
-      const known = this.#innerRestPatterns.get(nameOrPattern);
+    if (isIrregular(nameOrPattern)) {
+      const known = this.#irregularPatterns.get(nameOrPattern);
       const pattern = known?.pattern ?? DestinationPattern.parse(nameOrPattern);
       if (pattern !== undefined)
-        this.#innerRestPatterns.set(nameOrPattern, { pattern, values: (known?.values ?? new Set()).add(value) });
+        this.#irregularPatterns.set(nameOrPattern, { pattern, values: (known?.values ?? new Set()).add(value) });
       this.#cache.clear();
       return;
     }
@@ -55,10 +56,10 @@ export class DestinationIndex<T> {
   }
 
   delete(nameOrPattern: string, value: T): void {
-    if (hasInnerMultiLevelWildcard(nameOrPattern)) {
-      const values = this.#innerRestPatterns.get(nameOrPattern)?.values;
+    if (isIrregular(nameOrPattern)) {
+      const values = this.#irregularPatterns.get(nameOrPattern)?.values;
       values?.delete(value);
-      if (values?.size === 0) this.#innerRestPatterns.delete(nameOrPattern);
+      if (values?.size === 0) this.#irregularPatterns.delete(nameOrPattern);
       this.#cache.clear();
       return;
     }
@@ -75,20 +76,20 @@ export class DestinationIndex<T> {
 
   clear(): void {
     this.#byName.clear();
-    this.#root.next.clear();
-    this.#innerRestPatterns.clear();
+    this.#root.next = null;
+    this.#irregularPatterns.clear();
     this.#cache.clear();
   }
 
   /** Returns each value once, even if several of its patterns match. Valid until the next change. */
   find(name: string): ReadonlySet<T> {
     const named = this.#byName.get(name) ?? this.#noValues;
-    if (this.#root.next.size === 0 && this.#innerRestPatterns.size === 0) return named;
+    if (this.#root.next === null && this.#irregularPatterns.size === 0) return named;
     const known = this.#cache.get(name);
     if (known !== undefined) return known;
     const all = new Set(named);
     collect(this.#root, levelsOf(name), 0, all);
-    for (const { pattern, values } of this.#innerRestPatterns.values()) {
+    for (const { pattern, values } of this.#irregularPatterns.values()) {
       if (pattern.covers(name)) for (const value of values) all.add(value);
     }
     const found = all.size === named.size ? named : all;
@@ -100,12 +101,18 @@ export class DestinationIndex<T> {
     let level = this.#root;
     for (const name of levelsOf(pattern)) {
       if (name === '>') return { level, isRest: true };
+      level.next ??= new Map();
       let next = level.next.get(name);
       if (next === undefined) level.next.set(name, (next = new Level()));
       level = next;
     }
     return { level, isRest: false };
   }
+}
+
+/** Whether the pattern has no place in the tree of levels: it has levels after a `>`, or is a `>` without a kind. */
+function isIrregular(pattern: string): boolean {
+  return pattern === '>' || hasInnerMultiLevelWildcard(pattern);
 }
 
 /** Splits a destination into its kind and levels: `/topic/`, `a`, `b`. */
@@ -120,9 +127,9 @@ function collect<T>(level: Level<T>, levels: readonly string[], at: number, foun
     for (const value of level.ends ?? []) found.add(value);
     return;
   }
-  const same = level.next.get(name);
+  const same = level.next?.get(name);
   if (same !== undefined) collect(same, levels, at + 1, found);
-  const any = at === 0 ? undefined : level.next.get('*');
+  const any = at === 0 ? undefined : level.next?.get('*');
   if (any !== undefined && any !== same) collect(any, levels, at + 1, found);
 }
 
@@ -136,8 +143,9 @@ function removeFrom<T>(level: Level<T>, levels: readonly string[], at: number, v
     else level.rest = null;
     return;
   }
-  const next = level.next.get(name);
-  if (next === undefined) return;
+  const next = level.next?.get(name);
+  if (level.next === null || next === undefined) return;
   removeFrom(next, levels, at + 1, value);
   if (next.isEmpty) level.next.delete(name);
+  if (level.next.size === 0) level.next = null;
 }

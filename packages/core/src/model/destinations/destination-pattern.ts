@@ -113,10 +113,12 @@ export function hasInnerMultiLevelWildcard(destination: string): boolean {
   return destination.includes('>') && levelsIn(destination).slice(0, -1).includes('>');
 }
 
+const wildcardLevel = /(?:^|\.)[*>](?:\.|$)/;
+
 /** True if the name has wildcards. `a/*` is a plain name, because only dots separate levels. */
 export function hasWildcard(destination: string): boolean {
   if (!destination.includes('*') && !destination.includes('>')) return false;
-  return levelsIn(destination).some((level) => level === '*' || level === '>');
+  return wildcardLevel.test(bareName(destination));
 }
 
 function levelsIn(destination: string): readonly string[] {

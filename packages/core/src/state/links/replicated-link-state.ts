@@ -131,6 +131,8 @@ export class ReplicatedLinkState {
   #interestCount = 0;
   /** Number of interests that were set since this process began. Not part of the replicated state. */
   interestSetCount = 0;
+  /** Like `interestSetCount`, with the interests that have ended. */
+  interestChangeCount = 0;
   /** Messages sent to and received from other brokers. Not part of the replicated state. */
   sentHistory: TransferHistory = new TransferHistory();
   receivedHistory: TransferHistory = new TransferHistory();
@@ -247,6 +249,7 @@ export class ReplicatedLinkState {
   }
 
   setInterest({ destination, broker, interest }: InterestChange): void {
+    this.interestChangeCount++;
     if (this.interests.get(destination, broker) !== undefined) this.#interestCount--;
     if (interest === null) this.interests.delete(destination, broker);
     else {
