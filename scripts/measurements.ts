@@ -16,6 +16,7 @@ export const measurements = {
   endurance: 'growth of memory, disk use, file descriptors and latencies during hours of mixed load',
   'failover-times': 'time that clients wait when one of three nodes fails or transfers mastership',
   growth: 'memory and CPU time for each thing that clients or settings can create',
+  hub: 'memory, CPU time and delays of a hub and its branches, with up to a million subscriptions',
   instructions: 'instructions for a message, in the working tree and in the revision that it is based on',
   'journal-bench': 'speed of the journal compared with the disk alone',
   'link-figures': 'cost of a link between two brokers',

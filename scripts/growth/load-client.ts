@@ -13,6 +13,8 @@ export function range<T>(from: number, to: number, make: (number: number) => T):
 /** A client that keeps no frames and polls for nothing, so that it costs little beside the node that is measured. */
 export class LoadClient {
   messages = 0;
+  /** If set, it gets the body of each message. */
+  onMessage: ((body: string) => void) | null = null;
   readonly #socket: Socket;
   #rest = '';
   #failure: Error | null = null;
@@ -58,10 +60,15 @@ export class LoadClient {
     const frames = (this.#rest + text).split('\0');
     this.#rest = frames.pop()!;
     for (const one of frames.map((each) => each.trimStart())) {
-      if (one.startsWith('MESSAGE')) this.messages++;
+      if (one.startsWith('MESSAGE')) this.#receive(one);
       else if (one.startsWith('RECEIPT')) this.#waiting?.resolve();
       else if (one.startsWith('ERROR')) this.#fail(new Error(one));
     }
+  }
+
+  #receive(message: string): void {
+    this.messages++;
+    this.onMessage?.(message.slice(message.indexOf('\n\n') + 2));
   }
 
   #fail(error: Error): void {
