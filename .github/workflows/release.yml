@@ -36,7 +36,8 @@ jobs:
           path: build/release
           if-no-files-found: error
 
-  # Nothing is published unless npm trusts this workflow, and lacks this version or has no other.
+  # Nothing is published unless npm trusts this workflow and lacks this version. The first version is the exception: a
+  # maintainer has published its package by hand, and npm does not trust the workflow yet.
   check-npm:
     needs: pack
     runs-on: ubuntu-latest

@@ -68,7 +68,7 @@ t.test('a release checks that npm trusts it, and publishes without a stored toke
     });
 
   await t.rejects(run('check-npm', { ACTIONS_ID_TOKEN_REQUEST_URL: '' }), { message: /id-token: write/ });
-  await t.rejects(run('check-npm'), { message: /npm does not trust this workflow with \S+ \(404 / });
+  await t.rejects(run('check-npm'), { message: /npm does not trust this workflow with \S+ \(404 .* 48 hours/ });
   registry.isTrusting = true;
   t.notMatch(JSON.stringify(await run('check-npm')), 'short-lived');
   t.notOk(registry.isPublished);
@@ -76,8 +76,11 @@ t.test('a release checks that npm trusts it, and publishes without a stored toke
   t.ok(registry.isPublished);
   await t.rejects(run('check-npm'), { message: /previously published/ });
 
-  Object.assign(registry, { isPublished: false, versions: [version] });
-  await t.resolves(run('check-npm'), 'the version that was published by hand gets its image and its chart');
+  Object.assign(registry, { isTrusting: false, isPublished: false, versions: [version] });
+  await t.resolves(
+    run('check-npm'),
+    'the version that was published by hand gets its image and its chart without trust',
+  );
   await run('package');
   t.notOk(registry.isPublished);
 });
