@@ -96,9 +96,9 @@ t.test('the headline figures of README.md are in docs/reference/benchmarks.md', 
   t.end();
 });
 
-t.test('pages have no dates, except in examples and in the status of a decision', (t) => {
+t.test('pages have no dates, except in examples, the status of a decision and the title of a version', (t) => {
   t.same(
-    pages.filter((page) => /^(?!Status: ).*\b20\d\d-\d\d-\d\d\b/m.test(proseOf(read(page)))),
+    pages.filter((page) => /^(?!Status: |## [\d.]+ - [\d-]+$).*\b20\d\d-\d\d-\d\d\b/m.test(proseOf(read(page)))),
     [],
   );
   t.end();
