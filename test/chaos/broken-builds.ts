@@ -16,6 +16,7 @@ export const brokenBuildNames = [
   'dispatches-as-stale-master',
   'forwards-and-forgets',
   'counts-one-reason',
+  'waits-for-the-lease',
 ] as const;
 export type BrokenBuildName = (typeof brokenBuildNames)[number];
 
@@ -87,5 +88,16 @@ export const brokenBuilds: Readonly<Record<BrokenBuildName, BrokenBuild>> = {
     ],
     nemeses: [],
     breaks: 'miscounted',
+  },
+  'waits-for-the-lease': {
+    edits: [
+      {
+        file: 'core/build/src/master/nodes/attachments.js',
+        from: 'this.awaited.areSilent = true;',
+        to: 'return;',
+      },
+    ],
+    nemeses: ['silence'],
+    breaks: 'idleWorkers',
   },
 };

@@ -72,6 +72,19 @@ export type HistoryEvent = { readonly atMs: number } & (
   | { readonly type: 'unavailable'; readonly reason: string }
   /** `kind`: the name of its nemesis. */
   | { readonly type: 'fault'; readonly kind: string; readonly what: string; readonly sinceMs: number }
+  /**
+   * The node is suspended until the next `silenceEnded`, and no other fault occurs meanwhile. Each node has a producer
+   * and a worker of the channel, and each of these workers has already got a message. `producers`: the names of the
+   * producers at the other nodes.
+   */
+  | {
+      readonly type: 'silenceBegan';
+      readonly node: string;
+      readonly channel: string;
+      readonly producers: readonly string[];
+      readonly leaseMs: number;
+    }
+  | { readonly type: 'silenceEnded' }
   | { readonly type: 'master'; readonly node: string | null }
   /** The node's lease has expired, so the messages that its clients held go to other consumers. */
   | { readonly type: 'leaseExpired'; readonly node: string }

@@ -17,6 +17,7 @@ import {
 import { findSharedGroups } from './group-rules.ts';
 import { recordsOf } from './records.ts';
 import { findReordered } from './order-rules.ts';
+import { findIdleWorkers } from './silence-rules.ts';
 import { findMissed } from './topic-rules.ts';
 import { findHalfTransactions } from './transaction-rules.ts';
 
@@ -47,6 +48,8 @@ export interface Verdict {
   readonly disconnected: readonly string[];
   /** Nodes that ended by themselves, and a broker that did not come back. */
   readonly unavailable: readonly string[];
+  /** Silent nodes for which the workers at the other nodes have waited without need. */
+  readonly idleWorkers: readonly string[];
   /** Faults that hit no traffic. The scenario is to blame for these. */
   readonly idleFaults: readonly string[];
 }
@@ -72,6 +75,7 @@ export function judge(history: readonly HistoryEvent[]): Verdict {
     refused: findRefused(records),
     disconnected: history.flatMap((event) => (event.type === 'cutOff' ? [`${event.consumer}: ${event.reason}`] : [])),
     unavailable: history.flatMap((event) => (event.type === 'unavailable' ? [event.reason] : [])),
+    idleWorkers: findIdleWorkers(history),
     idleFaults: findIdleFaults(records),
   };
 }

@@ -22,6 +22,12 @@ t.test('of two simultaneous faults, only one ends a process', (t) => {
   t.end();
 });
 
+t.test('a silence occurs alone', (t) => {
+  const draw = createFaultSelector(['slow', 'silence'], new SimRandom(1));
+  t.same([...new Set(Array.from({ length: 50 }, () => draw(true).join()))].toSorted(), ['silence', 'slow']);
+  t.end();
+});
+
 t.test('no fault is drawn from an empty list', (t) => {
   t.same(createFaultSelector([], new SimRandom(1))(true), []);
   t.end();

@@ -9,6 +9,8 @@ import type { Nemesis } from './nemesis.ts';
 
 /** Faults that end no process, so that another fault can occur at the same time. */
 const lastingFaults: ReadonlySet<string> = new Set(['partition', 'isolate', 'slow', 'disk', 'clock']);
+/** The rule for a silent node needs all other nodes to be healthy, so no other fault occurs at the same time. */
+const soleFault = 'silence';
 /** The permitted reasons for the end of a node: too little disk space, file descriptors or memory. */
 const exhaustedResource = /EFBIG|disk or quota is full|EMFILE|out of memory/;
 
@@ -31,7 +33,7 @@ export async function injectFaults<S extends System>(system: S, plan: FaultPlan<
   const inject = async (kind: string, turn: number): Promise<void> => {
     unused.delete(kind);
     // Each fault has its own random numbers, because two simultaneous faults draw them in an undefined order.
-    await run.record(kind, async () => nemeses[kind]!({ system, random: random.fork(`${turn} ${kind}`) }));
+    await run.record(kind, async () => nemeses[kind]!({ system, run, random: random.fork(`${turn} ${kind}`) }));
   };
   const endMs = monotonicMs() + (seconds ?? 0) * 1000;
   for (let turn = 0; seconds === null ? unused.size > 0 : monotonicMs() < endMs; turn++) {
@@ -61,7 +63,8 @@ export function createFaultSelector(
     if (left.length === 0) left = shuffled(all, random);
     const first = left.shift();
     if (first === undefined) return [];
-    const second = wantsTwo && lastingFaults.has(first) ? left.findIndex((kind) => !lastingFaults.has(kind)) : -1;
+    const canJoin = (kind: string): boolean => !lastingFaults.has(kind) && kind !== soleFault;
+    const second = wantsTwo && lastingFaults.has(first) ? left.findIndex(canJoin) : -1;
     return second === -1 ? [first] : [first, ...left.splice(second, 1)];
   };
 }

@@ -2,11 +2,13 @@ import { setTimeout as pause } from 'node:timers/promises';
 
 import type { SimRandom } from '../../harness/index.ts';
 
+import type { Run } from '../run.ts';
 import type { System, SystemNode } from '../systems/system.ts';
 
 export interface Arena<S extends System = System> {
   readonly system: S;
   readonly random: SimRandom;
+  readonly run: Run;
 }
 
 /** One kind of fault: strikes and heals, and resolves with a description when it is over. */

@@ -97,8 +97,8 @@ export async function startLockstep(options: LockstepOptions = {}): Promise<Lock
     ...near,
     linked: clusterSystem(far).places,
     dialect: { ...near.dialect, has: features },
-    // Versions before 0.4.0 lose more with `ack:auto`.
-    exemptRules: new Set(released === undefined ? [] : (['autoLost'] as const)),
+    // Versions before 0.4.0 lose more with `ack:auto`, and below feature level 9 workers wait for a silent master.
+    exemptRules: new Set(released === undefined ? [] : (['autoLost', 'idleWorkers'] as const)),
     settled: async () => {
       await near.settled();
       await network.linked('near');
