@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 
-import { transferMastership } from '@lockstep/test/chaos';
+import { jobStatesStream, transferMastership } from '@lockstep/test/chaos';
 import type { Place } from '@lockstep/test/chaos';
 import { Network, nodeOptionsFor, patientSettings, until } from '@lockstep/test/harness';
 import type { Launch, ProcessCluster, ProcessNode, SourceEdit } from '@lockstep/test/harness';
@@ -28,17 +28,15 @@ const limits = { ...patientSettings.limits, indexBytes: memoryBytesMax / 2, half
 const cluster = { ...patientSettings.cluster, electionMs: '10s', lease: '10m' };
 
 /**
- * These edits lower the limits of what a node keeps of its newest log entries and commands. No setting controls these
- * limits.
+ * Returns edits that lower the limits of what a node keeps of its newest log entries and commands. No setting controls
+ * these limits. A node trims these entries in steps, which would hide the trend of its heap.
  */
-const smallMemory: readonly SourceEdit[] = [
-  {
-    file: 'driver/replicated-log-options.js',
-    from: 'tailBytesMax: 64 * mebibyte',
-    to: 'tailBytesMax: 4096',
-  },
-  { file: 'driver/replication-times.js', from: 'marksMax = 1024', to: 'marksMax = 16' },
-];
+function smallTail(tailBytesMax: number): readonly SourceEdit[] {
+  return [
+    { file: 'limits/node-limits.js', from: 'tailBytesMax = 64 * mebibyte', to: `tailBytesMax = ${tailBytesMax}` },
+    { file: 'driver/replication-times.js', from: 'marksMax = 1024', to: 'marksMax = 16' },
+  ];
+}
 
 /**
  * These edits shrink the caches that a churn of names would take days to fill, or that empty themselves when they are
@@ -47,27 +45,44 @@ const smallMemory: readonly SourceEdit[] = [
 const smallCaches: readonly SourceEdit[] = [
   { file: 'limits/node-limits.js', from: 'programCacheBytes = 12 * mebibyte', to: 'programCacheBytes = 65536' },
   { file: 'limits/node-limits.js', from: 'caches: 0.01', to: 'caches: 0.0001' },
-  { file: 'history/broker-history.js', from: 'bytesMax = 32 * 1024 * 1024', to: 'bytesMax = 256 * 1024' },
+  { file: 'history/broker-history.js', from: 'bytesMax = 32 * 1024 * 1024', to: 'bytesMax = 32 * 1024' },
   { file: 'queues/queue-accounts.js', from: 'idleAccountsMax = 20_000', to: 'idleAccountsMax = 2000' },
+  { file: 'queues/queue-directory.js', from: 'idleQueuesMin = 4096', to: 'idleQueuesMin = 100' },
+  { file: 'watch/traffic.js', from: 'topicsMax = 2000', to: 'topicsMax = 100' },
   { file: 'src/login-cache.js', from: 'rememberedMax = 20_000', to: 'rememberedMax = 20' },
   { file: 'logging/program-log.js', from: 'linesMax = 2000', to: 'linesMax = 50' },
+  { file: 'sessions/edge-sessions.js', from: 'closedMax = 1000', to: 'closedMax = 100' },
+  { file: 'dispatch/delivery-limit.js', from: 'idleLimitsMax = 10_000', to: 'idleLimitsMax = 100' },
+  // The states of jobs give way when they are about 400 messages, and at any age.
+  { file: 'streams/job-state-streams.js', from: 'roomShare = 0.75', to: 'roomShare = 0.0001' },
+  { file: 'streams/job-state-streams.js', from: 'keptMs = hourMs', to: 'keptMs = 1' },
 ];
 
 export interface BrokerOptions {
   /** Files and caches reach their final size within seconds, so that what grows further is a leak. */
   readonly isSmall?: boolean;
+  /** The path of the Node.js that runs the nodes. Default: that of this process. */
+  readonly node?: string;
   /** Put into the build as it is loaded. */
   readonly edits?: readonly SourceEdit[];
 }
+
+/** Dead letters would pile up, since nobody consumes them. */
+const policy = { expired: 'discard', maxDeliveries: 0 };
+/** The queues whose names begin like this have `deliveryLimits`, for which the master keeps a record of each queue. */
+export const limitedPrefix = 'limited.';
+const deliveryLimits = { rateLimit: 1000, rateLimitPeriod: '1d', maxUnacknowledged: 10, strictGroupOrder: true };
 
 function settingsFor(isSmall: boolean): Readonly<Record<string, unknown>> {
   return {
     cluster,
     limits,
-    journal: isSmall ? { segmentBytes: smallSegmentBytes, cacheBytes: mebibyte } : { segmentBytes },
-    duplicates: { ids: isSmall ? 100 : 10_000 },
-    // Dead letters would pile up, since nobody consumes them.
-    destinations: [{ match: '>', expired: 'discard', maxDeliveries: 0 }],
+    journal: { segmentBytes: isSmall ? smallSegmentBytes : segmentBytes, cacheBytes: mebibyte },
+    duplicates: { ids: isSmall ? 100 : 4000 },
+    destinations: [
+      { match: `/queue/${limitedPrefix}>`, ...policy, ...deliveryLimits },
+      { match: '>', ...policy },
+    ],
   };
 }
 
@@ -88,13 +103,14 @@ export class Brokers {
     [this.#network, this.#answers] = [network, answers];
   }
 
-  static async start({ isSmall = false, edits = [] }: BrokerOptions = {}): Promise<Brokers> {
+  static async start({ isSmall = false, node = process.execPath, edits = [] }: BrokerOptions = {}): Promise<Brokers> {
     const settings = settingsFor(isSmall);
-    const nodeOptions = nodeOptionsFor([...edits, ...smallCaches, ...(isSmall ? smallMemory : [])]);
+    const nodeOptions = nodeOptionsFor([...edits, ...smallCaches, ...smallTail(isSmall ? 4096 : mebibyte / 4)]);
     const answers = await mkdtemp(join(tmpdir(), 'lockstep-endurance-'));
     const launchOf =
       (broker: string) =>
       (id: string): Launch => ({
+        node,
         nodeOptions: [`--max-old-space-size=${heapMegabytes}`, '--expose-gc', '--import', memoryWorker, ...nodeOptions],
         // Users come and go, and the other clients have no login.
         variables: { ENDURANCE_MEMORY: join(answers, `${broker}-${id}`), LOCKSTEP_ANONYMOUS: 'true' },
@@ -148,14 +164,14 @@ export class Brokers {
     await this.#network.linked('near');
   }
 
-  /** Resolves when the nodes have no messages outside the queue `except`. */
+  /** Resolves when the nodes have no messages outside the queue `except`, apart from the states of jobs. */
   async drained(except: string): Promise<void> {
     await until('the brokers to be empty', async () => {
       for (const { node } of this.nodes) {
         const metrics = await readMetrics(node).catch(() => null);
         if (metrics === null) return false;
-        const kept = metrics.get(`lockstep_queue_messages{queue="${except}"}`) ?? 0;
-        if (metrics.get('lockstep_messages') !== kept) return false;
+        const depthOf = (queue: string): number => metrics.get(`lockstep_queue_messages{queue="${queue}"}`) ?? 0;
+        if (metrics.get('lockstep_messages') !== depthOf(except) + depthOf(jobStatesStream)) return false;
       }
       return true;
     });

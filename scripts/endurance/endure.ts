@@ -1,4 +1,6 @@
-import { TimedHistory, isClean, judge, lockstepDialect, monotonicMs } from '@lockstep/test/chaos';
+import { setTimeout as pause } from 'node:timers/promises';
+
+import { TimedHistory, isClean, JobTrials, judge, lockstepDialect, monotonicMs } from '@lockstep/test/chaos';
 import type { ClientContext, Verdict } from '@lockstep/test/chaos';
 import { until } from '@lockstep/test/harness';
 
@@ -12,6 +14,8 @@ import { RoundClients } from './round-clients.ts';
 
 /** The two permanent clients, and the link. */
 const permanentConnections = 3;
+/** Between two runs of the trials of handles and keys. */
+const jobPauseMs = 500;
 
 export interface Round {
   readonly round: number;
@@ -19,6 +23,8 @@ export interface Round {
   readonly hours: number;
   readonly seconds: number;
   readonly messages: number;
+  /** How often the trials of handles and keys were played. */
+  readonly jobTrials: number;
   /** Whether the master changed, and the link was interrupted. */
   readonly isDisturbed: boolean;
   /** The master at the end of the round. */
@@ -56,6 +62,7 @@ export async function endure(brokers: Brokers, plan: EndurancePlan): Promise<rea
   // The first churn comes before the permanent clients connect. It adds the first user, and the broker then closes the
   // connections that it has accepted without users.
   await churn.play(plan.firstChurn);
+  await fillJobStates(brokers);
   const context = { places: brokers.places('near'), dialect: lockstepDialect };
   const permanentClients = new PermanentClients(context, plan.permanentMessages);
   const startedMs = monotonicMs();
@@ -71,7 +78,7 @@ export async function endure(brokers: Brokers, plan: EndurancePlan): Promise<rea
       const beganMs = monotonicMs();
       const isDisturbed = plan.isDisturbed(round);
       await churn.play(plan.churnPerRound);
-      const { messages, verdict } = await playRound(brokers, plan, round, isDisturbed);
+      const { messages, jobTrials, broken } = await playRound(brokers, plan, round, isDisturbed);
       const seconds = (monotonicMs() - beganMs) / 1000;
       permanentClients.refill();
       await until('the permanent clients', () => permanentClients.isReady);
@@ -81,7 +88,7 @@ export async function endure(brokers: Brokers, plan: EndurancePlan): Promise<rea
         await Promise.all(probesOf(round).map(async (probe) => [probe.name, await probe.sample()] as const)),
       );
       const hours = (monotonicMs() - startedMs) / 3_600_000;
-      isOver = plan.isOver({ round, hours, seconds, messages, isDisturbed, master, nodes, broken: textOf(verdict) });
+      isOver = plan.isOver({ round, hours, seconds, messages, jobTrials, isDisturbed, master, nodes, broken });
     }
     permanentClients.consumeQuickly();
     await brokers.drained('');
@@ -91,16 +98,39 @@ export async function endure(brokers: Brokers, plan: EndurancePlan): Promise<rea
   }
 }
 
+async function fillJobStates(brokers: Brokers): Promise<void> {
+  const trials = await JobTrials.start(brokers.places('near'), 0);
+  try {
+    await trials.fillStates();
+  } finally {
+    await trials.close();
+  }
+}
+
+/** Plays the trials of handles and keys until `isOver`. Resolves with the failures of each time. */
+async function playJobs(brokers: Brokers, round: number, isOver: () => boolean): Promise<(readonly string[])[]> {
+  const trials = await JobTrials.start(brokers.places('near'), round + 1);
+  const failures: (readonly string[])[] = [];
+  do {
+    failures.push(await trials.play());
+    await pause(jobPauseMs);
+  } while (!isOver());
+  await trials.close();
+  return failures;
+}
+
 async function playRound(
   brokers: Brokers,
   { messagesPerRound, paceMs }: EndurancePlan,
   round: number,
   isDisturbed: boolean,
-): Promise<{ readonly messages: number; readonly verdict: Verdict }> {
+): Promise<Pick<Round, 'messages' | 'jobTrials' | 'broken'>> {
   const history = new TimedHistory();
   const near: ClientContext = { history, places: brokers.places('near'), dialect: lockstepDialect };
   const far: ClientContext = { ...near, places: brokers.places('far') };
   const clients = new RoundClients(near, far, round, paceMs);
+  let isOver = false;
+  const jobs = playJobs(brokers, round, () => isOver);
   try {
     await until('the clients of the round', () => clients.isReady);
     clients.publish(far);
@@ -111,12 +141,16 @@ async function playRound(
     }
     await until('all messages', () => clients.sentMessages >= messagesPerRound);
     clients.stop();
-    await until('all receipts', () => clients.isConfirmed);
+    isOver = true;
+    await Promise.all([jobs, until('all receipts', () => clients.isConfirmed)]);
     await brokers.drained(permanentQueue);
   } finally {
+    isOver = true;
     clients.leave();
   }
-  return { messages: clients.sentMessages, verdict: judge(history.events) };
+  const failures = await jobs;
+  const broken = [...textOf(judge(history.events)), ...failures.flat()];
+  return { messages: clients.sentMessages, jobTrials: failures.length, broken };
 }
 
 function textOf(verdict: Verdict): readonly string[] {

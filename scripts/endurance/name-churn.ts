@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 
 import { RawClient, until } from '@lockstep/test/harness';
 
+import { limitedPrefix } from './brokers.ts';
 import type { Brokers } from './brokers.ts';
 
 const passcode = 'used-once';
@@ -10,14 +11,19 @@ const namesPerClient = 50;
 
 /** How many names of each kind are used. */
 export interface ChurnPlan {
-  /** Each stands for a queue, a topic, their subscriptions, a selector, a group and a duplicate id. */
+  /**
+   * Each stands for a queue, a topic, their subscriptions, a selector, a group, a key and a duplicate id. Every
+   * second queue has limits for its deliveries.
+   */
   readonly names: number;
   /** Each connects once, with a client-id, a durable subscription and a temporary queue of its own. */
   readonly users: number;
+  /** The number of further sessions that begin and end at each node, also behind the link. Default: 0. */
+  readonly sessions?: number;
 }
 
 /** Enough to fill every cache by name that the nodes of `Brokers` have. */
-export const fillingChurn: ChurnPlan = { names: 4500, users: 60 };
+export const fillingChurn: ChurnPlan = { names: 4500, users: 60, sessions: 100 };
 
 /**
  * Clients that use every name once, like applications with a queue for each order or a user for each device. They leave
@@ -32,21 +38,26 @@ export class NameChurn {
   }
 
   /** Rejects if a message or a receipt is missing. The master must not change meanwhile. */
-  async play({ names, users }: ChurnPlan): Promise<void> {
+  async play({ names, users, sessions = 0 }: ChurnPlan): Promise<void> {
     // Without a user that stays, each removal would open the broker to everybody, and be refused.
     if (this.#lastNumber === 0) await this.#addUser(this.#newName());
     for (let used = 0; used < names; used += namesPerClient) await this.#useNames();
     for (let used = 0; used < users; used++) await this.#useUser();
+    for (let used = 0; used < sessions; used++) await this.#useSessions();
   }
 
   async #useNames(): Promise<void> {
     const client = await this.#connect('');
-    const names = Array.from({ length: namesPerClient }, () => this.#newName());
+    const names = Array.from(
+      { length: namesPerClient },
+      (_, i) => `${i % 2 === 0 ? '' : limitedPrefix}${this.#newName()}`,
+    );
     const subscribe = (name: string): string =>
       `SUBSCRIBE\nid:q${name}\ndestination:/queue/${name}\nack:client-individual\nselector:owner = '${name}'\n\n\0` +
       `SUBSCRIBE\nid:t${name}\ndestination:/topic/${name}\nack:client-individual\n\n\0`;
     const send = (name: string): string =>
-      `SEND\ndestination:/queue/${name}\nowner:${name}\nJMSXGroupID:${name}\nduplicate-id:${name}\n\nonce\0` +
+      `SEND\ndestination:/queue/${name}\nowner:${name}\nJMSXGroupID:${name}\n` +
+      `lockstep-key:${name}\nduplicate-id:${name}\n\nonce\0` +
       `SEND\ndestination:/topic/${name}\n\nonce\0`;
     await confirm(client, names.map(subscribe).join(''));
     client.say(names.map(send).join(''));
@@ -69,6 +80,11 @@ export class NameChurn {
     await confirm(client, `UNSUBSCRIBE\n${durable}\n\0`);
     await leave(client);
     await this.#brokers.changeUser('remove', name, {});
+  }
+
+  async #useSessions(): Promise<void> {
+    for (const { port } of [...this.#brokers.places('near'), ...this.#brokers.places('far')])
+      await leave(await RawClient.accepted(port, 'CONNECT\naccept-version:1.2\nhost:h\n\n\0'));
   }
 
   async #addUser(name: string): Promise<void> {

@@ -15,8 +15,10 @@ const permanentMessages = 200;
 const objectsMax = 1.5 * messagesPerRound * compared;
 /** Maximum increase of file descriptors on each node. */
 const descriptorsMax = 10;
+/** The full stream of job states: about 400 messages of at most 500 bytes. */
+const jobStatesBytes = 400 * 500;
 /** Twice the live messages and four segments: docs/internals/compaction.md. Messages that were removed since the last snapshot count as live. */
-const diskBytesMax = 2 * (permanentMessages * 1500 + smallSegmentBytes) + 4 * smallSegmentBytes;
+const diskBytesMax = 2 * (permanentMessages * 1500 + jobStatesBytes + smallSegmentBytes) + 4 * smallSegmentBytes;
 
 t.test('rounds of mixed load leak no memory, file descriptors or disk space', async (t) => {
   const brokers = await Brokers.start({ isSmall: true });

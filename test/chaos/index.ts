@@ -6,6 +6,7 @@ export type { Verdict } from '../history/verdict.ts';
 export type { ClientContext } from './clients/connection.ts';
 export { Consumer } from './clients/consumer.ts';
 export type { ConsumerPlan } from './clients/consumer.ts';
+export { jobStatesStream, JobTrials } from './clients/job-trials.ts';
 export { Producer } from './clients/producer.ts';
 export type { ProducerPlan } from './clients/producer.ts';
 export { missingPackages } from './clients/program-client.ts';

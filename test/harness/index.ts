@@ -7,6 +7,7 @@ export { Authority } from './certificates.ts';
 export { ClientSocket } from './client-socket.ts';
 export { readQueueCounts } from './queue-counts.ts';
 export type { QueueCounts } from './queue-counts.ts';
+export { findNode } from '../package/run-command.ts';
 export { freePorts } from './free-ports.ts';
 export { ProcessCluster } from './process-cluster.ts';
 export type { ProcessClusterOptions, ProcessNode } from './process-cluster.ts';
