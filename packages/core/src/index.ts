@@ -19,6 +19,7 @@ export {
   persistentAttributes,
   priorityMax,
   withDuplicateId,
+  withMessageKey,
   withTimestamp,
 } from './model/attributes.ts';
 export type { KeyResult, MessageKey } from './model/message-key.ts';

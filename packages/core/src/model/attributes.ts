@@ -88,6 +88,13 @@ export function withDuplicateId(attributes: MessageAttributes | null, duplicateI
   return { priority, expiresAtMs, ttlMs, group, groupSequence, duplicateId, persistence, schedule };
 }
 
+/** Returns the attributes with that key. Like `withDuplicateId`, it lists the fields. */
+export function withMessageKey(attributes: MessageAttributes | null, key: MessageKey): MessageAttributes {
+  const { priority, expiresAtMs, ttlMs, group, groupSequence, duplicateId, persistence, schedule } =
+    attributes ?? noAttributes;
+  return { priority, expiresAtMs, ttlMs, group, groupSequence, duplicateId, persistence, schedule, key };
+}
+
 /**
  * Returns the attributes of a message accepted at `timestampMs`. `lifeMs` is the maximum time to live (Infinity: no
  * limit). The earliest of several expiry times applies.

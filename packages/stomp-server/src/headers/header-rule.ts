@@ -50,18 +50,25 @@ export function readHeaders<Values extends object>(
 ): Values | FrameError {
   const values: Record<string, unknown> = {};
   for (const key in table) {
-    const { names, type, absent } = table[key];
-    values[key] = absent;
-    for (const name of names) {
-      const text = source.header(name);
-      if (text === undefined || text === '') continue;
-      const value = type.parse(text);
-      if (value === undefined) return badValue(source.command, name, text, type.allowed);
-      values[key] = value;
-      break;
-    }
+    const value = readHeader(source, table[key]);
+    if (value instanceof FrameError) return value;
+    values[key] = value;
   }
   return values as Values;
+}
+
+/** Like `readHeaders`, for one header. */
+export function readHeader<Value>(
+  source: HeaderSource,
+  { names, type, absent }: HeaderRule<Value>,
+): Value | FrameError {
+  for (const name of names) {
+    const text = source.header(name);
+    if (text === undefined || text === '') continue;
+    const value = type.parse(text);
+    return value === undefined ? badValue(source.command, name, text, type.allowed) : value;
+  }
+  return absent;
 }
 
 function badValue(command: string, name: string, value: string, allowed: string): FrameError {

@@ -5,6 +5,7 @@ import {
   persistentAttributes,
   priorityMax,
   withDuplicateId,
+  withMessageKey,
 } from '../attributes.ts';
 import type { MessageAttributes, MessageSchedule } from '../attributes.ts';
 import { ByteWriter } from './byte-writer.ts';
@@ -124,7 +125,7 @@ function readDuplicateId(input: ByteReader, id: ByteRange | null): string {
 function readFields(input: ByteReader, flags: number, id: ByteRange | null): MessageAttributes {
   if (flags >= field.key) {
     const key = readKey(input);
-    return Object.assign(readFields(input, flags - field.key, id), { key });
+    return withMessageKey(readFields(input, flags - field.key, id), key);
   }
   const has = (one: number): boolean => (flags & one) !== 0;
   assert(has(field.schedule) || !has(field.scheduleName), 'only a schedule has a name');

@@ -1,10 +1,10 @@
 // The key of a SEND, and the permissions for keys and handles (ADR 0057).
-import { featureLevels, isComposite, noAttributes } from '@lockstep/core';
+import { featureLevels, isComposite, noAttributes, withMessageKey } from '@lockstep/core';
 import type { KeyResult, MessageKey, NewMessage, Plan, SendPlan } from '@lockstep/core';
 import { isNamedQueue } from '@lockstep/kernel';
 
 import type { Frame, FrameWriter } from '../../codec/index.ts';
-import { readHeaders } from '../../headers/header-rule.ts';
+import { readHeader } from '../../headers/header-rule.ts';
 import { jobQueueHeader, keyHeaders } from '../../headers/key-headers.ts';
 import type { KeyHeaders } from '../../headers/key-headers.ts';
 import { FrameError } from '../frame-error.ts';
@@ -17,6 +17,9 @@ const ACTION = 'lockstep-key-action';
 const keyInitial = KEY.charCodeAt(0);
 const handleInitial = jobQueueHeader.charCodeAt(0);
 const NO_BYTES = new Uint8Array(0);
+
+/** The last result of `planHandle` for a single queue. It depends on nothing but the queue's name. */
+let lastHandle: { readonly queue: string; readonly lines: Plan } = { queue: '', lines: [] };
 
 const statesOf = (queue: string): string => `${queue}.job-states`;
 const refuse = (problem: string, hint: string): FrameError => new FrameError({ message: `SEND: ${problem}`, hint });
@@ -56,9 +59,19 @@ export function planKeyRequest(frame: Frame, plan: SendPlan, context: SessionCon
   return lines === undefined ? null : { ...plan, lines };
 }
 
+/** Each job with a handle has a key, and `readHeaders` takes several times as long to fill an object. */
+function readKeyHeaders(frame: Frame): KeyHeaders | FrameError {
+  const name = readHeader(frame, keyHeaders.name);
+  if (name instanceof FrameError) return name;
+  const action = readHeader(frame, keyHeaders.action);
+  if (action instanceof FrameError) return action;
+  const alias = readHeader(frame, keyHeaders.alias);
+  return alias instanceof FrameError ? alias : { name, action, alias };
+}
+
 /** Null: the frame has no key. `HeaderMatrix` checks the kind of the destination. */
 export function readKey(frame: Frame, destination: string, { broker }: SessionContext): KeyHeaders | FrameError | null {
-  const key = readHeaders(frame, keyHeaders);
+  const key = readKeyHeaders(frame);
   if (key instanceof FrameError) return key;
   if (key.name === '') {
     const isMeant = key.action !== null || key.alias !== '' || frame.header(KEY) === '';
@@ -74,7 +87,7 @@ export function readKey(frame: Frame, destination: string, { broker }: SessionCo
 
 /** The lines of the plan that a key or a handle needs, besides those for the frame's destination. */
 export function planKey(frame: Frame, destination: string, key: KeyHeaders | null, context: SessionContext): Plan {
-  const named = frame.header(jobQueueHeader);
+  const named = frame.header(jobQueueHeader, destination);
   let ofHandle = planHandle(named, context);
   // If the queue has a stream of job states, an alias can become a handle: a later producer with the same key gets the
   // alias in its RECEIPT, and follows the states under that id. So an alias needs the permission for a handle.
@@ -90,18 +103,26 @@ export function planKey(frame: Frame, destination: string, key: KeyHeaders | nul
  * write there.
  */
 function planHandle(queue: string | undefined, { exchanges }: SessionContext): Plan {
+  if (queue === lastHandle.queue) return lastHandle.lines;
   if (queue === undefined || !isNamedQueue(queue)) return [];
   const states = resolveDestinations('SEND', statesOf(queue), { temporary: unresolvedTemporaryNames, exchanges });
   // The name of the states' queue is invalid, so no worker can write there either.
   if (states instanceof FrameError) return [];
-  return states.map((destination) => ({ action: 'write', destination, createsNothing: true, role: 'job-handle' }));
+  const role = 'job-handle';
+  const lines: Plan = states.map((destination) => ({ action: 'write', destination, createsNothing: true, role }));
+  // A list can name an exchange, whose topic depends on the settings of the session's virtual host.
+  if (!isComposite(queue)) lastHandle = { queue, lines };
+  return lines;
 }
 
 /** Returns the message with the key. Of a removal, only the duplicate id goes into the log. */
 export function withKey(message: NewMessage, { action, name, alias }: MessageKey): NewMessage | FrameError {
   const attributes = message.attributes ?? noAttributes;
-  if (action !== 'remove')
-    return { ...message, attributes: { ...attributes, key: { action, name, alias: alias === name ? '' : alias } } };
+  if (action !== 'remove') {
+    const { envelope, headerBlock, body } = message;
+    const key = { action, name, alias: alias === name ? '' : alias };
+    return { envelope, headerBlock, body, attributes: withMessageKey(attributes, key) };
+  }
   if (attributes.schedule !== null)
     return refuse(`${ACTION}:remove with a delay or a schedule`, 'Send the removal when it is due.');
   const removal = { ...noAttributes, duplicateId: attributes.duplicateId, key: { action, name, alias: '' } };

@@ -164,14 +164,12 @@ export class SendHandler {
     if (!(message instanceof FrameError) && message.attributes?.schedule?.named !== undefined)
       message = completeNamedSchedule(message, destination, context.broker);
     if (message instanceof FrameError) return message;
-    // The lines for the key join the plan, because in a transaction the COMMIT checks the plans of its SENDs again.
-    const plan = lines.length === 0 ? target.plan : { ...target.plan, lines: [...target.plan.lines, ...lines] };
-    return this.#submit(
-      frame,
-      { plan, isScheduleCommand: target.isScheduleCommand },
-      message,
-      action === 'remove' ? null : declared,
-    );
+    const declarations = action === 'remove' ? null : declared;
+    if (lines.length === 0 || frame.header('transaction') === undefined)
+      return this.#submit(frame, target, message, declarations);
+    // The lines for the key join the plan, because the COMMIT checks the plans of its SENDs again.
+    const plan = { ...target.plan, lines: [...target.plan.lines, ...lines] };
+    return this.#submit(frame, { plan, isScheduleCommand: target.isScheduleCommand }, message, declarations);
   }
 
   #ask(frame: Frame, destination: string, key: string): null {

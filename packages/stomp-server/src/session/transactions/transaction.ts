@@ -9,6 +9,8 @@ import type { UnacknowledgedMessage, Subscription } from '../subscribe/subscript
 /** How an ACK or a NACK settles messages. */
 export type SettlementAction = Pick<Settlement, 'outcome' | 'delayMs' | 'error'>;
 
+type SettlementGroup = SettlementAction & { readonly subscription: number; readonly tags: number[] };
+
 /** Stands for the id of a transaction whose COMMIT has no answer yet. No header can contain it. */
 export const committing = '\0';
 
@@ -117,13 +119,19 @@ export class Transaction {
 
   /** One settlement for each combination of subscription and action. */
   settlements(): Settlement[] {
-    const groups = new Map<string, SettlementAction & { subscription: number; tags: number[] }>();
+    const groups = new Map<string, SettlementGroup>();
+    // A worker acknowledges many jobs of one subscription in a row, and these need only one look-up.
+    let lastAction: SettlementAction | null = null;
+    let group: SettlementGroup | undefined;
     for (const { action, held } of this.#settled) {
-      for (const one of held) {
-        const key = `${one.subscription.number} ${action.outcome} ${action.delayMs} ${action.error}`;
-        const group = groups.get(key);
-        if (group === undefined) groups.set(key, { subscription: one.subscription.number, ...action, tags: [one.tag] });
-        else group.tags.push(one.tag);
+      for (const { subscription, tag } of held) {
+        if (action !== lastAction || subscription.number !== group?.subscription) {
+          const key = `${subscription.number} ${action.outcome} ${action.delayMs} ${action.error}`;
+          group = groups.get(key) ?? { subscription: subscription.number, ...action, tags: [] };
+          groups.set(key, group);
+          lastAction = action;
+        }
+        group.tags.push(tag);
       }
     }
     return [...groups.values()];
