@@ -8,15 +8,16 @@ import { packageSources } from './package-sources.ts';
 const internalNames = `
   ackId answer aside attemptOf atTurnEnd bodyLength bufferedBytes changed clock command connectedHeader connection
   continuesAfterRefusal createId deliver dropConnection dropCopiesOf dueMs endJob enqueue epoch findSizeRefusal finish
-  finishAll frameEnd frameFor frames getToken handleClose handleLoss handleReceipt hasCopyOf hasEnded hasStreams
-  hasWorker headerBlock holdsBack initialReconnectDelayMs isCancelled isConfirmed isCurrent isEstablished isFull
-  isInDoubt isInTransaction isLockstep isMidFrame isReader isRejected isRepeatable isRepeated isRevoked isSettled
-  isStale isStarving isStopped isStopping isWithdrawn isWritten jobIndex jobRun knowsWorkers lacks listen markAnswered
-  markCommitted markRefused markSettled maxReconnectDelayMs monotonicMs nextOffset noteChange noteReceived noteSent
-  noteUnconfirmed notify onFailedAttempt onReceipt onSilent openFirst ordinal pendingBytes randomBelow receiveMs
-  receiving reconnects refuse rejectAll rejection rejectionHeaders renew report retry runDueTimers runOf sender
-  sendHeartBeat sending sendMs setReading setTimer settle source stopAll stopListening subscribesToReplies suspend
-  takeMessages transport transportHandlers waitForDrain waitsSinceMs wallMs writeMessage writeWithReceipt
+  finishAll frameEnd frameFor frames freePlace getToken handleClose handleLoss handleReceipt hasCopyOf hasEnded
+  hasPlace hasStreams hasWorker headerBlock holdsBack initialReconnectDelayMs isCancelled isConfirmed isCurrent
+  isEstablished isFull isInDoubt isInTransaction isLockstep isMidFrame isReader isRejected isRepeatable isRepeated
+  isRevoked isSettled isStale isStarving isStopped isStopping isWithdrawn isWritten jobIndex jobRun knowsWorkers lacks
+  listen makeRoom markAnswered markCommitted markRefused markSettled maxReconnectDelayMs monotonicMs nextOffset
+  noteChange noteReceived noteSent noteUnconfirmed notify onFailedAttempt onReceipt onSilent openFirst ordinal
+  pendingBytes randomBelow receiveMs receiving reconnects refuse rejectAll rejection rejectionHeaders renew report
+  retry runDueTimers runOf sender sendHeartBeat sending sendMs setReading setTimer settle source stopAll stopListening
+  subscribesToReplies suspend takeMessages transport transportHandlers waitForDrain waitsSinceMs wallMs writeMessage
+  writeWithReceipt
 `
   .trim()
   .split(/\s+/);

@@ -15,7 +15,7 @@ import type { HeaderList, OutgoingFrame } from './connection/client-connection.t
 export type JobHandler = (job: Job) => unknown;
 
 /** Runs a handler of `work` once. Never rejects. */
-export type JobAttempt = (job: IncomingMessage) => Promise<HandlerOutcome>;
+export type JobAttempt = (job: IncomingMessage, worker: JobWorker) => Promise<HandlerOutcome>;
 
 export interface ClientWorkersPorts {
   readonly clock: ClientClock;
@@ -158,9 +158,9 @@ function retryingRunner(attempt: JobAttempt, report: JobRunner['report']): JobRu
     noteUnconfirmed(message) {
       if (unconfirmed.add(keyOf(message)).size > unconfirmedMax) unconfirmed.delete(unconfirmed.values().next().value!);
     },
-    run(message) {
+    run(message, worker) {
       const isFinished = unconfirmed.size > 0 && message.redelivered && unconfirmed.delete(keyOf(message));
-      return isFinished ? Promise.resolve('done') : attempt(message);
+      return isFinished ? Promise.resolve('done') : attempt(message, worker);
     },
   };
 }

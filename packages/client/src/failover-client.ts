@@ -12,7 +12,7 @@ import { describeEndpoint } from './connection/streams.ts';
 import { defaultConnectTimeoutMs, toConnectionOptions } from './connection-options.ts';
 import { IncomingMessage } from './incoming-message.ts';
 import { ALIAS_HEADER, headersOfKey } from './message-keys.ts';
-import { messageFrame } from './outgoing-message.ts';
+import { messageFrame, NO_HEADERS } from './outgoing-message.ts';
 import { readCounts } from './queue-counts.ts';
 import { RequestQueue } from './request-queue.ts';
 import { REPLIES, OpenRequests } from './open-requests.ts';
@@ -275,6 +275,12 @@ export abstract class FailoverClient implements Omit<api.StompClient, keyof api.
     );
   }
 
+  /** Makes room for the next message of a stream. Nothing depends on this ACK, so it asks for no receipt. */
+  makeRoom(message: IncomingMessage): void {
+    const frame = this.#settleFrame(message, 'ACK', NO_HEADERS);
+    if (frame !== null) this.#connection!.write(frame.command, frame.headers);
+  }
+
   #subscribe(
     call: string,
     destination: string,
@@ -327,19 +333,18 @@ export abstract class FailoverClient implements Omit<api.StompClient, keyof api.
   protected async commit(steps: readonly TransactionStep[]): Promise<void> {
     const transaction: HeaderList = [['transaction', this.#nextId('tx')]];
     const frames: OutgoingFrame[] = [{ command: 'BEGIN', headers: transaction }];
-    let isRepeatable = true;
+    const messages: IncomingMessage[] = [];
     for (const step of steps) {
       const isSettlement = 'message' in step;
       const frame = isSettlement ? this.#settleFrame(step.message, step.command, step.headers) : step;
       if (frame === null) throw staleMessageError();
-      if (isSettlement) isRepeatable = false;
-      frames.push({ ...frame, headers: [...transaction, ...frame.headers] });
+      if (isSettlement) messages.push(step.message);
+      frames.push({ command: frame.command, headers: transaction.concat(frame.headers), body: frame.body });
     }
     frames.push({ command: 'COMMIT', headers: transaction });
     const epoch = this.#epoch;
-    const messages = steps.flatMap((step) => ('message' in step ? [step.message] : []));
     this.#abandoned.remove(messages);
-    await this.enqueue({ frames, isRepeatable }).catch((error: StompClientError) => {
+    await this.enqueue({ frames, isRepeatable: messages.length === 0 }).catch((error: StompClientError) => {
       if (messages.length > 0 && this.isCurrent(epoch))
         this.#abandoned.add(messages, () => void this.#reconnect(error));
       throw error;

@@ -42,6 +42,7 @@ export const REPEATED_REQUEST = 'request-repeated';
 
 const headBytes = 512;
 const utf8 = new TextDecoder();
+const CONFIRMED = Promise.resolve(true);
 
 /** A MESSAGE frame. Its headers are decoded when they are first read. */
 export class IncomingMessage implements Job {
@@ -65,6 +66,8 @@ export class IncomingMessage implements Job {
   readonly epoch: number;
   /** Its number among the messages that the program has taken from the subscription; 0 once it is settled. */
   ordinal = 0;
+  /** The message is a job that counts towards its worker's concurrency. */
+  hasPlace = false;
   /** While it is a worker's job: its index among the running ones, and its message group. */
   jobIndex = 0;
   group: string | undefined = undefined;
@@ -189,7 +192,7 @@ export class IncomingMessage implements Job {
 
   /** A transaction has acknowledged or rejected the message. */
   markCommitted(command: 'ACK' | 'NACK'): void {
-    this.#settled ??= Promise.resolve(true);
+    this.#settled ??= CONFIRMED;
     this.isRejected ||= command === 'NACK';
   }
 

@@ -60,6 +60,17 @@ export class JobWorker implements ClientWorker {
     return this.stop();
   }
 
+  /**
+   * Lets the next job start. A runner calls this method early if the handler has ended, and the runner still waits for
+   * the broker.
+   */
+  freePlace(message: IncomingMessage): void {
+    if (!message.hasPlace) return;
+    message.hasPlace = false;
+    this.#running--;
+    this.#notifyLoop();
+  }
+
   async #loop(concurrency: number): Promise<void> {
     try {
       for (;;) {
@@ -75,6 +86,7 @@ export class JobWorker implements ClientWorker {
   }
 
   async #work(message: IncomingMessage): Promise<void> {
+    message.hasPlace = true;
     this.#running++;
     this.#unsettled++;
     const outcome = await this.#runner.run(message, this);
@@ -86,10 +98,9 @@ export class JobWorker implements ClientWorker {
     const isLost = isFinished && message.isStale;
     if (isLost) this.#reportLoss(message);
     let settling = isLost ? null : settle(message, outcome);
-    this.#running--;
+    this.freePlace(message);
     const next = this.#messages.endJob(message);
-    if (next === undefined) this.#notifyLoop();
-    else void this.#work(next);
+    if (next !== undefined) void this.#work(next);
     // The ACK or NACK is repeated after a temporary refusal, because an unsettled message takes its place in the
     // prefetch window for ever.
     while (settling !== null) {

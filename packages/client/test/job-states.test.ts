@@ -125,3 +125,82 @@ t.test('an acknowledged job is done when its worker renews the record no longer'
   await bench.pass(2000);
   t.same(codes, ['fine']);
 });
+
+t.test('a worker records the next start before the last outcome is stored, except in a message group', async (t) => {
+  for (const isGroup of [false, true]) {
+    const { bench, one, client } = await openClient();
+    const runs: string[] = [];
+    await bench.run(() => client.work(QUEUE, (job) => runs.push(job.text()), { prefetch: 3 }));
+    const worker = one.frames[1]!.header('id')!;
+    const commits: string[] = [];
+    one.onFrame = (frame) => frame.command === 'COMMIT' && commits.push(frame.header('receipt')!) > 0;
+    for (const name of ['a', 'b', 'c']) {
+      const group = isGroup && name !== 'c' ? { JMSXGroupID: 'g' } : {};
+      one.session.deliver(worker, name, name, { 'job-handle': `0-${name}`, 'job-handle-queue': QUEUE, ...group });
+    }
+    const started = (): string[] => one.said.join().match(/(?<="0-)\w(?=","attempt":1,"state":"running")/g) ?? [];
+    await bench.pass(100);
+    t.same(started(), ['a']);
+    deliverRecords(one, 1, [], { lockstepBatch: '1' });
+    await bench.pass(100);
+    t.same(started(), isGroup ? ['a'] : ['a', 'b']);
+    t.same(runs, ['a']);
+    one.session.say('RECEIPT', { 'receipt-id': commits[0]! });
+    await bench.pass(100);
+    t.same(started(), ['a', 'b'], 'the outcome frees no second place');
+  }
+});
+
+/** The client's view follows a job that waits. `outcomes` gets the result or the code of a call of `result`. */
+async function awaitFollowedJob(signal?: AbortSignal) {
+  const { bench, one, client } = await openClient();
+  await bench.run(() => client.job(QUEUE, '0-other').status());
+  deliverRecords(one, 0, [{ id: ID, state: 'waiting', attempt: 0 }]);
+  await bench.pass(100);
+  const outcomes: unknown[] = [];
+  const waiting = client.job(QUEUE, ID).result(signal && { signal });
+  void waiting.catch(({ code }: { code: string }) => code).then((outcome) => outcomes.push(outcome));
+  await bench.pass(100);
+  return { bench, one, outcomes };
+}
+
+t.test('a wait for a job that the client follows already', async (t) => {
+  const running = { id: ID, state: 'running', attempt: 1 };
+
+  await t.test('outlasts a failed attempt, and sends only ACKs without receipts', async (t) => {
+    const { bench, one, outcomes } = await awaitFollowedJob();
+    const before = one.frames.length;
+    deliverRecords(one, 1, [running, { ...running, state: 'waiting', error: { message: 'later' } }]);
+    await bench.pass(100);
+    t.same(outcomes, []);
+    deliverRecords(one, 2, [{ id: ID, state: 'done', attempt: 2, result: 7 }]);
+    await bench.pass(100);
+    t.same(outcomes, [7]);
+    t.same(one.said.slice(before), ['ACK ack-record-1', 'ACK ack-record-2']);
+    t.equal(one.frames.at(-1)!.header('receipt'), undefined);
+  });
+
+  await t.test('ends with its signal', async (t) => {
+    const controller = new AbortController();
+    const { bench, outcomes } = await awaitFollowedJob(controller.signal);
+    controller.abort();
+    await bench.pass(100);
+    t.same(outcomes, ['aborted']);
+  });
+
+  await t.test('does not go on after a gap', async (t) => {
+    const { bench, one, outcomes } = await awaitFollowedJob();
+    deliverRecords(one, 9, [], { gap: 'true' });
+    await bench.pass(1000);
+    t.same(outcomes, ['unknown']);
+  });
+
+  await t.test('ends when the result of an acknowledged job is overdue', async (t) => {
+    const { bench, one, outcomes } = await awaitFollowedJob();
+    deliverRecords(one, 1, [{ ...running, resultDueMs: bench.nowMs + 60_000 }]);
+    await bench.pass(59_000);
+    t.same(outcomes, []);
+    await bench.pass(2000);
+    t.same(outcomes, [undefined]);
+  });
+});

@@ -2,7 +2,7 @@ import { encodeUtf8 } from '@lockstep/stomp-server/codec';
 
 import { isTemporaryError, StompClientError } from '../connection/client-error.ts';
 import { describeError, messageOfError, toHeaderList } from '../outgoing-message.ts';
-import { firstOffsetOf, isKeyedId } from './job-records.ts';
+import { isKeyedId } from './job-records.ts';
 import { batchCharactersMax } from './record-batches.ts';
 import type { NackOptions } from '../api.ts';
 import type { HandlerError } from '../connection/client-error.ts';
@@ -20,6 +20,8 @@ export class HandlerRun {
   readonly job: IncomingMessage;
   /** Why the handler should stop. The first reason counts. */
   reason: StompClientError | HandlerError | null = null;
+  /** Its index in `HandlerRuns`, while the handler runs. */
+  index = 0;
   #controller: AbortController | null = null;
 
   constructor(job: IncomingMessage) {
@@ -57,8 +59,15 @@ export class HandlerRun {
   end(): void {}
 }
 
-export interface RecordedRunPorts {
+/** What a worker needs to record a job that has a handle. */
+export interface FoundHandle {
+  readonly id: string;
+  /** See `firstOffsetOf`. */
+  readonly firstOffset: number;
   readonly states: JobStates;
+}
+
+export interface RecordedRunPorts {
   /** The option of `work`, for brokers that do not mark the last delivery. */
   readonly attempts: number;
   readonly report: (error: unknown, job: IncomingMessage) => void;
@@ -72,6 +81,7 @@ export interface OwnSettlement {
 }
 
 const errorCharactersMax = 4000;
+const RUNNING = '"state":"running"}';
 const REJECTED = 'the handler has rejected the job';
 /**
  * A handler may acknowledge its job itself and run on. The job's handles then wait `resultWaitMs` for the result, and
@@ -84,7 +94,10 @@ const renewalMs = 15_000;
 export class RecordedRun extends HandlerRun {
   readonly id: string;
   readonly states: JobStates;
+  readonly #firstOffset: number;
   readonly #ports: RecordedRunPorts;
+  /** The JSON with which each record of this attempt begins. An id has no character that JSON escapes. */
+  readonly #recordHead: string;
   /** The latest progress record. It waits until the broker has confirmed the previous progress record. */
   #nextProgress: string | null = null;
   #isSendingProgress = false;
@@ -99,11 +112,13 @@ export class RecordedRun extends HandlerRun {
   #lacksError = false;
   #renewal: ClientTimer | null = null;
 
-  constructor(job: IncomingMessage, id: string, ports: RecordedRunPorts) {
+  constructor(job: IncomingMessage, { id, firstOffset, states }: FoundHandle, ports: RecordedRunPorts) {
     super(job);
     this.id = id;
-    this.states = ports.states;
+    this.states = states;
+    this.#firstOffset = firstOffset;
     this.#ports = ports;
+    this.#recordHead = `{"id":"${id}","attempt":${job.attempt},`;
   }
 
   get isCancelled(): boolean {
@@ -122,9 +137,9 @@ export class RecordedRun extends HandlerRun {
   async start(): Promise<boolean> {
     const isWanted = (): boolean => this.reason === null && !this.isCancelled;
     const hasLostKey = isKeyedId(this.id) && this.job.key === null;
-    const record = this.#record(hasLostKey ? { state: 'running', keyless: true } : { state: 'running' });
+    const record = hasLostKey ? this.#record({ state: 'running', keyless: true }) : this.#recordHead + RUNNING;
     try {
-      await this.states.start(record, firstOffsetOf(this.id)!, isWanted);
+      await this.states.start(record, this.#firstOffset, isWanted);
     } catch (error) {
       if (!isWanted()) return false;
       if (!isTemporaryError(error)) throw error;
@@ -178,16 +193,21 @@ export class RecordedRun extends HandlerRun {
   }
 
   /** Records what the handler has returned. */
-  async succeed(result: unknown): Promise<'done' | NackOptions> {
+  succeed(result: unknown): Promise<'done' | NackOptions> {
+    // Not `async`, which would cost each job three more promises.
+    if (this.#mayBeRejecting) return this.#ownSettlement!.then(() => this.#recordResult(result));
+    return this.#recordResult(result);
+  }
+
+  #recordResult(result: unknown): Promise<'done' | NackOptions> {
     const { job } = this;
-    if (this.#mayBeRejecting) await this.#ownSettlement;
-    if (job.isRejected) return job.rejection!;
+    if (job.isRejected) return Promise.resolve(job.rejection!);
+    let record: string;
     try {
-      const record = this.#record({ state: 'done', result });
+      record = this.#record({ state: 'done', result });
       const body = record.length > batchCharactersMax ? encodeUtf8(`[${record}]`) : undefined;
       const sizeRefusal = this.states.stream.client.broker.findSizeRefusal({ command: 'SEND', headers: [], body });
       if (sizeRefusal !== null) throw sizeRefusal;
-      return this.#settle(record, 'done');
     } catch (cause) {
       // The result cannot be stored. The job fails for good, because another attempt would do the work again and fail
       // in the same way.
@@ -195,6 +215,7 @@ export class RecordedRun extends HandlerRun {
       this.#ports.report(error, job);
       return this.fail(error, { requeue: false, error });
     }
+    return this.#settle(record, 'done');
   }
 
   /** Records an error. `wanted` is the NACK, unless the handler has settled the job itself. */
@@ -255,6 +276,7 @@ export class RecordedRun extends HandlerRun {
       this.#sendProgress();
       const { settlements, stored } = states.attempts.add(record);
       if (!isSettled) {
+        job.isInTransaction = true;
         (job.source as MessageStream).dropCopiesOf(job);
         settlements.push((transaction) => (outcome === 'done' ? transaction.ack(job) : transaction.nack(job, outcome)));
       }
@@ -294,7 +316,7 @@ export class RecordedRun extends HandlerRun {
   }
 
   #record(fields: Omit<JobRecord, 'id' | 'attempt'>): string {
-    return JSON.stringify({ id: this.id, attempt: this.job.attempt, ...fields });
+    return this.#recordHead + JSON.stringify(fields).slice(1);
   }
 }
 

@@ -9,13 +9,10 @@ import type { JobAttempt, JobHandler } from '../client-workers.ts';
 import type { ClientClock } from '../connection/streams.ts';
 import type { IncomingMessage } from '../incoming-message.ts';
 import type { JobRunner } from '../job-worker.ts';
-import type { JobStates } from './job-states.ts';
+import type { FoundHandle } from './handler-run.ts';
 
-/**
- * Returns the id of a job that has a handle, and the states of its queue, which the caller must release. Null: the job
- * has no handle.
- */
-type FindHandle = (job: IncomingMessage) => { readonly id: string; readonly states: JobStates } | null;
+/** The caller must release the `states` of the result. Null: the job has no handle. */
+type FindHandle = (job: IncomingMessage) => FoundHandle | null;
 
 const COMES_AGAIN = 'The broker delivers the job again.';
 
@@ -23,7 +20,8 @@ const COMES_AGAIN = 'The broker delivers the job again.';
 export class HandlerRuns {
   readonly #clock: ClientClock;
   readonly #findHandle: FindHandle;
-  readonly #running = new Set<HandlerRun>();
+  /** In no order. V8 would keep the deleted values of a set, and so the jobs, until a full garbage collection. */
+  readonly #running: HandlerRun[] = [];
   #isClosing = false;
 
   constructor(clock: ClientClock, findHandle: FindHandle) {
@@ -48,17 +46,19 @@ export class HandlerRuns {
     // With `attempts: 1`, the broker gets no limit of deliveries. If the handler returns the job with a NACK, the
     // broker therefore delivers it again, so that failure must not be recorded as the last one.
     const ports = { attempts: attempts === 1 ? Infinity : attempts, report };
-    return async (job) => {
+    return async (job, worker) => {
       job.jobRun = null;
       const handle = this.#findHandle(job);
-      const recorded = handle && this.#add(new RecordedRun(job, handle.id, { ...handle, ...ports }));
-      let [hasStarted, hasFailed] = [true, false];
+      const recorded = handle && this.#add(new RecordedRun(job, handle, ports));
+      let hasStarted = true;
+      let hasFailed = false;
       let result: unknown;
       try {
         if (recorded !== null) hasStarted = await recorded.start();
         if (hasStarted) result = await call(job);
       } catch (thrown) {
-        [hasFailed, result] = [true, thrown];
+        hasFailed = true;
+        result = thrown;
       }
       const run = this.#end(job);
       try {
@@ -69,6 +69,9 @@ export class HandlerRuns {
           // if the job has come again, because the NACK would apply to that later delivery.
           return job.isRevoked && !job.isSuperseded && !job.isStale && !this.#isClosing ? RELEASE : 'left';
         }
+        // The broker delivers the next job before it has stored the outcome of this one, so the next job's start can be
+        // recorded meanwhile. In a message group, the next job takes over this job's place instead.
+        if (recorded !== null && job.group === undefined) worker.freePlace(job);
         if (!hasFailed) return recorded === null ? 'done' : await recorded.succeed(result);
         report(result, job);
         const nack = { requeue: attempts !== 1, error: messageOfError(result) };
@@ -100,15 +103,20 @@ export class HandlerRuns {
 
   #add<Run extends HandlerRun>(run: Run): Run {
     run.job.jobRun = run;
-    this.#running.add(run);
+    run.index = this.#running.push(run) - 1;
     this.#abortIfOver(run);
     return run;
   }
 
   #end(job: IncomingMessage): HandlerRun | undefined {
     const run = (job.jobRun ??= undefined) as HandlerRun | undefined;
-    if (run !== undefined) this.#running.delete(run);
-    run?.end();
+    if (run === undefined) return undefined;
+    const last = this.#running.pop()!;
+    if (last !== run) {
+      last.index = run.index;
+      this.#running[run.index] = last;
+    }
+    run.end();
     return run;
   }
 

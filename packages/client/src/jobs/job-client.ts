@@ -15,14 +15,13 @@ import { SubmittedJob } from './submitted-job.ts';
 import { WakeCheck } from './wake-check.ts';
 import type * as api from '../api.ts';
 import type { JobAttempt, JobHandler } from '../client-workers.ts';
-import type { HeaderList } from '../connection/client-connection.ts';
+import type { HeaderList, OutgoingFrame } from '../connection/client-connection.ts';
 import type { ClientRuntime } from '../connection-options.ts';
 import type { IncomingMessage } from '../incoming-message.ts';
 import type { JobRunner } from '../job-worker.ts';
-import type { KeyReceipt } from '../message-keys.ts';
 import type { ClientRequest } from '../request-queue.ts';
 import type { TransactionStep } from '../transaction.ts';
-import type { HandlerRun } from './handler-run.ts';
+import type { FoundHandle, HandlerRun } from './handler-run.ts';
 
 const SUBMIT_OPTIONS: Record<keyof api.SubmitOptions, true> = {
   headers: true,
@@ -84,18 +83,18 @@ export class JobClient extends FailoverClient implements api.StompClient {
       throw new StompClientError('misuse', message, undefined, 'Use the option key.');
     }
     const hasOwnKey = options.key !== undefined || hasHeader(given, KEY_HEADER);
-    const add = async (idAs: string | null): Promise<api.JobHandle<Result>> => {
-      const id = await this.#addJob(queue, body, { ...options, headers: given }, idAs);
-      return new SubmittedJob(id, () => this.#holdStates(queue));
-    };
-    if (hasOwnKey) return add(ALIAS_HEADER);
-    if (!this.broker.permitsKeys) return add(null);
-    return add(KEY_HEADER).catch((error: Error) => {
-      // The job's id was sent as its key, but the queue is a stream, which refuses keys. The job is sent again without
-      // one.
-      if (isLastingRefusal(error) && error.message.includes(`SEND: ${KEY_HEADER}:`)) return add(null);
-      throw error;
-    });
+    const idAs = hasOwnKey ? ALIAS_HEADER : this.broker.permitsKeys ? KEY_HEADER : null;
+    const copied = { ...options, headers: given };
+    let id: string;
+    try {
+      id = await this.#addJob(queue, body, copied, idAs);
+    } catch (error) {
+      // If the job's id was sent as its key and the queue is a stream, which refuses keys, the job is sent again without
+      // a key.
+      if (idAs !== KEY_HEADER || !refusesKey(error)) throw error;
+      id = await this.#addJob(queue, body, copied, null);
+    }
+    return this.#handleOf(queue, id);
   }
 
   /**
@@ -110,15 +109,16 @@ export class JobClient extends FailoverClient implements api.StompClient {
     const id = await abortable(
       this.#addRecord(queue, delayMs > 0 ? `${random}-${Math.ceil(this.#runtime.wallMs() + delayMs)}` : random),
       signal,
-      (reason) => new StompClientError('aborted', 'the call was aborted', reason),
+      abortedCall,
     );
     checkNotAborted(signal);
-    const [destination, ...others] = frame.headers;
-    const idAsKey: HeaderList = idAs === null ? [] : [[idAs, id]];
-    const headers: HeaderList = [destination!, [JOB_ID_HEADER, id], [JOB_QUEUE_HEADER, queue], ...idAsKey, ...others];
-    const send = (): Promise<KeyReceipt> => this.enqueueKeyed({ ...frame, headers }, signal);
-    if (idAs === ALIAS_HEADER) return (await this.#sendUnlessUnderWay(queue, send, signal)) ?? id;
-    await send();
+    const job = withHandle(frame, queue, id, idAs);
+    if (idAs === ALIAS_HEADER) return (await this.#sendUnlessUnderWay(queue, job, signal)) ?? id;
+    const frames = [job];
+    await this.enqueue({ frames, isRepeatable: true }, signal);
+    // V8 keeps the deleted values of a map, here the answered request, until a full garbage collection. Each minor
+    // collection would meanwhile copy the frame.
+    frames.pop();
     return id;
   }
 
@@ -129,20 +129,20 @@ export class JobClient extends FailoverClient implements api.StompClient {
    */
   async #sendUnlessUnderWay(
     queue: string,
-    send: () => Promise<KeyReceipt>,
+    job: OutgoingFrame,
     signal: AbortSignal | undefined,
   ): Promise<string | null> {
     const refuse = (problem: string, hint: string): Error =>
       new StompClientError('refused', `submit: ${queue} keeps a message with that key, ${problem}`, undefined, hint);
     let ended: string | null = null;
     for (;;) {
-      const { result, alias = '' } = await send();
+      const { result, alias = '' } = await this.enqueueKeyed(job, signal);
       if (result !== 'kept') return null;
       if (firstOffsetOf(alias) === null)
         throw refuse('which has no handle', 'Use submit for all jobs with that key, or replace it.');
       if (alias === ended)
         throw refuse('whose job has ended', 'Give this user read for the queue, or wait until a worker has taken it.');
-      if (!(await new SubmittedJob(alias, () => this.#holdStates(queue)).removeIfEnded(signal))) return alias;
+      if (!(await this.#handleOf(queue, alias).removeIfEnded(signal))) return alias;
       ended = alias;
     }
   }
@@ -151,7 +151,7 @@ export class JobClient extends FailoverClient implements api.StompClient {
     this.#checkQueue('job', queue);
     if (typeof id !== 'string')
       throw new StompClientError('misuse', `job: the id must be a string, not ${describeValue(id)}`);
-    return new SubmittedJob(id, () => this.#holdStates(queue));
+    return this.#handleOf(queue, id);
   }
 
   async schedule(name: string, options: api.ScheduleOptions): Promise<void> {
@@ -230,11 +230,15 @@ export class JobClient extends FailoverClient implements api.StompClient {
     const states = this.#holdStates(queue);
     try {
       const id = `${await states.stream.findEnd()}-${rest}`;
-      await states.additions.add(JSON.stringify({ id, attempt: 0, state: 'waiting' })).stored;
+      await states.additions.add(`{"id":"${id}","attempt":0,"state":"waiting"}`).stored;
       return id;
     } finally {
       states.release();
     }
+  }
+
+  #handleOf<Result>(queue: string, id: string): SubmittedJob<Result> {
+    return new SubmittedJob(id, () => this.#holdStates(queue));
   }
 
   #holdStates(queue: string): JobStates {
@@ -250,14 +254,17 @@ export class JobClient extends FailoverClient implements api.StompClient {
     return states.hold();
   }
 
-  #findHandle(job: IncomingMessage): { readonly id: string; readonly states: JobStates } | null {
+  #findHandle(job: IncomingMessage): FoundHandle | null {
     const id = job.header(JOB_ID_HEADER);
-    if (id === undefined || firstOffsetOf(id) === null || !this.broker.isLockstep) return null;
+    if (id === undefined || !this.broker.isLockstep) return null;
+    const firstOffset = firstOffsetOf(id);
+    if (firstOffset === null) return null;
     const queue = job.header(JOB_QUEUE_HEADER) ?? '';
     // The header names the queue whose state stream the worker writes to. It must be the job's own queue, or a sender
     // could choose where the worker writes.
-    const isOwnQueue = SINGLE_QUEUE.test(queue) && bareNameOf(queue) === bareNameOf(job.destination);
-    return isOwnQueue ? { id, states: this.#holdStates(queue) } : null;
+    const { destination } = job;
+    const isOwnQueue = queue === destination || bareNameOf(queue) === bareNameOf(destination);
+    return isOwnQueue && SINGLE_QUEUE.test(queue) ? { id, firstOffset, states: this.#holdStates(queue) } : null;
   }
 
   #checkQueue(call: string, queue: string): void {
@@ -297,6 +304,22 @@ export class JobClient extends FailoverClient implements api.StompClient {
       this.#scheduling.delete(sending);
     }
   }
+}
+
+/** Adds the headers of a handle. They follow `destination`, and so take precedence over the program's headers. */
+function withHandle(frame: OutgoingFrame, queue: string, id: string, idAs: string | null): OutgoingFrame {
+  const headers: HeaderList[number][] = [frame.headers[0]!, [JOB_ID_HEADER, id], [JOB_QUEUE_HEADER, queue]];
+  if (idAs !== null) headers.push([idAs, id]);
+  for (let i = 1; i < frame.headers.length; i++) headers.push(frame.headers[i]!);
+  return { command: frame.command, headers, body: frame.body };
+}
+
+function refusesKey(error: unknown): boolean {
+  return isLastingRefusal(error) && (error as Error).message.includes(`SEND: ${KEY_HEADER}:`);
+}
+
+function abortedCall(reason: unknown): StompClientError {
+  return new StompClientError('aborted', 'the call was aborted', reason);
 }
 
 /** Returns the name without its prefix. A MESSAGE names its queue in the form that the SUBSCRIBE has used. */

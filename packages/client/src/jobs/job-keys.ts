@@ -21,7 +21,11 @@ interface Watcher {
   readonly id: string;
   /** When the watch began. The first question comes a little later, because most jobs have ended by then. */
   readonly sinceMs: number;
-  readonly onLeft: () => void;
+  /**
+   * Null after the end of the watch. V8 keeps the deleted values of a set until a full garbage collection, and the
+   * callback would keep the caller's objects alive for as long.
+   */
+  onLeft: (() => void) | null;
 }
 
 /**
@@ -66,10 +70,13 @@ export class JobKeys {
 
   /** Calls back once if the job leaves its queue. The returned function ends the watch. */
   watch(id: string, onLeft: () => void): () => void {
-    const watcher = { id, onLeft, sinceMs: this.#clock.monotonicMs() };
+    const watcher: Watcher = { id, onLeft, sinceMs: this.#clock.monotonicMs() };
     if (isKeyedId(id)) this.#watchers.add(watcher);
     if (!this.#isWatching) this.#planRound(roundMs);
-    return () => void this.#watchers.delete(watcher);
+    return () => {
+      this.#watchers.delete(watcher);
+      watcher.onLeft = null;
+    };
   }
 
   #planRound(delayMs: number): void {
@@ -95,7 +102,7 @@ export class JobKeys {
   async #askFor(watcher: Watcher): Promise<boolean> {
     const hasLeft = (await this.#request('hasKey', watcher.id)) === 'absent';
     if (!this.#watchers.delete(watcher)) return false;
-    if (hasLeft) watcher.onLeft();
+    if (hasLeft) watcher.onLeft?.();
     else this.#watchers.add(watcher);
     return hasLeft;
   }

@@ -74,6 +74,10 @@ export function isFinalStatus({ state, error }: JobStatus): boolean {
   return state === 'done' || error === CANCELLATION;
 }
 
+export function isUnderWay({ state }: JobStatus): boolean {
+  return state === 'waiting' || state === 'running';
+}
+
 export function applyRecord(status: JobStatus, record: JobRecord): JobStatus {
   if (isFinalStatus(status)) return status;
   const { state, attempt, progress, result, error } = record;
@@ -83,13 +87,11 @@ export function applyRecord(status: JobStatus, record: JobRecord): JobStatus {
   // attempt, only the record `done` counts.
   if (state !== 'done' && attempt < status.attempt) return status;
   if (state === 'running') return status.error === undefined ? { state, attempt, progress } : status;
-  return {
-    state,
-    attempt,
-    ...(status.progress === undefined ? null : { progress: status.progress }),
-    ...(result === undefined ? null : { result }),
-    ...(error === undefined ? null : { error }),
-  };
+  const next: { -readonly [Key in keyof JobStatus]: JobStatus[Key] } = { state, attempt };
+  if (status.progress !== undefined) next.progress = status.progress;
+  if (result !== undefined) next.result = result;
+  if (error !== undefined) next.error = error;
+  return next;
 }
 
 /** Skips whatever else has been sent to the stream. */

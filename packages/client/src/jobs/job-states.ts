@@ -3,8 +3,8 @@ import { isTemporaryError, refusalPauseMs } from '../connection/client-error.ts'
 import { earliestStartOf, firstOffsetOf, parseJobRecords } from './job-records.ts';
 import { StatusView } from './status-view.ts';
 import { RecordBatches } from './record-batches.ts';
-import type { ReceivedMessage } from '../api.ts';
 import type { HeaderList } from '../connection/client-connection.ts';
+import type { IncomingMessage } from '../incoming-message.ts';
 import type { JobKeys } from './job-keys.ts';
 import type { RecordBatch } from './record-batches.ts';
 import type { StateReader, StateStream } from './state-stream.ts';
@@ -34,6 +34,18 @@ const offersMax = 60;
 /** A record that readers skip. It is sent only to see it come back (`findCancellation`). */
 const NO_RECORD = 'null';
 
+/** A subscription to the cancellations, and to the batches of `attempts` that must come back. */
+interface Watch {
+  readonly from: number;
+  readonly opening: Promise<StateReader>;
+  /** Null until the broker has confirmed the subscription. */
+  reader: StateReader | null;
+  /** The number of the last batch that has come back. */
+  echoed: number;
+  /** The wait for the latest batch, which all attempts that start with this batch share. */
+  echo: { readonly batch: RecordBatch; readonly hasComeBack: Promise<boolean> } | null;
+}
+
 /** What one client does with the state stream of one queue. */
 export class JobStates {
   readonly stream: StateStream;
@@ -50,8 +62,7 @@ export class JobStates {
   readonly #token: string;
   #view: StatusView | null = null;
   #connection = new AbortController();
-  /** The reader of cancellations, and the last batch of `attempts` that has come back to it. */
-  #watch: { readonly from: number; readonly reader: Promise<StateReader>; echoed: number } | null = null;
+  #watch: Watch | null = null;
   /**
    * The reader of cancellations starts this many offsets before the first offset of a job, because jobs arrive only
    * roughly in order. Each time that an even older job forces a new reader, the lead grows eightfold.
@@ -78,6 +89,11 @@ export class JobStates {
   get view(): StatusView {
     if (this.#view === null || this.#view.hasEnded) this.#view = new StatusView(this.stream);
     return this.#view;
+  }
+
+  /** Returns the view if it follows the job already. Unlike `view`, this method starts no subscription. */
+  findFollowing(id: string): StatusView | null {
+    return this.#view?.follows(id) === true ? this.#view : null;
   }
 
   /** Keeps the subscriptions until `release`. */
@@ -144,13 +160,12 @@ export class JobStates {
   async start(record: string, firstOffset: number, isWanted: () => boolean): Promise<void> {
     for (;;) {
       const watch = this.#watchFrom(firstOffset);
-      const reader = await watch.reader;
+      watch.reader ??= await watch.opening;
       if (!isWanted()) return;
       const batch = this.attempts.add(record);
       batch.needsEcho = true;
-      await batch.stored;
-      while (watch.echoed < batch.number && !reader.hasEnded && (await reader.advance(echoMs)));
-      if (watch.echoed >= batch.number) return;
+      if (watch.echo?.batch !== batch) watch.echo = { batch, hasComeBack: awaitEcho(watch, watch.reader, batch) };
+      if (await watch.echo.hasComeBack) return;
     }
   }
 
@@ -186,29 +201,30 @@ export class JobStates {
     return transaction.commit();
   }
 
-  #watchFrom(firstOffset: number): { readonly reader: Promise<StateReader>; readonly echoed: number } {
+  #watchFrom(firstOffset: number): Watch {
     if (this.#watch !== null && this.#watch.from <= firstOffset) return this.#watch;
     const from = Math.max(0, firstOffset - this.#lead);
     if (this.#watch !== null) this.#lead *= 8;
     this.#closeWatch();
     const ended = (): void => void (this.#watch === watch && (this.#watch = null));
-    const message = (received: ReceivedMessage, offset: number): boolean => {
-      const number = received.headers.get(BATCH);
+    const message = (received: IncomingMessage, offset: number): boolean => {
+      const number = received.header(BATCH);
       if (number === undefined) this.#noteCancellations(received, offset);
       else watch.echoed = Number(number);
       return true;
     };
     const selector = `${CANCELS} IS NOT NULL OR ${WORKER} = '${this.#token}'`;
-    const watch = { from, reader: this.stream.read(from, [['selector', selector]], { message, ended }), echoed: 0 };
-    watch.reader.catch(ended);
+    const opening = this.stream.read(from, [['selector', selector]], { message, ended });
+    const watch: Watch = { from, opening, reader: null, echoed: 0, echo: null };
+    opening.catch(ended);
     return (this.#watch = watch);
   }
 
   #closeWatch(): void {
-    this.#watch?.reader.then((reader) => reader.close()).catch(() => {});
+    this.#watch?.opening.then((reader) => reader.close()).catch(() => {});
   }
 
-  #noteCancellations(message: ReceivedMessage, offset: number): void {
+  #noteCancellations(message: IncomingMessage, offset: number): void {
     for (const { id } of parseJobRecords(message.text())) this.#cancelled.set(id, offset);
     this.#events.cancelled();
     if (this.#cancelled.size < this.#pruneAtSize) return;
@@ -231,4 +247,11 @@ export class JobStates {
     this.#closeWatch();
     this.#events.closed();
   }
+}
+
+/** Resolves to whether the batch has come back to the reader. Rejects if the broker has not stored the batch. */
+async function awaitEcho(watch: Watch, reader: StateReader, { number, stored }: RecordBatch): Promise<boolean> {
+  await stored;
+  while (watch.echoed < number && !reader.hasEnded && (await reader.advance(echoMs)));
+  return watch.echoed >= number;
 }

@@ -1,13 +1,13 @@
 import { StompClientError } from '../connection/client-error.ts';
 import { readOffset } from '../incoming-message.ts';
 import { JSON_TYPE, NO_HEADERS } from '../outgoing-message.ts';
-import type { ClientSubscription, ReceivedMessage } from '../api.ts';
+import type { ClientSubscription } from '../api.ts';
 import type { BrokerAbilities } from '../broker-abilities.ts';
 import type { HeaderList } from '../connection/client-connection.ts';
 import type { ReceivedFrame } from '../connection/client-parser.ts';
-import type { ClientClock } from '../connection/streams.ts';
 import type { ClientRuntime } from '../connection-options.ts';
 import type { FailoverClient } from '../failover-client.ts';
+import type { IncomingMessage } from '../incoming-message.ts';
 import type { MessageStream } from '../message-stream.ts';
 
 /** A policy can override these limits. */
@@ -88,11 +88,14 @@ export class StateStream {
   }
 
   async read(from: 'next' | number, headers: HeaderList, events: StateReaderEvents): Promise<StateReader> {
+    const { broker } = this.client;
+    // After a fail-over, the broker may be one without streams, which would remove the records from a queue.
+    if (!broker.hasStreams) throw broker.lacks('read', 'read a stream', 'Use subscribe.');
     const messages = await this.#declaring((declaration) =>
-      this.client.read(this.name, { from, headers: [...headers, ...declaration] }),
+      this.client.subscribe(this.name, { from, headers: [...headers, ...declaration] }),
     );
     const start = from === 'next' ? ((messages as MessageStream).nextOffset ?? 0) : from;
-    return new StateReader(messages, start, this.runtime.clock, events);
+    return new StateReader(messages, start, this, events);
   }
 
   /** Resolves when the reader has had all messages up to the offset `last`, or has ended. */
@@ -131,7 +134,7 @@ export function isLastingRefusal(error: unknown): boolean {
 
 export interface StateReaderEvents {
   /** Returns false to end the reader. */
-  message(message: ReceivedMessage, offset: number): boolean;
+  message(message: IncomingMessage, offset: number): boolean;
   ended?(): void;
 }
 
@@ -141,21 +144,21 @@ export class StateReader {
   position: number;
   hasEnded = false;
   readonly #messages: ClientSubscription;
-  readonly #clock: ClientClock;
+  readonly #stream: StateStream;
   #advanced: Promise<boolean> | null = null;
   #wake: ((hasAdvanced: boolean) => void) | null = null;
 
-  constructor(messages: ClientSubscription, position: number, clock: ClientClock, events: StateReaderEvents) {
+  constructor(messages: ClientSubscription, position: number, stream: StateStream, events: StateReaderEvents) {
     this.position = position;
     this.#messages = messages;
-    this.#clock = clock;
+    this.#stream = stream;
     void this.#loop(events);
   }
 
   /** Resolves at the next message or at the end; to false if neither comes within that time. Callers share the timer. */
   advance(withinMs: number): Promise<boolean> {
     this.#advanced ??= new Promise((resolve) => {
-      const timer = this.#clock.setTimer(withinMs, () => this.#wake?.(false));
+      const timer = this.#stream.runtime.clock.setTimer(withinMs, () => this.#wake?.(false));
       this.#wake = (hasAdvanced) => {
         timer.cancel();
         this.#advanced = this.#wake = null;
@@ -171,7 +174,9 @@ export class StateReader {
 
   async #loop(events: StateReaderEvents): Promise<void> {
     try {
-      for await (const message of this.#messages) {
+      for await (const received of this.#messages) {
+        const message = received as IncomingMessage;
+        this.#stream.client.makeRoom(message);
         const offset = message.offset!;
         this.position = offset + 1;
         if (!events.message(message, offset)) break;

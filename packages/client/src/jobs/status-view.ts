@@ -5,6 +5,7 @@ import {
   firstOffsetOf,
   isFinalStatus,
   isFirstRecord,
+  isUnderWay,
   parseJobRecords,
   UNKNOWN_JOB,
 } from './job-records.ts';
@@ -27,7 +28,7 @@ export interface KnownJob {
   /** See `JobRecord.resultDueMs`; 0: its handler has not acknowledged it. */
   resultDueMs: number;
   /** The calls that use this job. Each is told of changes, and of the end of the view. */
-  readonly holders: (() => void)[];
+  holders: (() => void)[];
 }
 
 interface StateMessage {
@@ -70,11 +71,19 @@ export class StatusView {
     this.#reader.catch(() => (this.hasEnded = true));
   }
 
+  /** Whether the job's status needs no `update` for a caller that waits for the job's end. */
+  follows(id: string): boolean {
+    const status = this.#jobs.get(id)?.status ?? null;
+    return status !== null && !this.hasEnded && (isUnderWay(status) || isFinalStatus(status));
+  }
+
   /** Keeps the job in memory until `release`. */
   hold(id: string, onChange: () => void): KnownJob {
-    const job = this.#jobs.get(id) ?? newJob(id, null);
-    this.#jobs.set(id, job);
-    job.holders.push(onChange);
+    let job = this.#jobs.get(id);
+    if (job === undefined) this.#jobs.set(id, (job = newJob(id, null)));
+    // The first `push` would allocate room for 17 holders.
+    if (job.holders.length === 0) job.holders = [onChange];
+    else job.holders.push(onChange);
     return job;
   }
 

@@ -2,7 +2,8 @@ import { abortable, checkNotAborted, onAbort } from '../abort.ts';
 import { checkKnownOptions } from '../check-arguments.ts';
 import { HandlerError, StompClientError } from '../connection/client-error.ts';
 import { JobDeparture } from './job-departure.ts';
-import { CANCELLATION, firstOffsetOf, isFinalStatus, UNKNOWN_JOB, WAITING_JOB } from './job-records.ts';
+import { CANCELLATION, firstOffsetOf, isFinalStatus, isUnderWay, UNKNOWN_JOB, WAITING_JOB } from './job-records.ts';
+import { UsualWait } from './usual-wait.ts';
 import type { JobHandle, JobStatus } from '../api.ts';
 import type { JobStates } from './job-states.ts';
 
@@ -37,16 +38,26 @@ export class SubmittedJob<Result> implements JobHandle<Result> {
 
   async result(options: WaitOptions = {}): Promise<Result> {
     checkKnownOptions('result', options, { signal: true });
-    checkNotAborted(options.signal);
-    for await (const { state, result, error } of this.#follow(options.signal, 'end')) {
+    const { signal } = options;
+    checkNotAborted(signal);
+    const states = this.#holdStates();
+    const view = states.findFollowing(this.id);
+    const wait = view && new UsualWait(this.id, view, states.keys, signal);
+    try {
+      await wait?.ended;
+      const status = wait?.finish() ?? (await firstOf(this.#follow(signal, 'end', wait?.hasLeft)));
+      if (signal?.aborted === true) throw abortedWait(signal.reason);
+      const { state, result, error } = status;
       if (state === 'done') return result as Result;
       if (state === 'failed') throw new HandlerError(error?.message ?? '', error?.code);
       throw new HandlerError(
         'the job is unknown: its id is wrong, or the broker has removed it or its records',
         'unknown',
       );
+    } finally {
+      wait?.release();
+      states.release();
     }
-    throw abortedWait(options.signal?.reason);
   }
 
   async cancel(): Promise<boolean> {
@@ -89,7 +100,8 @@ export class SubmittedJob<Result> implements JobHandle<Result> {
     }
   }
 
-  async *#follow(signal: AbortSignal | undefined, wanted: Wanted): AsyncGenerator<JobStatus, void> {
+  /** `hasLeft`: the caller has just learnt that the job has left its queue. */
+  async *#follow(signal: AbortSignal | undefined, wanted: Wanted, hasLeft = false): AsyncGenerator<JobStatus, void> {
     if (firstOffsetOf(this.id) === null) return yield UNKNOWN_JOB;
     const states = this.#holdStates();
     const { runtime } = states.stream;
@@ -99,6 +111,7 @@ export class SubmittedJob<Result> implements JobHandle<Result> {
     const stopListening = onAbort(signal, onChange);
     const isAborted = (): boolean => signal?.aborted === true;
     const departure = new JobDeparture(this.id, states.keys, runtime.clock, onChange);
+    if (hasLeft) departure.noteLeft();
     try {
       while (!isAborted()) {
         const { view } = states;
@@ -107,7 +120,7 @@ export class SubmittedJob<Result> implements JobHandle<Result> {
           // `isOverdue` and the time are read before the update. The update then includes every record that was stored
           // before the job became overdue, or before its result was due.
           const { isOverdue } = departure;
-          const isUrgent = isOverdue || job.resultDueMs > 0;
+          const isUrgent = isOverdue || (job.resultDueMs > 0 && job.resultDueMs < runtime.wallMs());
           const needsUpdate = wanted !== 'end' || isUrgent || job.status === null || !isUnderWay(job.status);
           const updatedMs = needsUpdate ? runtime.wallMs() : 0;
           if (needsUpdate) await abortable(view.update(job), signal, abortedWait);
@@ -150,10 +163,6 @@ async function firstOf<Status>(statuses: AsyncGenerator<Status, void>): Promise<
   const { value } = await statuses.next();
   await statuses.return();
   return value!;
-}
-
-function isUnderWay({ state }: JobStatus): boolean {
-  return state === 'waiting' || state === 'running';
 }
 
 function abortedWait(reason: unknown): StompClientError {

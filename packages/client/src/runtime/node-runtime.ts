@@ -20,6 +20,9 @@ import { SocketStream } from './socket-stream.ts';
 const NETWORK_ERROR = /^(?:ECONN|EHOST|ENET|ETIMEDOUT|EPIPE|ENOTFOUND|EAI_|EACCES|EPERM|EADDR)/;
 /** OpenSSL's error for an answer that is not TLS. Its code differs between sockets and requests. */
 const NO_TLS = 'wrong version number';
+const idBytes = 8;
+/** Each job of `submit` needs an id, and a call of `randomBytes` costs about the same for one id as for many. */
+const idsAtOnce = 64;
 
 /** The clock, chance and sockets of Node.js for one client. It knows its timers and sockets, so `close` leaves none. */
 export class NodeRuntime implements ClientRuntime {
@@ -37,6 +40,8 @@ export class NodeRuntime implements ClientRuntime {
   readonly #lookups = new HostLookups(dns, this.clock);
   readonly #timers = new Set<ClientTimer>();
   readonly #sockets = new Set<Socket | WebSocket>();
+  #random: Buffer = Buffer.alloc(0);
+  #usedRandomBytes = 0;
   #isClosed = false;
 
   /** A client that `failsOver` tries the next address while a lookup is slow; any other waits for the lookup. */
@@ -55,7 +60,13 @@ export class NodeRuntime implements ClientRuntime {
 
   /** Not from `randomUUID`: tests replace that with a constant, and the broker would drop messages as duplicates. */
   createId(): string {
-    return randomBytes(8).toString('hex');
+    if (this.#usedRandomBytes === this.#random.length) {
+      this.#random = randomBytes(idsAtOnce * idBytes);
+      this.#usedRandomBytes = 0;
+    }
+    const start = this.#usedRandomBytes;
+    this.#usedRandomBytes += idBytes;
+    return this.#random.toString('hex', start, start + idBytes);
   }
 
   async close(): Promise<void> {
