@@ -46,6 +46,20 @@ t.test('frames in a transaction get their receipts at once, and COMMIT after the
   t.same(bench.asked(), [], 'the message is already settled');
 });
 
+t.test('a COMMIT has one settlement for the ACKs of each subscription', async () => {
+  const bench = begun().client('SUBSCRIBE', { id: 'other', destination: '/queue/b', ack: 'client-individual' });
+  bench.answer().deliver({ position: 14, subscription: 2 });
+  for (const id of ['11', '12', '14', '13']) bench.client('ACK', { id, ...inT });
+  t.match(bench.client('COMMIT', inT).requests(), [
+    {
+      settlements: [
+        { subscription: 1, tags: [11, 12, 13] },
+        { subscription: 2, tags: [14] },
+      ],
+    },
+  ]);
+});
+
 t.test('a message in a transaction does not change when its input buffer is reused', async () => {
   const bench = begun();
   const bytes = Buffer.from('SEND\ndestination:/queue/b\ntransaction:t\nuser:1\n\nbody\0');
