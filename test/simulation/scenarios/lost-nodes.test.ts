@@ -96,3 +96,30 @@ t.test('a master that answers just after its successor is elected causes no mark
   await sim.until('all jobs', () => workers.flatMap(({ deliveries }) => deliveries).length >= 100);
   t.notOk(workers.some(({ deliveries }) => deliveries.some(({ isMarked }) => isMarked)));
 });
+
+t.test('a consumer that alone selects its messages gets them in order after a suspended master', async (t) => {
+  const sim = await ScriptedCluster.start(withLease);
+  const destination = '/queue/jobs';
+  const [master, slave] = sim.nodes;
+  const workerAt = ({ name }: SimNode): SteadyWorker =>
+    new SteadyWorker(sim.clients, sim.cluster, name, {
+      destination,
+      'prefetch-count': '1',
+      selector: `region = '${name}'`,
+    });
+  const lost = workerAt(master);
+  const healthy = workerAt(slave);
+  await sim.until('the subscriptions', () => lost.isSubscribed && healthy.isSubscribed);
+  const producer = await sim.connect(slave);
+  const bodies = Array.from({ length: 100 }, (_, i) => `${i}`);
+  for (const body of bodies)
+    for (const { name } of [master, slave]) producer.send('SEND', { destination, region: name }, body);
+  await sim.until('the first jobs', () => lost.deliveries.length > 0 && healthy.deliveries.length > 0);
+  master.process!.pause();
+  await sim.pass(leaseMs);
+  await sim.until('all jobs', () => healthy.deliveries.length >= bodies.length);
+  t.same(
+    healthy.deliveries.map(({ body }) => body),
+    bodies,
+  );
+});

@@ -260,7 +260,7 @@ export class Attachments {
     const positions = leaseExpired ? [] : request.held;
     if (existing !== undefined || positions.length > 0) consumer.queue.replaceUnacknowledged(consumer, positions);
     consumer.isClosing = request.prefetchMessages === 0;
-    this.awaited.noteReported(attachedNode.epoch, request.destination);
+    this.awaited.noteReported(attachedNode.epoch, request.destination, consumer.attributes.selector);
     return consumer;
   }
 
@@ -284,7 +284,7 @@ export class Attachments {
     // of master, the marks of a and b would look as if both had shared the queue. That master would deliver messages to
     // b early, ahead of those that a holds.
     const { name } = consumer.queue.queue;
-    if (this.awaited.hadAllConsumersOf(name)) return void this.#unmarked.add(name);
+    if (this.awaited.lacksSurvivor(name)) return void this.#unmarked.add(name);
     for (const mark of missing) this.#marks.scheduleCheck(attachedNode, mark);
   }
 

@@ -28,7 +28,10 @@ export class AwaitedNodes {
   /** The awaited nodes by epoch, taken from the state when the mastership began. */
   readonly #byEpoch = new Map<number, AwaitedNode>();
   readonly #bound: DeliveryBound;
-  /** The queues that wait and have a *survivor*: a consumer from before the change of master, at a node that has attached. */
+  /**
+   * The queues that wait and have a *survivor*: a consumer without a selector, from before the change of master, at a
+   * node that has attached.
+   */
   readonly #withSurvivors = new Set<string>();
   /** By queue, its delivery bound before this master has moved it. */
   readonly #formerBounds = new Map<string, number>();
@@ -80,15 +83,17 @@ export class AwaitedNodes {
 
   /**
    * The attaching node of that epoch reports a consumer of the queue. That consumer is a survivor if the queue also
-   * waits for another node.
+   * waits for another node. A consumer with a selector is no survivor: it may be the only consumer of the messages that
+   * it selects, and must then get them in order.
    */
-  noteReported(epoch: number, queue: string): void {
+  noteReported(epoch: number, queue: string, selector: string): void {
+    if (selector !== '') return;
     if (this.#byEpoch.get(epoch)?.marks.has(queue) !== true || this.findFor(queue).length < 2) return;
     this.#withSurvivors.add(queue);
   }
 
-  /** True if the queue waits, and all its known consumers under the previous master were at awaited nodes. */
-  hadAllConsumersOf(queue: string): boolean {
+  /** True if the queue waits for a node, and has no survivor. */
+  lacksSurvivor(queue: string): boolean {
     return this.hasMark(queue) && !this.#withSurvivors.has(queue);
   }
 
