@@ -68,7 +68,7 @@ t.test('the page of schedules shows the zone and the next run, and removes a sch
   await opened.close();
 });
 
-t.test('the charts of the overview begin with the node’s history', async () => {
+t.test('the charts of the overview begin with the node’s history', async (t) => {
   const opened = await OpenConsole.at(browser, cluster.nodes[1]!);
   const atMs = Date.now() - 1_800_000;
   const samples = [{ atMs, spanMs: 10_000, messages: 3, receivedPerSecond: 1, deliveredPerSecond: 2 }];
@@ -76,7 +76,7 @@ t.test('the charts of the overview begin with the node’s history', async () =>
   await opened.page.reload();
   const since = new Date(atMs).toTimeString().slice(0, 8);
   for (const chart of ['Messages per second', 'Messages in all queues']) {
-    await opened.page.getByRole('img', { name: `${chart} since ${since}` }).waitFor();
+    await t.resolves(opened.page.getByRole('img', { name: `${chart} since ${since}` }).waitFor(), chart);
   }
   await opened.close();
 });
