@@ -22,7 +22,7 @@ export interface StarOptions {
 }
 
 /** The hub's heap for each subscription, as docs/operate/sizing.md advises it. */
-const heapBytesPerUser = 16_000;
+const heapBytesPerUser = 10_000;
 const mebibyte = 1024 * 1024;
 const heapMebibytesMin = 1024;
 const bodyBytes = 256;

@@ -188,7 +188,7 @@ export { compareSeries, seriesLane } from './links/series-id.ts';
 export type { LinkedBroker, SeriesId } from './links/series-id.ts';
 export { compareStamps, RemoteInterests } from './links/remote-interests.ts';
 export type { DemandStamp, InterestGroup, RemoteInterest } from './links/remote-interests.ts';
-export { DemandTable } from './links/demand-table.ts';
+export { DemandTable, patternBytesOf } from './links/demand-table.ts';
 export { parseSelector, Selector, selectorLengthMax } from './model/selector/selector.ts';
 export { explainSelectorError } from './model/selector/selector-error.ts';
 export type { SelectorError } from './model/selector/selector-error.ts';

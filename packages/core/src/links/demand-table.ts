@@ -5,6 +5,9 @@ import { DestinationPattern, hasWildcard } from '../model/destinations/destinati
 
 /** Longer patterns go into the index, because `subtreesOf` takes time with the square of this length. */
 const subtreeLengthMax = 256;
+/** Memory for a level in the index. The first `sharedLevels` of a pattern count as shared with other patterns. */
+const levelBytes = 256;
+const sharedLevels = 5;
 
 /**
  * One value for each destination and each broker that wants it. A destination can be a pattern.
@@ -35,11 +38,14 @@ export class DemandTable<T extends { readonly broker: string }> {
     return known === undefined ? [] : [known];
   }
 
-  /** The patterns that match the name, which has no wildcard. */
+  /** The patterns that cover the name. */
   patternsOf(name: string): readonly string[] {
     if (!isWellFormedName(name)) return [];
     const subtrees = this.#subtreeCount === 0 ? [] : subtreesOf(name).filter((pattern) => this.has(pattern));
-    return [...subtrees, ...this.#patterns.find(name)];
+    const found = [...subtrees, ...this.#patterns.find(name)];
+    if (!hasWildcard(name)) return found;
+    // The name of a virtual topic's queue can have wildcards, which both searches have taken for plain levels.
+    return [...new Set(found)].filter((pattern) => DestinationPattern.parse(pattern)?.covers(name) === true);
   }
 
   /** Returns a list that later changes do not affect, in the order in which the destinations were added. */
@@ -75,6 +81,12 @@ export class DemandTable<T extends { readonly broker: string }> {
     if (isSubtree(destination)) this.#subtreeCount--;
     else if (hasWildcard(destination)) this.#patterns.delete(destination, destination);
   }
+}
+
+/** Approximate memory in bytes that the table's index of patterns takes for the destination. */
+export function patternBytesOf(destination: string): number {
+  if (isSubtree(destination) || !hasWildcard(destination)) return 0;
+  return levelBytes * Math.max(1, destination.split('.').length - sharedLevels);
 }
 
 /** A *subtree* is a pattern whose only wildcard is a `>` after other levels, such as `/topic/user.ann.>`. */

@@ -13,19 +13,21 @@ function destinationOf(levels: readonly string[]): fc.Arbitrary<string> {
   return fc.tuple(prefix, bare).map(([kind, parts]) => kind + parts.join('.'));
 }
 
+const anyName = fc.oneof(destinationOf(plainLevels), destinationOf(['a', 'b', '*', '>']));
+
 const change = fc.record({
   destination: fc.oneof(
     { weight: 20, arbitrary: destinationOf([...plainLevels, 'a', '*', '>', '>']) },
     { weight: 1, arbitrary: fc.constant('>') },
   ),
   broker: fc.constantFrom('lyon', 'nice', 'metz'),
-  /** The number of earlier changes after which this one is taken back. */
+  /** The number of later changes after which this one is taken back. */
   lifetime: fc.nat(40),
 });
 
 t.test('the table finds what a list of its values has, and the patterns that cover a name', async (t) => {
   const changes = fc.array(change, { minLength: 20, maxLength: 40 });
-  const property = fc.property(changes, fc.array(destinationOf(plainLevels), { minLength: 5 }), (all, names) => {
+  const property = fc.property(changes, fc.array(anyName, { minLength: 5 }), (all, names) => {
     const table = new DemandTable<(typeof all)[number]>();
     const model = new Map<string, (typeof all)[number]>();
     for (const [i, one] of all.entries()) {

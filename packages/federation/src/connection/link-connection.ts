@@ -34,7 +34,7 @@ export interface LinkHeartBeats {
 const framesPerTurnMax = 400;
 /** Towards `framesPerTurnMax`, a control frame counts as one more frame for every this many bytes of its body. */
 const controlBytesPerFrame = 128;
-/** A control frame with a larger body is *large*. It announces about a hundred routes or more. */
+/** A control frame with a larger body is *large*. It usually has the routes or the credit of a hundred destinations or more. */
 const smallControlBytesMax = 8192;
 
 export interface LinkConnectionEvents {
@@ -90,8 +90,8 @@ export class LinkConnection {
       data: (chunk) => this.#receive(chunk),
       receiving: () => this.#beats?.noteReceived(),
       drain() {},
-      end: () => this.#abort('the remote broker closed the connection', null),
-      close: (error) => this.#abort(error?.message ?? 'the connection was lost', null),
+      end: () => this.#handleEnd('the remote broker closed the connection'),
+      close: (error) => this.#handleEnd(error?.message ?? 'the connection was lost'),
     });
   }
 
@@ -195,12 +195,7 @@ export class LinkConnection {
       this.#hasHost = true;
       return this.#events.relayed(decodeText(frame.body));
     }
-    if (frame.command === 'ERROR') {
-      const refused = Number(frame.header('receipt-id') ?? NaN);
-      const text = frame.header('message');
-      const reason = text === undefined ? 'the remote broker sent an ERROR' : `the remote broker says: ${text}`;
-      return this.#abort(reason, Number.isSafeInteger(refused) ? refused : null);
-    }
+    if (frame.command === 'ERROR') return this.#handleError(frame);
     // Versions up to 0.4.0 announce all demand in one frame, and parsing such a frame could exhaust the heap.
     if (isControl && exceedsWhenParsed(frame.body, this.#demandBytesMax))
       return this.#refuse(faultTexts['too-much-demand'], null);
@@ -208,6 +203,31 @@ export class LinkConnection {
     if (message === null)
       this.#refuse(`the remote broker sent an unexpected ${frame.command} frame`, readTransferNumber(frame));
     else this.#events.message(message);
+  }
+
+  #handleError(frame: Frame): void {
+    const refused = Number(frame.header('receipt-id') ?? NaN);
+    const text = frame.header('message');
+    const reason = text === undefined ? 'the remote broker sent an ERROR' : `the remote broker says: ${text}`;
+    this.#abort(reason, Number.isSafeInteger(refused) ? refused : null);
+  }
+
+  /** The frames that still wait are dropped with the connection, but an ERROR among them gives the better reason. */
+  #handleEnd(reason: string): void {
+    const error = this.#isWaiting && !this.#isOver ? this.#findError() : null;
+    if (error === null) this.#abort(reason, null);
+    else this.#handleError(error);
+  }
+
+  #findError(): Frame | null {
+    try {
+      let frame = this.#parser.next();
+      while (frame !== null && frame.command !== 'ERROR') frame = this.#parser.next();
+      return frame;
+    } catch (error) {
+      if (!(error instanceof StompError)) throw error;
+      return null;
+    }
   }
 
   #refuse(reason: string, refused: number | null): void {

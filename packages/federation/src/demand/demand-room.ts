@@ -1,4 +1,4 @@
-import { hasWildcard } from '@lockstep/core';
+import { patternBytesOf } from '@lockstep/core';
 import { isTopic } from '@lockstep/kernel';
 
 import type { DemandRoute } from './demand-route.ts';
@@ -10,14 +10,14 @@ import type { DemandRoute } from './demand-route.ts';
 const linkShare = 0.8;
 
 /**
- * Approximate memory in bytes. Each route also costs memory for each open link: an entry in the link's announcements,
- * and for a queue also the link's credit.
+ * Approximate memory in bytes. Each route also costs memory for each link that learns it: an entry in the link's
+ * announcements, and for a queue also the link's credit.
  */
-const routeBytes = 512;
+const routeBytes = { topic: 416, queue: 512 } as const;
 const bytesPerLink = { topic: 64, queue: 320 } as const;
-const interestBytes = 640;
+/** A durable interest also becomes a stored route while its broker is away. */
+const interestBytes = { durable: 640, other: 416 } as const;
 const listedNameBytes = 64;
-const bytesPerLevel = 32;
 const bytesPerSelectorCharacter = 16;
 
 /** The memory for some routes. */
@@ -33,8 +33,10 @@ export class RouteCost {
     const peers = want?.links?.map(({ peer }) => peer) ?? [];
     const listed = want?.except ?? [...peers, ...filters.flatMap(({ include, exclude }) => [...include, ...exclude])];
     const listBytes = listed.reduce((sum, name) => sum + listedNameBytes + nameBytesOf(name), 0);
-    this.#bytes += sign * (routeBytes + nameBytesOf(destination) + characters * bytesPerSelectorCharacter + listBytes);
-    this.#bytesPerLink += sign * (isTopic(destination) ? bytesPerLink.topic : bytesPerLink.queue);
+    const kind = isTopic(destination) ? 'topic' : 'queue';
+    const selectorBytes = characters * bytesPerSelectorCharacter;
+    this.#bytes += sign * (routeBytes[kind] + nameBytesOf(destination) + selectorBytes + listBytes);
+    this.#bytesPerLink += sign * bytesPerLink[kind];
   }
 
   /** Returns the bytes in a broker with that many open links. */
@@ -44,8 +46,8 @@ export class RouteCost {
 }
 
 /** The memory for an interest, in the replicated state and in the master's copy. */
-export function interestBytesOf(destination: string): number {
-  return interestBytes + nameBytesOf(destination);
+export function interestBytesOf(destination: string, isDurable: boolean): number {
+  return (isDurable ? interestBytes.durable : interestBytes.other) + nameBytesOf(destination);
 }
 
 /** Memory in bytes for the demand of other brokers. */
@@ -76,13 +78,6 @@ export function exceedsWhenParsed(json: Uint8Array, bytesMax: number): boolean {
   return bytesWith(values) > bytesMax;
 }
 
-/** A pattern may also be kept as a list of its levels. */
 function nameBytesOf(destination: string): number {
-  return 2 * destination.length + (hasWildcard(destination) ? bytesPerLevel * countLevels(destination) : 0);
-}
-
-function countLevels(destination: string): number {
-  let levels = 1;
-  for (let dot = destination.indexOf('.'); dot !== -1; dot = destination.indexOf('.', dot + 1)) levels++;
-  return levels;
+  return 2 * destination.length + patternBytesOf(destination);
 }

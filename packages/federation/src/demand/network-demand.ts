@@ -529,7 +529,7 @@ export class NetworkDemand {
     return hopsMax > 1 ? route : this.#withoutLinks(route);
   }
 
-  /** Returns the general route for a neighbour that learns no route beyond this broker, and so can use none of its links. */
+  /** Returns the general route for a neighbour that learns no route through this broker, and so needs none of its links. */
   #withoutLinks(route: DemandRoute): DemandRoute {
     if (route.want?.links === undefined) return route;
     const known = this.#routesWithoutLinks.get(route) ?? { ...route, want: { ...route.want, links: [] } };

@@ -133,9 +133,9 @@ export class ForwardReader {
    * for the link any more. `keepsLogOrder`: no message may go before an older one of another broker or origin.
    */
   read(link: AnyLink, keepsLogOrder: boolean): number {
-    const queues = this.#queuesByLink.get(link.name);
-    if (queues === undefined || !link.isSending) return Infinity;
+    if (this.#queues.length === 0 || !link.isSending) return Infinity;
     const { remoteDemand } = this.#context;
+    const queues = this.#queuesByLink.get(link.name) ?? [];
     const sources = queues.filter(({ host }) => host === link.filter.host).map((queue) => this.#open(queue, link));
     const bindings = this.#choose(link, sources, keepsLogOrder);
     if (bindings.length > 0 && !this.#port.bind(link.name, bindings)) {

@@ -54,7 +54,7 @@ export class BrokerInterests {
 
   #count(interest: RemoteInterest | undefined, sign: 1 | -1): void {
     if (interest === undefined) return;
-    this.#bytes += sign * interestBytesOf(interest.destination);
+    this.#bytes += sign * interestBytesOf(interest.destination, interest.durable);
     if (interest.via !== undefined) this.#indirectCount += sign;
   }
 }

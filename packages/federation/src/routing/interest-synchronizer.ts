@@ -134,7 +134,7 @@ export class InterestSynchronizer {
         const { destination, want } = route;
         const isNew = want !== null && interests?.get(destination) === undefined;
         if (isNew && isTopicDemand(destination) && this.#demand.mayUse(link, route))
-          added += interestBytesOf(destination);
+          added += interestBytesOf(destination, want.durable);
       }
     }
     let all = 0;
@@ -222,8 +222,7 @@ export class InterestSynchronizer {
   #handleGeneralRoute(broker: string, host: string): void {
     const own = this.#of(broker, host);
     for (const interests of this.#brokers.values()) {
-      const isAffected = interests === own || (interests.host === host && this.#dependsOnOthers(interests));
-      if (isAffected) this.#examineAt(interests, 0);
+      if (interests === own || this.#dependsOnOthers(interests)) this.#examineAt(interests, 0);
     }
   }
 

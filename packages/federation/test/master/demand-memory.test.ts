@@ -17,10 +17,10 @@ const statesOf = (net: Net): string[] =>
     .links!.details.slice(0, 2)
     .map(({ state }) => state);
 
-/** The hub has room for about 90 topics or 100 queues of one branch. */
-function star(): Net {
+/** The hub has room for about 90 topics or 100 queues of one branch, depending on `kind`. */
+function star(kind = 'topic'): Net {
   const net = new Net('hub', 'a', 'b');
-  net.at('hub').demandBytesMax = 150_000;
+  net.at('hub').demandBytesMax = kind === 'topic' ? 112_000 : 150_000;
   for (const branch of ['a', 'b']) net.link(branch, 'hub', { announcedRoutesMax: 1000 });
   net.run();
   return net;
@@ -28,7 +28,7 @@ function star(): Net {
 
 for (const kind of ['topic', 'queue'])
   t.test(`a link closes while it has demand for too many of the kind ${kind}, and the others go on`, async (t) => {
-    const net = star();
+    const net = star(kind);
     for (const name of ['x', 'y']) {
       t.same(statesOf(net), ['open', 'open']);
       net.at('a').subscribe(name, listOf(kind, name, name === 'x' ? 40 : 70));

@@ -79,6 +79,15 @@ export function openLinkConnection(
     else if (largeFrames++ % largeFramesInRow === 0) demandTurns.runLater(pullLarge);
     else demandTurns.runNext(pullLarge);
   };
+  // A loss goes before all announcements, because the link binds messages to its connection until it learns of the loss.
+  const lost = (reason: string, refused: number | null): void => {
+    const report = (): void => {
+      demandTurns.spend();
+      events.lost(wire, reason, refused);
+    };
+    if (demandTurns.isSpent) demandTurns.runNext(report);
+    else report();
+  };
   const wire: LinkConnection = new LinkConnection(
     connection,
     connects ? 'SEND' : 'MESSAGE',
@@ -86,7 +95,7 @@ export function openLinkConnection(
       message: (message) => events.message(wire, message),
       relayed,
       more,
-      lost: (reason, refused) => demandTurns.run(() => events.lost(wire, reason, refused)),
+      lost,
     },
     demandBytesMax,
   );

@@ -14,6 +14,8 @@ function announcement(routes: number): string {
 class Hub {
   /** The link of each message, and `LINK lost` for each end of a connection. */
   readonly events: string[] = [];
+  /** Why the connections have ended. */
+  readonly reasons: string[] = [];
   #nowMs = 0;
   #timers: { readonly dueMs: number; readonly callback: () => void }[] = [];
   readonly #atTurnEnd: (() => void)[] = [];
@@ -36,7 +38,10 @@ class Hub {
     const connection = new FakeConnection();
     openLinkConnection(connection, false, this.#ports, {
       message: () => void this.events.push(link),
-      lost: () => void this.events.push(`${link} lost`),
+      lost: (_end, reason) => {
+        this.events.push(`${link} lost`);
+        this.reasons.push(reason);
+      },
     });
     connection.receive(Buffer.from(frames));
     return connection;
@@ -75,7 +80,7 @@ t.test('a link that goes on announcing lets the others have their turn', async (
 t.test('a link is not given up for its silence while it waits', async (t) => {
   const hub = new Hub();
   for (const link of ['lyon', 'nice']) hub.accept(link, announcement(600).repeat(20));
-  const events = hub.run(40, heartBeatMs / 5);
+  const events = hub.run(41, heartBeatMs / 5);
   t.equal(events.filter((event) => event === 'nice').length, 20);
   t.notOk(events.includes('nice lost'));
   t.ok(hub.run(15, heartBeatMs / 5).includes('nice lost'), 'afterwards its silence counts again');
@@ -84,5 +89,20 @@ t.test('a link is not given up for its silence while it waits', async (t) => {
 t.test('links that break together end in one turn each', async (t) => {
   const hub = new Hub();
   for (const connection of ['lyon', 'nice', 'metz'].map((link) => hub.accept(link, ''))) connection.break();
-  t.same([hub.run(0), hub.run(1), hub.run(1)], [['lyon lost'], ['nice lost'], ['metz lost']]);
+  t.same([hub.run(0), hub.run(1), hub.run(1)], [['lyon lost'], ['metz lost'], ['nice lost']]);
+});
+
+t.test('a link that breaks does not wait for the announcements of other links', async (t) => {
+  const hub = new Hub();
+  const lyon = hub.accept('lyon', '');
+  for (const link of ['nice', 'metz']) hub.accept(link, announcement(600).repeat(3));
+  hub.run(1);
+  lyon.break();
+  t.same(hub.run(1), ['lyon lost']);
+});
+
+t.test('an ERROR behind an announcement that waits still gives the reason for the end', async (t) => {
+  const hub = new Hub();
+  hub.accept('lyon', `${announcement(600).repeat(2)}ERROR\nmessage:no room\n\n\0`).break();
+  t.same(hub.reasons, ['the remote broker says: no room']);
 });
