@@ -24,7 +24,7 @@ class LoadProcess implements Host {
     if (message.type === 'delivered') this.#role.delivered(message.messages);
     else {
       this.#role.go(message.span);
-      setTimeout(() => this.end(), Math.min(timerMsMax, message.span.drainToMs - nowMs()));
+      setTimeout(() => this.end(), Math.max(0, Math.min(timerMsMax, message.span.drainToMs - nowMs())));
     }
   }
 

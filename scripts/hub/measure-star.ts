@@ -10,10 +10,9 @@ import { median } from '../shared/statistics.ts';
 import { broadcastTopic } from './branch.ts';
 import type { Star } from './star.ts';
 
-export const messagesPerSecond = 2000;
-const batchesPerSecond = 100;
-const warmUpSeconds = 3;
-const loadSeconds = 5;
+/** A service sends this many notifications, and then waits for their receipt. */
+const notificationsAtOnce = 1000;
+const notifications = { warmUp: 15_000, measured: 30_000 };
 const broadcasts = 30;
 const broadcastEveryMs = 100;
 /** After the messages of a branch flow again, the rest of its announcement has this long to arrive. */
@@ -27,10 +26,13 @@ export interface StarFigures {
   readonly masterResident: number;
   readonly slaveMemory: number;
   readonly branchMemory: number | null;
-  /** CPU time from the first subscription until the hub knows all, for each branch. */
+  /** CPU time from the first subscription of a branch until the hub knows its last one. */
   readonly masterLearningMs: number;
   readonly branchLearningMs: number | null;
-  /** CPU time of the master for a notification, in µs. */
+  /** CPU time of the first branch while the last branch does the same. */
+  readonly neighbourLearningMs: number | null;
+  /** The highest rate of notifications that reach the users, and the master's CPU time for each in µs. */
+  readonly notificationsPerSecond: number;
   readonly notificationMicros: number;
   /** From the SEND of a broadcast until the last branch has it. */
   readonly broadcastMs: number;
@@ -48,16 +50,12 @@ export async function measureStar(star: Star, runs: number): Promise<StarFigures
   const master = await star.hub.settled();
   const learning = await measureLearning(star, master);
   await untilCalm(star);
-  const notificationMicros = await measureNotifications(star, master);
+  const notified = await measureNotifications(star, master);
   const broadcastMs = await measureBroadcasts(star, master);
   const reconnectMs = await measureReconnects(star, master, runs);
   const failOvers = await measureFailOvers(star, runs);
   // Measuring the memory collects all garbage, which can take longer than the election timeout. So it comes last.
-  return { ...learning, notificationMicros, broadcastMs, reconnectMs, ...failOvers, ...(await measureMemory(star)) };
-}
-
-function realNodesOf({ branches }: Star): readonly ProcessNode[] {
-  return branches.flatMap(({ node }) => node ?? []);
+  return { ...learning, ...notified, broadcastMs, reconnectMs, ...failOvers, ...(await measureMemory(star)) };
 }
 
 /** Returns the CPU time of each node during the work, in milliseconds. */
@@ -73,37 +71,49 @@ async function untilCalm({ hub }: Star): Promise<void> {
   await until('the hub to be idle', async () => Math.max(...(await measureIdle(hub.nodes, 1))) < calmPercentMax);
 }
 
+/** The branches subscribe one after the other. */
 async function measureLearning(
   star: Star,
   master: ProcessNode,
-): Promise<Pick<StarFigures, 'masterLearningMs' | 'branchLearningMs'>> {
-  const [masterMs, ...branchMs] = await cpuDuring([master, ...realNodesOf(star)], async () => {
-    for (const branch of star.branches) await branch.subscribe();
-    await star.reach(master, star.branches);
-  });
+): Promise<Pick<StarFigures, 'masterLearningMs' | 'branchLearningMs' | 'neighbourLearningMs'>> {
+  const first = star.branches[0]!.node;
+  const all: (readonly number[])[] = [];
+  for (const branch of star.branches) {
+    const nodes = branch.node === null || first === null ? [master] : [master, branch.node, first];
+    const times = await cpuDuring(nodes, async () => {
+      await branch.subscribe();
+      await star.reach(master, branch);
+    });
+    all.push(times);
+  }
+  const medianOf = (node: number): number => median(all.map((times) => times[node]!));
   return {
-    masterLearningMs: masterMs! / star.branches.length,
-    branchLearningMs: branchMs.length === 0 ? null : median(branchMs),
+    masterLearningMs: medianOf(0),
+    branchLearningMs: first === null ? null : medianOf(1),
+    neighbourLearningMs: all.at(-1)![2] ?? null,
   };
 }
 
-async function measureNotifications(star: Star, master: ProcessNode): Promise<number> {
+async function measureNotifications(
+  star: Star,
+  master: ProcessNode,
+): Promise<Pick<StarFigures, 'notificationsPerSecond' | 'notificationMicros'>> {
   const service = new LoadClient(master.stompPort);
-  const perBatch = messagesPerSecond / batchesPerSecond;
-  const notify = async (seconds: number): Promise<void> => {
+  const notify = async (count: number): Promise<void> => {
     const label = star.newLabel();
-    const count = seconds * messagesPerSecond;
-    for (let from = 0; from < count; from += perBatch)
-      await Promise.all([
-        star.publish(service, star.someTopics(from, perBatch), label),
-        pause(1000 / batchesPerSecond),
-      ]);
+    for (let from = 0; from < count; from += notificationsAtOnce)
+      await star.publish(service, star.someTopics(from, notificationsAtOnce), label);
     await star.arrivals(label, count);
   };
-  await notify(warmUpSeconds);
-  const [cpuMs] = await cpuDuring([master], async () => notify(loadSeconds));
+  await notify(notifications.warmUp);
+  const beganMs = performance.now();
+  const [cpuMs] = await cpuDuring([master], async () => notify(notifications.measured));
+  const seconds = (performance.now() - beganMs) / 1000;
   await service.disconnect();
-  return (cpuMs! * 1000) / (loadSeconds * messagesPerSecond);
+  return {
+    notificationsPerSecond: notifications.measured / seconds,
+    notificationMicros: (cpuMs! * 1000) / notifications.measured,
+  };
 }
 
 async function measureBroadcasts(star: Star, master: ProcessNode): Promise<number> {
@@ -125,7 +135,7 @@ async function measureReconnects(star: Star, master: ProcessNode, runs: number):
     const branch = star.branches[run % star.branches.length]!;
     const [cpuMs] = await cpuDuring([master], async () => {
       await branch.reconnect();
-      await star.reach(master, [branch]);
+      await star.reach(master, branch);
       await pause(announcingMs);
     });
     times.push(cpuMs!);
@@ -173,10 +183,10 @@ async function measureMemory(
   const master = await star.hub.connected();
   const slave = star.hub.nodes.find((node) => node !== master)!;
   const megabytesOf = async (node: ProcessNode): Promise<number> => (await askProbe(node, 'memory')) / 1e6;
-  const [branch] = realNodesOf(star);
+  const branch = star.branches[0]!.node;
   return {
     masterResident: (await memory({ nodes: [master] })).most[0]!,
-    branchMemory: branch === undefined ? null : await megabytesOf(branch),
+    branchMemory: branch === null ? null : await megabytesOf(branch),
     slaveMemory: await megabytesOf(slave),
     masterMemory: await megabytesOf(master),
   };

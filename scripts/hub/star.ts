@@ -27,10 +27,10 @@ const mebibyte = 1024 * 1024;
 const heapMebibytesMin = 1024;
 const bodyBytes = 256;
 /** The interval between probes for a subscription that the hub may not know yet. */
-const probeEveryMs = 200;
+const probeEveryMs = 50;
 
 /**
- * A hub of three real nodes with the settings of docs/operate/many-browsers.md, its branches, and the messages that
+ * A hub of three real nodes with the settings that docs/operate/sizing.md advises, its branches, and the messages that
  * their subscribers receive.
  */
 export class Star {
@@ -101,15 +101,13 @@ export class Star {
     );
   }
 
-  /** Resolves when a message has reached the last subscriber of each of these branches. */
-  async reach(master: ProcessNode, branches: readonly Branch[]): Promise<void> {
+  /** Resolves when a message has reached the branch's last subscriber. */
+  async reach(master: ProcessNode, branch: Branch): Promise<void> {
     const service = new LoadClient(master.stompPort);
-    for (const branch of branches) {
-      const label = this.newLabel();
-      for (let probes = 0; this.#arrivals.get(label)!.length === 0; probes++) {
-        await this.publish(service, [this.lastTopicOf(branch)], label);
-        await pause(Math.min(probeEveryMs, 10 * 2 ** probes));
-      }
+    const label = this.newLabel();
+    while (this.#arrivals.get(label)!.length === 0) {
+      await this.publish(service, [this.lastTopicOf(branch)], label);
+      await pause(probeEveryMs);
     }
     await service.disconnect();
   }

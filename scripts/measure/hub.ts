@@ -3,7 +3,7 @@ import { join } from 'node:path';
 
 import { lineChart } from '../bench/charts/lines.ts';
 import { figure } from '../bench/charts/svg.ts';
-import { measureStar, messagesPerSecond } from '../hub/measure-star.ts';
+import { measureStar } from '../hub/measure-star.ts';
 import type { StarFigures } from '../hub/measure-star.ts';
 import { Star } from '../hub/star.ts';
 import { measurement } from '../measurements.ts';
@@ -13,7 +13,7 @@ import { Table } from '../shared/table.ts';
 
 const program = measurement(
   'hub',
-  'The hub has three nodes. Each branch dials it with `networkTTL: 1`, and has a subscription to a pattern for each of its users. A real branch is a process with one node. A simulated branch only speaks the protocol of links to the real hub. A hub with a million subscriptions needs about 8 GB of memory for its three nodes.',
+  'The hub has three nodes. Each branch dials it with `networkTTL: 1`, and has a subscription to a pattern for each of its users. A real branch is a process with one node. A simulated branch only speaks the protocol of links to the real hub. A hub with a million subscriptions needs about 4 GB of memory for its three nodes.',
 )
   .option('--real <list>', 'numbers of real branches; 0: none', wholeNumbers, [3, 10, 30])
   .option('--simulated <list>', 'numbers of simulated branches; 0: none', wholeNumbers, [100])
@@ -26,13 +26,15 @@ const { real, simulated, users, runs, base, charts, profile } = program.parse().
 
 const rows: Readonly<Record<keyof StarFigures, string>> = {
   branchMemory: 'branch: live memory, MB',
-  branchLearningMs: 'branch: CPU ms until the hub knows all subscriptions',
+  branchLearningMs: 'branch: CPU ms for its own subscriptions',
+  neighbourLearningMs: 'branch: CPU ms while another branch subscribes',
   masterMemory: 'master: live memory, MB',
   masterResident: 'master: peak of resident memory, MB',
   slaveMemory: 'slave: live memory, MB',
   masterLearningMs: 'master: CPU ms to learn a branch',
   reconnectMs: 'master: CPU ms for a branch that reconnects',
-  notificationMicros: `master: CPU µs for a notification, at ${messagesPerSecond.toLocaleString('en')} a second`,
+  notificationMicros: 'master: CPU µs for a notification',
+  notificationsPerSecond: 'notifications a second',
   broadcastMs: 'ms until the last branch has a broadcast',
   firstFlowsMs: 'fail-over: ms until the first branch is served',
   allFlowMs: 'fail-over: ms until all topics flow',
