@@ -4,7 +4,7 @@ import t from 'tap';
 import { NetworkDemand, InterestSynchronizer, passAll } from '../src/index.ts';
 
 const holdMs = 1000;
-const noRules = { hasFilters: () => false, isCutOff: () => false, isKept: () => false };
+const noRules = { hasFilters: () => false, isCutOff: () => false, isKept: () => false, isAnnouncing: () => false };
 
 /** Broker `a`, which reaches broker `c` over a link to `b`. */
 class Bench {

@@ -3,7 +3,7 @@ import type { RefusedNumber } from '@lockstep/core';
 import { assert } from '@lockstep/kernel';
 import type { Random } from '@lockstep/kernel';
 
-import { presenceIn } from '../demand/demand-route.ts';
+import { completesDemand, presenceIn } from '../demand/demand-route.ts';
 import type { FormerClaims } from '../demand/demand-route.ts';
 import type { NetworkDemand } from '../demand/network-demand.ts';
 import type { LinkCapacity } from '../routing/message-router.ts';
@@ -51,6 +51,8 @@ export class Link<M> implements LinkCapacity {
   #hasGrantedAll = false;
   /** The remote broker has begun to announce its demand on this connection. */
   #hasRemoteDemand = false;
+  /** The remote broker has completed its first announcement on this connection. */
+  #hasAllRemoteDemand = false;
   #isRerouting = false;
   #resumed: string[] = [];
   #released: Lane[] = [];
@@ -123,6 +125,11 @@ export class Link<M> implements LinkCapacity {
   /** Whether messages may be bound to the link now. */
   get isSending(): boolean {
     return this.#state === 'open' && this.#outgoing.isOpen;
+  }
+
+  /** Whether the link is up, and parts of the remote broker's first announcement are still to come. */
+  get isLearningDemand(): boolean {
+    return this.#options.sends && this.#peer?.takes === true && !this.#hasAllRemoteDemand;
   }
 
   get messageBytesMax(): number {
@@ -385,6 +392,7 @@ export class Link<M> implements LinkCapacity {
     this.#upSinceMs = nowMs;
     this.#hasGrantedAll = false;
     this.#hasRemoteDemand = false;
+    this.#hasAllRemoteDemand = false;
     this.#isRerouting = false;
     this.#nextAnnouncementMs = nowMs;
     if (hello.formerClaims !== undefined) this.#demand.claims.restoreClaims(hello.formerClaims);
@@ -427,6 +435,7 @@ export class Link<M> implements LinkCapacity {
         if (this.#options.sends && (message.announcement.isComplete || !this.#hasRemoteDemand))
           this.#outgoing.start(this.#store.receiverOf(peer), out);
         this.#hasRemoteDemand = true;
+        if (completesDemand(message.announcement)) this.#hasAllRemoteDemand = true;
         return null;
       case 'grant':
         for (const [creditKey, limit] of message.limits) {

@@ -44,6 +44,18 @@ export interface LinkContext {
   readonly releasedSeries: WeakSet<object>;
 }
 
+/** See `InterestRules.isAnnouncing`. The first part of an announcement names every broker behind the link. */
+function isAnnouncing(
+  links: Iterable<Link<ForwardedMessage>>,
+  demand: NetworkDemand,
+  broker: string,
+  host: string,
+): boolean {
+  const leading = new Set(demand.linksTo(broker));
+  const learning = [...links].filter((link) => link.isLearningDemand && link.filter.host === host);
+  return learning.some(({ name, peer }) => peer === broker || leading.has(name));
+}
+
 export function createLinkContext(port: LinkPort, self: LinkedBroker, options: MasterLinksOptions): LinkContext {
   const { networkTtl, replayDelay, holdMs } = options;
   const links = new Map<string, Link<ForwardedMessage>>();
@@ -62,6 +74,7 @@ export function createLinkContext(port: LinkPort, self: LinkedBroker, options: M
     hasFilters: (host) => port.forwards.routes.hasFilters(host),
     isCutOff: (interest) => isCutOff(port.forwards, demand, interest),
     isKept: (interest) => isKeptInterest(port.forwards, interest),
+    isAnnouncing: (broker, host) => isAnnouncing(links.values(), demand, broker, host),
   });
   return {
     port,

@@ -18,21 +18,23 @@ const visitedPerCallMax = 5000;
 /** How long an interest outlasts the filters that cut it off. Its topic may be moving to a link that connects later. */
 const cutOffMs = 10_000;
 
-/** What the filters of the network's links, and the former clusters of a broker, mean for its interests. */
+/** What the network's links, their filters, and the former clusters of a broker mean for its interests. */
 export interface InterestRules {
   /** False: no interest of that virtual host is cut off. */
   hasFilters(host: string): boolean;
   isCutOff(interest: RemoteInterest): boolean;
   /** The interest is of a former cluster of its broker (`ReplacedBrokers`), so no announcement changes or ends it. */
   isKept(interest: RemoteInterest): boolean;
+  /** A link to the broker is up, but has not brought all of that broker's demand in the virtual host yet. */
+  isAnnouncing(broker: string, host: string): boolean;
 }
 
 /**
  * Keeps the replicated interests consistent with the demand that the master learns from other brokers. A route
  * disappears when its link goes down, but an interest stays until its broker withdraws it, so a subscriber behind a
  * broken link misses nothing. While it has no route, a durable interest is passed on to neighbours, and any other
- * interest ends after `holdMs`. A withdrawal cannot pass a filter, so an interest also ends when filters have cut it
- * off.
+ * interest ends after `holdMs`. If its broker is announcing at that moment, the route may still come, so that time
+ * begins anew. A withdrawal cannot pass a filter, so an interest also ends when filters have cut it off.
  *
  * The work for one broker does not depend on the interests of the others (ADR 0063).
  */
@@ -163,11 +165,6 @@ export class InterestSynchronizer {
     return this.#endIfProposed(ending, propose);
   }
 
-  /** Whether an interest ends after its broker has been unreachable for this long. */
-  hasExpired({ durable }: RemoteInterest, unreachableMs: number): boolean {
-    return !durable && unreachableMs >= this.#holdMs;
-  }
-
   checkInvariants(): void {
     for (const interests of this.#brokers.values()) {
       assert(this.#nextMs <= interests.dueMs, 'a broker is examined when it is due');
@@ -256,19 +253,26 @@ export class InterestSynchronizer {
 
   /** Ends the interests without a route whose time is up, until `changes` has `countMax` entries. */
   #examine(interests: BrokerInterests, nowMs: number, changes: InterestChange[], countMax: number): void {
-    const { dueMs } = interests;
+    const { broker, host, dueMs, unreachableSince } = interests;
+    const isAnnouncing = unreachableSince.size > 0 && this.#rules.isAnnouncing(broker, host);
     interests.dueMs = Infinity;
-    for (const [destination, sinceMs] of interests.unreachableSince) {
+    for (const [destination, lostMs] of unreachableSince) {
       if (changes.length >= countMax) return this.#examineAt(interests, dueMs);
       const interest = interests.get(destination)!;
+      const sinceMs = isAnnouncing && this.#hasExpired(interest, nowMs - lostMs) ? nowMs : lostMs;
+      unreachableSince.set(destination, sinceMs);
       if (this.#hasEnded(interests, interest, sinceMs, nowMs)) changes.push(this.#end(interests, destination));
       else if (!interest.durable) this.#examineAt(interests, sinceMs + this.#holdMs);
     }
   }
 
+  #hasExpired({ durable }: RemoteInterest, unreachableMs: number): boolean {
+    return !durable && unreachableMs >= this.#holdMs;
+  }
+
   #hasEnded(interests: BrokerInterests, interest: RemoteInterest, sinceMs: number, nowMs: number): boolean {
     if (this.#rules.isKept(interest)) return false;
-    if (this.hasExpired(interest, nowMs - sinceMs) || (interest.durable && this.#demand.isWithdrawn(interest)))
+    if (this.#hasExpired(interest, nowMs - sinceMs) || (interest.durable && this.#demand.isWithdrawn(interest)))
       return true;
     if (!this.#rules.isCutOff(interest)) {
       this.#endsMs.delete(interest);

@@ -170,3 +170,91 @@ for (const destination of ['/queue/work', '/topic/news'])
     // The transient message must not overtake a topic message that waits for the window.
     t.same(read, destination === '/queue/work' ? ['transient'] : ['1', '2', '3', 'transient']);
   });
+
+/**
+ * Gives `hub` a new master, which gets only `passedParts` of its neighbour's announcement until `pass` is called. The
+ * subscriber of `/topic/last` is announced last.
+ */
+function slowlyAnnounced(names: readonly string[], passedParts: number): { net: Net; pass: () => void } {
+  const net = new Net('hub', ...names);
+  const [neighbour, ...further] = names as [string, ...string[]];
+  net.link(neighbour, 'hub', tenAtATime);
+  for (const name of further) net.link(name, neighbour, tenAtATime);
+  const last = net.at(names.at(-1)!);
+  subscribeToMany(last, 'topic', 30);
+  net.run();
+  last.subscribe('reader', '/topic/last');
+  net.run();
+  const delayed: Parameters<Net['tamper']>[1][] = [];
+  let parts = 0;
+  net.tamper = (from, said, link) => {
+    if (from.name === 'hub' || link !== `${neighbour}-hub` || said.type === 'hello') return [said];
+    if (said.type === 'demand') parts++;
+    if (parts <= passedParts && passedParts > 0) return [said];
+    delayed.push(said);
+    return [];
+  };
+  net.at('hub').changeMaster(false);
+  net.run();
+  const pass = (): void => {
+    net.tamper = (_, said) => [said];
+    for (const said of delayed) net.say(`${neighbour}-hub`, net.at(neighbour), said);
+  };
+  return { net, pass };
+}
+
+function outlastHold(net: Net): void {
+  net.nowMs += 600_000;
+  net.run();
+}
+
+const interestsAt = (site: Site): readonly string[] =>
+  [...site.broker.replica.state.links.interests.all()].map(({ destination }) => destination);
+
+for (const [names, passedParts] of [
+  [['branch'], 0],
+  [['branch'], 1],
+  [['relay', 'branch'], 1],
+] as const)
+  t.test(
+    `a subscriber misses nothing while it is being announced: ${names.join()}, ${passedParts} parts`,
+    async (t) => {
+      const { net, pass } = slowlyAnnounced(names, passedParts);
+      outlastHold(net);
+      outlastHold(net);
+      net.at('hub').publish('/topic/last', 'late');
+      net.run();
+      pass();
+      net.run();
+      t.same(net.at('branch').given, ['reader late']);
+    },
+  );
+
+t.test('interests expire if their broker disconnects in the middle of its announcement', async (t) => {
+  const { net } = slowlyAnnounced(['branch'], 1);
+  outlastHold(net);
+  net.down.add('branch-hub');
+  net.break('branch-hub', null);
+  net.run();
+  outlastHold(net);
+  t.same(interestsAt(net.at('hub')), []);
+});
+
+for (const sends of [true, false])
+  t.test(`an interest expires if its link is up and will not announce it; the link sends: ${sends}`, async (t) => {
+    const net = new Net('hub', 'branch');
+    const [hub, branch] = [net.at('hub'), net.at('branch')];
+    net.link('branch', 'hub');
+    branch.subscribe('reader', '/topic/gone');
+    net.run();
+    t.ok(interestsAt(hub).includes('/topic/gone'));
+    net.down.add('branch-hub');
+    branch.startOldCopy(0);
+    hub.plans[0] = { ...hub.plans[0]!, sends };
+    hub.changeMaster(false);
+    net.down.clear();
+    net.run(2500);
+    t.equal(hub.links!.details[0]!.state, 'open');
+    outlastHold(net);
+    t.notOk(interestsAt(hub).includes('/topic/gone'));
+  });

@@ -359,10 +359,11 @@ export class Net {
   msPerReading = 0;
   readonly sites: Map<string, Site> = new Map();
   /** Replaces the messages that a site sends, to simulate a broker that misbehaves. */
-  tamper: (from: Site, message: LinkMessage<ForwardedMessage>) => readonly LinkMessage<ForwardedMessage>[] = (
-    _,
-    message,
-  ) => [message];
+  tamper: (
+    from: Site,
+    message: LinkMessage<ForwardedMessage>,
+    link: string,
+  ) => readonly LinkMessage<ForwardedMessage>[] = (_, message) => [message];
   /** Links that can't connect. */
   readonly down: Set<string> = new Set();
   /** The two sites of each link. */
@@ -403,7 +404,7 @@ export class Net {
   say(link: string, from: Site, message: LinkMessage<ForwardedMessage>): void {
     if (!this.#open.has(link)) return;
     const to = this.#other(link, from);
-    for (const said of this.tamper(from, message)) {
+    for (const said of this.tamper(from, message, link)) {
       const { delayMs, bytesPerSecond } = this.lines.get(link) ?? { delayMs: 0, bytesPerSecond: Infinity };
       const bytes = 'message' in said ? said.message.body.length + said.message.headerBlock.length : 100;
       const sentMs = Math.max(this.nowMs, this.#freeMs.get(link + to.name) ?? 0) + (bytes * 1000) / bytesPerSecond;
