@@ -25,6 +25,7 @@ t.test('every law holds for every seed', async (t) => {
   // In run 661810287, declarations and streams both take their share of the heap.
   // In run 273601505, a pattern with a time to live matches `A::A`, and `A` has an entry of its own.
   // In run 608525002, a message to `A::A` crosses a link that includes only `A`.
+  // In run 164578035, a waiting SEND keeps a client-id. In run 164578193, a message keeps a queue from being exclusive.
   for (const seed of [
     559,
     4,
@@ -39,6 +40,8 @@ t.test('every law holds for every seed', async (t) => {
     273_601_505,
     661_810_287,
     608_525_002,
+    164_578_035,
+    164_578_193,
     ...Array.from({ length: count }, (_, i) => i + 1),
   ]) {
     const [finding] = (await runLawSeed({ seed })).findings;

@@ -5,6 +5,8 @@ import { isGranted, meaningsNow } from './grants.ts';
 
 /** The broker keeps some things for two seconds after their last client has left. */
 export const goneAfterMs = 2500;
+/** The default of `limits.sendWait`. No run has a higher value. */
+const sendWaitMs = 30_000;
 
 /** Refusals that follow from the frame and the settings alone. Leaving them out only saves replays. */
 const ofFrameAlone =
@@ -16,6 +18,8 @@ const ofSharedDestination: readonly RegExp[] = [
   /is a stream|is no stream|differs from the stream's|a stream needs a subscription of its own/,
   // A queue with messages stays a queue, and has no limits of a stream.
   /it has messages or consumers, and cannot become a stream|: x-max-age:\S+, but \S+ is a queue$/,
+  // An exclusive queue ends with its connection, and would take the messages of other users with it.
+  /it has messages or consumers, and can't become exclusive/,
   // The owner of a durable subscription chooses its kind.
   /a durable subscription has no offsets/,
   // A reader has bound `A::Q` to the topic `A`. The other users of `A::Q` then need the permissions for that topic.
@@ -38,6 +42,18 @@ function changesKindOfDurable(scene: Scene, { headers }: Message, refusal: strin
 export function checkLeftovers(scene: Scene): LawCheck {
   /** When each wild user last had a connection. */
   const presentMs = new Map<string, number>();
+  /** The SENDs that have no answer yet, by their `receipt`. */
+  const openSends = new Map<string, { readonly sender: Peer; readonly sentMs: number }>();
+
+  /** If a client leaves while its SEND waits for room, its session keeps the client-id until that wait is over. */
+  const isIdOfWaitingSender = ({ broker, host }: Peer, refusal: string): boolean =>
+    [...openSends.values()].some(
+      ({ sender, sentMs }) =>
+        sender.broker === broker &&
+        sender.host === host &&
+        scene.nowMs - sentMs < sendWaitMs &&
+        refusal.includes(`client-id ${sender.sent[0]!.headers['client-id']} is in use`),
+    );
 
   const lacksPermission = (peer: Peer, { command, headers }: Message): boolean => {
     const may = (name: string): boolean =>
@@ -53,7 +69,11 @@ export function checkLeftovers(scene: Scene): LawCheck {
       for (const { user } of [...scene.peers.filter(({ isOpen }) => isOpen), ...(actor ? [actor] : [])])
         if (user !== ordinaryUser) presentMs.set(user, scene.nowMs);
     },
-    received(peer, { command, headers: { message = '' } }) {
+    sent(sender, { command, step }) {
+      if (command === 'SEND') openSends.set(String(step), { sender, sentMs: scene.nowMs });
+    },
+    received(peer, { command, headers: { message = '', 'receipt-id': receipt = '' } }) {
+      openSends.delete(receipt);
       const { user } = peer;
       if (command !== 'ERROR' || user === ordinaryUser) return;
       const { steps, clients } = scene.run;
@@ -65,6 +85,7 @@ export function checkLeftovers(scene: Scene): LawCheck {
         // Only an empty queue can become a stream, so the consumers of others decide whether `create` is needed.
         (message.endsWith('has no create permission') && 'x-queue-type' in peer.sent.at(-1)!.headers) ||
         changesKindOfDurable(scene, peer.sent.at(-1)!, message) ||
+        isIdOfWaitingSender(peer, message) ||
         lacksPermission(peer, peer.sent.at(-1)!);
       const ofOthers = (isExcused ? [] : steps.slice(0, scene.step)).flatMap((step, index) =>
         step.kind === 'frame' && clients[step.client]?.user !== user ? [index] : [],
