@@ -49,9 +49,19 @@ const returnBeforeGroupOfStalled: Step[] = [
   { ...toA, group: 'g' },
   { ...ack, first: 1, disturbed: { applied: 0, reached: 0, kept: 0, to: 0 } },
 ];
-const examples = [exchangeInFullQueue, nackOfTopicInRefusedCommit, ackForNextMaster, returnBeforeGroupOfStalled].map(
-  (one): [number, Step[]] => [1, one],
-);
+/** A worker gets two jobs after the first of them has lost that many connections. */
+function jobsAfterLosses(losses: number): Step[] {
+  const loss: Step[] = [timed, { do: 'end', by: 0, how: 'lost', disturbed: null }];
+  return [toA, toA, ...Array.from({ length: losses }, () => loss).flat(), { ...timed, prefetch: 2 }];
+}
+const examples = [
+  exchangeInFullQueue,
+  nackOfTopicInRefusedCommit,
+  ackForNextMaster,
+  returnBeforeGroupOfStalled,
+  jobsAfterLosses(1),
+  jobsAfterLosses(2),
+].map((one): [number, Step[]] => [1, one]);
 
 t.test('random requests and changes of master have the results that a simple model predicts', async (t) => {
   const property = fc.property(firstPositions, steps, (firstPosition, all) => {

@@ -348,7 +348,7 @@ export class Model {
   hasRoom({ held, prefetch, ackTimeoutMs }: Subscription, isForTopic: boolean): boolean {
     // Messages of a deleted queue take no room.
     const taken = held.filter(({ copy }) => (copy === null ? isForTopic : !isForTopic && this.copies.includes(copy)));
-    const isPaused = ackTimeoutMs > 0 && taken.some(({ copy }) => copy !== null && copy.lost > 0);
+    const isPaused = ackTimeoutMs > 0 && taken.some(({ copy }) => copy !== null && mustRunAlone(copy));
     return taken.length < prefetch && !isPaused;
   }
 
@@ -423,4 +423,9 @@ export class Model {
       else this.ownerships.delete(key);
     }
   }
+}
+
+/** A job runs alone after two lost connections, and after one if it is in its last attempt. */
+function mustRunAlone({ lost, count, queue }: Copy): boolean {
+  return lost > 1 || (lost === 1 && count + 1 >= policyOf(queue).maxDeliveries);
 }
