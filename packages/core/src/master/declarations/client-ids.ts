@@ -65,7 +65,7 @@ export class ClientIds {
     for (const claim of this.#claims) {
       const name = destinationOf(claim);
       if (claim.isGone) this.#claims.delete(claim);
-      else if (claim.isServed && this.#ownerOf(name) === undefined && this.#context.attachments.canDispatch(name)) {
+      else if (claim.isServed && this.#ownerOf(name) === undefined && this.#context.dispatcher.canDispatch(name)) {
         this.#claims.delete(claim);
         this.#owners.add(claim);
         this.#context.connections

@@ -68,11 +68,6 @@ export class Attachments {
     return this.#attachedNodes.get(epoch);
   }
 
-  /** False: a node that has not attached to this master may hold messages of the queue. */
-  canDispatch(queue: string): boolean {
-    return !this.awaited.hasMark(queue);
-  }
-
   /** Call it when all awaited nodes are silent. Queues then deliver the messages that these nodes cannot hold. */
   beginEarlyDeliveries(): void {
     if (this.awaited.areSilent) return;

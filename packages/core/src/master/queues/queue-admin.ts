@@ -143,7 +143,7 @@ export class QueueAdmin {
    * removes or moves messages of that queue.
    */
   awaitsHolders(queue: string): boolean {
-    return !this.#context.attachments.canDispatch(queue);
+    return !this.#context.dispatcher.canDispatch(queue);
   }
 
   /** Deletes messages permanently. `forced`: also unacknowledged ones, whose acknowledgements then have no effect. */

@@ -93,9 +93,9 @@ export class TimeCorrection {
   }
 
   *#stepsOfAll(step: TimeStep, held: HeldMessage[]): CorrectionSteps {
-    const { state, attachments } = this.#context;
+    const { state, dispatcher } = this.#context;
     for (const queue of [...state.queues.values()]) {
-      while (!attachments.canDispatch(queue.name)) yield 'later';
+      while (!dispatcher.canDispatch(queue.name)) yield 'later';
       if (isScheduleQueue(queue.name)) yield* this.#scheduleCorrection.steps(queue.name, step, held);
       else
         for (let priority = priorityMax; priority >= 0; priority--)
