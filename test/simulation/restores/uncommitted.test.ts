@@ -2,7 +2,7 @@
  * A restore makes the uncommitted entries of a cut-off master valid, and a producer's retry then confirms them.
  * Meanwhile, the next master of the original cluster has written different entries at the same positions. When the
  * restored broker is lost too, its disk must still bring the confirmed messages back, even to a broker that knows the
- * log of that next master.
+ * log of that next master. A broker that was itself restored from the cut-off master must not get them twice.
  */
 import t from 'tap';
 
@@ -89,3 +89,16 @@ for (const [how, restoreFirst] of Object.entries(firstRestores))
       t.same(await drill.take('/queue/q'), marked(['early', 'part', 'single']));
       t.same(await drill.say(durable('s')), marked(['news']));
     });
+
+for (const [how, restoreFirst] of Object.entries(firstRestores))
+  t.test(`a cut-off master is restored ${how}, and the next broker begins with the same disk`, async (t) => {
+    const state = await cutMasterOff();
+    const { drill, cutOffDisk, laterDisk } = state;
+    await restoreFirst(state);
+    await drill.say(...sends('/queue/q', ['second']));
+    const secondDisk = await drill.keepDisk(drill.master);
+    await drill.restoreEmptyNode(cutOffDisk);
+    await drill.restore(laterDisk);
+    t.equal((await drill.restore(secondDisk)).error, null);
+    t.same(await drill.take('/queue/q'), marked(['early', 'part', 'single', 'second']));
+  });

@@ -130,6 +130,14 @@ export function isOverruled(end: Ancestor, known: readonly LogReach[]): boolean 
   return later.length > 0 && !later.some(hasEnd);
 }
 
+/**
+ * Whether a cluster has kept the log of `end`'s cluster up to an entry of the same term as `end`. Up to the earlier of
+ * these two entries, it then has the entries that lead up to `end`, even if a later master has overruled them.
+ */
+export function continuesTermOf(end: Ancestor, { ancestors }: Lineage): boolean {
+  return ancestors.some(({ clusterId, term }) => clusterId === end.clusterId && term === end.term);
+}
+
 /** A log whose messages the broker has had: the broker's own log, or one that a reconciliation has compared. */
 export class KnownLog {
   readonly #shared: SharedEnd;

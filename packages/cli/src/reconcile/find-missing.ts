@@ -4,7 +4,7 @@ import { isNamedTopic, isRetainedQueue, isTemporary } from '@lockstep/kernel';
 import { messageHeaders } from '@lockstep/stomp-server';
 
 import type { BrokerView } from './broker-view.ts';
-import { entryIdAt, includes, isOverruled, KnownLog, sharedEnd } from './compare-logs.ts';
+import { continuesTermOf, entryIdAt, includes, isOverruled, KnownLog, sharedEnd } from './compare-logs.ts';
 import type { EntryId, Lineage, LogReach, SharedEnd } from './compare-logs.ts';
 import { lineageOfLog } from './kinship.ts';
 import { MissedRuns } from './missed-runs.ts';
@@ -47,6 +47,11 @@ export interface LogDifference {
   readonly hasHad: (position: number) => boolean;
   /** An operator has asked for these messages, although the broker may have had them. */
   readonly isRequested?: boolean;
+}
+
+/** The last entry that a restore has kept of an old cluster, and the positions that the restore has made valid. */
+interface OverruledEnd extends Ancestor {
+  readonly uncommitted: Ranges;
 }
 
 /**
@@ -122,12 +127,17 @@ export class MissingMessages {
     });
     const ownLacking = this.#broker.basis.successions.map(({ lacking }) => lacking);
     const openRanges = open.map((parts) => toRanges(parts));
-    const own = new KnownLog(shared, null, [...ownLacking, ...openRanges, ...this.#findOverruled(log, shared)]);
+    const ownOverruled = this.#findOverruled(log, shared)
+      .filter((end) => !continuesTermOf(end, this.#broker.lineage))
+      .map(({ uncommitted }) => uncommitted);
+    const own = new KnownLog(shared, null, [...ownLacking, ...openRanges, ...ownOverruled]);
     const isExact = open.length > 0 || this.#recordsOpenParts(log, shared);
     const { imported, inherited } = this.#sortReconciliations(log, shared.position);
     const others = this.#known.flatMap((extent) => {
       const end = sharedEnd(extent, lineage);
-      return end === null ? [] : [new KnownLog(end, extent, [extent.lacking, ...this.#findOverruled(log, end)])];
+      if (end === null) return [];
+      const overruled = this.#findOverruled(log, end).map(({ uncommitted }) => uncommitted);
+      return [new KnownLog(end, extent, [extent.lacking, ...overruled])];
     });
     const hasHad = (position: number): boolean =>
       [own, ...others].some((known) => known.has(entryIdAt(log.head, position)));
@@ -157,12 +167,13 @@ export class MissingMessages {
 
   /**
    * The source's cluster may stem from a restore that has made uncommitted entries valid (see `isOverruled`). Returns
-   * the positions of those entries, if a log that shares only the entries up to `shared` with the source may lack their
-   * messages.
+   * those restores, if a log that shares only the entries up to `shared` with the source may lack their messages.
    */
-  #findOverruled({ replica }: OldLog, shared: SharedEnd): readonly Ranges[] {
+  #findOverruled({ replica }: OldLog, shared: SharedEnd): readonly OverruledEnd[] {
     return replica.state.recoveries.successions.flatMap(({ uncommitted, ...end }) =>
-      uncommitted !== undefined && shared.position <= end.position && this.#isOverruled(end) ? [uncommitted] : [],
+      uncommitted !== undefined && shared.position <= end.position && this.#isOverruled(end)
+        ? [{ ...end, uncommitted }]
+        : [],
     );
   }
 
@@ -213,8 +224,12 @@ export class MissingMessages {
     // The source's cluster has imported all of `log`, including entries that were never committed. If the broker knows
     // a log with different entries at those positions, it may have skipped their messages (see `isOverruled`).
     const [lastTerm, position] = log.ends.at(-1) ?? [Infinity, 0];
-    if (this.#isOverruled({ clusterId: log.clusterId, position, term: lastTerm })) return false;
-    if (this.#known.some((known) => !known.isInherited && includes(known, log))) return true;
+    const last = { clusterId: log.clusterId, position, term: lastTerm };
+    if (this.#isOverruled(last)) return continuesTermOf(last, this.#broker.lineage) && this.#beginsWith(log);
+    return this.#known.some((known) => !known.isInherited && includes(known, log)) || this.#beginsWith(log);
+  }
+
+  #beginsWith(log: LogExtent): boolean {
     const { lineage, basis } = this.#broker;
     const end = sharedEnd(log, lineage);
     if (end === null || end.position === Infinity) return false;

@@ -15,6 +15,8 @@ const noRecords: LiveRecords = { retain() {}, release() {} };
 interface ReplayEnd {
   readonly index: number;
   readonly term: number;
+  /** The last entry that is known to be committed. */
+  readonly committedIndex: number;
   readonly uncommitted: Ranges | undefined;
 }
 
@@ -126,7 +128,7 @@ export class OldLog {
    */
   async replayUnbroken(records: LiveRecords): Promise<ReplayEnd> {
     let [index, term] = [this.baseIndex, entryIdAt(this.#base!, this.baseIndex).termMin];
-    const committedIndex = this.#committedIndex;
+    const committedIndex = Math.max(this.baseIndex, this.#committedIndex);
     let uncommitted: Ranges | undefined;
     for (let entry; (entry = await this.read(index + 1)) !== null; term = entry.term) {
       index++;
@@ -134,7 +136,7 @@ export class OldLog {
       if (index > committedIndex) uncommitted ??= toUncommitted(this.replica.state, index, this.head.lastIndex);
       this.replica.apply(index as LogPosition, entry.command, records);
     }
-    return { index, term, uncommitted };
+    return { index, term, committedIndex, uncommitted };
   }
 
   /**

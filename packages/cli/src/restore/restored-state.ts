@@ -25,7 +25,7 @@ export interface RestoredState {
 export async function loadRestoredState(log: OldLog): Promise<RestoredState> {
   const live = new LiveSet();
   await log.loadBase(live);
-  const { index, term, uncommitted } = await log.replayUnbroken(live);
+  const { index, term, committedIndex, uncommitted } = await log.replayUnbroken(live);
   const install: RestoredState['install'] = (ports, { broker, node }) => {
     const state = {
       clusterId: log.head.clusterId,
@@ -34,7 +34,7 @@ export async function loadRestoredState(log: OldLog): Promise<RestoredState> {
       chunks: log.replica.snapshot(),
       records: log.readRecords(toPositions(live)),
     };
-    const machine = createRecoveryMachine(ports.clock, { ...lossesOfCopy, uncommitted });
+    const machine = createRecoveryMachine(ports.clock, { ...lossesOfCopy, committedIndex, uncommitted });
     return installState({ ...ports, log: silentLogger }, { broker, node: node as NodeId }, state, machine);
   };
   return { index, install };

@@ -43,8 +43,8 @@ export interface Ancestor {
 /** The step from a former cluster to the next one: a takeover, or a restore into a stopped node. */
 export interface Succession extends Ancestor {
   /**
-   * Positions up to `position` whose messages the next cluster lacks: their records were missing, or their transactions
-   * open.
+   * Positions up to `position` whose messages the next cluster lacks: their records were missing, their transactions
+   * were open, or the kept log had uncommitted entries without a command there.
    */
   readonly lacking: Ranges;
   /**

@@ -15,7 +15,9 @@ export interface RecoveryLosses extends LogLosses {
    * used the same positions for different messages.
    */
   readonly mayBeCopy?: boolean;
-  /** For a snapshot that includes uncommitted entries: see `toUncommitted`. */
+  /** For a snapshot that includes uncommitted entries: the last entry that is known to be committed. */
+  readonly committedIndex?: number;
+  /** For such a snapshot: see `toUncommitted`. */
   readonly uncommitted?: Ranges | undefined;
 }
 
@@ -48,7 +50,8 @@ export function createRecoveryMachine(
     loseEnd: (missing, position, records, former) => {
       if (former !== null && former.level >= featureLevels.reconciliations) {
         const { clusterId, position: last, term, live } = former;
-        replica.noteSuccession({ clusterId, position: last, term, ...(uncommitted && { uncommitted }) }, missing, live);
+        const lacking = [...missing, ...findEmptyEnd(replica, known.committedIndex ?? extent.committedIndex, last)];
+        replica.noteSuccession({ clusterId, position: last, term, ...(uncommitted && { uncommitted }) }, lacking, live);
       }
       losses = { ...known, isEndLost: true, records: new Set([...known.records, ...missing]) };
       discard(replica, new Set(missing), position, records);
@@ -71,6 +74,19 @@ export function createRecoveryMachine(
     },
     leadershipChanged: () => {},
   };
+}
+
+/**
+ * Returns the uncommitted positions after the last command of a log. Another log of the cluster can have confirmed
+ * messages of an earlier term there, which a comparison of terms alone would take for part of this log.
+ *
+ * For example, node a writes a message at entry 11 in term 1, and is cut off. Node b begins term 2 with an empty entry
+ * 11, and stops. Then a is elected again, and commits its message. This cannot happen before a command of b, because a
+ * leader writes commands only after its first entry is committed.
+ */
+function findEmptyEnd({ state }: Replica, committedIndex: number, lastIndex: number): readonly number[] {
+  const first = Math.max(state.applied, committedIndex) + 1;
+  return Array.from({ length: Math.max(0, lastIndex + 1 - first) }, (_, i) => first + i);
 }
 
 /** Removes the messages with these records from their queues, by commands from position `first` on. */
