@@ -56,4 +56,5 @@ export const knownSeeds: readonly { readonly seed: number; readonly found: strin
   { seed: 820391, found: 'a transaction sent its reply although its ACK was for a second delivery, and had no effect' },
   { seed: 169368323, found: 'a node forgot the deliveries of a stalled consumer, whose return was never committed' },
   { seed: 309053535, found: 'delays ended early when a slave that was ahead of a restarted master took over' },
+  { seed: 164578270, found: 'a check overlooked the cold start of a node whose first attachment had got no answer' },
 ];

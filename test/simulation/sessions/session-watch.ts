@@ -96,12 +96,19 @@ export class SessionWatch {
     const { edge } = broker;
     const { seen, commands } = this;
     let attachedUnder = 0;
+    // A node learns the broker's time from the answer to its attachment. A master can fail before it answers.
+    let knowsTime = false;
+    const handleMasterMessage = edge.handleMasterMessage.bind(edge);
+    edge.handleMasterMessage = (message, effects) => {
+      knowsTime ||= message.type === 'attached';
+      handleMasterMessage(message, effects);
+    };
     if (broker.isMaster) seen['cold starts of masters']!++;
     const takeMessages = edge.takeMessages.bind(edge);
     edge.takeMessages = () => {
       const messages = takeMessages();
       if (!messages.some(({ type }) => type === 'attach')) return messages;
-      if (attachedUnder === 0 && broker.isMaster) seen['cold starts of masters']!++;
+      if (!knowsTime && broker.isMaster) seen['cold starts of masters']!++;
       if (attachedUnder > 0 && attachedUnder < commands.masterships) seen['attachments after a change of master']!++;
       if (messages.some(({ type }) => type === 'settle')) seen['attachments with settlements in flight']!++;
       if ((broker.master?.awaitedNodes.length ?? 0) > 0) seen['masters that waited for the attachment of a node']!++;
