@@ -71,9 +71,9 @@ export async function measure(
 
 /** CPU seconds of each node. */
 async function cpuBetween(cluster: Measured, fromMs: number, toMs: number): Promise<readonly number[]> {
-  await pause(fromMs - nowMs());
+  await pause(Math.max(0, fromMs - nowMs()));
   const before = await cpuOfNodes(cluster);
-  await pause(toMs - nowMs());
+  await pause(Math.max(0, toMs - nowMs()));
   const after = await cpuOfNodes(cluster);
   return after.map((cpu, i) => cpu - (before[i] ?? 0));
 }

@@ -58,9 +58,9 @@ export async function drain(cluster: Target, load: QueueLoad, seconds: number, w
   const measureFromMs = nowMs() + warmupMs;
   const measureToMs = measureFromMs + seconds * 1000;
   taking.go({ measureFromMs, measureToMs, drainToMs: measureToMs });
-  await pause(measureFromMs - nowMs());
+  await pause(Math.max(0, measureFromMs - nowMs()));
   const cpuBefore = await cpuSeconds(cluster);
-  await pause(measureToMs - nowMs());
+  await pause(Math.max(0, measureToMs - nowMs()));
   const cpu = (await cpuSeconds(cluster)) - cpuBefore;
   const [result] = await taking.results;
   const count = result?.count ?? 0;
