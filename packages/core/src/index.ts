@@ -210,6 +210,7 @@ export type {
   PendingSchedule,
   Ranges,
   ReconciliationOrder,
+  Succession,
 } from './model/recovery.ts';
 export { openParts, toLacking, toUncommitted } from './state/recovery/recovery-history.ts';
 export { partEpochOf, sourcesOf } from './model/commands/sequenced.ts';

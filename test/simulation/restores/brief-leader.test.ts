@@ -11,6 +11,9 @@ import { RestoreDrill } from './restore-drill.ts';
 
 interface LostCluster {
   readonly drill: RestoreDrill;
+  readonly emptyBackup: string;
+  /** Has the message `early`. */
+  readonly laterBackup: string;
   readonly briefLeader: SiteNode;
   readonly briefLeaderDisk: string;
   readonly masterDisk: string;
@@ -21,7 +24,9 @@ async function loseCluster(): Promise<LostCluster> {
   const { sites } = drill;
   const { wires, simulation } = sites.world;
   await sites.open();
+  const emptyBackup = await drill.backUp();
   await drill.say(...sends('/queue/q', ['early']));
+  const laterBackup = await drill.backUp();
   const { master } = drill;
   const slaves = sites.all.filter((one) => one !== master);
   const { client, say } = await drill.connect(master, [], 'producer');
@@ -41,7 +46,7 @@ async function loseCluster(): Promise<LostCluster> {
   client.stop();
   const masterDisk = await drill.keepDisk(master);
   sites.kill(voter);
-  return { drill, briefLeader, briefLeaderDisk, masterDisk };
+  return { drill, emptyBackup, laterBackup, briefLeader, briefLeaderDisk, masterDisk };
 }
 
 const restores: Readonly<Record<string, (cluster: LostCluster) => Promise<void>>> = {
@@ -57,4 +62,25 @@ for (const [how, restore] of Object.entries(restores))
     t.match((await drill.restore(masterDisk)).text, /^1 message imported/);
     t.match((await drill.restore(masterDisk)).text, /^0 messages imported/);
     t.same(await drill.take('/queue/q'), marked(['early', 'contested']));
+  });
+
+t.test('the disk of the restored leader does not hide the message from a third broker', async (t) => {
+  const { drill, emptyBackup, briefLeaderDisk, masterDisk } = await loseCluster();
+  await drill.restoreEmptyNode(briefLeaderDisk);
+  const secondDisk = await drill.keepDisk(drill.master);
+  await drill.restoreEmptyNode(emptyBackup);
+  await drill.restore(secondDisk);
+  await drill.restore(masterDisk);
+  t.same(await drill.take('/queue/q'), marked(['early', 'contested']));
+});
+
+for (const source of ['laterBackup', 'briefLeaderDisk'] as const)
+  t.test(`the restored leader gets no copies from a broker that has imported ${source}`, async (t) => {
+    const cluster = await loseCluster();
+    const { drill, emptyBackup, briefLeaderDisk } = cluster;
+    await drill.restoreEmptyNode(emptyBackup);
+    await drill.restore(cluster[source]);
+    const secondDisk = await drill.keepDisk(drill.master);
+    await drill.restoreEmptyNode(briefLeaderDisk);
+    t.match((await drill.restore(secondDisk)).text, /^0 messages imported/);
   });

@@ -1,5 +1,5 @@
 import { isInRanges, openParts, partEpochOf, readMessage, toLacking, toRanges } from '@lockstep/core';
-import type { Ancestor, LiveMessage, LogExtent, Ranges, RemoteInterest } from '@lockstep/core';
+import type { Ancestor, LiveMessage, LogExtent, Ranges, RemoteInterest, Succession } from '@lockstep/core';
 import { isNamedTopic, isRetainedQueue, isTemporary } from '@lockstep/kernel';
 import { messageHeaders } from '@lockstep/stomp-server';
 
@@ -125,7 +125,7 @@ export class MissingMessages {
       open.push(new Set(openParts(log.replica.state)));
       interests = log.replica.state.links.interests.all();
     });
-    const ownLacking = this.#broker.basis.successions.map(({ lacking }) => lacking);
+    const ownLacking = this.#broker.basis.successions.map(lackingOf);
     const openRanges = open.map((parts) => toRanges(parts));
     const ownOverruled = this.#findOverruled(log, shared)
       .filter((end) => !continuesTermOf(end, this.#broker.lineage))
@@ -149,7 +149,7 @@ export class MissingMessages {
     const extent = {
       ...reach,
       holes: log.holes,
-      lacking: joinRanges(lacking, ...state.recoveries.successions.map((one) => one.lacking)),
+      lacking: joinRanges(lacking, ...state.recoveries.successions.map(lackingOf)),
     };
     // `inherited` are older logs whose messages the source's cluster has imported. If the source has lost entries or
     // records, those logs may have the only copies, so they must not count as compared.
@@ -225,7 +225,8 @@ export class MissingMessages {
     // a log with different entries at those positions, it may have skipped their messages (see `isOverruled`).
     const [lastTerm, position] = log.ends.at(-1) ?? [Infinity, 0];
     const last = { clusterId: log.clusterId, position, term: lastTerm };
-    if (this.#isOverruled(last)) return continuesTermOf(last, this.#broker.lineage) && this.#beginsWith(log);
+    if (log.isCommitted !== true && this.#isOverruled(last))
+      return continuesTermOf(last, this.#broker.lineage) && this.#beginsWith(log);
     return this.#known.some((known) => !known.isInherited && includes(known, log)) || this.#beginsWith(log);
   }
 
@@ -233,6 +234,7 @@ export class MissingMessages {
     const { lineage, basis } = this.#broker;
     const end = sharedEnd(log, lineage);
     if (end === null || end.position === Infinity) return false;
+    if (basis.successions.some((one) => reachesIntoEmptyEnd(log, one))) return false;
     const lacking = joinRanges(...basis.successions.map((one) => one.lacking));
     const ends = log.ends.flatMap(([term]) => (term <= end.term ? [[term, end.position] as const] : []));
     return includes({ ...log, ends, holes: [], lacking }, log);
@@ -378,6 +380,16 @@ async function isImportedAt(log: OldLog, lineage: readonly EntryId[], imports: R
   const { position } = lineage.at(-1)!;
   const record = isInRanges(imports, position) ? ((await log.read(position))?.command ?? null) : null;
   return record !== null && partEpochOf(record) === 0;
+}
+
+/** Returns the positions at which another log of the former cluster may have messages that its successor lacks. */
+function lackingOf({ lacking, emptyEnd = [] }: Succession): Ranges {
+  return joinRanges(lacking, emptyEnd);
+}
+
+/** Whether the log has entries of an earlier term at the positions of `Succession.emptyEnd`. */
+function reachesIntoEmptyEnd({ ends }: LogExtent, { term, emptyEnd = [] }: Succession): boolean {
+  return emptyEnd.some(([first]) => ends.some(([endTerm, last]) => endTerm < term && last >= first));
 }
 
 function joinRanges(...all: readonly Ranges[]): Ranges {

@@ -57,13 +57,14 @@ export class OldLog {
   }
 
   /** How far the log goes, and for which terms it has every committed entry. See `LogExtent`. */
-  get reach(): Pick<LogExtent, 'decidedTerm' | 'ends'> {
+  get reach(): Pick<LogExtent, 'decidedTerm' | 'ends' | 'isCommitted'> {
     const { head } = this;
     const logs = this.#logs.map(([log]) => log);
     const isLatest = logs.every((log) => lastTermOf(log) <= lastTermOf(head));
     const decidedTerm =
       isLatest && isMajority(head, logs) ? lastTermOf(head) : entryIdAt(head, this.#committedIndex).termMin;
-    return { decidedTerm, ends: head.terms.map(([term, , last]) => [term, last]) };
+    const isCommitted = this.#committedIndex >= head.lastIndex;
+    return { decidedTerm, ends: head.terms.map(([term, , last]) => [term, last]), isCommitted };
   }
 
   get #committedIndex(): number {

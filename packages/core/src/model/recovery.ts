@@ -43,8 +43,8 @@ export interface Ancestor {
 /** The step from a former cluster to the next one: a takeover, or a restore into a stopped node. */
 export interface Succession extends Ancestor {
   /**
-   * Positions up to `position` whose messages the next cluster lacks: their records were missing, their transactions
-   * were open, or the kept log had uncommitted entries without a command there.
+   * Positions up to `position` whose messages the next cluster lacks: their records were missing, or their transactions
+   * open.
    */
   readonly lacking: Ranges;
   /**
@@ -53,6 +53,15 @@ export interface Succession extends Ancestor {
    * up to 0.7.0 has noted the step.
    */
   readonly uncommitted?: Ranges;
+  /**
+   * The positions after the last command of the kept log that were not known to be committed. Another log of the former
+   * cluster can have confirmed messages of an earlier term there. Left out in the same cases as `uncommitted`.
+   *
+   * For example, node a writes a message at entry 11 in term 1, and is cut off. Node b begins term 2 with an empty entry
+   * 11, and stops. Then a is elected again, and commits its message. This cannot happen once b has written a command,
+   * because a leader writes commands only after its first entry is committed.
+   */
+  readonly emptyEnd?: Ranges;
 }
 
 /** The part of a lost cluster's log that a reconciliation has dealt with. */
@@ -64,6 +73,8 @@ export interface LogExtent {
   readonly decidedTerm: number;
   /** For each term, the last entry that the log is known to have. Terms before `decidedTerm` can be left out. */
   readonly ends: readonly (readonly [term: number, index: number])[];
+  /** All entries of the log are known to be committed, as in a backup. Versions up to 0.7.0 leave it out. */
+  readonly isCommitted?: boolean;
   /** Entries that were on none of the disks. */
   readonly holes: Ranges;
   /** Like `Succession.lacking`. */
@@ -203,6 +214,7 @@ export const isReconciliationOrder: JsonCheck<ReconciliationOrder> = withFields<
       ancestors: arrayOf(isAncestor),
       decidedTerm: isCount,
       ends: isCountPairs,
+      isCommitted: orAbsent(isFlag),
       holes: isCountPairs,
       lacking: isCountPairs,
       isInherited: isFlag,

@@ -50,8 +50,9 @@ export function createRecoveryMachine(
     loseEnd: (missing, position, records, former) => {
       if (former !== null && former.level >= featureLevels.reconciliations) {
         const { clusterId, position: last, term, live } = former;
-        const lacking = [...missing, ...findEmptyEnd(replica, known.committedIndex ?? extent.committedIndex, last)];
-        replica.noteSuccession({ clusterId, position: last, term, ...(uncommitted && { uncommitted }) }, lacking, live);
+        const emptyEnd = findEmptyEnd(replica, known.committedIndex ?? extent.committedIndex, last);
+        const notes = { ...(uncommitted && { uncommitted }), ...(emptyEnd && { emptyEnd }) };
+        replica.noteSuccession({ clusterId, position: last, term, ...notes }, missing, live);
       }
       losses = { ...known, isEndLost: true, records: new Set([...known.records, ...missing]) };
       discard(replica, new Set(missing), position, records);
@@ -76,17 +77,10 @@ export function createRecoveryMachine(
   };
 }
 
-/**
- * Returns the uncommitted positions after the last command of a log. Another log of the cluster can have confirmed
- * messages of an earlier term there, which a comparison of terms alone would take for part of this log.
- *
- * For example, node a writes a message at entry 11 in term 1, and is cut off. Node b begins term 2 with an empty entry
- * 11, and stops. Then a is elected again, and commits its message. This cannot happen before a command of b, because a
- * leader writes commands only after its first entry is committed.
- */
-function findEmptyEnd({ state }: Replica, committedIndex: number, lastIndex: number): readonly number[] {
+/** See `Succession.emptyEnd`. Call it when the replica has applied all commands of the log. */
+function findEmptyEnd({ state }: Replica, committedIndex: number, lastIndex: number): Ranges | undefined {
   const first = Math.max(state.applied, committedIndex) + 1;
-  return Array.from({ length: Math.max(0, lastIndex + 1 - first) }, (_, i) => first + i);
+  return first <= lastIndex ? [[first, lastIndex]] : undefined;
 }
 
 /** Removes the messages with these records from their queues, by commands from position `first` on. */
