@@ -59,9 +59,9 @@ export const brokenBuilds: Readonly<Record<BrokenBuildName, BrokenBuild>> = {
       },
       // Otherwise the successor marks everything that the old master can have dispatched.
       {
-        file: 'core/build/src/master/nodes/attachments.js',
-        from: 'return !this.awaited.hasMark(queue);',
-        to: 'return true;',
+        file: 'core/build/src/master/dispatch/queue-dispatch.js',
+        from: 'awaited.hasMark(this.queue.name)',
+        to: 'false',
       },
     ],
     nemeses: ['isolate'],
