@@ -9,6 +9,7 @@ const ofPackages: Readonly<Record<string, readonly string[]>> = {
     'client-ids',
     'durable-subscriptions',
     'features.prop',
+    'job-state-streams',
     'master/dispatch/group-heads',
     'master/dispatch/group-room',
     'master/dispatch/groups',
@@ -34,6 +35,7 @@ const ofPackages: Readonly<Record<string, readonly string[]>> = {
     'master/master-links',
     'master/origin-turns',
     'master/outages',
+    'master/patterns',
     'master/refused-order.prop',
     'master/removed-links',
     'master/repair',
@@ -43,6 +45,8 @@ const ofPackages: Readonly<Record<string, readonly string[]>> = {
     'channel/message-codec.prop',
     'export/export-file',
     'history/broker-history',
+    'links/link-wire.prop',
+    'memory',
     'requests/malformed-json',
     'runner/session-outbox',
     'turns',
@@ -50,6 +54,7 @@ const ofPackages: Readonly<Record<string, readonly string[]>> = {
   platform: ['garbage-collector', 'node-tls'],
   'raft-log': [
     'driver/chaos',
+    'driver/cluster-bootstrap',
     'driver/compaction/cluster-compaction',
     'driver/compaction/compaction.prop',
     'driver/disk-limits/disk-faults',
@@ -67,9 +72,18 @@ const ofPackages: Readonly<Record<string, readonly string[]>> = {
     'driver/storage/corruption',
     'driver/storage/damage-below-snapshot',
     'driver/storage/damaged-member',
+    'node/safety.prop',
     'offline/survey',
   ],
-  server: ['embedded/job-handles', 'embedded/job-keys', 'embedded/settled-jobs.prop', 'embedded/takeover'],
+  server: [
+    'embedded/client-calls',
+    'embedded/create-broker',
+    'embedded/job-handles',
+    'embedded/job-keys',
+    'embedded/settled-jobs.prop',
+    'embedded/takeover',
+    'instance/reload',
+  ],
   'stomp-server': ['codec/codec.prop'],
   testkit: ['compliance'],
 };
@@ -80,6 +94,9 @@ const ofPackages: Readonly<Record<string, readonly string[]>> = {
  */
 export const longFiles: readonly string[] = [
   ...Object.entries(ofPackages).flatMap(([name, files]) => files.map((file) => `packages/${name}/build/test/${file}`)),
+  'scripts/build/bench/charts/charts',
+  'scripts/build/nightly/pieces',
+  'scripts/build/nightly/run-pieces',
   'scripts/build/shared/command-line',
   'test/build/chaos/nemeses/power-loss',
 ].map((file) => `${file}.test.js`);
