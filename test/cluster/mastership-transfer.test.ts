@@ -76,6 +76,8 @@ async function killMasterBesideCommands(t: Test, { cluster, progress, kill }: Lo
   const refused = await lockstep('send', cluster.failoverUri, '/queue/*', 'x');
   t.equal(refused.code, 1, refused.stderr);
   await progress(100);
+  // The run ends only when all alarms have ended, including `member-down`.
+  cluster.revive(master);
 }
 
 t.test('no message is lost when the master ends', async (t) => {
