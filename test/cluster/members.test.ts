@@ -92,6 +92,7 @@ t.test('adding two nodes and removing the master under load loses no message', a
     const taken = await lockstep('transfer', ...adminOf(last));
     t.equal(taken.code, 0, taken.stderr);
     await progress(200);
+    cluster.revive(next);
   });
 });
 
@@ -111,6 +112,7 @@ t.test('replacing a dead node under load loses no message', async (t) => {
     await progress(300);
     await kill(master);
     await progress(300);
+    cluster.revive(master);
   });
 });
 
