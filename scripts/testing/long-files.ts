@@ -89,7 +89,7 @@ const ofPackages: Readonly<Record<string, readonly string[]>> = {
 };
 
 /**
- * The suite `long`: unit tests that take about two seconds of CPU time or more. Without them, `pnpm test` ends within
+ * The suite `long`: unit tests that take about two seconds of CPU time or more. Without them, `pnpm test` takes about
  * three minutes on two cores.
  */
 export const longFiles: readonly string[] = [
