@@ -20,6 +20,7 @@ export const releasedCommits = {
   '0.5.0': 'a57013f3b40cb8663f5b198b51c9a521cf1a1ec6',
   '0.6.0': '0c19151a04ddf70701ef2d7c4ab0e3b505ffb874',
   '0.7.0': '9e76bbc2f5a532d1133a02a0ae0dda88ea1ff9cc',
+  '0.8.0': 'b623337f42b5a2d153a8c6c61a670137562a946b',
 } as const;
 
 export type ReleasedVersion = keyof typeof releasedCommits;
