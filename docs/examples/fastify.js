@@ -8,7 +8,7 @@ const broker = await createBroker({ data: './data', listeners: [{ stomp: STOMP_P
 const app = fastify();
 app.addHook('onClose', () => broker.close());
 app.get('/queues', () => broker.queues());
-for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => void app.close());
+for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => void app.close());
 
 const address = await app.listen({ port: Number(PORT) });
 console.log(`${address}/queues shows the queues of ${broker.url}`);

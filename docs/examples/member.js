@@ -8,7 +8,7 @@ const broker = await createBroker({
   data: `./data/${node}`,
   cluster: { members: { a: `127.0.0.1:${a}`, b: `127.0.0.1:${b}`, c: `127.0.0.1:${c}` } },
 });
-for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => void broker.close());
+for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => void broker.close());
 
 await broker.ready();
 console.log(`${node} serves clients at ${broker.url}`);

@@ -1,28 +1,32 @@
 import { fork } from 'node:child_process';
+import { once } from 'node:events';
+import { setTimeout } from 'node:timers/promises';
 
 import { createBroker } from 'lockstep';
 import { connect } from 'lockstep/client';
 
 const [url] = process.argv.slice(2);
+// Not `process.once`: the worker gets the signal twice, from systemd or the terminal and from its parent.
+const onStop = (stop) => process.on('SIGINT', stop).on('SIGTERM', stop);
 
 if (url === undefined) {
   const broker = await createBroker({ data: './data' });
   let worker;
   let isStopping = false;
-  const startWorker = () => {
-    worker = fork(process.argv[1], [broker.url]);
-    worker.once('exit', () => (isStopping ? void broker.close() : startWorker()));
-  };
-  const stop = () => {
+  onStop(() => {
     isStopping = true;
     worker.kill();
-  };
-  startWorker();
-  for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, stop);
+  });
   console.log(broker.url);
+  for (;;) {
+    worker = fork(process.argv[1], [broker.url]);
+    await Promise.all([once(worker, 'exit'), setTimeout(1000)]); // at most one start a second
+    if (isStopping) break;
+  }
+  await broker.close();
 } else {
   const client = await connect(url);
-  for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => void client.close({ timeoutMs: 20_000 }));
+  onStop(() => void client.close({ timeoutMs: 20_000 }));
   await client.work('/queue/orders', (job) => {
     console.log(`${job.text()}, attempt ${job.attempt}`); // the work
   });

@@ -103,3 +103,20 @@ t.test('workers.js makes a dead letter of a job that crashes its worker, and run
   await client.close();
   t.equal(await example.stop(), 0);
 });
+
+t.test('workers.js finishes its running job if both processes get SIGTERM', async (t) => {
+  const source = readFileSync(join(examples, 'workers.js'), 'utf8');
+  // The job gets the parent's signal, and then one more, as from systemd. It has no listener of its own at that moment.
+  const job = `
+    await once(process, 'SIGTERM');
+    process.kill(process.pid, 'SIGTERM');
+    await once(process, 'SIGTERM');
+    console.log('finished');`;
+  writeFileSync(join(folder, 'stopped.js'), source.replace('(job) =>', 'async $&').replace('// the work', job));
+  const example = new Example(t, ['stopped.js']);
+  const client = await connect(await example.nextLine(), { connectTimeoutMs: Infinity });
+  await client.send('/queue/orders', 'long');
+  await client.close();
+  t.equal(await example.nextLine(), 'long, attempt 1');
+  t.same(await Promise.all([example.stop(), example.nextLine()]), [0, 'finished']);
+});
