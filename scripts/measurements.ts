@@ -14,6 +14,7 @@ export const measurements = {
   'deep-queue': 'memory and speed with millions of messages in one queue',
   keys: 'the memory of a million messages with keys, through a fail-over and a restore',
   endurance: 'growth of memory, disk use, file descriptors and latencies during hours of mixed load',
+  'failover-recipe': 'time that clients wait for a silent node with the settings for a local network',
   'failover-times': 'time that clients wait when one of three nodes fails or transfers mastership',
   growth: 'memory and CPU time for each thing that clients or settings can create',
   hub: 'memory, CPU time and delays of a hub and its branches, with up to a million subscriptions',

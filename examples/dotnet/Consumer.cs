@@ -1,12 +1,9 @@
 using System;
 using System.Text;
 using Apache.NMS;
-using Apache.NMS.Stomp;
 
 public static class Consumer
 {
-    const string Nodes = "stomp:failover:(tcp://127.0.0.1:61613,tcp://127.0.0.1:61623,tcp://127.0.0.1:61633)";
-
     // The library treats a message with content-length as binary.
     static string TextOf(IMessage message)
     {
@@ -16,17 +13,16 @@ public static class Consumer
 
     public static void Main()
     {
-        using (IConnection connection = new ConnectionFactory(Nodes).CreateConnection("shop", "secret"))
-        using (ISession session = connection.CreateSession(AcknowledgementMode.IndividualAcknowledge))
-        using (IMessageConsumer consumer = session.CreateConsumer(session.GetQueue("orders")))
+        Broker.Run(session =>
         {
-            connection.Start();
+            IMessageConsumer consumer = session.CreateConsumer(session.GetQueue("orders"));
             while (true)
             {
                 IMessage message = consumer.Receive();
+                if (message == null) throw new NMSConnectionException("the connection is lost");
                 Console.WriteLine(TextOf(message)); // process the message, then acknowledge it
                 message.Acknowledge();
             }
-        }
+        });
     }
 }

@@ -2,13 +2,15 @@ import { RxStomp } from '@stomp/rx-stomp';
 import { WebSocket } from 'ws'; // Node.js only: browsers have WebSocket
 
 const nodes = ['ws://127.0.0.1:61614', 'ws://127.0.0.1:61624', 'ws://127.0.0.1:61634'];
-let attempts = 0;
+let attempts = Math.floor(Math.random() * nodes.length);
 
 const stomp = new RxStomp();
 stomp.configure({
   webSocketFactory: () => new WebSocket(nodes[attempts++ % nodes.length], 'v12.stomp'),
   connectHeaders: { login: 'shop', passcode: 'secret' },
-  reconnectDelay: 500,
+  reconnectDelay: 1000,
+  connectionTimeout: 5000,
+  discardWebsocketOnCommFailure: true, // a silent node does not confirm the close
 });
 stomp.stompErrors$.subscribe(({ headers }) => console.error(headers.message));
 

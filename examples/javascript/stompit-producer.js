@@ -1,10 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { createInterface } from 'node:readline';
-import stompit from 'stompit';
-
-const servers = 'failover:(tcp://127.0.0.1:61613,tcp://127.0.0.1:61623,tcp://127.0.0.1:61633)';
-const connectHeaders = { host: 'localhost', login: 'shop', passcode: 'secret', 'heart-beat': '10000,10000' };
-const failover = new stompit.ConnectFailover(servers, { maxReconnectDelay: 1000, connect: { connectHeaders } });
+import { stayConnected } from './stompit-connect.js';
 
 const unconfirmed = new Map(); // bodies by duplicate-id, in the order in which they were sent
 let connection = null;
@@ -24,14 +20,8 @@ function send(id, body) {
 }
 
 // After each reconnect, repeat what has no RECEIPT. The broker stores one message per duplicate-id.
-failover.connect((failure, client, reconnect) => {
-  if (failure) throw failure;
-  const onLost = () => {
-    connection = null;
-    reconnect();
-  };
-  client.once('error', onLost);
-  client.once('end', onLost);
+stayConnected((client) => {
+  client.once('error', () => (connection = null));
   connection = client;
   for (const [id, body] of unconfirmed) send(id, body);
   endIfDone();

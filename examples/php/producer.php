@@ -7,17 +7,20 @@ function send_once(string $destination, string $body): void
     static $stomp = null;
     $id = bin2hex(random_bytes(16));
     while (true) {
-        $stomp ??= connect_to_broker();
         try {
-            if ($stomp->send($destination, $body, ['duplicate-id' => $id, 'receipt' => $id])) {
-                return;
-            }
-        } catch (StompException $lost) {
+            $stomp ??= connect_to_broker();
+            $stomp->setReadTimeout(32); // a SEND to a full queue gets its ERROR after 30 s
+            check($stomp, $stomp->send($destination, $body, ['duplicate-id' => $id, 'receipt' => $id]));
+            return;
+        } catch (StompException $error) {
+            error_log($error->getMessage());
+            $stomp = $error = null; // closes the connection
+            sleep(1);
         }
-        $stomp = null;
     }
 }
 
+stream_set_timeout(STDIN, -1); // if the input is a socket, PHP would end it after a quiet minute
 while (($line = fgets(STDIN)) !== false) {
     send_once('/queue/orders', rtrim($line, "\n"));
     echo 'stored ', $line;

@@ -1,5 +1,6 @@
 package com.example.orders;
 
+import io.netty.channel.ChannelOption;
 import java.net.InetSocketAddress;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -26,7 +27,9 @@ public class WebSocketConfiguration implements WebSocketMessageBrokerConfigurer 
   public void configureMessageBroker(MessageBrokerRegistry registry) {
     // Each connection, and each attempt after a failure, goes to the next node.
     var client = new ReactorNettyTcpClient<>(
-        builder -> builder.remoteAddress(() -> NODES.get(Math.floorMod(attempts.getAndIncrement(), NODES.size()))),
+        builder -> builder
+            .option(ChannelOption.CONNECT_TIMEOUT_MILLIS, 5000)
+            .remoteAddress(() -> NODES.get(Math.floorMod(attempts.getAndIncrement(), NODES.size()))),
         new StompReactorNettyCodec());
     registry.setApplicationDestinationPrefixes("/app");
     registry.enableStompBrokerRelay("/queue/", "/topic/", "/exchange/")

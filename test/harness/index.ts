@@ -9,6 +9,8 @@ export { readQueueCounts } from './queue-counts.ts';
 export type { QueueCounts } from './queue-counts.ts';
 export { findNode } from '../package/run-command.ts';
 export { freePorts } from './free-ports.ts';
+export { enterOwnNetwork } from './packet-filter.ts';
+export { FailoverRecipe } from '../clients/failover-recipe.ts';
 export { ImitatedBranch } from './imitated-branch.ts';
 export { ProcessCluster } from './process-cluster.ts';
 export type { ProcessClusterOptions, ProcessNode } from './process-cluster.ts';

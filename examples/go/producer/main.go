@@ -2,34 +2,57 @@ package main
 
 import (
 	"bufio"
+	"crypto/rand"
+	"encoding/hex"
 	"fmt"
+	"log"
 	"os"
+	"time"
 
 	"example.com/orders/broker"
 	"github.com/go-stomp/stomp/v3"
 )
 
-var connection = broker.Connect()
+var connection *stomp.Conn
+
+func send(destination, id, body string) (err error) {
+	if connection == nil {
+		if connection, err = broker.Connect(); err != nil {
+			return err
+		}
+	}
+	err = connection.Send(destination, "text/plain", []byte(body),
+		stomp.SendOpt.Receipt, stomp.SendOpt.Header("duplicate-id", id))
+	if err != nil {
+		connection.MustDisconnect()
+		connection = nil
+	}
+	return err
+}
 
 // sendOnce repeats the SEND until its RECEIPT arrives. The broker stores one message per duplicate-id.
-func sendOnce(destination, id, body string) {
+func sendOnce(destination, body string) {
+	id := make([]byte, 16)
+	if _, err := rand.Read(id); err != nil {
+		log.Fatal(err)
+	}
 	for {
-		err := connection.Send(destination, "text/plain", []byte(body),
-			stomp.SendOpt.Receipt, stomp.SendOpt.Header("duplicate-id", id))
+		err := send(destination, hex.EncodeToString(id), body)
 		if err == nil {
 			return
 		}
-		connection = broker.Connect()
+		log.Print(err)
+		time.Sleep(time.Second)
 	}
 }
 
 func main() {
-	run := os.Getpid()
 	lines := bufio.NewScanner(os.Stdin)
-	for number := 1; lines.Scan(); number++ {
-		// Use a name of your own, such as the order's number: it must not be used for another message.
-		sendOnce("/queue/orders", fmt.Sprintf("orders-%d-%d", run, number), lines.Text())
+	for lines.Scan() {
+		sendOnce("/queue/orders", lines.Text())
 		fmt.Println("stored", lines.Text())
 	}
-	connection.Disconnect()
+	if err := lines.Err(); err != nil {
+		log.Fatal(err)
+	}
 }

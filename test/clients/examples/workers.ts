@@ -1,4 +1,5 @@
 /** Adds to an example consumer what docs/clients/queues.md advises for workers. */
+import { withAsyncHandler } from './libraries.ts';
 
 export interface WorkerOptions {
   readonly queue: string;
@@ -46,17 +47,17 @@ const additions: Readonly<Record<string, Additions>> = {
       'connection.send("RESULTS", frame.body, transaction=transaction)',
       'connection.ack(frame.headers["ack"], transaction=transaction)',
       'connection.commit(transaction)',
-    ].join(`\n${' '.repeat(12)}`),
+    ].join(`\n${' '.repeat(16)}`),
   },
   ruby: {
     ackHeader: "'ack' => 'client-individual'",
     header: withArrow,
-    ack: 'client.acknowledge(message)',
+    ack: "broker.ack(message.headers['ack'])",
     job: `sleep 0.05 until File.exist?('GATE')
-      client.begin('job')
-      client.publish('RESULTS', message.body, transaction: 'job')
-      client.acknowledge(message, transaction: 'job')
-      client.commit('job')`,
+      broker.begin('job')
+      broker.publish('RESULTS', message.body, transaction: 'job')
+      broker.ack(message.headers['ack'], transaction: 'job')
+      broker.commit('job')`,
   },
   'Net::Stomp': {
     ackHeader: "ack => 'client-individual'",
@@ -71,7 +72,7 @@ const additions: Readonly<Record<string, Additions>> = {
   'php-stomp': {
     ackHeader: "'ack' => 'client-individual'",
     header: withArrow,
-    ack: "$stomp->ack($frame->headers['message-id'], ['subscription' => 'orders']);",
+    ack: "check($stomp, $stomp->ack($frame->headers['message-id'], ['subscription' => 'orders']));",
     job: `while (!file_exists('GATE')) usleep(50_000);
       @$stomp->begin('job');
       @$stomp->send('RESULTS', $frame->body, ['transaction' => 'job']);
@@ -97,9 +98,7 @@ export function asWorker(library: string, source: string, { queue, gate, ackTime
   const headers = [ackHeader, header('lockstep-worker', 'true'), header('max-deliveries', '0')];
   if (ackTimeoutMs > 0) headers.push(header('ack-timeout', String(ackTimeoutMs)));
   if (!source.includes(ackHeader) || !source.includes(ack)) throw new Error(`the example of ${library} has changed`);
-  return source
-    .replace('/queue/orders', `/queue/${queue}`)
-    .replace(/\((?:message|readError, body)\) =>/, 'async $&')
+  return withAsyncHandler(source)
     .replace(ackHeader, headers.join(', '))
-    .replace(ack, () => job.replace('GATE', gate).replace('RESULTS', `/queue/${queue}-results`));
+    .replace(ack, () => job.replace('GATE', gate).replace('RESULTS', `${queue}-results`));
 }

@@ -1,0 +1,31 @@
+# A connection to the next node. Its calls die after an ERROR, or if the node is gone or silent.
+package Broker;
+use strict;
+use warnings;
+use parent 'Net::Stomp';
+use List::Util 'shuffle';
+use Socket 'SO_SNDTIMEO';
+
+my @hosts = shuffle map { { hostname => '127.0.0.1', port => $_ } } 61613, 61623, 61633;
+
+sub new {
+    my ($class) = @_;
+    push @hosts, shift @hosts;
+    my $self = $class->SUPER::new({ %{ $hosts[0] }, timeout => 15 });
+    $self->socket->sockopt(SO_SNDTIMEO, pack 'l!l!', 10, 0);    # seconds for which a write may block
+    # The library sends no heart-beats, but each one from the node restarts the timeout.
+    $self->connect({ login => 'shop', passcode => 'secret', 'accept-version' => '1.1', host => 'localhost',
+                     'heart-beat' => '0,10000' });
+    return $self;
+}
+
+sub receive_frame {
+    my $frame = shift->SUPER::receive_frame or die "the connection is lost\n";
+    die $frame->headers->{message}, "\n" if $frame->command eq 'ERROR';
+    return $frame;
+}
+
+# The library would connect again without a pause, also in the middle of a transaction.
+sub _reconnect { die "the connection is lost\n" }
+
+1;
