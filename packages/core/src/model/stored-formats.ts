@@ -5,7 +5,6 @@ import { findUnknownOutcome } from './commands/settlements-reader.ts';
 import { innerTypeAt } from './commands/sequenced.ts';
 import { sectionType, stateSnapshotVersion } from '../snapshot/format.ts';
 
-const input = new ByteReader();
 const knownTypes: ReadonlySet<number> = new Set(Object.values(commandType));
 const knownInSequence: ReadonlySet<number> = new Set([
   commandType.enqueue,
@@ -43,9 +42,10 @@ export const storedFormats: StoredFormats = {
     if (version !== commandVersion)
       return `command version ${version}, and this program reads version ${commandVersion}`;
     if (isSequencedMessage(bytes, from, end)) return null;
+    const input = new ByteReader();
     input.start(bytes, from, end);
     try {
-      return findUnknownPart();
+      return findUnknownPart(input);
     } catch (error) {
       if (error instanceof AssertionError) return 'a command of an unknown layout';
       throw error;
@@ -53,7 +53,7 @@ export const storedFormats: StoredFormats = {
   },
 
   unknownInSnapshot(beginning) {
-    input.start(beginning);
+    const input = new ByteReader(beginning);
     try {
       input.number();
       const isHead = input.byte() === sectionType.head;
@@ -76,7 +76,7 @@ function isSequencedMessage(bytes: Uint8Array, from: number, end: number): boole
   return at < end && bytes[at] === commandType.enqueue;
 }
 
-function findUnknownPart(): string | null {
+function findUnknownPart(input: ByteReader): string | null {
   input.skip(1);
   let type = input.byte();
   if (!knownTypes.has(type)) return `a command of the unknown type ${type}`;
