@@ -47,6 +47,23 @@ t.test('the states of the last hour stay, and make room when they are older', as
   t.equal(write(bench, large, 200), undefined);
 });
 
+t.test('a burst takes the states of a quiet queue only when SENDs are about to be refused', async (t) => {
+  const bench = new Bench(options);
+  write(bench, small, 200);
+  passHours(bench, 2);
+  write(bench, large, 300);
+  write(bench, '/queue/second.job-states', 300);
+  bench.pass(5000);
+  t.equal(depthOf(bench, small), 200);
+  for (let round = 0; round < 11; round++) {
+    t.equal(write(bench, large, 20), undefined);
+    bench.pass(2000);
+  }
+  t.match(write(bench, large, 100), /streams take/);
+  bench.pass(5000);
+  t.equal(depthOf(bench, small), Math.floor(0.02 * (1000 - 3 * 48)), 'so few states would not help');
+});
+
 t.test('states keep most of the room that other streams leave, and all records if these leave none', async (t) => {
   const bench = new Bench(options);
   write(bench, small, 50);

@@ -20,8 +20,21 @@ const keptMs = hourMs;
  * broker without other streams below the alarm `streams-full`.
  */
 const roomShare = 0.75;
+/** When the states take more than this part of the room, SENDs are about to be refused. */
+const urgentShare = 0.95;
+/** Small streams keep this part of the room together in any case, since it would put off a refusal only for a moment. */
+const sparedShare = 0.02;
 /** Messages that one call of `findExcess` walks over. */
 const foundAtOnceMax = 16_000;
+
+/** A stream, while `findExcess` takes its oldest messages. */
+interface YieldingStream {
+  readonly queue: Queue;
+  /** The amount of the resource that its remaining messages take. */
+  amount: number;
+  /** The position of the last message that is taken. */
+  through: number;
+}
 
 /**
  * Lockstep's client records the states of jobs in streams. This class finds the oldest of these states that must be
@@ -98,23 +111,46 @@ export class JobStateStreams {
       const room = bound - (own[resource] - ofStates);
       // If other messages fill the bound by themselves, removing job states would not let any SEND pass, so none are
       // removed.
-      let excess = room <= 0 ? 0 : ofStates - roomShare * room;
-      for (const { queue } of streams.toSorted((one, other) => other.cost[resource] - one.cost[resource])) {
-        if (excess <= 0) break;
-        excess -= this.#takeOldest(queue, resource, excess);
-      }
+      if (room <= 0) continue;
+      const yielding = streams.map(({ queue, cost }) => ({ queue, amount: cost[resource], through: 0 }));
+      this.#shareRoom(
+        yielding.toSorted((one, other) => other.amount - one.amount),
+        resource,
+        room,
+      );
     }
   }
 
+  /**
+   * Takes the excess from the streams, which are sorted by falling size. Each keeps an equal share, unless the states of
+   * the last hour, which cannot be taken, are about to fill the room.
+   */
+  #shareRoom(streams: readonly YieldingStream[], resource: Resource, room: number): void {
+    const equalShare = (roomShare * room) / streams.length;
+    const large = streams.filter(({ amount }) => amount > equalShare);
+    const small = streams.slice(large.length);
+    const take = (from: readonly YieldingStream[], excess: number, keptEach: number): void => {
+      let left = excess;
+      for (const stream of from) {
+        if (left <= 0) return;
+        left -= this.#takeOldest(stream, resource, Math.min(left, stream.amount - keptEach));
+      }
+    };
+    take(large, sumOf(streams) - roomShare * room, equalShare);
+    take(large, sumOf(streams) - urgentShare * room, 0);
+    take(small, Math.min(sumOf(streams) - urgentShare * room, sumOf(small) - sparedShare * room), 0);
+  }
+
   /** Adds the oldest messages of the stream to the result, up to that amount of the resource. Returns their amount. */
-  #takeOldest(queue: Queue, resource: Resource, amount: number): number {
+  #takeOldest(stream: YieldingStream, resource: Resource, amount: number): number {
+    const { queue } = stream;
     const { state, options, now } = this.#ports;
     const { name, list } = queue;
     const policy = { ...options.policyOf(name), retainedMs: keptMs };
     const firstKept = findFirstNewer(state.messages.streams, queue, policy, now());
     const taken = new Cost();
     const overheadBytes = overheadBytesOf(name);
-    let through = 0;
+    let { through } = stream;
     while (taken[resource] < amount && this.#found < foundAtOnceMax && list.findFrom(through + 1)) {
       if (list.position >= firstKept) break;
       through = list.position;
@@ -122,8 +158,14 @@ export class JobStateStreams {
       this.#found++;
     }
     if (through > (this.#excess.get(name) ?? 0)) this.#excess.set(name, through);
+    stream.through = through;
+    stream.amount -= taken[resource];
     return taken[resource];
   }
+}
+
+function sumOf(streams: readonly YieldingStream[]): number {
+  return streams.reduce((sum, { amount }) => sum + amount, 0);
 }
 
 function costOfMessages({ name, list, bytes }: Queue): Cost {
