@@ -1,4 +1,5 @@
 import { blockedTooLong } from '../session/frame-error.ts';
+import { namesJobStates } from '../session/keys/send-key.ts';
 import { frameMemoryBytes } from './buffered-frames.ts';
 import type { BlockedProducer, BrokerPort, SessionEndpoint } from '@lockstep/core';
 import { BudgetShare } from '@lockstep/kernel';
@@ -40,6 +41,9 @@ const checkEveryMs = 1000;
 /**
  * The SENDs and COMMITs of a client with `on-refusal:continue` that wait for room in a queue, up to
  * `limits.parkedBytes`. Frames with a common destination keep their order, and all others pass them.
+ *
+ * A COMMIT does not hold up a stream of job states. Lockstep's client adds a job's record to the transaction of its
+ * handler, and all other jobs of the worker need the same stream. The records of different jobs need no order.
  */
 export class DeferredSends {
   /** Whether a full queue may have got room since `processNext` last found no frame to process. */
@@ -87,7 +91,12 @@ export class DeferredSends {
     if (this.#followsAll(frame) || this.#share.bytes >= limits.parkedBytes) return false;
     if (!this.#share.resize(this.#share.bytes + bytes)) return false;
     producers.adjustWaitingBytes(bytes);
-    const destinations = [...new Set(session.destinationsOf(frame))];
+    const needsLane = (destination: string): boolean =>
+      frame.command !== 'COMMIT' ||
+      destination === blocked.destination ||
+      this.#lanes.has(destination) ||
+      !this.#isJobStates(destination);
+    const destinations = [...new Set(session.destinationsOf(frame))].filter(needsLane);
     const deferred = { frame: frame.copy(), destinations, sinceMs: clock.monotonicMs(), blocked };
     this.#frames.add(deferred);
     if (frame.command === 'COMMIT') this.#committing.add(frame.header('transaction'));
@@ -132,12 +141,19 @@ export class DeferredSends {
   /**
    * Whether the frame must wait until all deferred frames are done. A DISCONNECT always must. While a COMMIT is
    * deferred, so must an UNSUBSCRIBE, which would void the COMMIT's ACKs, and a frame that reuses the id of that
-   * transaction.
+   * transaction. A worker's readers of job states come and go, and have no ACKs in transactions.
    */
   #followsAll(frame: Frame): boolean {
     if (frame.command === 'DISCONNECT') return true;
     if (this.#committing.size === 0) return false;
-    return frame.command === 'UNSUBSCRIBE' || this.#committing.has(frame.header('transaction'));
+    if (frame.command !== 'UNSUBSCRIBE') return this.#committing.has(frame.header('transaction'));
+    const { deliveries, broker } = this.#parts.session.context;
+    const subscription = deliveries.findById(frame.header('id') ?? '');
+    return subscription === undefined || !this.#isJobStates(broker.toCanonical(subscription.destination));
+  }
+
+  #isJobStates(destination: string): boolean {
+    return namesJobStates(destination) && this.#parts.port.isStream(destination);
   }
 
   #isFirst(deferred: DeferredFrame): boolean {

@@ -21,7 +21,9 @@ const NO_BYTES = new Uint8Array(0);
 /** The last result of `planHandle` for a single queue. It depends on nothing but the queue's name. */
 let lastHandle: { readonly queue: string; readonly lines: Plan } = { queue: '', lines: [] };
 
-const statesOf = (queue: string): string => `${queue}.job-states`;
+const statesSuffix = '.job-states';
+const statesOf = (queue: string): string => queue + statesSuffix;
+export const namesJobStates = (destination: string): boolean => destination.endsWith(statesSuffix);
 const refuse = (problem: string, hint: string): FrameError => new FrameError({ message: `SEND: ${problem}`, hint });
 
 /** A quick test that decodes nothing. False: the frame certainly has no header of a key or a handle. */
