@@ -136,6 +136,7 @@ export const brokerFrames: readonly (readonly [frame: string, headers: readonly 
         'lockstep-last-delivery',
         'With `lockstep-worker`: `true` if `delivery-count` has reached its limit. Never for dead letters, streams and plain topic subscriptions.',
       ],
+      ['lockstep-ack-timeout', 'With `lockstep-worker`: the acknowledgement timeout in milliseconds, if there is one.'],
       ['timestamp', "When the broker received the message, in milliseconds since 1970, or the sender's own timestamp."],
       ['persistent', '`true` if the message is on disk and was not sent with `persistent:false`.'],
       ['priority', '0 to 9.'],

@@ -223,7 +223,14 @@ export class Deliveries {
       destination,
       subscription.isBrowser,
       subscription.worker !== null && this.#isLast(delivery, subscription.worker.maxDeliveries),
+      this.#ackTimeoutOf(subscription, delivery),
     );
+  }
+
+  /** The acknowledgement timeout that a MESSAGE names; Infinity: none. Only workers learn it. */
+  #ackTimeoutOf({ worker, mode }: Subscription, { message, offset }: Delivery): number {
+    if (worker === null || mode === 'auto' || offset !== undefined) return Infinity;
+    return Math.min(worker.ackTimeoutMs, this.#broker.policyOf(plainName(message.destination)).ackTimeoutMs);
   }
 
   /** Whether the message leaves its queue if this delivery fails. A dead letter and a stream's message never do. */

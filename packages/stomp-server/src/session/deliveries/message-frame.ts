@@ -63,6 +63,7 @@ export function writeMessageFrame(
   destination: string = plainName(delivery.message.destination),
   isBrowser: boolean = false,
   isLast: boolean = false,
+  ackTimeoutMs: number = Infinity,
 ): void {
   const { message } = delivery;
   const { version } = writer;
@@ -76,6 +77,7 @@ export function writeMessageFrame(
   if (version === '1.2' || hasCountedBody(message.envelope)) writer.number(CONTENT_LENGTH, body.length);
   writer.headerBlock(deliveryLines(delivery));
   if (isLast) writer.header('lockstep-last-delivery', 'true');
+  if (ackTimeoutMs !== Infinity) writer.number('lockstep-ack-timeout', Math.ceil(ackTimeoutMs));
   if (delivery.isGap !== undefined) writer.header(STREAM_OFFSET, messageId);
   if (delivery.isGap === true) writer.header('gap', 'true');
   // A dead letter no longer expires.

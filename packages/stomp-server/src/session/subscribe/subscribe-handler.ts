@@ -184,7 +184,11 @@ export class SubscribeHandler {
     if (exchanges !== undefined && exchanges.length > 0) added.exchanges = exchanges;
     if (added.isCumulative) added.stamp = stampOf(this.#context.id, subscription);
     added.showsTopics = showsTopics;
-    if (parsed.isWorker && source !== 'copies') added.worker = { maxDeliveries: attributes?.maxDeliveries ?? null };
+    if (parsed.isWorker && source !== 'copies')
+      added.worker = {
+        maxDeliveries: attributes?.maxDeliveries ?? null,
+        ackTimeoutMs: attributes?.ackTimeoutMs || Infinity,
+      };
     added.hasUnnamedTopics = splitComposite(destination).some((one) => hasWildcard(one) || isDurableQueue(one));
     added.lines = parsed.lines;
     this.submitUnsubscribes('all');

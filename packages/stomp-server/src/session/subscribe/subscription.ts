@@ -87,7 +87,7 @@ export class Subscription {
   /** The client has subscribed to topics and consumes the queue that collects them, so MESSAGE names the topic. */
   showsTopics = false;
   /** Null unless the client has asked for `lockstep-worker`. `maxDeliveries` null: the policy's limit applies. */
-  worker: { readonly maxDeliveries: number | null } | null = null;
+  worker: { readonly maxDeliveries: number | null; readonly ackTimeoutMs: number } | null = null;
   /** True if the subscription can get messages of topics that it does not name, as through a pattern. */
   hasUnnamedTopics = false;
   /**
