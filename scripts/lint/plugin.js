@@ -179,6 +179,7 @@ const testEntries = [
   'admin/testing',
   'cli/offline',
   'cli/testing',
+  'client/testing',
   'core/trials',
   'platform/testing',
   'raft-log/trials',

@@ -158,8 +158,8 @@ export interface Job<Data = unknown> extends ReceivedMessage<Data> {
    */
   readonly signal: AbortSignal;
   /**
-   * Shows a value to the job's handles, as JSON. The handles may miss some values. The call has no effect for a job
-   * that was added with `send`.
+   * Shows a value to the job's handles, as JSON. Of values that follow each other quickly, about one a second is
+   * stored, and always the last one. The call has no effect for a job that was added with `send`.
    */
   progress(value: unknown): void;
   /**

@@ -1,6 +1,7 @@
 import { pauseUnlessAborted } from './abort.ts';
 import { checkCount, checkMs, checkOptions } from './check-arguments.ts';
 import { refusalPauseMs, StompClientError } from './connection/client-error.ts';
+import { HandlerTurns } from './handler-turns.ts';
 import { JobWorker } from './job-worker.ts';
 import { hasHeader, toHeaderList } from './outgoing-message.ts';
 import { Responder } from './responder.ts';
@@ -21,6 +22,7 @@ export interface ClientWorkersPorts {
   readonly clock: ClientClock;
   readonly subscribe: (call: string, destination: string, options: SubscribeOptions) => Promise<MessageStream>;
   readonly send: (frame: OutgoingFrame) => Promise<void>;
+  readonly flush: () => void;
   /** Runs a callback of the program, whose errors do not affect the client. */
   readonly notify: (callback: () => void) => void;
   readonly attemptOf: (handler: JobHandler, options: WorkOptions, report: JobRunner['report']) => JobAttempt;
@@ -36,12 +38,14 @@ const attemptsMax = 999_999_999;
 /** Starts and stops the workers of a client: those of `work` and those of `respond`. */
 export class ClientWorkers {
   readonly #ports: ClientWorkersPorts;
+  readonly #turns: HandlerTurns;
   readonly #running = new Set<JobWorker>();
   readonly #closed = new AbortController();
   #isClosing = false;
 
   constructor(ports: ClientWorkersPorts) {
     this.#ports = ports;
+    this.#turns = new HandlerTurns(ports.clock, ports.flush);
   }
 
   async work(
@@ -99,7 +103,7 @@ export class ClientWorkers {
       throw new StompClientError('misuse', message, undefined, 'Use read, or an ordinary queue.');
     }
     if (this.#isClosing) messages.stop();
-    const worker = new JobWorker(messages, concurrency, runner, () => this.#pause(refusalPauseMs));
+    const worker = new JobWorker(messages, concurrency, runner, this.#turns, () => this.#pause(refusalPauseMs));
     this.#running.add(worker);
     void worker.ended.then(() => this.#running.delete(worker));
     return worker;

@@ -92,6 +92,7 @@ export abstract class FailoverClient implements Omit<api.StompClient, keyof api.
       clock: runtime.clock,
       subscribe: (call, destination, given) => this.#subscribe(call, destination, given, 'worker'),
       send: (frame) => this.enqueue({ frames: [frame], isRepeatable: true }),
+      flush: () => this.flush(),
       notify: (callback) => this.#notify(callback),
       attemptOf: (...given) => this.attemptOf(...given),
     });
@@ -273,6 +274,11 @@ export abstract class FailoverClient implements Omit<api.StompClient, keyof api.
         throw error;
       },
     );
+  }
+
+  /** Sends the frames that would wait for the end of this turn of the event loop. */
+  flush(): void {
+    this.#connection?.flush();
   }
 
   /** Makes room for the next message of a stream. Nothing depends on this ACK, so it asks for no receipt. */

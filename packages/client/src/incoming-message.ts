@@ -68,6 +68,8 @@ export class IncomingMessage implements Job {
   ordinal = 0;
   /** The message is a job that counts towards its worker's concurrency. */
   hasPlace = false;
+  /** The job has a place, but still waits for the call of its handler. */
+  isStarting = false;
   /** While it is a worker's job: its index among the running ones, and its message group. */
   jobIndex = 0;
   group: string | undefined = undefined;

@@ -1,5 +1,7 @@
 import { isTemporaryError, StompClientError } from './connection/client-error.ts';
+import { RELEASE } from './message-stream.ts';
 import type { ClientWorker, NackOptions } from './api.ts';
+import type { HandlerTurns } from './handler-turns.ts';
 import type { IncomingMessage } from './incoming-message.ts';
 import type { MessageStream } from './message-stream.ts';
 
@@ -19,6 +21,8 @@ export interface JobRunner {
 export type HandlerOutcome = 'done' | 'left' | NackOptions;
 
 const LOST_ADVICE = 'The job may come again. If its handler blocks the event loop for long, raise heartBeatMs.';
+/** A job waits for at most this many pauses, of a second each, for its attempt of a lost connection, which may hang. */
+const staleRunPausesMax = 30;
 
 /** Runs a limited number of jobs at a time, one of each message group, and settles their messages. */
 export class JobWorker implements ClientWorker {
@@ -27,6 +31,7 @@ export class JobWorker implements ClientWorker {
   readonly ended: Promise<unknown>;
   /** Resolves when a refused frame may be repeated, or when the client closes. */
   readonly pause: () => Promise<void>;
+  readonly turns: HandlerTurns;
   readonly #messages: MessageStream;
   readonly #runner: JobRunner;
   /** Jobs whose handlers run, also those of lost connections. */
@@ -35,7 +40,14 @@ export class JobWorker implements ClientWorker {
   #unsettled = 0;
   #wake: (() => void) | null = null;
 
-  constructor(messages: MessageStream, concurrency: number, runner: JobRunner, pause: () => Promise<void>) {
+  constructor(
+    messages: MessageStream,
+    concurrency: number,
+    runner: JobRunner,
+    turns: HandlerTurns,
+    pause: () => Promise<void>,
+  ) {
+    this.turns = turns;
     this.pause = pause;
     this.#messages = messages;
     this.#runner = runner;
@@ -89,7 +101,17 @@ export class JobWorker implements ClientWorker {
     message.hasPlace = true;
     this.#running++;
     this.#unsettled++;
-    const outcome = await this.#runner.run(message, this);
+    const { turns } = this;
+    message.isStarting = true;
+    // If the earlier attempt finishes the job, the runner only acknowledges this delivery.
+    for (let pauses = 0; pauses < staleRunPausesMax && this.#followsStaleRun(message); pauses++) await this.pause();
+    for (let pause = turns.findPause(); pause !== null; pause = turns.findPause()) await pause;
+    message.isStarting = false;
+    const { startedMs } = turns;
+    const isTakenBack = message.isStale || message.isRevoked;
+    const outcome = await (isTakenBack
+      ? Promise.resolve(outcomeOfUnfinished(message))
+      : this.#runner.run(message, this));
     // If a handler settles its message itself, it learns whether that succeeded, and may rely on the next delivery.
     // Such a job is therefore not passed to `noteUnconfirmed`, which would make the worker skip that delivery.
     const isFinished = outcome === 'done' && !message.isSettled && !message.isInTransaction;
@@ -98,6 +120,7 @@ export class JobWorker implements ClientWorker {
     const isLost = isFinished && message.isStale;
     if (isLost) this.#reportLoss(message);
     let settling = isLost ? null : settle(message, outcome);
+    if (turns.claimFlush(startedMs)) turns.flush();
     this.freePlace(message);
     const next = this.#messages.endJob(message);
     if (next !== undefined) void this.#work(next);
@@ -117,6 +140,11 @@ export class JobWorker implements ClientWorker {
     this.#notifyLoop();
   }
 
+  #followsStaleRun(message: IncomingMessage): boolean {
+    if (this.#runner.noteUnconfirmed === undefined || message.isRevoked) return false;
+    return message.redelivered && !message.isStale && this.#messages.hasStaleRunOf(message);
+  }
+
   #reportLoss(message: IncomingMessage): void {
     this.#runner.noteUnconfirmed?.(message);
     const text = `the acknowledgement of message ${message.id} was lost with its connection`;
@@ -131,6 +159,15 @@ export class JobWorker implements ClientWorker {
     this.#wake?.();
     this.#wake = null;
   }
+}
+
+/**
+ * The outcome of a job that has neither finished nor failed. After an acknowledgement timeout, a NACK shows the broker
+ * that this worker is free again. No NACK is sent if the job has come again, because the NACK would apply to that later
+ * delivery.
+ */
+export function outcomeOfUnfinished(job: IncomingMessage): HandlerOutcome {
+  return job.isRevoked && !job.isSuperseded && !job.isStale ? RELEASE : 'left';
 }
 
 function settle(message: IncomingMessage, outcome: HandlerOutcome): Promise<boolean> | null {

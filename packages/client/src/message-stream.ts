@@ -142,6 +142,13 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
     return this.#copies.has(job.ackId);
   }
 
+  /** Whether the same job still runs from a delivery whose connection is lost. */
+  hasStaleRunOf({ id, destination }: IncomingMessage): boolean {
+    return this.#jobs.some(
+      (job) => job.isStale && !job.isSettled && !job.isStarting && job.id === id && job.destination === destination,
+    );
+  }
+
   /** The broker has confirmed an ACK or NACK for a message of the current connection. */
   markSettled(message: IncomingMessage): void {
     if (message.ordinal === 0) return;
@@ -302,7 +309,7 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
   /**
    * Aborts a job that has timed out while an earlier run of the same job still goes on. The first run may outlast its
    * timeout, because its late ACK may count. If further runs could do that too, one job that hangs would take all
-   * places of the worker.
+   * places of the worker. A job whose handler has not been called yet is always left to its next delivery.
    */
   #abortIfSurplus(job: IncomingMessage): void {
     const isEarlierRun = (other: IncomingMessage): boolean =>
@@ -311,7 +318,7 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
       other.ackId === job.ackId &&
       !other.isStale &&
       !other.isSettled;
-    if (job.redelivered && this.#jobs.some(isEarlierRun)) job.markRevoked();
+    if (job.isStarting || (job.redelivered && this.#jobs.some(isEarlierRun))) job.markRevoked();
   }
 
   /**

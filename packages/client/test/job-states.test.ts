@@ -2,6 +2,7 @@
 import t from 'tap';
 
 import { ClientBench, codeOf, FAILOVER, LOCKSTEP } from './support.ts';
+import type { Job } from '../src/api.ts';
 import type { ScriptedBroker } from './support.ts';
 
 const [QUEUE, STREAM, ID] = ['/queue/a', '/queue/a.job-states', '0-a'];
@@ -148,6 +149,52 @@ t.test('a worker records the next start before the last outcome is stored, excep
     one.session.say('RECEIPT', { 'receipt-id': commits[0]! });
     await bench.pass(100);
     t.same(started(), ['a', 'b'], 'the outcome frees no second place');
+  }
+});
+
+t.test("a job starts although the broker refuses another job's outcome in the same transaction", async (t) => {
+  const { bench, one, client } = await openClient();
+  const runs: string[] = [];
+  await bench.run(() => client.work(QUEUE, (job) => runs.push(job.text()), { prefetch: 2 }));
+  let offset = 0;
+  one.onFrame = (frame, session) => {
+    const lockstepBatch = frame.header('lockstepBatch');
+    if (lockstepBatch && !frame.header('transaction')) deliverRecords(one, ++offset, [], { lockstepBatch });
+    if (frame.command !== 'COMMIT' || one.said.at(-2) !== 'ACK ack-a') return false;
+    session.say('ERROR', { 'receipt-id': frame.header('receipt')!, refused: 'permanent', message: 'timed out' });
+    return true;
+  };
+  for (const name of ['a', 'b'])
+    one.session.deliver(one.frames[1]!.header('id')!, name, name, {
+      'job-handle': `0-${name}`,
+      'job-handle-queue': QUEUE,
+    });
+  await bench.pass(1000);
+  t.same(runs, ['a', 'b']);
+  t.notMatch(one.said.join(), 'NACK');
+});
+
+t.test('the ACK of a handler that computes leaves before the next handler starts', async (t) => {
+  for (const hasHandles of [false, true]) {
+    const { bench, one, client } = await openClient();
+    let written = '';
+    bench.onWrite = (chunk) => (written += Buffer.from(chunk).toString());
+    const seen: string[] = [];
+    const handler = (job: Job): void => {
+      bench.frozenMs += 2500;
+      seen.push(`${job.text()} after ${written.match(/^id:[abc]$/gm)?.length ?? 0}`);
+    };
+    await bench.run(() => client.work(QUEUE, handler, { concurrency: 3 }));
+    const frames = ['a', 'b', 'c'].map((name) => {
+      const handle = hasHandles ? `job-handle:0-${name}\njob-handle-queue:${QUEUE}\n` : '';
+      const subscription = one.frames[1]!.header('id');
+      return `MESSAGE\nsubscription:${subscription}\nmessage-id:${name}\ndestination:${QUEUE}\n${handle}\n${name}\0`;
+    });
+    one.session.sayRaw(frames.join(''));
+    await bench.pass(100);
+    if (hasHandles) deliverRecords(one, 1, [], { lockstepBatch: '3' });
+    await bench.pass(100);
+    t.same(seen, ['a after 0', 'b after 1', 'c after 2']);
   }
 });
 

@@ -123,6 +123,8 @@ export class ClientBench {
   readonly events: string[] = [];
   /** Raise it to imitate a freeze of the clients: their time jumps, and their timers fire late. */
   frozenMs: number = 0;
+  /** Sees what the clients write, at the moment when they write it. */
+  onWrite: (chunk: Uint8Array) => void = () => {};
   readonly #client = this.world.host('client').start();
 
   async broker(name: string): Promise<ScriptedBroker> {
@@ -136,8 +138,17 @@ export class ClientBench {
 
   open(uri: string, options: ConnectOptions = {}): Promise<JobClient> {
     const { network, clock, random } = this.#client;
+    const connect: typeof network.connect = async (...given) => {
+      const connection = await network.connect(...given);
+      const write = connection.write.bind(connection);
+      connection.write = (chunk) => {
+        this.onWrite(chunk);
+        return write(chunk);
+      };
+      return connection;
+    };
     const runtime = {
-      network,
+      network: { connect },
       clock: {
         monotonicMs: () => clock.monotonicMs() + this.frozenMs,
         setTimer: (delayMs: number, callback: () => void) => clock.setTimer(delayMs, callback),

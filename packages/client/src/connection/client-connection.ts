@@ -187,7 +187,7 @@ export class ClientConnection<Parsed extends ReceivedFrame = Frame> {
 
   /** Sends pending output, then ends this side. The broker closes the connection. */
   end(): void {
-    this.#flush();
+    this.flush();
     this.#connection.end();
   }
 
@@ -204,7 +204,7 @@ export class ClientConnection<Parsed extends ReceivedFrame = Frame> {
     writer.end(body);
     if (this.#isFlushScheduled) return;
     this.#isFlushScheduled = true;
-    this.#options.clock.atTurnEnd(() => this.#flush());
+    this.#options.clock.atTurnEnd(() => this.flush());
   }
 
   #handshake(): Promise<ClientConnection<Parsed>> {
@@ -306,7 +306,7 @@ export class ClientConnection<Parsed extends ReceivedFrame = Frame> {
       sendHeartBeat: () => {
         if (this.#isCongested) return;
         this.#writer.heartBeat();
-        this.#flush();
+        this.flush();
       },
       onSilent: () => {
         const what =
@@ -332,7 +332,8 @@ export class ClientConnection<Parsed extends ReceivedFrame = Frame> {
     }
   }
 
-  #flush(): void {
+  /** Sends the written frames now. */
+  flush(): void {
     this.#isFlushScheduled = false;
     if (this.#isClosed || this.#writer.pendingBytes === 0) return;
     let hasCapacity = true;

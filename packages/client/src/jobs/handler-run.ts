@@ -2,15 +2,20 @@ import { encodeUtf8 } from '@lockstep/stomp-server/codec';
 
 import { isTemporaryError, StompClientError } from '../connection/client-error.ts';
 import { describeError, messageOfError, toHeaderList } from '../outgoing-message.ts';
-import { isKeyedId } from './job-records.ts';
+import { earliestStartOf, isKeyedId } from './job-records.ts';
 import { batchCharactersMax } from './record-batches.ts';
+import { isLastingRefusal } from './state-stream.ts';
+import { subscriptionLimitOf } from './state-subscriptions.ts';
 import type { NackOptions } from '../api.ts';
 import type { HandlerError } from '../connection/client-error.ts';
 import type { ClientTimer } from '../connection/streams.ts';
 import type { IncomingMessage } from '../incoming-message.ts';
+import type { JobWorker } from '../job-worker.ts';
 import type { MessageStream } from '../message-stream.ts';
+import type { StartingJob } from './cancellation-watch.ts';
 import type { JobRecord } from './job-records.ts';
 import type { JobStates } from './job-states.ts';
+import type { ProgressSource } from './progress-pace.ts';
 
 /**
  * One attempt at a job. For a job without a handle or a time limit, this object is created only when the handler asks
@@ -70,6 +75,8 @@ export interface FoundHandle {
 export interface RecordedRunPorts {
   /** The option of `work`, for brokers that do not mark the last delivery. */
   readonly attempts: number;
+  /** The worker runs one job at a time, and has later jobs in its buffer, which would overtake a returned job. */
+  readonly hasOrderedBuffer: boolean;
   readonly report: (error: unknown, job: IncomingMessage) => void;
 }
 
@@ -89,18 +96,24 @@ const REJECTED = 'the handler has rejected the job';
  */
 const resultWaitMs = 60_000;
 const renewalMs = 15_000;
+/** A job waits for a search for at most this part of its acknowledgement timeout. The rest is left to its handler. */
+const searchShareMax = 0.25;
+/** A job that has left during its search may visit all other workers before it comes back. */
+const searchKeptMs = 3_600_000;
+/** A worker that stops waits no longer than this for a search. */
+const stoppingSearchMs = 1000;
 
 /** An attempt at a job with a handle. */
-export class RecordedRun extends HandlerRun {
+export class RecordedRun extends HandlerRun implements StartingJob, ProgressSource {
   readonly id: string;
   readonly states: JobStates;
-  readonly #firstOffset: number;
+  readonly firstOffset: number;
+  readonly #worker: JobWorker;
   readonly #ports: RecordedRunPorts;
   /** The JSON with which each record of this attempt begins. An id has no character that JSON escapes. */
   readonly #recordHead: string;
-  /** The latest progress record. It waits until the broker has confirmed the previous progress record. */
+  /** The latest progress record, until it is sent. */
   #nextProgress: string | null = null;
-  #isSendingProgress = false;
   #hasEnded = false;
   #lastProgress: string | null = null;
   /** Resolves when the broker has answered the handler's latest ACK or NACK. */
@@ -112,17 +125,23 @@ export class RecordedRun extends HandlerRun {
   #lacksError = false;
   #renewal: ClientTimer | null = null;
 
-  constructor(job: IncomingMessage, { id, firstOffset, states }: FoundHandle, ports: RecordedRunPorts) {
+  constructor(
+    job: IncomingMessage,
+    { id, firstOffset, states }: FoundHandle,
+    ports: RecordedRunPorts,
+    worker: JobWorker,
+  ) {
     super(job);
     this.id = id;
     this.states = states;
-    this.#firstOffset = firstOffset;
+    this.firstOffset = firstOffset;
+    this.#worker = worker;
     this.#ports = ports;
     this.#recordHead = `{"id":"${id}","attempt":${job.attempt},`;
   }
 
   get isCancelled(): boolean {
-    return this.states.isCancelled(this.id);
+    return this.states.watch.isCancelled(this.id);
   }
 
   /** The handler runs, and the broker would still take its records. */
@@ -130,29 +149,73 @@ export class RecordedRun extends HandlerRun {
     return !this.#hasEnded && !this.isCancelled && !this.job.isStale;
   }
 
+  get earliestStartMs(): number {
+    // `cancel` takes a message that it does not find by its key for removed, and does not repeat its record.
+    return this.#hasLostKey ? 0 : earliestStartOf(this.id);
+  }
+
+  get #hasLostKey(): boolean {
+    return isKeyedId(this.id) && this.job.key === null;
+  }
+
+  wantsToStart(searchedMs: number): boolean {
+    const { job, states } = this;
+    if (this.reason !== null || job.isRevoked || this.isCancelled) return false;
+    if (searchedMs === 0 || !states.stream.client.broker.knowsWorkers) return true;
+    if (this.#worker.isStopping) return searchedMs < stoppingSearchMs;
+    // A timeout would cost the job an attempt, or give it to a second worker while it runs. So the job returns to its
+    // place in the queue, and the search goes on without it.
+    const ackTimeoutMs = Number(job.header('lockstep-ack-timeout') ?? Infinity);
+    if (ackTimeoutMs !== Infinity) states.keepFor(searchKeptMs);
+    const mayBeOvertaken = job.group !== undefined || this.#ports.hasOrderedBuffer;
+    return mayBeOvertaken || searchedMs < searchShareMax * ackTimeoutMs;
+  }
+
   /**
-   * Resolves to whether the handler may run. The handler may run even if the state stream is full, so that workers can
-   * drain their queue.
+   * Resolves to false if the job has given up its start. The handler may run even if the state stream is full, so that
+   * workers can drain their queue.
    */
-  async start(): Promise<boolean> {
-    const isWanted = (): boolean => this.reason === null && !this.isCancelled;
-    const hasLostKey = isKeyedId(this.id) && this.job.key === null;
-    const record = hasLostKey ? this.#record({ state: 'running', keyless: true }) : this.#recordHead + RUNNING;
-    try {
-      await this.states.start(record, this.#firstOffset, isWanted);
-    } catch (error) {
-      if (!isWanted()) return false;
-      if (!isTemporaryError(error)) throw error;
-      this.#ports.report(error, this.job);
-    }
-    return isWanted();
+  start(): Promise<boolean> {
+    const record = this.#hasLostKey ? this.#record({ state: 'running', keyless: true }) : this.#recordHead + RUNNING;
+    return this.states.watch.start(record, this).catch((error: unknown) => this.#handleFailedStart(error));
+  }
+
+  async #handleFailedStart(error: unknown): Promise<boolean> {
+    if (!this.wantsToStart(0)) return false;
+    if (!isTemporaryError(error) && subscriptionLimitOf(error) === null) throw error;
+    this.#ports.report(error, this.job);
+    if (isTemporaryError(error)) return true;
+    // All subscriptions of the connection are in use. That is no failure of this job, so it waits for a free one.
+    await this.#worker.pause();
+    return !this.#worker.isStopping && this.start();
   }
 
   override progress(value: unknown): void {
-    if (this.#hasEnded || this.job.isRejected || this.reason !== null) return;
+    // A handler that has not asked for the signal can still finish its job after a lost connection.
+    const isGivenUp = this.reason !== null && (this.isObserved || this.reason.code !== 'lost');
+    if (this.#hasEnded || this.job.isRejected || isGivenUp) return;
     this.#nextProgress = this.#record({ state: 'running', progress: value ?? null });
     this.#lastProgress = this.#nextProgress;
-    if (!this.#isSendingProgress) this.#sendProgress();
+    this.states.progress.add(this);
+  }
+
+  sendProgress(isAlone = false): void {
+    const { job, states } = this;
+    const record = this.#nextProgress;
+    // After a lost connection, the record could follow those of the job's next worker.
+    if (record === null || (job.isStale && !job.isSettled)) return;
+    this.#nextProgress = null;
+    states.progress.delete(this);
+    const { stored, records } = isAlone ? states.attempts.addToNew(record) : states.attempts.add(record);
+    if (isAlone) states.attempts.flush();
+    stored.catch((error: StompClientError) => {
+      const isOwnRefusal = error.code === 'refused' && (error.isTemporary || records.length === 1);
+      if (isOwnRefusal) this.#ports.report(error, job);
+      if (record !== this.#lastProgress || (isOwnRefusal && !error.isTemporary)) return;
+      // The value goes with the job's outcome at the latest.
+      this.#nextProgress = record;
+      if (isLastingRefusal(error) && !job.isRejected) this.sendProgress(true);
+    });
   }
 
   override end(): void {
@@ -162,6 +225,7 @@ export class RecordedRun extends HandlerRun {
 
   /** The job returns to its queue, without a failed attempt. */
   noteReturned(): void {
+    this.sendProgress();
     this.states.attempts.add(this.#record({ state: 'waiting' })).stored.catch(() => {});
   }
 
@@ -177,7 +241,7 @@ export class RecordedRun extends HandlerRun {
     if (nack === null) record = this.#acknowledgedRecord();
     else if (actionOf(nack) === 'postpone') record = this.#record({ state: 'waiting' });
     else record = this.#failureRecord(nack.error ?? REJECTED, isLast);
-    this.#sendProgress();
+    this.sendProgress();
     let resolve!: () => void;
     this.#ownSettlement = new Promise((given) => (resolve = given));
     const end: OwnSettlement['end'] = (outcome) => {
@@ -195,7 +259,7 @@ export class RecordedRun extends HandlerRun {
   /** Records what the handler has returned. */
   succeed(result: unknown): Promise<'done' | NackOptions> {
     // Not `async`, which would cost each job three more promises.
-    if (this.#mayBeRejecting) return this.#ownSettlement!.then(() => this.#recordResult(result));
+    if (this.mayBeRejecting) return this.#ownSettlement!.then(() => this.#recordResult(result));
     return this.#recordResult(result);
   }
 
@@ -221,7 +285,7 @@ export class RecordedRun extends HandlerRun {
   /** Records an error. `wanted` is the NACK, unless the handler has settled the job itself. */
   async fail(error: unknown, wanted: NackOptions): Promise<'done' | NackOptions> {
     const { job } = this;
-    if (this.#mayBeRejecting) await this.#ownSettlement;
+    if (this.mayBeRejecting) await this.#ownSettlement;
     if (!job.isRejected)
       return this.#settle(this.#failureRecord(error, job.isSettled || this.#isLastFailure(wanted)), wanted);
     if (this.#lacksError) void this.#store(this.#failureRecord(error, true));
@@ -232,7 +296,7 @@ export class RecordedRun extends HandlerRun {
    * Whether the handler's own settlement has rejected the job, or may still do so. The handler need not have awaited
    * its NACK or its transaction, which the broker can still refuse.
    */
-  get #mayBeRejecting(): boolean {
+  get mayBeRejecting(): boolean {
     return this.#ownSettlement !== null && (this.job.isRejected || !this.job.isSettled);
   }
 
@@ -272,21 +336,23 @@ export class RecordedRun extends HandlerRun {
   async #settle(record: string, outcome: 'done' | NackOptions): Promise<'done' | NackOptions> {
     const { job, states } = this;
     const { isSettled } = job;
-    if (!job.isStale) {
-      this.#sendProgress();
-      const { settlements, stored } = states.attempts.add(record);
+    for (let isAlone = false; !job.isStale; isAlone = true) {
+      this.sendProgress();
+      const { records, settlements, stored } = isAlone ? states.attempts.addToNew(record) : states.attempts.add(record);
       if (!isSettled) {
         job.isInTransaction = true;
         (job.source as MessageStream).dropCopiesOf(job);
         settlements.push((transaction) => (outcome === 'done' ? transaction.ack(job) : transaction.nack(job, outcome)));
       }
+      if (isAlone) states.attempts.flush();
       try {
         await stored;
         return outcome;
-      } catch {
-        // The connection is lost, the stream is full, or one job of the batch has timed out. The worker then settles
-        // the job without the transaction.
+      } catch (error) {
         job.isInTransaction = false;
+        // If the stream is full, or this job has timed out, the worker settles the job without a transaction. A refusal
+        // that another job of the batch may have caused is no reason for that.
+        if (records.length === 1 || isTemporaryError(error)) break;
       }
     }
     // The connection is lost, so the broker has not counted this failure, and delivers the job again. The failure gets
@@ -301,18 +367,9 @@ export class RecordedRun extends HandlerRun {
   }
 
   #store(record: string): Promise<void> {
-    return this.states.store(record).catch((error: unknown) => this.#ports.report(error, this.job));
-  }
-
-  #sendProgress(): void {
-    const record = this.#nextProgress;
+    if (this.#nextProgress !== null) this.states.store(this.#nextProgress).catch(() => {});
     this.#nextProgress = null;
-    this.#isSendingProgress = record !== null;
-    if (record === null) return;
-    void this.states.attempts
-      .add(record)
-      .stored.catch((error: StompClientError) => error.code === 'refused' && this.#ports.report(error, this.job))
-      .then(() => this.job.isStale || this.reason !== null || this.#sendProgress());
+    return this.states.store(record).catch((error: unknown) => this.#ports.report(error, this.job));
   }
 
   #record(fields: Omit<JobRecord, 'id' | 'attempt'>): string {

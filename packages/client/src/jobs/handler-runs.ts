@@ -1,5 +1,6 @@
 import { checkMs } from '../check-arguments.ts';
 import { HandlerError, StompClientError } from '../connection/client-error.ts';
+import { outcomeOfUnfinished } from '../job-worker.ts';
 import { RELEASE } from '../message-stream.ts';
 import { messageOfError } from '../outgoing-message.ts';
 import { CANCELLATION } from './job-records.ts';
@@ -8,7 +9,7 @@ import type { WorkOptions } from '../api.ts';
 import type { JobAttempt, JobHandler } from '../client-workers.ts';
 import type { ClientClock } from '../connection/streams.ts';
 import type { IncomingMessage } from '../incoming-message.ts';
-import type { JobRunner } from '../job-worker.ts';
+import type { HandlerOutcome, JobRunner } from '../job-worker.ts';
 import type { FoundHandle } from './handler-run.ts';
 
 /** The caller must release the `states` of the result. Null: the job has no handle. */
@@ -40,21 +41,39 @@ export class HandlerRuns {
 
   /** @throws StompClientError `misuse` */
   attemptOf(handler: JobHandler, options: WorkOptions, report: JobRunner['report']): JobAttempt {
-    const { attempts = Infinity, timeoutMs = Infinity } = options;
+    const { attempts = Infinity, timeoutMs = Infinity, concurrency = 1, prefetch = concurrency } = options;
     if (timeoutMs !== Infinity) checkMs('work', 'timeoutMs', timeoutMs, 1);
     const call = timeoutMs === Infinity ? handler : (job: IncomingMessage) => this.#limit(handler, job, timeoutMs);
     // With `attempts: 1`, the broker gets no limit of deliveries. If the handler returns the job with a NACK, the
     // broker therefore delivers it again, so that failure must not be recorded as the last one.
-    const ports = { attempts: attempts === 1 ? Infinity : attempts, report };
+    const ports = {
+      attempts: attempts === 1 ? Infinity : attempts,
+      hasOrderedBuffer: concurrency === 1 && prefetch > 1,
+      report,
+    };
+    /** The outcome of the last job that has freed its place early, until the broker has it. */
+    let unstored: Promise<HandlerOutcome> | null = null;
     return async (job, worker) => {
+      const { turns } = worker;
       job.jobRun = null;
       const handle = this.#findHandle(job);
-      const recorded = handle && this.#add(new RecordedRun(job, handle, ports));
+      const recorded = handle && this.#add(new RecordedRun(job, handle, ports, worker));
       let hasStarted = true;
       let hasFailed = false;
       let result: unknown;
+      let startedMs = Infinity;
       try {
-        if (recorded !== null) hasStarted = await recorded.start();
+        if (recorded !== null || unstored !== null) {
+          job.isStarting = true;
+          // The handler may end the process, so the outcome of the job before it must leave first. A start record
+          // follows that outcome anyway.
+          if (recorded !== null) hasStarted = await recorded.start();
+          else await unstored!.then(() => turns.pause());
+          for (let pause = turns.findPause(); pause !== null; pause = turns.findPause()) await pause;
+          hasStarted &&= !job.isStale && !job.isRevoked && !this.#isClosing && recorded?.isCancelled !== true;
+          job.isStarting = false;
+          startedMs = turns.startedMs;
+        }
         if (hasStarted) result = await call(job);
       } catch (thrown) {
         hasFailed = true;
@@ -63,19 +82,30 @@ export class HandlerRuns {
       const run = this.#end(job);
       try {
         if (recorded?.isCancelled === true) return 'done';
-        if (run?.reason && run.reason.code !== 'timeout' && (run.isObserved || !hasStarted)) {
-          if (hasStarted) report(run.reason, job);
-          // After an acknowledgement timeout, a NACK shows the broker that this worker is free again. No NACK is sent
-          // if the job has come again, because the NACK would apply to that later delivery.
-          return job.isRevoked && !job.isSuperseded && !job.isStale && !this.#isClosing ? RELEASE : 'left';
+        if (!hasStarted) return this.#giveBack(job, recorded);
+        if (run?.reason && run.reason.code !== 'timeout' && run.isObserved) {
+          report(run.reason, job);
+          return this.#isClosing ? 'left' : outcomeOfUnfinished(job);
+        }
+        if (hasFailed) report(result, job);
+        const nack = hasFailed ? { requeue: attempts !== 1, error: messageOfError(result) } : null;
+        if (recorded === null) return nack ?? 'done';
+        const storing = nack === null ? recorded.succeed(result) : recorded.fail(result, nack);
+        if (turns.claimFlush(startedMs)) {
+          recorded.states.attempts.flush();
+          turns.flush();
         }
         // The broker delivers the next job before it has stored the outcome of this one, so the next job's start can be
-        // recorded meanwhile. In a message group, the next job takes over this job's place instead.
-        if (recorded !== null && job.group === undefined) worker.freePlace(job);
-        if (!hasFailed) return recorded === null ? 'done' : await recorded.succeed(result);
-        report(result, job);
-        const nack = { requeue: attempts !== 1, error: messageOfError(result) };
-        return recorded === null ? nack : await recorded.fail(result, nack);
+        // recorded meanwhile. In a message group, the next job takes over this job's place instead. After a lost
+        // connection, the next job may be this one again, so the worker must first note that it is finished.
+        if (job.group === undefined && !job.isStale) {
+          // The handler's own transaction has been sent, and may wait long for a full queue.
+          if (!recorded.mayBeRejecting) unstored = storing;
+          worker.freePlace(job);
+        }
+        const outcome = await storing;
+        if (unstored === storing) unstored = null;
+        return outcome;
       } finally {
         handle?.states.release();
       }
@@ -99,6 +129,15 @@ export class HandlerRuns {
         run.noteReturned();
       this.#abortIfOver(run);
     }
+  }
+
+  /** Returns the outcome of a job whose handler is not called. */
+  #giveBack(job: IncomingMessage, recorded: RecordedRun | null): HandlerOutcome {
+    if (this.#isClosing) return 'left';
+    if (job.isStale || job.isRevoked) return outcomeOfUnfinished(job);
+    recorded?.noteReturned();
+    recorded?.states.attempts.flush();
+    return RELEASE;
   }
 
   #add<Run extends HandlerRun>(run: Run): Run {

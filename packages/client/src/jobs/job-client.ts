@@ -11,6 +11,7 @@ import { JobKeys } from './job-keys.ts';
 import { JobStates } from './job-states.ts';
 import { commitWithRecords, findOpenRun, settleInBatch } from './own-settlements.ts';
 import { isLastingRefusal, StateStream } from './state-stream.ts';
+import { StateSubscriptions } from './state-subscriptions.ts';
 import { SubmittedJob } from './submitted-job.ts';
 import { WakeCheck } from './wake-check.ts';
 import type * as api from '../api.ts';
@@ -53,6 +54,7 @@ export class JobClient extends FailoverClient implements api.StompClient {
   readonly #runtime: ClientRuntime;
   readonly #heartBeatMs: number;
   readonly #runs: HandlerRuns;
+  readonly #stateSubscriptions: StateSubscriptions;
   /** The states of jobs, by the name of their queue. */
   readonly #states = new Map<string, JobStates>();
   /**
@@ -68,6 +70,9 @@ export class JobClient extends FailoverClient implements api.StompClient {
     this.#runtime = runtime;
     this.#heartBeatMs = toConnectionOptions(options, runtime).heartBeatMs;
     this.#runs = new HandlerRuns(runtime.clock, (job) => this.#findHandle(job));
+    this.#stateSubscriptions = new StateSubscriptions(runtime.clock, (queuesMax) =>
+      this.#closeUnusedReaders(queuesMax),
+    );
   }
 
   async submit<Result>(
@@ -212,6 +217,7 @@ export class JobClient extends FailoverClient implements api.StompClient {
     this.#wakeCheck?.stop();
     if (isClosing) {
       this.#runs.handleClosing();
+      this.#stateSubscriptions.handleClosing();
       for (const states of this.#states.values()) states.flush();
     } else if (this.isConnected) {
       if (this.#heartBeatMs > 0) this.#wakeCheck = new WakeCheck(this, this.#runtime.clock, this.#heartBeatMs);
@@ -245,13 +251,18 @@ export class JobClient extends FailoverClient implements api.StompClient {
     let states = this.#states.get(queue);
     if (states === undefined) {
       const keys = new JobKeys(queue, this, this.#runtime.clock);
-      states = new JobStates(new StateStream(queue, this, this.#runtime), keys, {
+      states = new JobStates(new StateStream(queue, this, this.#runtime, this.#stateSubscriptions), keys, {
         cancelled: () => this.#runs.handleCancellations(),
         closed: () => this.#states.delete(queue),
       });
       this.#states.set(queue, states);
     }
     return states.hold();
+  }
+
+  #closeUnusedReaders(queuesMax: number): void {
+    let closed = 0;
+    for (const states of this.#states.values()) if (states.closeUnusedReaders() && ++closed >= queuesMax) return;
   }
 
   #findHandle(job: IncomingMessage): FoundHandle | null {

@@ -54,8 +54,21 @@ export function firstOffsetOf(id: string): number | null {
   return Number.isSafeInteger(offset) ? offset : null;
 }
 
+export const ageClasses = 8;
+
+/**
+ * Only jobs of one *age class* share a search of the stream, so that a young job does not wait for the history of an
+ * old one. `age` is the number of offsets up to the stream's end. The first class reaches to 1,000 offsets, and each
+ * further class eight times as far.
+ */
+export function ageClassOf(age: number): number {
+  let ageClass = 0;
+  for (let reach = 1000; age > reach && ageClass < ageClasses - 1; reach *= 8) ageClass++;
+  return ageClass;
+}
+
 /** The clocks of clients and broker may differ by less than this. */
-const clockMarginMs = 60_000;
+export const clockMarginMs = 60_000;
 
 /** No worker gets the job before this time, in milliseconds since 1970. It is in the past if the job has no delay. */
 export function earliestStartOf(id: string): number {

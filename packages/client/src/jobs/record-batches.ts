@@ -45,6 +45,12 @@ export class RecordBatches {
     return this.#open.batch;
   }
 
+  /** Like `add`, but begins a batch. If the caller then calls `flush`, the record shares its fate with no other. */
+  addToNew(record: string): RecordBatch {
+    this.flush();
+    return this.add(record);
+  }
+
   flush(): void {
     if (this.#open === null) return;
     const { batch, resolve } = this.#open;

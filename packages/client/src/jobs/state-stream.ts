@@ -1,6 +1,7 @@
 import { StompClientError } from '../connection/client-error.ts';
 import { readOffset } from '../incoming-message.ts';
 import { JSON_TYPE, NO_HEADERS } from '../outgoing-message.ts';
+import { subscriptionLimitOf } from './state-subscriptions.ts';
 import type { ClientSubscription } from '../api.ts';
 import type { BrokerAbilities } from '../broker-abilities.ts';
 import type { HeaderList } from '../connection/client-connection.ts';
@@ -9,6 +10,7 @@ import type { ClientRuntime } from '../connection-options.ts';
 import type { FailoverClient } from '../failover-client.ts';
 import type { IncomingMessage } from '../incoming-message.ts';
 import type { MessageStream } from '../message-stream.ts';
+import type { StateSubscriptions } from './state-subscriptions.ts';
 
 /** A policy can override these limits. */
 const DECLARATION: HeaderList = [
@@ -40,6 +42,7 @@ export class StateStream {
   readonly name: string;
   readonly client: FailoverClient;
   readonly runtime: ClientRuntime;
+  readonly subscriptions: StateSubscriptions;
   /** The offset of the newest message. An empty stream gives the offset that `next` has. */
   readonly findLast: () => Promise<number> = shareRuns(() => this.find('last'));
   /**
@@ -49,10 +52,11 @@ export class StateStream {
   #declaration = DECLARATION;
   #end: { readonly offset: Promise<number>; readonly atMs: number; readonly broker: BrokerAbilities } | null = null;
 
-  constructor(queue: string, client: FailoverClient, runtime: ClientRuntime) {
+  constructor(queue: string, client: FailoverClient, runtime: ClientRuntime, subscriptions: StateSubscriptions) {
     this.name = `${queue}.job-states`;
     this.client = client;
     this.runtime = runtime;
+    this.subscriptions = subscriptions;
   }
 
   /** The headers of a SEND to the stream. */
@@ -74,7 +78,7 @@ export class StateStream {
    * Returns the offset at which a reader with this `from` would start. Only the RECEIPT of a SUBSCRIBE tells that
    * offset, so the method subscribes for a moment.
    */
-  find(from: 'first' | 'last' | 'next'): Promise<number> {
+  find(from: 'first' | 'last' | 'next' | `timestamp=${number}`): Promise<number> {
     return this.#declaring(async (declaration) => {
       const id = ['id', this.runtime.createId()] as const;
       const asked = Object.entries({ destination: this.name, 'x-stream-offset': from, selector: 'FALSE' });
@@ -91,9 +95,13 @@ export class StateStream {
     const { broker } = this.client;
     // After a fail-over, the broker may be one without streams, which would remove the records from a queue.
     if (!broker.hasStreams) throw broker.lacks('read', 'read a stream', 'Use subscribe.');
+    this.subscriptions.readers++;
     const messages = await this.#declaring((declaration) =>
       this.client.subscribe(this.name, { from, headers: [...headers, ...declaration] }),
-    );
+    ).catch((error: unknown) => {
+      this.subscriptions.readers--;
+      throw error;
+    });
     const start = from === 'next' ? ((messages as MessageStream).nextOffset ?? 0) : from;
     return new StateReader(messages, start, this, events);
   }
@@ -114,14 +122,16 @@ export class StateStream {
   async #declaring<T>(subscribe: (declaration: HeaderList) => Promise<T>): Promise<T> {
     const declaration = this.#declaration;
     try {
-      return await subscribe(declaration);
+      return await this.subscriptions.add(() => subscribe(declaration));
     } catch (error) {
-      if (declaration === NO_HEADERS || !isLastingRefusal(error)) throw error;
-      const result = await subscribe(NO_HEADERS).catch((other: unknown) => {
-        // If the second refusal only says that the queue is no stream, the first refusal is more useful: it says why
-        // the declaration has failed.
-        throw /is no stream/.test((other as Error).message) ? error : other;
-      });
+      if (declaration === NO_HEADERS || !isLastingRefusal(error) || subscriptionLimitOf(error) !== null) throw error;
+      const result = await this.subscriptions
+        .add(() => subscribe(NO_HEADERS))
+        .catch((other: unknown) => {
+          // If the second refusal only says that the queue is no stream, the first refusal is more useful: it says why
+          // the declaration has failed.
+          throw /is no stream/.test((other as Error).message) ? error : other;
+        });
       this.#declaration = NO_HEADERS;
       return result;
     }
@@ -186,6 +196,7 @@ export class StateReader {
       // The error can be dropped: the callers start another reader, whose SUBSCRIBE gets the error again.
     }
     this.hasEnded = true;
+    this.#stream.subscriptions.readers--;
     events.ended?.();
     this.#wake?.(true);
   }

@@ -1,6 +1,7 @@
 import { Backlog } from '../backlog.ts';
 import { NO_HEADERS } from '../outgoing-message.ts';
 import {
+  ageClassOf,
   applyRecord,
   firstOffsetOf,
   isFinalStatus,
@@ -37,6 +38,12 @@ interface StateMessage {
   readonly bytesEach: number;
 }
 
+/** The jobs that wait for a search, and the function that runs it after the previous one. */
+interface NextSearch {
+  readonly missing: Set<KnownJob>;
+  readonly run: () => Promise<void>;
+}
+
 /** The memory for jobs that no call uses, and what a job takes besides its records. */
 const recentBytesMax = 16 * 1024 * 1024;
 const jobBytes = 500;
@@ -47,7 +54,7 @@ const aheadBytesMax = recentBytesMax / 2;
 
 /**
  * The states of a queue's jobs, for all handles of a client. One reader follows the end of the stream, and remembers the
- * recent jobs. Calls for other jobs share a search, which starts at the lowest of their first offsets.
+ * recent jobs. Calls for other jobs of one age class share a search, which starts at the lowest of their first offsets.
  */
 export class StatusView {
   /** The view's reader has ended or has met a gap. The view may have missed records, so its callers need a new view. */
@@ -57,10 +64,10 @@ export class StatusView {
   readonly #jobs = new Map<string, KnownJob>();
   readonly #recent = new Backlog<KnownJob>();
   #recentBytes = 0;
-  readonly #missing = new Set<KnownJob>();
-  /** During a search: the messages that `#reader` has got since the search began. */
-  #meanwhile: StateMessage[] | null = null;
-  readonly #search = shareRuns(() => this.#searchMissing());
+  /** By age class. */
+  readonly #nextSearches = new Map<number, NextSearch>();
+  /** For each running search, the messages that `#reader` has got since that search began. */
+  readonly #meanwhile = new Set<StateMessage[]>();
 
   constructor(stream: StateStream) {
     this.#stream = stream;
@@ -95,10 +102,7 @@ export class StatusView {
   /** Gives a held job a status with all that was recorded before this call, unless the view ends. */
   async update(job: KnownJob): Promise<void> {
     const reader = await this.#reader;
-    if (job.status === null) {
-      this.#missing.add(job);
-      await this.#search();
-    }
+    if (job.status === null) await this.#search(job, await this.#stream.findLast());
     if (job.status !== null && !isFinalStatus(job.status))
       await this.#stream.catchUp(reader, await this.#stream.findLast());
   }
@@ -112,7 +116,7 @@ export class StatusView {
   #follow(message: ReceivedMessage, offset: number): boolean {
     if (message.gap) return false;
     const parsed = parseMessage(message, offset);
-    this.#meanwhile?.push(parsed);
+    for (const messages of this.#meanwhile) messages.push(parsed);
     for (const record of parsed.records) {
       const job = this.#jobs.get(record.id) ?? (isFirstRecord(record) ? this.#remember(newJob(record.id)) : null);
       if (job === null || job.status === null || offset < job.position) continue;
@@ -125,12 +129,25 @@ export class StatusView {
     return true;
   }
 
-  async #searchMissing(): Promise<void> {
-    const wanted = [...this.#missing].filter(({ status }) => status === null);
-    this.#missing.clear();
+  #search(job: KnownJob, last: number): Promise<void> {
+    const ageClass = ageClassOf(last - firstOffsetOf(job.id)!);
+    let next = this.#nextSearches.get(ageClass);
+    if (next === undefined) {
+      const missing = new Set<KnownJob>();
+      next = { missing, run: shareRuns(() => this.#searchMissing(missing)) };
+      this.#nextSearches.set(ageClass, next);
+    }
+    next.missing.add(job);
+    return next.run();
+  }
+
+  async #searchMissing(missing: Set<KnownJob>): Promise<void> {
+    const wanted = [...missing].filter(({ status }) => status === null);
+    missing.clear();
     if (wanted.length === 0) return;
     const search = new JobSearch(wanted);
-    const meanwhile: StateMessage[] = (this.#meanwhile = []);
+    const meanwhile: StateMessage[] = [];
+    this.#meanwhile.add(meanwhile);
     let reader: StateReader | undefined;
     try {
       const last = await this.#stream.findLast();
@@ -141,7 +158,7 @@ export class StatusView {
       }
     } finally {
       reader?.close();
-      this.#meanwhile = null;
+      this.#meanwhile.delete(meanwhile);
     }
     for (const { id, status, position, bytes, isKeyless, resultDueMs } of search.finish(meanwhile)) {
       const job = this.#jobs.get(id) ?? newJob(id, null);
