@@ -86,7 +86,7 @@ export class LawNode {
       ...file,
       checksInvariants: true,
       memoryGauge: this.memory,
-      version: '0.0.0-simulated',
+      version: '1.0.0-simulated',
       hostName: file.node,
       clock,
       random,
