@@ -35,7 +35,7 @@ const graph: Readonly<Record<string, readonly string[]>> = {
 
 /** Additional entry points of packages. */
 const subpaths: Readonly<Record<string, readonly string[]>> = {
-  client: ['./connection', './sockets'],
+  client: ['./connection', './sockets', './testing'],
   'stomp-server': ['./codec'],
   core: ['./trials'],
   'raft-log': ['./offline', './trials'],

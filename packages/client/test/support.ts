@@ -138,14 +138,17 @@ export class ClientBench {
 
   open(uri: string, options: ConnectOptions = {}): Promise<JobClient> {
     const { network, clock, random } = this.#client;
-    const connect: typeof network.connect = async (...given) => {
-      const connection = await network.connect(...given);
+    const watchWrites = (connection: Connection): void => {
       const write = connection.write.bind(connection);
       connection.write = (chunk) => {
         this.onWrite(chunk);
         return write(chunk);
       };
-      return connection;
+    };
+    const connect: typeof network.connect = (...given) => {
+      const connecting = network.connect(...given);
+      connecting.then(watchWrites, () => {});
+      return connecting;
     };
     const runtime = {
       network: { connect },
