@@ -1,4 +1,3 @@
-import { setImmediate } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 
@@ -15,7 +14,7 @@ t.test('a check of stored formats does not keep its input alive', async (t) => {
       return new WeakRef(input);
     };
     const reference = checkNewInput();
-    await setImmediate();
+    await new Promise((resolve) => setImmediate(resolve));
     collectGarbage();
     t.equal(reference.deref(), undefined);
   }
