@@ -13,6 +13,7 @@ export const measurements = {
   compatibility: 'behaviour of Lockstep, ActiveMQ and RabbitMQ, for docs/reference/compatibility.md',
   'deep-queue': 'memory and speed with millions of messages in one queue',
   keys: 'the memory of a million messages with keys, through a fail-over and a restore',
+  everyday: 'CPU time of stored topics, transactions, requests, streams, delays and retries, beside a plain queue',
   endurance: 'growth of memory, disk use, file descriptors and latencies during hours of mixed load',
   'failover-recipe': 'time that clients wait for a silent node with the settings for a local network',
   'failover-times': 'time that clients wait when one of three nodes fails or transfers mastership',

@@ -12,6 +12,8 @@ import type { Frame } from '@lockstep/stomp-server/codec';
 export interface Load {
   readonly name: string;
   readonly destination: string;
+  /** The consumers have a durable subscription to the topic. */
+  readonly isDurable?: boolean;
   readonly consumers: number;
   readonly bodyBytes: number;
   /** The SENDs of one round, which leave in one write. */
@@ -29,6 +31,15 @@ export const loads: readonly Load[] = [
   { ...queue, name: 'queue, one at a time', destination: '/queue/one', warmUpRounds: 200, rounds: 40 },
   { ...queue, name: 'queue, 64 KiB', destination: '/queue/large', bodyBytes: 65_536, warmUpRounds: 40, rounds: 8 },
   { ...queue, name: 'topic, 50 subscribers', destination: '/topic/all', consumers: 50, warmUpRounds: 40, rounds: 10 },
+  {
+    ...queue,
+    name: 'stored topic, 50 at a time',
+    destination: '/topic/stored',
+    isDurable: true,
+    messages: 50,
+    warmUpRounds: 40,
+    rounds: 6,
+  },
 ];
 
 const limits = { headerBytesMax: 65_536, headersMax: 100, bodyBytesMax: 1024 * 1024 };
@@ -83,14 +94,19 @@ class Client {
 
 /** Connects the clients of a load until the node ends. Returns a function that runs rounds. */
 export async function openLoad(port: number, load: Load): Promise<(rounds: number) => Promise<void>> {
-  const { destination, bodyBytes, messages } = load;
-  const isQueue = destination.startsWith('/queue/');
+  const { destination, bodyBytes, messages, isDurable = false } = load;
+  const durability = isDurable ? 'x-queue-name:stored\nauto-delete:false\n' : '';
+  const isQueue = isDurable || destination.startsWith('/queue/');
   const ack = isQueue ? 'client-individual' : 'auto';
   const producer = await Client.connect(port);
   const consumers: Client[] = [];
   while (consumers.length < load.consumers) {
     const consumer = await Client.connect(port);
-    await consumer.ask(`SUBSCRIBE\nid:0\ndestination:${destination}\nack:${ack}\nreceipt:s\n\n\0`, 'RECEIPT', 1);
+    await consumer.ask(
+      `SUBSCRIBE\nid:0\ndestination:${destination}\nack:${ack}\n${durability}receipt:s\n\n\0`,
+      'RECEIPT',
+      1,
+    );
     consumers.push(consumer);
   }
   const send = `SEND\ndestination:${destination}\nreceipt:r\ncontent-length:${bodyBytes}\n\n${'x'.repeat(bodyBytes)}\0`;

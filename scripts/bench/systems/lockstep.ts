@@ -31,13 +31,24 @@ function traced(build: LockstepBuild): Launch {
   return { build: build.program, nodeOptions: traceOptions() };
 }
 
-export function lockstep(nodes: number, setup: Setup = 'plain', build: LockstepBuild = workingTree): SystemPlan {
+/** `more`: further lines of the configuration. */
+export function lockstep(
+  nodes: number,
+  setup: Setup = 'plain',
+  build: LockstepBuild = workingTree,
+  more: string = '',
+): SystemPlan {
   const name = `${build.product}, ${nodes === 1 ? 'one node' : `${nodes} nodes`}${setup === 'plain' ? '' : `, ${setup}`}`;
   return {
     name,
     nodes,
     start: async () => {
-      const cluster = await ProcessCluster.start({ nodes, config, secured: setups[setup], launch: traced(build) });
+      const cluster = await ProcessCluster.start({
+        nodes,
+        config: config + more,
+        secured: setups[setup],
+        launch: traced(build),
+      });
       await cluster.settled();
       const { ca } = cluster;
       const login = ca === undefined ? '' : `login:${clientLogin.login}\npasscode:${clientLogin.passcode}\n`;

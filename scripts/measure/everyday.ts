@@ -1,0 +1,75 @@
+import { collectingPolicy, EverydayClients, everydayLoads } from '../bench/everyday-loads.ts';
+import { cpuSeconds } from '../bench/processes.ts';
+import { lockstepDialect } from '../bench/scenario.ts';
+import { lockstep, workingTree } from '../bench/systems/lockstep.ts';
+import { explainMissingPeers, rabbitMq } from '../bench/systems/peers.ts';
+import type { System } from '../bench/systems/system.ts';
+import { measurement } from '../measurements.ts';
+import { Option, print, wholeNumber } from '../shared/command-line.ts';
+import { buildRevision } from '../shared/revisions.ts';
+import { median } from '../shared/statistics.ts';
+
+const names = Object.keys(everydayLoads(lockstepDialect));
+const command = measurement(
+  'everyday',
+  `4 producers have 100 open receipts each, and 4 consumers acknowledge each message of 256 bytes. All are at the master.
+The loads and the brokers take turns. The figure is the CPU time of all nodes for one SEND and all that follows from it.`,
+)
+  .addOption(new Option('--only <names...>', 'the loads beside the plain queue').choices(names).default(names))
+  .option('--nodes <n>', 'nodes of each broker', wholeNumber, 1)
+  .option('--runs <n>', 'runs of each load, after one to warm up', wholeNumber, 5)
+  .option('--seconds <n>', 'duration of a run', wholeNumber, 2)
+  .option('--base <revision>', 'also measure this revision')
+  .option('--rabbitmq', 'also measure RabbitMQ, with quorum queues', false)
+  .parse();
+const { only, nodes, runs, seconds, base, rabbitmq } = command.opts();
+const missingPeers = rabbitmq ? explainMissingPeers() : null;
+if (missingPeers !== null) command.error(`error: RabbitMQ is missing: ${missingPeers}`);
+
+const builds = [workingTree];
+if (base !== undefined) builds.push({ product: base, program: (await buildRevision(command, base)).build });
+const plans = builds.map((build) => lockstep(nodes, 'plain', build, collectingPolicy));
+if (rabbitmq) plans.push(rabbitMq(nodes, 'quorum'));
+
+interface Trial {
+  readonly name: string;
+  readonly system: System;
+  readonly clients: EverydayClients;
+  readonly microseconds: number[];
+}
+
+const systems: System[] = [];
+const trials: Trial[] = [];
+try {
+  for (const plan of plans) systems.push(await plan.start());
+  for (const name of new Set(['queue', ...only])) {
+    for (const [i, system] of systems.entries()) {
+      const load = everydayLoads(system.dialect)[name]!;
+      if (load.needsLockstep === true && i >= builds.length) continue;
+      const { stompPort } = (await system.master?.()) ?? system.nodes[0]!;
+      trials.push({
+        name,
+        system,
+        clients: await EverydayClients.connect(stompPort, system.dialect, load),
+        microseconds: [],
+      });
+    }
+  }
+  for (let run = 0; run <= runs; run++) {
+    for (const { system, clients, microseconds } of trials) {
+      const before = await cpuSeconds(system);
+      const sends = await clients.run(seconds);
+      if (run > 0) microseconds.push((((await cpuSeconds(system)) - before) * 1e6) / sends);
+    }
+  }
+  for (const { name, system, microseconds } of trials) {
+    const ratio = median(microseconds) / median(trials.find((trial) => trial.system === system)!.microseconds);
+    const all = microseconds.map((one) => one.toFixed(1)).join(' ');
+    print(
+      `${name}, ${system.name}: ${median(microseconds).toFixed(1)} µs, ${ratio.toFixed(2)} times the queue (${all})`,
+    );
+  }
+} finally {
+  for (const { clients } of trials) clients.close();
+  for (const system of systems) await system.stop();
+}
