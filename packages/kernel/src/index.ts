@@ -7,6 +7,7 @@ export * from './aligned-delay.ts';
 export * from './assert.ts';
 export * from './bounded-cache.ts';
 export * from './byte-reader.ts';
+export * from './recent-map.ts';
 export * from './transit-map.ts';
 export * from './clock.ts';
 export * from './disk.ts';

@@ -1,6 +1,7 @@
+import { RecentMap } from '@lockstep/kernel';
 import type { CostAccount } from './limits/cost-account.ts';
 import { Declarations } from './declarations/declarations.ts';
-import { DuplicateIds } from './messages/duplicate-ids.ts';
+import { committedTopicIdsMax, DuplicateIds } from './messages/duplicate-ids.ts';
 import { MessageStore } from './messages/message-store.ts';
 import { PendingCopies } from './messages/pending-copies.ts';
 import type { ProposalSequenceView } from './nodes/proposal-sequence-state.ts';
@@ -76,7 +77,7 @@ export class ReplicatedState {
    * The positions of the latest topic messages with a duplicate id that transactions have stored, by `duplicateKey`.
    * The producer's node publishes them afterwards, unless it fails first. Not part of the replicated state.
    */
-  readonly committedTopicIds: Map<string, number> = new Map();
+  readonly committedTopicIds: Map<string, number> = new RecentMap(committedTopicIdsMax);
 
   /** The sequence of that epoch, unless its node has opened another one since. */
   openSequence(epoch: number): ProposalSequenceView | undefined {

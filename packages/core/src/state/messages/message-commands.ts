@@ -13,7 +13,7 @@ import { readRouteBrokers, readRouteTopic } from '../../model/destinations/topic
 import { isInRanges } from '../../model/recovery.ts';
 import type { ImportOmissions, ReconciliationOrder } from '../../model/recovery.ts';
 import { addSchedule, findNamesake, isScheduleMessage } from '../../schedule/schedule.ts';
-import { committedTopicIdsMax, duplicateKey, unknownOriginal } from './duplicate-ids.ts';
+import { duplicateKey, unknownOriginal } from './duplicate-ids.ts';
 import { enqueueMessage } from './enqueue-message.ts';
 import { deliveriesMax, flagsOf, returnedFlag } from './message-chunk.ts';
 import { noTraits, traitsOf } from './message-traits.ts';
@@ -169,9 +169,7 @@ export class MessageCommands {
   #noteTopicId({ destination, position, attributes }: TransactionPart): void {
     const id = attributes?.duplicateId ?? '';
     if (id === '' || !isTopic(destination) || isScheduleMessage(destination, attributes)) return;
-    const ids = this.#state.committedTopicIds;
-    ids.set(duplicateKey({ destination: readRouteTopic(destination), id }), position);
-    if (ids.size > committedTopicIdsMax) ids.delete(ids.keys().next().value!);
+    this.#state.committedTopicIds.set(duplicateKey({ destination: readRouteTopic(destination), id }), position);
   }
 
   /**

@@ -1,3 +1,5 @@
+import { RecentMap } from '@lockstep/kernel';
+
 /**
  * The most runs of consecutive positions that are remembered. Beyond the limit, the highest runs are merged. The lowest
  * runs stay exact: after a reconnect, a client may acknowledge messages of its earlier connection, whose positions lie
@@ -172,10 +174,10 @@ const voidIdsMax = 10_000;
  */
 export class VoidDeliveries {
   /** The number of the subscription by message id. */
-  readonly #ids = new Map<string, number>();
+  readonly #ids = new RecentMap<string, number>(voidIdsMax);
 
   add(messageId: string, subscription: number): void {
-    if (this.#ids.set(messageId, subscription).size > voidIdsMax) this.#ids.delete(this.#ids.keys().next().value!);
+    this.#ids.set(messageId, subscription);
   }
 
   /** Returns the number of its subscription; undefined: the message has no such delivery. */

@@ -1,0 +1,26 @@
+/** A map that keeps only the keys that were added last. Setting a key again does not make it newer. */
+export class RecentMap<Key, Value> extends Map<Key, Value> {
+  readonly #sizeMax: number;
+  /** Stands before the oldest key. A new iterator would pass over the places of all keys that were dropped before. */
+  #oldest: Iterator<Key, undefined> | null = null;
+
+  constructor(sizeMax: number) {
+    super();
+    this.#sizeMax = sizeMax;
+  }
+
+  override set(key: Key, value: Value): this {
+    super.set(key, value);
+    if (this.size <= this.#sizeMax) return this;
+    this.#oldest ??= this.keys();
+    super.delete(this.#oldest.next().value!);
+    return this;
+  }
+
+  override delete(key: Key): boolean {
+    const wasPresent = super.delete(key);
+    // An iterator that does not advance keeps all earlier hash tables of the map alive.
+    if (wasPresent) this.#oldest = null;
+    return wasPresent;
+  }
+}
