@@ -249,7 +249,8 @@ export class ProposalSequence {
       if (copy === null || message !== copied) copy = copyMessage(message);
       copied = message;
       const attributes = withTimestamp(message.attributes, timestampMs, this.#timeToLiveOf(destination));
-      return { from, sender, part, stored: 0, destination, timestampMs, message: { ...copy, attributes } };
+      const stamped = attributes === copy.attributes ? copy : { ...copy, attributes };
+      return { from, sender, part, stored: 0, destination, timestampMs, message: stamped };
     });
   }
 
@@ -319,8 +320,8 @@ export class ProposalSequence {
     }
   }
 
-  #sendPublication({ request: _, after: __, ...publication }: PendingPublication): void {
-    this.#context.outbox.send({ type: 'publish', ...publication });
+  #sendPublication({ number, stored, destination, timestampMs, message, from, sender }: PendingPublication): void {
+    this.#context.outbox.send({ type: 'publish', number, stored, destination, timestampMs, message, from, sender });
   }
 
   /**

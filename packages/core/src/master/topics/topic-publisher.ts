@@ -1,17 +1,47 @@
+import { copyMessage } from '../../model/copy-bytes.ts';
 import { Fifo } from '../../model/fifo.ts';
-import type { Refusal } from '../../model/requests.ts';
-import type { MasterMessage, NodeMessage, SessionKey } from '../../protocol/messages.ts';
+import type { NewMessage, Refusal } from '../../model/requests.ts';
+import type { MasterMessage, NodeMessage, Publication, SessionKey } from '../../protocol/messages.ts';
 import { independentKeyBase } from '../../protocol/refused-sessions.ts';
 
-type Publish = Extract<NodeMessage, { type: 'publish' }>;
+/** A topic message of a node. Its bytes lie in memory that is soon reused, until `keep` has copied them. */
+export class ReceivedPublication implements Publication {
+  readonly type = 'publish';
+  readonly epoch: number;
+  readonly number: number;
+  readonly stored: number;
+  readonly destination: string;
+  readonly timestampMs: number;
+  readonly from: SessionKey;
+  readonly sender: string;
+  message: NewMessage;
+  #isCopied = false;
 
-/** A message that is not complete, or waits behind another. The mastership has its own copy of the bytes. */
+  constructor(epoch: number, received: Extract<NodeMessage, { type: 'publish' }>) {
+    this.epoch = epoch;
+    this.number = received.number;
+    this.stored = received.stored;
+    this.destination = received.destination;
+    this.timestampMs = received.timestampMs;
+    this.from = received.from;
+    this.sender = received.sender;
+    this.message = received.message;
+  }
+
+  /** Returns the message with bytes that stay valid. A message that enters the log at once does not need them. */
+  keep(): Publication {
+    if (!this.#isCopied) this.message = copyMessage(this.message);
+    this.#isCopied = true;
+    const { type, epoch, number, stored, destination, timestampMs, message } = this;
+    return { type, epoch, number, stored, destination, timestampMs, message };
+  }
+}
+
+/** A message that is not complete, or waits behind another. */
 export interface WaitingPublication {
   readonly number: number;
-  /** Null: nothing remains to be done with the message when it is complete. */
-  message: Publish | null;
-  /** The log position of the message's record; 0: the message is not stored. */
-  position: number;
+  /** Null: the message is decided, or the number has no topic message. */
+  message: ReceivedPublication | null;
   /**
    * The publication is complete when the `TopicDistribution` has completed the message with this number. Infinity: the
    * master has not yet *decided* whether to store, forward or refuse the message.

@@ -10,14 +10,16 @@ import type { StoredDuplicateId } from '../../state/messages/duplicate-ids.ts';
 import type { NodeMessage, Publication, SessionKey } from '../../protocol/messages.ts';
 import type { AttachedNode } from '../nodes/attached-node.ts';
 import { ScheduleRemoval } from '../schedules/schedule-removal.ts';
-import { copyMessage } from '../../model/copy-bytes.ts';
 import { RecentSet } from '../../model/recent-set.ts';
 import { predecessorRefused } from '../../model/refusals.ts';
 import { countIfUnreachable } from '../links/unreachable-replies.ts';
 import type { MasterContext } from '../master-context.ts';
 import { hasFeature } from '../../model/features.ts';
+import { ReceivedPublication } from './topic-publisher.ts';
 
 type Publish = Extract<NodeMessage, { type: 'publish' }>;
+
+const scratchBytesKept = 64 * 1024;
 
 /**
  * Receives topic messages, which are not part of the nodes' sequences. This class decides which of these messages are
@@ -33,7 +35,8 @@ export class TopicReceiver {
    * The running removal for each message that a client has sent to the topic for schedule commands; null: the message
    * deletes no schedules.
    */
-  readonly #scheduleRemovals = new WeakMap<Publish, ScheduleRemoval | null>();
+  readonly #scheduleRemovals = new WeakMap<Publication, ScheduleRemoval | null>();
+  readonly #scratch = new ByteWriter(scratchBytesKept);
   /** Nodes with waiting messages. */
   #waiting = new Set<AttachedNode>();
 
@@ -47,7 +50,7 @@ export class TopicReceiver {
     const { number, destination, timestampMs, message } = received;
     if (number <= attachedNode.publisher.lastReceived) attachedNode.publisher.repeatResult();
     else if (isTopic(destination)) {
-      this.#add(attachedNode, number, { ...received, message: copyMessage(message) });
+      this.#add(attachedNode, number, new ReceivedPublication(attachedNode.epoch, received));
     } else {
       // A node of an earlier version sends non-persistent queue messages this way until it receives `memory`.
       if (this.#context.proposer.propose([enqueueCommand(destination, timestampMs, message)]) === null) return 'later';
@@ -111,16 +114,17 @@ export class TopicReceiver {
   }
 
   /** `message` null: no topic message. The node learns that its number is complete after all earlier ones. */
-  #add(attachedNode: AttachedNode, number: number, message: Publish | null): void {
+  #add(attachedNode: AttachedNode, number: number, message: ReceivedPublication | null): void {
     const { publisher } = attachedNode;
     publisher.lastReceived = number;
     if (message === null && publisher.waiting.size === 0) return publisher.noteCompleted(number);
-    publisher.waiting.push({ number, message, position: 0, completeWith: Infinity, refusal: null, unstored: null });
+    publisher.waiting.push({ number, message, completeWith: Infinity, refusal: null, unstored: null });
     this.#waiting.add(attachedNode);
     this.#context.turns.add(this);
     this.#decideWaiting(attachedNode);
-    if (message !== null && publisher.decidedCount < publisher.waiting.size)
-      publisher.undecidedSessions.add(message.from);
+    if (message === null || publisher.decidedCount === publisher.waiting.size) return;
+    message.keep();
+    publisher.undecidedSessions.add(message.from);
   }
 
   /**
@@ -142,10 +146,10 @@ export class TopicReceiver {
       // wait for its original, which may be any of them.
       publication.completeWith = this.#context.distribution.last;
       if (publication.number <= publisher.awaited) this.#context.distribution.expedite();
-      if (typeof decided === 'number') publication.position = decided;
-      else publication.message = null;
+      publication.message = null;
       if (typeof decided === 'number') countIfUnreachable(this.#context, message!.destination);
-      if (decided === 0) publication.unstored = this.#context.topicDispatcher.outgoing?.sendPublished(message!) ?? null;
+      if (decided === 0)
+        publication.unstored = this.#context.topicDispatcher.outgoing?.sendPublished(message!.keep()) ?? null;
       if (typeof decided !== 'object') continue;
       publication.refusal = decided;
       publisher.refuse(publication.number, message!.from, decided);
@@ -158,11 +162,11 @@ export class TopicReceiver {
     const { publisher } = attachedNode;
     const { waiting } = publisher;
     while ((waiting.peek()?.completeWith ?? Infinity) <= distribution.completed) {
-      const { number, message, refusal, unstored } = waiting.shift()!;
+      const { number, refusal, unstored } = waiting.shift()!;
       publisher.decidedCount--;
       if (refusal !== null) publisher.noteRefused(number, refusal, distribution.isConfirmed);
       else publisher.noteCompleted(number);
-      if (message !== null && unstored !== null) unstored.isComplete = true;
+      if (unstored !== null) unstored.isComplete = true;
     }
     if (waiting.size > 0) return;
     // The set is replaced instead of emptied. V8 links the old hash table of an emptied set to its new one, so the
@@ -175,10 +179,9 @@ export class TopicReceiver {
    * Passes the message on. Returns the position of its record, or 0 if there is none. `done`: nothing more follows
    * from it, since it is a repetition, a duplicate or a completed command. A refusal gives the reason. Null: not decided yet.
    */
-  #decide({ epoch, publisher }: AttachedNode, publish: Publish): number | 'done' | Refusal | null {
+  #decide({ epoch, publisher }: AttachedNode, publication: ReceivedPublication): number | 'done' | Refusal | null {
     const { state, router, distribution } = this.#context;
-    const { number, stored, destination, timestampMs, message, sender, from } = publish;
-    const publication = { type: 'publish', epoch, number, stored, destination, timestampMs, message } as const;
+    const { number, stored, destination, timestampMs, message, sender, from } = publication;
     // The later messages of a refused session are refused too. The exception is a message that a transaction has
     // stored, below feature level 3. Its node has already sent the RECEIPT, and the client would not repeat the
     // message.
@@ -193,29 +196,29 @@ export class TopicReceiver {
     // The message was sent in a transaction, which has already stored it at the position `stored`.
     if (stored !== 0) {
       if (id !== '') this.#published.add(stored);
-      distribution.add(publication);
+      distribution.add(publication.keep());
       return stored;
     }
     // After a fail-over, the node repeats a message although an earlier master has stored this message or a later one.
     // From feature level 3 on, all nodes have got the repeated message by then.
     if (number <= (state.openSequence(epoch)?.published ?? 0)) {
-      if (!distribution.isConfirmed) distribution.add(publication);
+      if (!distribution.isConfirmed) distribution.add(publication.keep());
       return 'done';
     }
     if (isScheduleCommandTopic(destination)) {
-      const removal = this.#removalOf(publish);
+      const removal = this.#removalOf(publication);
       if (removal !== null) return removal.advance() ? 'done' : null;
     }
     if (router.mustWait(destination)) return null;
-    const route = router.route(destination, toTopicDelivery(epoch, number, publish), sender);
+    const route = router.route(destination, toTopicDelivery(epoch, number, publication), sender);
     if (id !== '' && this.#isDuplicate({ destination, id, timestampMs })) {
-      this.#replaceOriginal(publication, id);
+      this.#replaceOriginal(publication.keep(), id);
       return 'done';
     }
     // All replicas must know the id, so that the next master detects a duplicate. The applied entry itself determines
     // which other brokers receive the message.
     const isStored = route !== null || id !== '' || this.#isStoredForBrokers(destination, message);
-    if (!isStored) distribution.add(publication);
+    if (!isStored) distribution.add(publication.keep());
     const outcome = isStored ? this.#store(publication, route ?? encodeEmptyRoute(destination)) : 0;
     if (typeof outcome === 'number') router.reportMissed();
     return outcome;
@@ -239,14 +242,17 @@ export class TopicReceiver {
       distribution.add({ ...publication, stored: stored ?? unknownOriginal });
   }
 
-  #store(publication: Publication, route: string): number | Refusal | null {
-    const { limits, distribution } = this.#context;
-    const out = new ByteWriter(0);
-    writePublished(out, publication, route, distribution.isConfirmed);
+  #store(publication: ReceivedPublication, route: string): number | Refusal | null {
+    const { limits, distribution, names } = this.#context;
+    const out = this.#scratch;
+    writePublished(out, publication, names.bytesOf(route), distribution.isConfirmed);
     const command = out.view(0, out.length);
+    // The view stays valid until the next write, and the log copies it.
+    out.clear();
     const refusal = limits.admit(limits.costOf([command]));
     if (refusal !== null) return refusal;
-    const position = distribution.store(publication, command);
+    // Nodes of older versions get a stored message over their channels, after its commit.
+    const position = distribution.store(distribution.isConfirmed ? publication : publication.keep(), command);
     if (position === null) {
       limits.reservations.cancel();
       return null;
@@ -256,7 +262,7 @@ export class TopicReceiver {
     return position;
   }
 
-  #removalOf(publish: Publish): ScheduleRemoval | null {
+  #removalOf(publish: Publication): ScheduleRemoval | null {
     let removal = this.#scheduleRemovals.get(publish);
     if (removal !== undefined) return removal;
     const schedules = this.#context.options.schedulesEndedBy(publish.message);

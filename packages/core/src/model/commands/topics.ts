@@ -5,17 +5,17 @@ import { writeStoredMessage } from './encoder.ts';
 import { commandType, commandVersion } from './format.ts';
 
 /**
- * Stores a topic message for the queues bound to the topic. `route`: see `encodeTopicRoute`. `toAll`: each node also
+ * Stores a topic message for the queues bound to the topic. `route`: `encodeTopicRoute` in UTF-8. `toAll`: each node also
  * delivers it to its subscribers. Repeated commands have no effect.
  */
-export function writePublished(out: ByteWriter, publication: Publication, route: string, toAll: boolean): void {
+export function writePublished(out: ByteWriter, publication: Publication, route: Uint8Array, toAll: boolean): void {
   const { epoch, number, timestampMs, message } = publication;
   out.byte(commandVersion);
   out.byte(toAll ? commandType.publishedToAll : commandType.published);
   out.number(epoch);
   out.number(number);
   out.byte(commandType.enqueue);
-  writeStoredMessage(out, encodeText(route), timestampMs, message, message.attributes);
+  writeStoredMessage(out, route, timestampMs, message, message.attributes);
 }
 
 /** Carries a topic message to the nodes' subscribers: the parts of its id, and then a whole `enqueue` command. */

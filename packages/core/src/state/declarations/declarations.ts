@@ -162,8 +162,14 @@ export class Declarations {
 
   /** The queues that receive the topic's messages, each once. */
   queuesOf(topic: string): readonly string[] {
-    const queues = Array.from(this.matching(topic), ({ queue }) => queue);
-    return this.#collectors.size === 0 ? queues : [...new Set(queues)];
+    const queues: string[] = [];
+    // A queue has at most one binding, so only a collector can repeat a queue.
+    let hasCollector = false;
+    for (const { queue, kind } of this.matching(topic)) {
+      queues.push(queue);
+      hasCollector ||= kind === 'collector';
+    }
+    return hasCollector && queues.length > 1 ? [...new Set(queues)] : queues;
   }
 
   /** The bindings and collectors that match the topic. Valid until a declaration changes. */

@@ -1,6 +1,7 @@
-import { compareNames, decodeText, encodeText, hostOf } from '@lockstep/kernel';
+import { ByteReader, compareNames, decodeText, encodeText, hostOf } from '@lockstep/kernel';
 
 import type { ByteRange } from '../../model/commands/attributes.ts';
+import { ByteWriter } from '../../model/commands/byte-writer.ts';
 import type { CostAccount } from '../limits/cost-account.ts';
 import { duplicateIdBytesOf } from '../limits/costs.ts';
 import { eachId, hashOfId, hashOfName, IdHistory } from './id-history.ts';
@@ -41,6 +42,9 @@ export interface DuplicateLimits {
 const outdatedFactor = 1.1;
 
 const noBytes = new Uint8Array(0);
+/** The master looks up the id of each topic message. `encodeText` would allocate a buffer each time. */
+const idWriter = new ByteWriter(4096);
+const idReader = new ByteReader();
 
 /**
  * Duplicate ids of the last stored messages. Part of the replicated state. The limit applies to each virtual host, so
@@ -197,8 +201,11 @@ export class DuplicateIds {
 
   /** NaN: the id is unknown. */
   #lastUseOf({ destination, id }: StoredDuplicateId): number {
-    const bytes = encodeText(id);
-    this.#setKey(destination, bytes, { from: 0, length: bytes.length });
+    idWriter.clear();
+    idWriter.text(id);
+    idReader.start(idWriter.view(0, idWriter.length));
+    const length = idReader.number();
+    this.#setKey(destination, idReader.bytes, { from: idReader.at, length });
     return this.#byHost.get(this.#host)?.timestampOf(this.#key) ?? NaN;
   }
 
