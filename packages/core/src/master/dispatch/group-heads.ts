@@ -1,10 +1,14 @@
 import { assert } from '@lockstep/kernel';
 import type { MessageListView } from '../../state/messages/message-list.ts';
 import type { QueueMessages } from '../../state/queues/queue-messages.ts';
+import type { Consumer } from './consumer.ts';
 import { groupsMax } from './group-room.ts';
 import { keyWithoutFlag } from './message-groups.ts';
+import { noHolder } from './message-holder.ts';
 import { QueuePlaces } from './queue-places.ts';
 import type { SelectorViews } from './selector-views.ts';
+
+type Taker = 'client' | 'link';
 
 interface HeadedGroup {
   readonly key: number;
@@ -12,6 +16,9 @@ interface HeadedGroup {
    * The position of the head. When that message leaves the queue, the position stays until the next call of `advance`.
    */
   head: number;
+  headPriority: number;
+  /** `client`: a client holds the head, or has returned it. `link`: the head is being bound to a link. */
+  takenBy: Taker | null;
   /** The later messages that views have found; null: none. Some may be gone, or listed twice. */
   behind: QueuePlaces | null;
 }
@@ -23,6 +30,9 @@ const stalePositionsMax = 64;
  * The policy `strictGroupOrder`: only one message of a group, its *head*, can be delivered. That message stays the head
  * until it leaves the queue, also while it is returned or delayed. As without the policy, `MessageGroups` chooses the
  * consumer of the group.
+ *
+ * A message leaves the queue when it is bound to a link, and comes back if the other broker refuses it. For example, a1
+ * and a2 come back while a3 is the head. An older message therefore replaces a head that nobody has taken.
  *
  * A new master finds the heads again. Attaching nodes report the heads that their clients hold. A head that was
  * returned has kept its position, so a `SelectorView` meets it before the later messages of its group.
@@ -67,7 +77,13 @@ export class GroupHeads {
   admit(): boolean {
     const { found, priority } = this.#list;
     this.#isFull ||= this.#groups.size >= groupsMax;
-    if (this.#isFull && !this.#groups.has(keyWithoutFlag(found.group))) return false;
+    const group = this.#groups.get(keyWithoutFlag(found.group));
+    if (this.#isFull && group === undefined) return false;
+    if (group?.takenBy === null && found.position < group.head && priority >= group.headPriority) {
+      this.#putBehind(group, group.headPriority, group.head);
+      group.head = found.position;
+      group.headPriority = priority;
+    }
     return this.#enter(found, priority);
   }
 
@@ -75,18 +91,31 @@ export class GroupHeads {
    * Notes that a consumer holds the message that the list has found. A message that was delivered before the policy
    * applied may not be its group's head. The group then waits for that message too.
    */
-  noteHeld(): void {
-    this.#enter(this.#list.found, this.#list.priority);
+  noteHeld({ isClient }: Consumer): void {
+    const { found, priority } = this.#list;
+    if (this.#enter(found, priority))
+      this.#groups.get(keyWithoutFlag(found.group))!.takenBy = isClient ? 'client' : 'link';
+  }
+
+  /** Notes that the message is no longer in flight. The call does not search the list. */
+  endInFlight({ position, group: value }: MessageListView): void {
+    const group = this.#groups.get(keyWithoutFlag(value));
+    if (group?.head === position && group.takenBy === 'link') group.takenBy = null;
   }
 
   #enter({ position, group: value }: MessageListView, priority: number): boolean {
     const key = keyWithoutFlag(value);
     const group = this.#groups.get(key);
-    if (group === undefined) this.#groups.set(key, { key, head: position, behind: null });
+    if (group === undefined)
+      this.#groups.set(key, { key, head: position, headPriority: priority, takenBy: null, behind: null });
     if (group === undefined || group.head === position) return true;
+    this.#putBehind(group, priority, position);
+    return false;
+  }
+
+  #putBehind(group: HeadedGroup, priority: number, position: number): void {
     (group.behind ??= new QueuePlaces()).push(priority, position);
     this.#listed++;
-    return false;
   }
 
   /**
@@ -118,6 +147,9 @@ export class GroupHeads {
       this.#listed--;
       if (!this.#list.find(position)) continue;
       group.head = position;
+      group.headPriority = priority;
+      // A client may have got the message before the policy applied.
+      group.takenBy = this.#list.holder === noHolder ? null : 'client';
       return this.#views.makeReady(priority, position);
     }
     this.#groups.delete(group.key);

@@ -112,7 +112,8 @@ export class MessagePicker<T extends InspectionClient> {
    */
   #findWaiting(groups: MessageGroups, consumer: Consumer): CursorDecision<'none' | 'take' | 'wait'> {
     while (groups.findFirst(consumer) || groups.findReassigned(consumer)) {
-      const selected = this.#select(consumer.view);
+      // An older message may have replaced this one as the head of its group.
+      const selected = this.#heads ? this.#selectHead(consumer.view, this.#heads) : this.#select(consumer.view);
       if (selected !== cursorDecision.pass) return selected;
       groups.dropFirstWaiting(consumer.view);
     }
@@ -132,7 +133,7 @@ export class MessagePicker<T extends InspectionClient> {
   noteInFlight(found: MessageListView, consumer: Consumer | null): void {
     if (found.group === 0) return;
     this.#getOrCreateGroups.noteInFlight(found, consumer);
-    if (consumer !== null) this.#getOrCreateHeads()?.noteHeld();
+    if (consumer !== null) this.#getOrCreateHeads()?.noteHeld(consumer);
   }
 
   /** Notes that the message leaves the queue. The call does not search the queue's list. */
@@ -152,7 +153,7 @@ export class MessagePicker<T extends InspectionClient> {
     const heads = this.#getOrCreateHeads();
     for (const consumer of heads === null ? [] : this.#ports.consumers) {
       for (const position of consumer.unacknowledged(this.#list))
-        if (this.#list.find(position) && this.#list.group !== 0) heads!.noteHeld();
+        if (this.#list.find(position) && this.#list.group !== 0) heads!.noteHeld(consumer);
     }
     this.views.restartAll();
     this.#ports.wake();
@@ -170,7 +171,9 @@ export class MessagePicker<T extends InspectionClient> {
 
   /** Notes that the message is no longer in flight. The call does not search the queue's list. */
   endInFlight(found: MessageListView): void {
-    if (found.group !== 0) this.#groups?.endInFlight(found);
+    if (found.group === 0) return;
+    this.#groups?.endInFlight(found);
+    this.#heads?.endInFlight(found);
   }
 
   /** See `MessageGroups.exclude`. */
