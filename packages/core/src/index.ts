@@ -180,7 +180,7 @@ export { BoundSeries } from './links/bound-series.ts';
 export type { ReleasedMessages } from './links/bound-series.ts';
 export type { Transfer } from './links/transfer-history.ts';
 export { ReceivedSeries } from './links/received-series.ts';
-export type { TransferRefusal, RefusedNumber, SeriesProgress } from './links/received-series.ts';
+export type { TransferRefusal, RefusedNumber, SeriesProgress, SharedRefusal } from './links/received-series.ts';
 export { ReceivedNumbers } from './links/received-numbers.ts';
 export type { NumberRange } from './links/received-numbers.ts';
 export { idInHost, isHostedId, keyInHost, seriesInHost, seriesWithoutHost } from './links/hosted-ids.ts';

@@ -40,6 +40,8 @@ export type LinkCommand<M = ForwardedMessage> =
        * version that marks no retries. The field is not written to the log.
        */
       readonly isRetry?: boolean | undefined;
+      /** The sender understands a `SharedRefusal`. The field is not written to the log. */
+      readonly sharesLanes?: boolean;
       readonly message: M;
     };
 

@@ -6,9 +6,9 @@ import type { BoundSeries } from './bound-series.ts';
 import type { ForwardedMessage } from './forwarded-message.ts';
 import type { Founding } from './founding.ts';
 import type { LinkCommand, TopicBinding } from './link-command.ts';
-import type { TransferRefusal, SeriesProgress } from './received-series.ts';
+import type { RefusedNumber, TransferRefusal, SeriesProgress, SharedRefusal } from './received-series.ts';
 import type { InterestGroup } from './remote-interests.ts';
-import type { LinkedBroker } from './series-id.ts';
+import type { LinkedBroker, SeriesId } from './series-id.ts';
 import type { LinkEntry } from '../model/commands/links.ts';
 import type { LinkExit, LinkList, NetworkLinks } from './network-links.ts';
 
@@ -355,6 +355,8 @@ export interface IncomingPort {
   refusalOf(message: ForwardedMessage): TransferRefusal | null;
   /** Proposes the entry that stores or refuses the message. False: nothing has happened, so try again later. */
   receiveMessage(transfer: ReceivedTransfer): boolean;
+  /** Returns the shared lanes that these refusals have closed, for the answer to the sender. */
+  sharedRefusals(series: SeriesId, refused: readonly RefusedNumber[]): readonly SharedRefusal[];
   /** Delivers a non-stored message to a topic's subscribers. */
   deliverUnstored(message: ForwardedMessage): void;
   /**

@@ -15,6 +15,13 @@ export interface RefusedNumber {
   readonly reason: TransferRefusal;
 }
 
+/** Refused transfers that hold up all topics of a full queue. The log does not record this. */
+export interface SharedRefusal {
+  /** The topics and patterns that feed the queue. */
+  readonly topics: readonly string[];
+  readonly numbers: readonly number[];
+}
+
 /** The receiver's progress in a series. */
 export interface SeriesProgress {
   readonly id: SeriesId;

@@ -1,4 +1,11 @@
-import type { LinkExit, LinkFilterOptions, RefusedNumber, SeriesId, SeriesProgress } from '@lockstep/core';
+import type {
+  LinkExit,
+  LinkFilterOptions,
+  RefusedNumber,
+  SeriesId,
+  SeriesProgress,
+  SharedRefusal,
+} from '@lockstep/core';
 
 import type {
   DemandAnnouncement,
@@ -158,6 +165,11 @@ function readRefused(value: unknown): readonly RefusedNumber[] {
   });
 }
 
+function readSharedRefusal(value: unknown): SharedRefusal {
+  const { topics, numbers } = readObject(value);
+  return { topics: readArray(topics, readString), numbers: readArray(numbers, readNatural) };
+}
+
 function readProgress(value: unknown): SeriesProgress {
   const { id, received, ended, refused } = readObject(value);
   return {
@@ -214,6 +226,7 @@ function readMessage(fields: Fields): ControlMessage | null {
         ...(fields['takesParts'] === true ? { takesParts: true } : {}),
         ...(fields['knowsCollectors'] === true ? { knowsCollectors: true } : {}),
         ...(fields['holdsLanes'] === true ? { holdsLanes: true } : {}),
+        ...(fields['sharesLanes'] === true ? { sharesLanes: true } : {}),
         ...(networkTtl === undefined ? {} : { networkTtl: readPositive(networkTtl) }),
         ...(fields['formerClaims'] === undefined ? {} : { formerClaims: readFormerClaims(fields['formerClaims']) }),
         ...(fields['filter'] === undefined ? {} : { filter: readFilter(fields['filter']) }),
@@ -235,7 +248,12 @@ function readMessage(fields: Fields): ControlMessage | null {
     case 'begun':
       return { type: 'progress', progress: readProgress(fields['progress']) };
     case 'taken':
-      return { type, upTo: readNatural(fields['upTo']), refused: readRefused(fields['refused']) };
+      return {
+        type,
+        upTo: readNatural(fields['upTo']),
+        refused: readRefused(fields['refused']),
+        ...(fields['shared'] === undefined ? {} : { shared: readArray(fields['shared'], readSharedRefusal) }),
+      };
     case 'ended':
       return { type, series: readSeries(fields['series']), progress: readProgress(fields['progress']) };
     case 'locate':

@@ -1,7 +1,10 @@
+import { DestinationIndex, splitComposite } from '@lockstep/core';
+
 import type { ReconnectDelay } from './reconnect-timer.ts';
 
 /** The messages of one destination for one broker, on one link (ADR 0061). */
 export interface Lane {
+  /** For a *shared lane*, the list of the topics and patterns that feed a full queue of the remote broker. */
   readonly destination: string;
   /** The broker to which a topic's messages or replies are addressed; `unaddressed` for a queue. */
   readonly addressee: string;
@@ -11,6 +14,10 @@ export const unaddressed = '';
 
 /** A lane whose messages the remote broker refuses. */
 export interface RefusedLane extends Lane {
+  /** The destination of the refused message, also in a shared lane. */
+  readonly destination: string;
+  /** The topics and patterns of a shared lane; absent: the lane has one destination. */
+  readonly topics?: readonly string[];
   /** When the link sends the lane's retry, or has sent it. */
   readonly retryMs: number;
 }
@@ -40,7 +47,13 @@ const retriesPerPause = 50;
  */
 const crowdedFrom = 25_000;
 
+const noHolds: readonly Hold[] = [];
+
 interface Hold extends Lane {
+  /** The topics and patterns of a shared lane; null: the lane has one destination. */
+  readonly topics: readonly string[] | null;
+  /** The destination of the message whose refusal has last stopped the lane. */
+  refusedDestination: string;
   /** The number of messages in the present round. 0: the retry is still to come. 1: it is the retry. */
   round: number;
   /** How many messages of the present round the link has not chosen yet. */
@@ -64,12 +77,17 @@ interface Hold extends Lane {
  *   1       1          The retry is stored.
  *   2       2          Both are stored.
  *   3       4          The last one is refused. The lane pauses for a second, and continues with rounds of 1, 2, 4.
+ *
+ * A topic that feeds several full queues is in several lanes. Its messages wait while any of them is held, and count
+ * towards the rounds of all.
  */
 export class HeldLanes {
   readonly #pause: ReconnectDelay;
   readonly #roundMax: number;
   /** By addressee, then destination. No inner map is empty. */
   readonly #holds = new Map<string, Map<string, Hold>>();
+  /** The shared lanes among `#holds`, by their topics and patterns. */
+  readonly #shared = new DestinationIndex<Hold>();
   /**
    * A hold whose `left` is 0 passes these three in order. It is stopped until the next `advance`. It is then settling
    * until its transfers have their answers. After a refusal, it is finally pausing until `retryMs`.
@@ -99,50 +117,68 @@ export class HeldLanes {
     return [...this.#holds.values()].reduce((sum, { size }) => sum + size, 0);
   }
 
-  /** The remote broker has refused a transfer for these addressees. */
-  noteRefusal(destination: string, addressees: readonly string[], nowMs: number): void {
+  /** The remote broker has refused a transfer for these addressees. `shared`: the lanes that its refusal names. */
+  noteRefusal(destination: string, addressees: readonly string[], nowMs: number, shared: readonly Lane[] = []): void {
     for (const addressee of addressees) {
-      const known = this.#find(destination, addressee);
-      const hold = known ?? this.#add(destination, addressee, nowMs);
-      hold.refusedMs = nowMs;
-      // Of several messages that were in flight together, only the first refusal counts.
-      if (known?.round === 0) continue;
-      const wasRetry = hold.round === 1 || this.#roundMax === 0;
-      // A copy for several brokers does not show which of them lacks room. Their separate retries will show it, so they
-      // need no long pause.
-      if (addressees.length === 1)
-        hold.pauseMs = Math.max(this.#pause.ms, Math.min(wasRetry ? hold.pauseMs * 2 : 0, this.#pause.msMax));
-      else hold.pauseMs = Math.min(hold.pauseMs, this.#pause.ms);
-      if (!wasRetry) hold.resumedRound = hold.round === Infinity ? 2 : Math.max(2, hold.round >> 1);
-      hold.retryMs = nowMs + hold.pauseMs;
-      hold.round = 0;
-      this.#stop(hold);
+      const holdOf = (lane: string): Hold =>
+        this.#find(lane, addressee) ?? this.#add(lane, addressee, destination, nowMs);
+      const named = shared.filter((lane) => lane.addressee === addressee).map((lane) => holdOf(lane.destination));
+      // A lane without the refused message would not keep the link from sending that message again at once.
+      const holds = this.#findAll(destination, addressee).filter((hold) => named.includes(hold));
+      for (const hold of holds.length > 0 ? holds : [holdOf(destination)])
+        this.#refuse(hold, destination, addressees.length === 1, nowMs);
     }
   }
 
-  /** The link has chosen a message of the lane. */
-  spend(destination: string, addressee: string): void {
-    const hold = this.#find(destination, addressee);
-    if (hold !== undefined && --hold.left === 0) this.#stop(hold);
+  #refuse(hold: Hold, destination: string, isOnlyAddressee: boolean, nowMs: number): void {
+    hold.refusedMs = nowMs;
+    // Of several messages that were in flight together, only the first refusal counts.
+    if (hold.round === 0) return;
+    hold.refusedDestination = destination;
+    const wasRetry = hold.round === 1 || this.#roundMax === 0;
+    // A copy for several brokers does not show which of them lacks room. Their separate retries will show it, so they
+    // need no long pause.
+    if (isOnlyAddressee)
+      hold.pauseMs = Math.max(this.#pause.ms, Math.min(wasRetry ? hold.pauseMs * 2 : 0, this.#pause.msMax));
+    else hold.pauseMs = Math.min(hold.pauseMs, this.#pause.ms);
+    if (!wasRetry) hold.resumedRound = hold.round === Infinity ? 2 : Math.max(2, hold.round >> 1);
+    hold.retryMs = nowMs + hold.pauseMs;
+    hold.round = 0;
+    this.#stop(hold);
   }
 
-  /** Whether the link must choose no message of the lane now. `advance` reports when that ends. */
+  /** The link has chosen a message of the destination. */
+  spend(destination: string, addressee: string): void {
+    for (const hold of this.#findAll(destination, addressee)) if (--hold.left === 0) this.#stop(hold);
+  }
+
+  /** Whether the link must choose no message of the destination now. `advance` reports when a lane's hold ends. */
   isHeld(destination: string, addressee: string): boolean {
+    return this.#findAll(destination, addressee).some(({ left }) => left === 0);
+  }
+
+  /** Returns a shared lane that holds the topic now. */
+  findHeldShared(topic: string, addressee: string): Lane | undefined {
+    return this.#findAll(topic, addressee).find(({ topics, left }) => topics !== null && left === 0);
+  }
+
+  /** Like `isHeld`, for this lane alone. */
+  isLaneHeld({ destination, addressee }: Lane): boolean {
     return this.#find(destination, addressee)?.left === 0;
   }
 
-  /** Whether the lane's next message, or the one that is being sent, is the lane's retry. */
+  /** Whether the destination's next message, or the one that is being sent, is the retry of a lane. */
   isRetrying(destination: string, addressee: string): boolean {
-    return this.#find(destination, addressee)?.round === 1;
+    return this.#findAll(destination, addressee).some(({ round }) => round === 1);
   }
 
   isPaused(destination: string, addressee: string, nowMs: number): boolean {
-    return (this.#find(destination, addressee)?.retryMs ?? 0) > nowMs;
+    return this.#findAll(destination, addressee).some(({ retryMs }) => retryMs > nowMs);
   }
 
-  /** Whether a message of the lane was refused within the longest pause, even if others have been stored since. */
+  /** Whether a lane of the destination was refused within the longest pause, even if messages have been stored since. */
   hasRefusedLately(destination: string, addressee: string): boolean {
-    return this.#find(destination, addressee) !== undefined;
+    return this.#findAll(destination, addressee).length > 0;
   }
 
   /** Like `hasRefusedLately`, for any lane of that broker. */
@@ -179,7 +215,12 @@ export class HeldLanes {
       .filter(
         ({ round, pauseMs, retryMs }) => pauseMs > 0 && (round === 0 || (round === 1 && retryMs + staleMs > nowMs)),
       )
-      .map(({ destination, addressee, retryMs }) => ({ destination, addressee, retryMs }));
+      .map(({ refusedDestination: destination, addressee, retryMs, topics }) => ({
+        destination,
+        addressee,
+        retryMs,
+        ...(topics && { topics }),
+      }));
   }
 
   #beginRound(hold: Hold): Hold {
@@ -255,15 +296,30 @@ export class HeldLanes {
     return this.isEmpty ? undefined : this.#holds.get(addressee)?.get(destination);
   }
 
-  #add(destination: string, addressee: string, nowMs: number): Hold {
+  /** Returns the holds of the destination's own lane, and of the shared lanes that it is in. */
+  #findAll(destination: string, addressee: string): readonly Hold[] {
+    if (!this.#holds.has(addressee)) return noHolds;
+    const own = this.#find(destination, addressee);
+    const holds = own === undefined ? [] : [own];
+    for (const hold of this.#shared.find(destination))
+      if (hold.addressee === addressee && hold !== own) holds.push(hold);
+    return holds;
+  }
+
+  #add(destination: string, addressee: string, refusedDestination: string, nowMs: number): Hold {
+    const topics = destination === refusedDestination ? null : splitComposite(destination);
+    const lane = { destination, addressee, topics, refusedDestination };
     const rounds = { round: Infinity, left: Infinity, resumedRound: 2 };
-    const hold = { destination, addressee, ...rounds, pauseMs: 0, retryMs: nowMs, refusedMs: nowMs };
+    const hold = { pauseMs: 0, retryMs: nowMs, refusedMs: nowMs, ...lane, ...rounds };
+    for (const topic of topics ?? []) this.#shared.add(topic, hold);
     this.#holds.set(addressee, (this.#holds.get(addressee) ?? new Map<string, Hold>()).set(destination, hold));
     this.dueMs = Math.min(this.dueMs, nowMs + this.#pause.msMax);
     return hold;
   }
 
-  #forget({ destination, addressee }: Hold): void {
+  #forget(hold: Hold): void {
+    const { destination, addressee, topics } = hold;
+    for (const topic of topics ?? []) this.#shared.delete(topic, hold);
     const holds = this.#holds.get(addressee)!;
     holds.delete(destination);
     if (holds.size === 0) this.#holds.delete(addressee);

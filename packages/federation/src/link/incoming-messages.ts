@@ -1,8 +1,8 @@
 import { compareSeries, seriesLane } from '@lockstep/core';
-import type { TransferRefusal, SeriesId, SeriesProgress } from '@lockstep/core';
+import type { RefusedNumber, TransferRefusal, SeriesId, SeriesProgress, SharedRefusal } from '@lockstep/core';
 import { assert } from '@lockstep/kernel';
 
-import type { LinkAction, LinkMessage } from './messages.ts';
+import type { LinkAction, LinkHello, LinkMessage } from './messages.ts';
 import { GrantedCredit } from './link-credit.ts';
 import type { AvailableCredit } from './link-credit.ts';
 
@@ -12,6 +12,8 @@ export interface ReceivingStore<M> {
   received(lane: string): SeriesProgress | undefined;
   /** Why the message is refused; null: it is accepted. */
   refusalFor(message: M): TransferRefusal | null;
+  /** See `IncomingPort.sharedRefusals`. */
+  sharedRefusals(series: SeriesId, refused: readonly RefusedNumber[]): readonly SharedRefusal[];
 }
 
 /**
@@ -70,10 +72,10 @@ export class IncomingMessages<M> {
     this.pump(nowMs, out);
   }
 
-  /** Returns false if the remote broker has not begun this series. `holdsLanes`: see `LinkHello`. */
+  /** Returns false if the remote broker has not begun this series. */
   receiveTransfer(
     { series, number, settled, creditKey, isRetry: isMarked = false, message }: HandOver<M>,
-    holdsLanes: boolean,
+    { holdsLanes = false, sharesLanes = false }: LinkHello,
     nowMs: number,
     out: LinkAction<M>[],
   ): boolean {
@@ -83,7 +85,10 @@ export class IncomingMessages<M> {
     this.#proposedUpTo = Math.max(this.#proposedUpTo, number);
     const refusal = this.#store.refusalFor(message);
     const isRetry = holdsLanes ? isMarked : undefined;
-    out.push({ type: 'propose', command: { type: 'takeOver', series, number, settled, refusal, isRetry, message } });
+    out.push({
+      type: 'propose',
+      command: { type: 'takeOver', series, number, settled, refusal, isRetry, sharesLanes, message },
+    });
     return true;
   }
 
@@ -120,7 +125,9 @@ export class IncomingMessages<M> {
       this.#confirmedUpTo = progress.received;
       this.#lastProgressMs = nowMs;
       this.#retryDelayMs = stalledMs;
-      out.push({ type: 'send', message: { type: 'taken', upTo: progress.received, refused } });
+      const taken = { type: 'taken', upTo: progress.received, refused } as const;
+      const shared = this.#store.sharedRefusals(progress.id, refused);
+      out.push({ type: 'send', message: shared.length === 0 ? taken : { ...taken, shared } });
     } else if (nowMs >= this.nextMs) {
       this.#proposedUpTo = progress.received;
       this.#retryDelayMs = Math.min(this.#retryDelayMs * 2, stalledMsMax);

@@ -1,5 +1,5 @@
-import { isHostedId, LinkFilter } from '@lockstep/core';
-import type { RefusedNumber } from '@lockstep/core';
+import { isHostedId, joinComposite, LinkFilter } from '@lockstep/core';
+import type { RefusedNumber, SharedRefusal } from '@lockstep/core';
 import { assert } from '@lockstep/kernel';
 import type { Random } from '@lockstep/kernel';
 
@@ -275,7 +275,14 @@ export class Link<M> implements LinkCapacity {
     assert(this.#peer === null, 'the previous connection ends before the next one begins');
     this.#state = 'greeting';
     const { self, name, sends, takes } = this.#options;
-    const abilities = { locates: true, closesCredit: true, takesParts: true, knowsCollectors: true, holdsLanes: true };
+    const abilities = {
+      locates: true,
+      closesCredit: true,
+      takesParts: true,
+      knowsCollectors: true,
+      holdsLanes: true,
+      sharesLanes: true,
+    };
     const { networkTtl } = this.#demand.options;
     const hello = { type: 'hello', ...self, link: name, sends, takes, networkTtl, ...abilities } as const;
     const formerClaims = this.#formerClaims;
@@ -411,11 +418,16 @@ export class Link<M> implements LinkCapacity {
     this.#fail(fault ?? this.#handleMessage(message, this.#peer, nowMs, out), nowMs, out);
   }
 
-  #noteRefusals(refused: readonly RefusedNumber[], nowMs: number): void {
+  #noteRefusals(refused: readonly RefusedNumber[], shared: readonly SharedRefusal[], nowMs: number): void {
+    const sharedByNumber = new Map<number, Lane[]>();
+    for (const { topics, numbers } of shared) {
+      const lane = { destination: joinComposite(topics), addressee: this.peer };
+      for (const number of numbers) sharedByNumber.set(number, [...(sharedByNumber.get(number) ?? []), lane]);
+    }
     for (const { number, reason } of refused) {
       const message = this.#store.bound()?.at(number);
       if (reason === 'destination' && message !== undefined && number > this.#outgoing.takenUpTo)
-        this.lanes.noteRefusal(message.destination, addresseesOf(message), nowMs);
+        this.lanes.noteRefusal(message.destination, addresseesOf(message), nowMs, sharedByNumber.get(number));
     }
   }
 
@@ -449,7 +461,7 @@ export class Link<M> implements LinkCapacity {
       case 'progress':
         return this.#outgoing.handleSeriesProgress(message.progress, out);
       case 'taken':
-        this.#noteRefusals(message.refused, nowMs);
+        this.#noteRefusals(message.refused, message.shared ?? [], nowMs);
         this.window.confirm(message.upTo, nowMs);
         this.#outgoing.handleTaken(message.upTo, message.refused, out);
         return null;
@@ -470,7 +482,7 @@ export class Link<M> implements LinkCapacity {
       case 'located':
         return null;
       case 'handOver':
-        return this.#incoming.receiveTransfer(message, peer.holdsLanes === true, nowMs, out) ? null : 'protocol';
+        return this.#incoming.receiveTransfer(message, peer, nowMs, out) ? null : 'protocol';
     }
   }
 }

@@ -1,4 +1,11 @@
-import type { LinkCommand, LinkFilterOptions, RefusedNumber, SeriesId, SeriesProgress } from '@lockstep/core';
+import type {
+  LinkCommand,
+  LinkFilterOptions,
+  RefusedNumber,
+  SeriesId,
+  SeriesProgress,
+  SharedRefusal,
+} from '@lockstep/core';
 
 import type { DemandAnnouncement, FormerClaims } from '../demand/demand-route.ts';
 
@@ -29,6 +36,8 @@ export interface LinkHello {
    * not Lockstep.
    */
   readonly holdsLanes?: boolean;
+  /** This side understands `shared` in `taken`. Absent: it runs an older program, or is not Lockstep. */
+  readonly sharesLanes?: boolean;
   /**
    * This side drops routes with more hops, so the other side need not announce them. Absent: it runs an older program,
    * or is not Lockstep.
@@ -89,7 +98,13 @@ export type LinkMessage<M> =
   /** A transient message: it arrives at most once, and is lost with the connection. */
   | { readonly type: 'pass'; readonly creditKey: string | null; readonly message: M }
   /** The receiver has committed every number up to this one: all messages are stored except the refused ones. */
-  | { readonly type: 'taken'; readonly upTo: number; readonly refused: readonly RefusedNumber[] }
+  | {
+      readonly type: 'taken';
+      readonly upTo: number;
+      readonly refused: readonly RefusedNumber[];
+      /** Only if the sender's hello has `sharesLanes`. Absent: each refusal holds only its own destination. */
+      readonly shared?: readonly SharedRefusal[];
+    }
   /** From the sender: takes back the messages that the receiver has not stored. */
   | { readonly type: 'end'; readonly series: SeriesId; readonly laterIncarnation?: number }
   /**

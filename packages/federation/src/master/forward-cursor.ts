@@ -2,9 +2,17 @@ import type { WaitingForward } from '@lockstep/core';
 
 import type { OriginTurns } from './origin-turns.ts';
 
+/**
+ * A message as the cursor records it. If a shared lane holds the message, `destination` names that lane, which the
+ * cursor treats as one topic. A round of the lane then costs the same however many topics it has.
+ */
+export interface SkippedForward extends WaitingForward {
+  readonly isOfSharedLane?: true;
+}
+
 /** The skipped messages of one topic and one path. They all take the same route, so the first one decides for all. */
 interface Skipped {
-  first: WaitingForward;
+  first: SkippedForward;
   lastPosition: number;
 }
 
@@ -54,7 +62,7 @@ export class ForwardCursor {
    * Moves back to the first message that the link no longer has to pass over. `firstPosition`: that of the queue's first
    * message.
    */
-  review(firstPosition: number, isSkipped: (message: WaitingForward) => boolean): void {
+  review(firstPosition: number, isSkipped: (message: SkippedForward) => boolean): void {
     if (this.#skipped.size >= this.#pruneAt) this.#prune(firstPosition);
     if (this.from >= this.#frontier) this.#reopened.clear();
     if (!this.#isAllChanged && this.#changed.size === 0) return;
@@ -70,16 +78,16 @@ export class ForwardCursor {
       }
   }
 
-  /** A message has returned to the queue, or may be tried again. */
-  returnTo(message: WaitingForward): void {
+  /** A message has returned to the queue, or may be tried again. `inLane`: its record if a shared lane holds it. */
+  returnTo(message: WaitingForward, inLane: SkippedForward | null): void {
     this.origins?.noteReturn(message);
-    if (this.joinsSkipped(message)) return;
+    if (this.joinsSkipped(inLane ?? message)) return;
     this.from = Math.min(this.from, message.position);
     this.#frontier = Math.min(this.#frontier, message.position);
   }
 
   /** Passes over the message if the link passes over others of its topic and path, so that none overtakes another. */
-  joinsSkipped(message: WaitingForward): boolean {
+  joinsSkipped(message: SkippedForward): boolean {
     if (this.#skipped.size === 0) return false;
     const skipped = this.#skipped.get(message.destination)?.get(this.#groupOf(message));
     if (skipped === undefined) return false;
@@ -89,7 +97,7 @@ export class ForwardCursor {
   }
 
   /** Passes over the message, and all later ones of its topic and path. */
-  skip(message: WaitingForward): void {
+  skip(message: SkippedForward): void {
     const { destination, position } = message;
     const group = this.#groupOf(message);
     const wasReopened = this.#reopened.delete(`${group} ${destination}`);
@@ -99,7 +107,7 @@ export class ForwardCursor {
   }
 
   /** For tests: the first message of each topic and path that the link passes over, and that `review` will not ask for. */
-  *unchanged(firstPosition: number): Iterable<WaitingForward> {
+  *unchanged(firstPosition: number): Iterable<SkippedForward> {
     for (const [topic, groups] of this.#skipped)
       for (const { first, lastPosition } of groups.values())
         if (lastPosition >= firstPosition && !this.#changed.has(topic)) yield first;

@@ -1,6 +1,6 @@
 import { hasWildcard } from '@lockstep/core';
 import type { ForwardedMessage, ForwardPort, ForwardQueue, TopicBinding, WaitingForward } from '@lockstep/core';
-import { assert, hostOf, isNamedTopic } from '@lockstep/kernel';
+import { assert, bareName, hostOf, isNamedTopic } from '@lockstep/kernel';
 
 import { isPresence } from '../demand/demand-route.ts';
 import { isTopicDemand } from '../demand/network-demand.ts';
@@ -8,6 +8,7 @@ import type { DemandChange } from '../demand/network-demand.ts';
 import type { Link } from '../link/link.ts';
 import { forwardQueueIn } from '../routing/replaced-brokers.ts';
 import { ForwardCursor } from './forward-cursor.ts';
+import type { SkippedForward } from './forward-cursor.ts';
 import type { LinkContext } from './link-context.ts';
 import { OriginTurns } from './origin-turns.ts';
 import { OversizedForwards } from './oversized-forwards.ts';
@@ -118,10 +119,7 @@ export class ForwardReader {
     }
     for (const link of links.values())
       for (const { destination, addressee } of link.takeReleased())
-        this.#cursors
-          .get(forwardQueueIn(hostOf(destination), addressee))
-          ?.get(link)
-          ?.noteChange(destination);
+        this.#cursors.get(forwardQueueIn(link.filter.host, addressee))?.get(link)?.noteChange(destination);
     for (const { queue, position } of this.oversized.takeDue(this.#nowMs)) this.#handleReturn(queue, position, false);
     for (const { queue, position, isOversized } of this.#port.takeLate())
       this.#handleReturn(queue, position, isOversized);
@@ -258,7 +256,8 @@ export class ForwardReader {
       const found = this.#queues.find(({ name }) => name === queue)!;
       return this.oversized.add(found, message, this.#nowMs);
     }
-    for (const cursor of this.#cursors.get(queue)!.values()) cursor.returnTo(message);
+    for (const [link, cursor] of this.#cursors.get(queue)!)
+      cursor.returnTo(message, inHeldSharedLane(link, bareName(queue), message));
   }
 
   #assignQueues(): void {
@@ -288,14 +287,22 @@ export class ForwardReader {
     const keptThrough = this.#port.kept.get(queue.name)?.through ?? 0;
     const cursor = known?.keptThrough === keptThrough ? known : new ForwardCursor(keptThrough);
     byLink.set(link, cursor);
+    const isLaneHeld = ({ destination }: SkippedForward): boolean =>
+      link.lanes.isLaneHeld({ destination, addressee: queue.broker });
     cursor.review(queue.firstPosition, (message) => {
+      if (message.isOfSharedLane) return isLaneHeld(message);
       const verdict = this.#judge(link, queue, message);
+      // The end of that hold will name the lane and not the topic, so the cursor must record these messages anew.
+      if (verdict === 'skip' && inHeldSharedLane(link, queue.broker, message) !== null) return false;
       if (verdict === 'wait') cursor.noteChange(message.destination);
       return verdict === 'skip' || verdict === 'wait';
     });
     if (port.checksInvariants && !demand.hasMoreChanges)
       for (const message of cursor.unchanged(queue.firstPosition))
-        assert(this.#judge(link, queue, message) !== 'send', 'an event tells a link to return to a skipped topic');
+        assert(
+          message.isOfSharedLane ? isLaneHeld(message) : this.#judge(link, queue, message) !== 'send',
+          'an event tells a link to return to a skipped topic',
+        );
     return { queue, cursor, message: this.#port.next(queue.name, cursor.from), excluded: [] };
   }
 
@@ -305,6 +312,11 @@ export class ForwardReader {
     if (message.isLeaving || cursor.origins?.isChosen(message) === true) return false;
     if (this.oversized.has(queue.name, message) || cursor.joinsSkipped(message)) return false;
     const verdict = this.#judge(link, queue, message);
+    const inLane = verdict === 'skip' ? inHeldSharedLane(link, queue.broker, message) : null;
+    if (inLane !== null) {
+      if (!cursor.joinsSkipped(inLane)) cursor.skip(inLane);
+      return false;
+    }
     if (verdict === 'skip' || verdict === 'wait') cursor.skip(message);
     if (verdict === 'wait') cursor.noteChange(message.destination);
     else if (verdict === 'oversized') this.oversized.add(queue, message, this.#nowMs);
@@ -334,6 +346,12 @@ export class ForwardReader {
     this.#dueMs = Math.min(this.#dueMs, this.#nowMs + retryMs);
     return 0;
   }
+}
+
+/** Returns the cursor's record of a message that a shared lane holds; null: no such lane holds it. */
+function inHeldSharedLane({ lanes }: AnyLink, broker: string, message: WaitingForward): SkippedForward | null {
+  const lane = lanes.findHeldShared(message.destination, broker);
+  return lane === undefined ? null : { ...message, destination: lane.destination, isOfSharedLane: true };
 }
 
 /** Returns the lowest position above `position` among the sources' next messages; Infinity: there is none. */

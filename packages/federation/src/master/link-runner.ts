@@ -133,6 +133,12 @@ export class LinkRunner {
       isWanted: ({ destination }) => isAddressed(destination) || router.isWanted(destination, name),
       ...peerStore(port, links, name, (link) => this.#hostOf(link)),
       refusalFor: (message) => port.incoming.refusalOf(message),
+      sharedRefusals: (series, refused) =>
+        port.incoming.sharedRefusals(series, refused).map(({ topics, numbers }) => ({
+          // The neighbour does not learn the names of topics that the link's filter keeps local.
+          topics: topics.filter((topic) => links.get(name)!.filter.passes(topic)),
+          numbers,
+        })),
       availableCredit: (all) => {
         if (all) creditWatch.open(name, this.#hostOf(name));
         return creditWatch.availableFor(name, links.get(name)!.peer);

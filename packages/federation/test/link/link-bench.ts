@@ -49,6 +49,7 @@ export class Side {
         isWanted: ({ destination }) => this.demand.routesFor(destination).length > 0,
         latestIncarnation: () => state.series?.peer.incarnation ?? 0,
         refusalFor: () => this.refuses,
+        sharedRefusals: () => [],
         availableCredit: () => [
           {
             creditKey: '/queue/q',

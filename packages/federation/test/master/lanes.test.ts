@@ -45,10 +45,54 @@ function collect(site: Site, topic: string, messagesMax: number): void {
   site.net.run();
 }
 
+/** Gives each topic a lane of its own, as with version 0.8.0. Call it before the links connect. */
+function withoutSharedLanes(net: Net): void {
+  net.tamper = (_, said) => [said.type === 'hello' ? { ...said, sharesLanes: false } : said];
+}
+
+t.test('the topics of a full queue share one lane, and those of a wider queue with room pass', (t) => {
+  const { net, hub, nice } = star();
+  collect(hub, '/topic/order.>', 50);
+  hub.policies.set('/queue/all', { messagesMax: 1000, ...refusing });
+  hub.collectors = [...hub.collectors, { queue: '/queue/all', topic: '/topic/>', selector: '' }];
+  hub.broker.master!.updateCollectors();
+  hub.subscribe('all', '/queue/all');
+  net.run();
+  for (const body of numbered('m', 300)) nice.publish(`/topic/order.${body}`, body);
+  nice.publish('/topic/news', 'news');
+  net.run(100);
+  t.same(bodiesOf(hub), [...numbered('m', 50), 'news']);
+  t.match(nice.links!.refusals, { length: 1, 0: { destination: '/topic/order.m50', topics: ['/topic/order.>'] } });
+
+  const transfers = countTransfers(nice);
+  const routings = t.capture(MessageRouter.prototype, 'linkTo', MessageRouter.prototype.linkTo);
+  net.run(4000);
+  t.same([transfers(), routings().length], [2, 4], 'after each pause, the link sends one message and examines two');
+  hub.end('all');
+  hub.given = [];
+  hub.subscribe('c', '/queue/full');
+  runUntilGiven(hub, 300);
+  t.same([bodiesOf(hub), nice.links!.refusals], [numbered('m', 300), []]);
+  t.end();
+});
+
+t.test('a message that exceeds the limit of an empty queue holds up only its own topic', (t) => {
+  const { net, hub, nice } = star();
+  collect(hub, '/topic/order.>', 50);
+  hub.policies.set('/queue/full', { bytesMax: 100, ...refusing });
+  hub.subscribe('c', '/queue/full');
+  nice.publish('/topic/order.large', 'x'.repeat(200));
+  nice.publish('/topic/order.small', 'small');
+  net.run();
+  t.same(bodiesOf(hub), ['small']);
+  t.end();
+});
+
 for (const hubIs of ['new', 'older'])
   t.test(`a slow branch behind a full queue of a hub holds up nobody else: the hub is ${hubIs}`, (t) => {
     const { net, hub, nice, metz, lyon } = star();
-    if (hubIs === 'older') net.tamper = (_, said) => [said.type === 'hello' ? { ...said, holdsLanes: false } : said];
+    if (hubIs === 'older')
+      net.tamper = (_, said) => [said.type === 'hello' ? { ...said, holdsLanes: false, sharesLanes: false } : said];
     hub.policies.set('/forward/lyon', { messagesMax: 200, whenFull: 'drop-oldest' });
     for (const site of [hub, metz]) site.subscribeDurably('s', '/topic/alerts', 'd');
     lyon.subscribeDurably('s', '/topic/alerts,/topic/prices', 'd');
@@ -104,6 +148,7 @@ for (const own of [0, 20])
   t.test(`topics that pass refused ones displace no message, beside ${own} of the hub's own`, (t) => {
     const { net, hub, nice, lyon } = star();
     hub.policies.set('/forward/lyon', { messagesMax: 20, whenFull: 'drop-oldest' });
+    withoutSharedLanes(net);
     collect(lyon, '/topic/>', 1);
     for (const body of numbered('h', own)) hub.publish('/topic/own', body);
     for (const body of numbered('n', 30)) {
@@ -118,6 +163,7 @@ for (const own of [0, 20])
 
 t.test('a topic that was refused once does not wait behind the retries of many others', (t) => {
   const { net, hub, nice } = star();
+  withoutSharedLanes(net);
   hub.subscribeDurably('s', '/topic/other', 'd');
   collect(hub, '/topic/d.>', 1);
   for (const body of numbered('m', 160)) nice.publish(`/topic/d.${body}`, body);

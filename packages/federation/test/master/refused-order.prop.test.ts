@@ -29,7 +29,8 @@ const destinations = ['/topic/t', '/topic/u', '/queue/q'];
  */
 function startNetwork(inFlightMax: number, isOlder: boolean): Net {
   const net = new Net('sender', 'hub', 'branch', 'other');
-  if (isOlder) net.tamper = (_, said) => [said.type === 'hello' ? { ...said, holdsLanes: false } : said];
+  if (isOlder)
+    net.tamper = (_, said) => [said.type === 'hello' ? { ...said, holdsLanes: false, sharesLanes: false } : said];
   net.link('sender', 'hub', { inFlightMax, refusalPause: { ms: 50, msMax: 100 }, statics: ['/queue/q'] });
   net.link('hub', 'branch');
   net.link('hub', 'other');
@@ -42,6 +43,17 @@ function startNetwork(inFlightMax: number, isOlder: boolean): Net {
   return net;
 }
 
+type Step = typeof steps extends fc.Arbitrary<(infer One)[]> ? One : never;
+
+function disturb(net: Net, one: Step): void {
+  if (one.type === 'apply') net.at(one.site).apply(one.count);
+  else if (one.type === 'wait') net.nowMs += one.ms;
+  // After a second without a commit, the receiver asks for the transfers again.
+  else if (one.type === 'stall') net.nowMs += 1500;
+  else if (one.type === 'break') net.break('sender-hub', null);
+  else if (one.type === 'fail-over') net.at(one.site).changeMaster(false);
+}
+
 t.test('the messages of a destination keep their order although the next broker refuses them for a time', (t) => {
   const property = fc.property(fc.constantFrom(5, 12, 100), fc.nat(3), steps, (inFlightMax, kind, chosen) => {
     // With an older sender, the receiver keeps the order only of topics, and not of queues.
@@ -51,13 +63,8 @@ t.test('the messages of a destination keep their order although the next broker 
     net.at('sender').isStopped = true;
     net.at('hub').isStopped = true;
     for (const one of chosen) {
-      if (one.type === 'apply') net.at(one.site).apply(one.count);
-      else if (one.type === 'wait') net.nowMs += one.ms;
-      // After a second without a commit, the receiver asks for the transfers again.
-      else if (one.type === 'stall') net.nowMs += 1500;
-      else if (one.type === 'break') net.break('sender-hub', null);
-      else if (one.type === 'fail-over') net.at(one.site).changeMaster(false);
-      else if (one.type === 'publish')
+      disturb(net, one);
+      if (one.type === 'publish')
         for (let i = 0; i < one.count; i++) {
           const destination = destinations[one.to % (isOlder ? 2 : 3)]!;
           const body = `${destination.at(-1)}${sent.length}`;
@@ -74,6 +81,71 @@ t.test('the messages of a destination keep their order although the next broker 
       for (let left = 600; left > 0 && given.length < lines.length; left--) net.run(100);
       if (byDestination(given) !== byDestination(lines))
         throw new Error(`of ${lines.length} messages, these arrived at ${name}: ${byDestination(given)}`);
+    }
+  });
+  t.doesNotThrow(() =>
+    fc.assert(property, { numRuns: isShortRun ? 15 : 200, endOnFailure: true, includeErrorInReport: true }),
+  );
+  t.end();
+});
+
+/**
+ * The hub has a small queue for all orders, and one with strict groups. `rival`: who else wants the orders, a broker
+ * behind the hub or a small queue of all topics.
+ */
+function startSmallQueues(inFlightMax: number, rival: 'none' | 'broker' | 'queue'): Net {
+  const net = new Net('sender', 'hub', 'other');
+  const hub = net.at('hub');
+  net.link('sender', 'hub', { inFlightMax, refusalPause: { ms: 50, msMax: 100 }, statics: ['/queue/strict'] });
+  net.link('hub', 'other');
+  for (const one of net.sites.values()) one.featureLevel = 8;
+  const small = { messagesMax: 4, whenFull: 'reject', rejectsTopics: true } as const;
+  hub.policies.set('/queue/orders', small).set('/queue/all', { ...small, messagesMax: 6 });
+  hub.policies.set('/queue/strict', { bytesMax: 30, whenFull: 'reject', hasStrictGroups: true });
+  net.at('sender').policies.set('/queue/strict', { hasStrictGroups: true });
+  hub.collectors = [
+    { queue: '/queue/orders', topic: '/topic/order.>', selector: '' },
+    { queue: '/queue/all', topic: rival === 'queue' ? '/topic/>' : '/topic/news', selector: '' },
+  ];
+  if (rival === 'broker') net.at('other').subscribeDurably('s', '/topic/order.1,/topic/order.2', 'd');
+  net.run();
+  hub.broker.master!.updateCollectors();
+  for (const name of ['orders', 'all', 'strict']) hub.subscribe(name, `/queue/${name}`);
+  net.run();
+  return net;
+}
+
+/** Publishes an order, a piece of news or a group's message, and returns the delivery that must follow. */
+function publishKind(net: Net, kind: number, number: number): string {
+  const [consumer, letter, destination] = [
+    ['orders', 'o', `/topic/order.${number % 5}`],
+    ['all', 'n', '/topic/news'],
+    ['strict', 'abc'[number % 3]!, '/queue/strict'],
+  ][kind] as [string, string, string];
+  net.at('sender').publish(destination, `${letter}${number}`, consumer === 'strict' ? { group: letter } : null);
+  return `${consumer} ${letter}${number}`;
+}
+
+t.test('a full queue gets the messages of all its topics in order, and those of each strict group', (t) => {
+  const rivals = fc.constantFrom('none', 'broker', 'queue');
+  const property = fc.property(fc.constantFrom(5, 12, 100), rivals, steps, (inFlightMax, rival, chosen) => {
+    const net = startSmallQueues(inFlightMax, rival);
+    const hub = net.at('hub');
+    const sent: string[] = [];
+    net.at('sender').isStopped = true;
+    hub.isStopped = true;
+    for (const one of chosen) {
+      disturb(net, one);
+      if (one.type === 'publish') for (let i = 0; i < one.count; i++) sent.push(publishKind(net, one.to, sent.length));
+      net.run(10);
+    }
+
+    for (const one of net.sites.values()) one.isStopped = false;
+    for (let left = 600; left > 0 && !sent.every((line) => hub.given.includes(line)); left--) net.run(100);
+    for (const flow of ['orders o', 'all n', 'strict a', 'strict b', 'strict c']) {
+      const ofFlow = (lines: readonly string[]): string => lines.filter((line) => line.startsWith(flow)).join();
+      if (ofFlow(hub.given) !== ofFlow(sent))
+        throw new Error(`of ${ofFlow(sent)}, these arrived: ${ofFlow(hub.given)}`);
     }
   });
   t.doesNotThrow(() =>

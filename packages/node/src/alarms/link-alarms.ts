@@ -95,7 +95,7 @@ export function refusalAlarms(refusals: readonly LinkRefusal[]): readonly AlarmC
   return refusals.map((refusal) => ({
     code: 'link-refused',
     severity: 'warning',
-    about: refusal.destination,
+    about: refusal.topics?.[0] ?? refusal.destination,
     afterMs: refusedMs,
     ...describeRefusal(refusal),
   }));

@@ -11,6 +11,7 @@ import { isScheduleQueue, isNamedTopic, retainedQueueName } from '@lockstep/kern
 import type { Clock, NodeId, SessionId } from '@lockstep/kernel';
 
 import type { ClientFacts } from '../clients/client-sessions.ts';
+import { holdsUpTopic } from '../links/link-views.ts';
 import { countBacklog } from '../history/backlog-growth.ts';
 import type { BrokerHistory } from '../history/broker-history.ts';
 import type { NodeRequests } from '../requests/node-requests.ts';
@@ -239,7 +240,7 @@ export class Explainer {
       const isStored = isRetained || (hasReceivers && !hasWildcard(name));
       const retained = isRetained ? broker.status.describeQueue(retainedQueueName(name)) : null;
       const { whenSlow } = policyOf(name);
-      const ofLinks = refusalReasons(input, ({ destination }) => destination === name);
+      const ofLinks = refusalReasons(input, (refusal) => holdsUpTopic(refusal, name));
       const refusals = refusingQueueReasons(queues, broker.status, policyOf);
       const isRefused = refusals.length > 0;
       const ofSubscribers = topicReasons(name, input, topicBacklogBytes, whenSlow, { isRetained, queues, isRefused });

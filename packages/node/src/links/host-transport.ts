@@ -172,9 +172,12 @@ function renameAll(message: Message, rename: Rename): Message {
       const isSame = creditKey === message.creditKey && carried === message.message;
       return isSame ? message : { ...message, creditKey, message: carried };
     }
+    case 'taken': {
+      const shared = message.shared?.map(({ topics, numbers }) => ({ topics: topics.map(rename), numbers }));
+      return shared === undefined ? message : { ...message, shared };
+    }
     case 'begin':
     case 'progress':
-    case 'taken':
     case 'end':
     case 'ended':
     case 'locate':

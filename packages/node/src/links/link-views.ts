@@ -1,3 +1,4 @@
+import { DestinationPattern } from '@lockstep/core';
 import type { RemoteBacklog } from '@lockstep/core';
 import type { DrainedQueue, FurtherLink, LinkDetails, LinkRefusal } from '@lockstep/federation';
 import { forwardQueueName, plainName } from '@lockstep/kernel';
@@ -37,16 +38,26 @@ export interface RemoteBacklogView extends RemoteBacklog {
   readonly sinceMs: number | null;
 }
 
+/** The topics and patterns of a shared lane that its description names. */
+const namedTopicsMax = 3;
+
+/** Whether the refusal holds up the messages of the topic. */
+export function holdsUpTopic({ destination, topics = [] }: LinkRefusal, topic: string): boolean {
+  return destination === topic || topics.some((one) => DestinationPattern.parse(one)?.covers(topic) === true);
+}
+
 /** Describes the messages that stay here because a linked broker refuses them. */
-export function describeRefusal({ link, broker, destination, addressee }: LinkRefusal): {
+export function describeRefusal({ link, broker, destination, addressee, topics = [destination] }: LinkRefusal): {
   reason: string;
   remedy: string;
 } {
   const isInTransit = addressee !== '' && addressee !== broker;
   const whose = isInTransit ? ` for broker ${addressee}` : '';
   const full = isInTransit ? plainName(forwardQueueName(destination, addressee)) : destination;
+  const named = topics.slice(0, namedTopicsMax).join(', ');
+  const more = topics.length > namedTopicsMax ? ` and ${topics.length - namedTopicsMax} more` : '';
   return {
-    reason: `broker ${broker} refuses messages of ${destination}${whose}, which link ${link} sends: they stay here`,
+    reason: `broker ${broker} refuses messages of ${named}${more}${whose}, which link ${link} sends: they stay here`,
     remedy: `the queue or the storage there is probably full: check it on that broker with \`lockstep explain ${full}\`. The link tries again by itself`,
   };
 }

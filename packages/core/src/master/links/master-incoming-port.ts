@@ -3,7 +3,8 @@ import { forwardQueueName, isNamedQueue, isTemporaryQueue, isTopic } from '@lock
 import { withoutOldExpiry } from '../../links/forwarded-message.ts';
 import type { ForwardedMessage } from '../../links/forwarded-message.ts';
 import type { IncomingPort, LinkOverflow, ReceivedTransfer } from '../../links/link-port.ts';
-import type { TransferRefusal } from '../../links/received-series.ts';
+import type { RefusedNumber, SharedRefusal, TransferRefusal } from '../../links/received-series.ts';
+import type { SeriesId } from '../../links/series-id.ts';
 import { enqueueCommand } from '../../model/commands/encoder.ts';
 import { receiveMessageCommand } from '../../model/commands/links.ts';
 import { copyMessage } from '../../model/copy-bytes.ts';
@@ -21,6 +22,7 @@ import { ClosedLanes } from './closed-lanes.ts';
 import { LinkOverflows } from './link-overflows.ts';
 import type { LocalDemandTracker } from './local-demand-tracker.ts';
 import type { MasterOutgoingPort } from './master-outgoing-port.ts';
+import { findSharedLanes } from './shared-lanes.ts';
 
 const onlyHere = { includesThisBroker: true, others: [] };
 /**
@@ -28,6 +30,11 @@ const onlyHere = { includesThisBroker: true, others: [] };
  * streams get a second gap for the same message.
  */
 const overtakenMax = 10_000;
+
+/** Only topic messages for this broker's own queues share lanes. */
+function mayShareLanes({ sharesLanes, message }: ReceivedTransfer, { addressees }: PricedMessage): boolean {
+  return sharesLanes === true && addressees!.includesThisBroker && isTopic(message.destination);
+}
 
 /**
  * Takes the messages that arrive over links. A stored message becomes an entry of the log, even if it is refused: the
@@ -119,6 +126,10 @@ export class MasterIncomingPort implements IncomingPort {
     return this.#propose(transfer, priced);
   }
 
+  sharedRefusals(series: SeriesId, refused: readonly RefusedNumber[]): readonly SharedRefusal[] {
+    return this.#closedLanes.listShared(series, refused);
+  }
+
   /**
    * Describes the message for the limits. It needs room only for the brokers to which it is addressed, even if further
    * brokers want its topic.
@@ -137,10 +148,17 @@ export class MasterIncomingPort implements IncomingPort {
   }
 
   #staysAtSender(transfer: ReceivedTransfer, priced: PricedMessage): boolean {
+    if (mayShareLanes(transfer, priced) && this.#closedLanes.findShared(transfer).length > 0) return true;
     if (transfer.isRetry !== undefined)
       return this.#closedLanes.holdsBack(transfer) || this.#lacksRoom(transfer, priced);
     const isFull = this.#lacksRoom(transfer, priced);
     return transfer.message.to.length === 0 ? isFull : this.#olderSenders.refuses(transfer, isFull);
+  }
+
+  #sharedLanesClosedBy(transfer: ReceivedTransfer, priced: PricedMessage): readonly string[] {
+    if (transfer.refusal !== 'destination' || !mayShareLanes(transfer, priced)) return [];
+    const closed = this.#closedLanes.findShared(transfer);
+    return closed.length > 0 ? closed : findSharedLanes(this.#context, priced);
   }
 
   #lacksRoom({ message: { destination, to } }: ReceivedTransfer, priced: PricedMessage): boolean {
@@ -197,7 +215,7 @@ export class MasterIncomingPort implements IncomingPort {
     const position = proposer.propose([command]);
     if (position === null) return false;
 
-    if (transfer.isRetry !== undefined) this.#closedLanes.note(transfer);
+    if (transfer.isRetry !== undefined) this.#closedLanes.note(transfer, this.#sharedLanesClosedBy(transfer, priced));
     if (refusal === 'message') this.#noteOvertaken(transfer.message);
     if (refusal !== null) return true;
     if (isTopic(destination)) {
