@@ -20,7 +20,8 @@ const destinations = [
   { match: '/queue/devices', topics: ['/topic/device.>'], ...refusing },
   { ...strict, maxBytes: 10_000, whenFull: 'reject' },
 ];
-const events = ['order.created', 'order.paid', 'shipped'];
+/** The topics differ in their numbers of messages, so separate lanes would not stay in step. */
+const events = ['order.created', 'order.item', 'order.item', 'order.item', 'order.paid', 'shipped'];
 
 /** `older`: the broker that runs version 0.8.0. */
 async function start(t: Test, older?: string): Promise<{ network: Network; news: RawClient }> {

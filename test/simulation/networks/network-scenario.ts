@@ -29,8 +29,11 @@ export type Intervention = 'release' | 'repair' | 'restore';
 
 /** The same as `NetworkChoices`, for a long outage of one broker. */
 export interface OutageChoices {
-  /** A small index or store, or the `whenFull` of a small limit for each forward queue. */
-  readonly limit?: 'index' | 'store' | 'drop-oldest' | 'wait' | 'reject-publish';
+  /**
+   * A small index or store, or the `whenFull` of a small limit for each forward queue. `queues`: small queues at a
+   * neighbour of the broker that is cut off.
+   */
+  readonly limit?: 'index' | 'store' | 'drop-oldest' | 'wait' | 'reject-publish' | 'queues';
   /** While the backlogs drain, a master is killed or the line breaks. Or the broker first returns with an empty disk. */
   readonly event?: 'none' | 'kill' | 'break' | 'empty';
 }

@@ -8,7 +8,9 @@ type Headers = readonly (readonly [string, string])[];
 
 export interface SenderOptions {
   readonly name: string;
-  readonly destination: string;
+  /** The messages take several destinations in turn. */
+  readonly destination: string | readonly string[];
+  readonly group?: string;
   readonly clock: Clock;
   /** The interval between its batches. */
   readonly paceMs: number;
@@ -56,14 +58,16 @@ export class Sender implements ClientScript {
   }
 
   #tick(): void {
-    const { name, destination, clock, paceMs, batch, bodyBytes } = this.#options;
+    const { name, destination, group, clock, paceMs, batch, bodyBytes } = this.#options;
     clock.setTimer(paceMs, () => this.#tick());
     if (this.#client === null || this.#open > 0) return;
+    const destinations = [destination].flat();
     for (; this.#open < batch && this.left > 0; this.#open++, this.left--) {
       const id = `${name}-${this.#sent++}`;
       const headers: Headers = [
-        ['destination', destination],
+        ['destination', destinations[this.#sent % destinations.length]!],
         ['receipt', id],
+        ...(group === undefined ? [] : [['JMSXGroupID', group] as const]),
       ];
       this.#client.send('SEND', headers, `${id} `.padEnd(bodyBytes, '.'));
     }

@@ -12,6 +12,11 @@ export const newsTopic = '/topic/news';
 /** One broker collects this topic in this queue, as in "Share a topic among workers" of the manual. */
 export const jobsTopic = '/topic/jobs';
 export const jobsQueue = '/queue/jobs';
+/** With the limit `queues`, the branch's neighbour collects these topics in this queue. */
+export const orderTopics: readonly string[] = ['/topic/order.created', '/topic/order.paid', '/topic/shipped'];
+export const ordersQueue = '/queue/orders';
+/** With the limit `queues`, this queue has strict groups at all brokers. */
+export const strictQueue = '/queue/strict';
 
 /** The `maxMessages` of each forward queue. The producer at the queue's own broker fills at most half of this limit. */
 export const forwardLimit = 60;
@@ -33,6 +38,8 @@ export interface OutageScenario extends NetworkScenario, Required<OutageChoices>
   readonly branch: string;
   /** The broker that collects the jobs. */
   readonly hub: string;
+  /** A broker that has a link with the branch. */
+  readonly neighbour: string;
   readonly bodyBytes: number;
 }
 
@@ -41,13 +48,23 @@ export function drawOutage(random: SimRandom, choices: NetworkChoices): OutageSc
   const network = drawNetwork(random.fork('network'), { shape, intervention: null });
   const ids = [...network.brokers.keys()];
   const {
-    limit = random.pick(['index', 'store', 'store', 'drop-oldest', 'drop-oldest', 'wait', 'reject-publish'] as const),
+    limit = random.pick([
+      'index',
+      'store',
+      'store',
+      'drop-oldest',
+      'drop-oldest',
+      'wait',
+      'reject-publish',
+      'queues',
+      'queues',
+    ] as const),
     event = random.pick(['none', 'none', 'kill', 'break', 'empty', 'empty'] as const),
   } = choices.outage ?? {};
   const branch = shape === 'star' || event === 'empty' || random.chance(0.6) ? ids.at(-1)! : random.pick(ids);
   // In a ring or mesh, messages for others pass through the branch and would be lost with its disk, so it keeps the
   // disk.
-  const startsEmpty = event === 'empty' && shape !== 'ring' && shape !== 'mesh';
+  const startsEmpty = event === 'empty' && shape !== 'ring' && shape !== 'mesh' && limit !== 'queues';
   const brokers = new Map(network.brokers);
   const cluster = brokers.get(branch)!;
   if (startsEmpty) brokers.set(branch, { ...cluster, nodes: cluster.nodes.slice(0, 1) });
@@ -58,12 +75,14 @@ export function drawOutage(random: SimRandom, choices: NetworkChoices): OutageSc
     inFlightMax: Math.max(10, link.inFlightMax),
     ...([link.from, link.to].includes(branch) && { bytesPerSecondMax }),
   }));
+  const { from, to } = links.find((link) => [link.from, link.to].includes(branch))!;
   return {
     ...network,
     brokers,
     links,
     branch,
     hub: ids.find((id) => id !== branch)!,
+    neighbour: from === branch ? to : from,
     limit,
     event: event === 'empty' && !startsEmpty ? 'none' : event,
     bodyBytes: limit === 'index' ? 200 : 3000,
@@ -71,10 +90,13 @@ export function drawOutage(random: SimRandom, choices: NetworkChoices): OutageSc
 }
 
 /** Gives a node the limits and policies of the scenario. */
-export function withOutageLimits({ limit, hub }: OutageScenario, options: BrokerNodeOptions): BrokerNodeOptions {
+export function withOutageLimits(
+  { limit, hub, neighbour }: OutageScenario,
+  options: BrokerNodeOptions,
+): BrokerNodeOptions {
   const usual = featurePolicies([]);
   const policy = limit in policies ? { ...defaultPolicy, ...policies[limit], messagesMax: forwardLimit } : null;
-  return {
+  const limited: BrokerNodeOptions = {
     ...options,
     limits: { ...options.limits, ...(limit === 'index' && { indexBytes: 20_000 }) },
     journal: { ...options.journal, ...(limit === 'store' && smallStore) },
@@ -86,4 +108,19 @@ export function withOutageLimits({ limit, hub }: OutageScenario, options: Broker
       policyOf: (name) => (policy !== null && isForwardQueue(name) ? policy : usual.policyOf(name)),
     },
   };
+  return limit === 'queues' ? withOrderedQueues(limited, options.broker === neighbour) : limited;
+}
+
+function withOrderedQueues(options: BrokerNodeOptions, isReceiver: boolean): BrokerNodeOptions {
+  const usual = options.destinations!;
+  // A link's credit respects `maxMessages`, so only a limit of bytes makes the receiver refuse a queue's messages.
+  const small = isReceiver && { ...policies['reject-publish'], bytesMax: 2500 };
+  const byQueue = new Map([
+    [ordersQueue, { ...defaultPolicy, ...small }],
+    [strictQueue, { ...defaultPolicy, ...small, hasStrictGroups: true }],
+  ]);
+  const topics = isReceiver ? ['/topic/order.>', '/topic/shipped'] : [];
+  const collectors = [...usual.collectors, ...topics.map((topic) => ({ queue: ordersQueue, topic, selector: '' }))];
+  const policyOf = (name: string): DestinationPolicy => byQueue.get(name) ?? usual.policyOf(name);
+  return { ...options, destinations: { ...usual, collectors, limitsQueues: true, policyOf } };
 }

@@ -12,13 +12,24 @@ import { LinkWatch } from './link-watch.ts';
 import { findStranded, reachGoal } from './network-checks.ts';
 import type { NetworkChoices } from './network-scenario.ts';
 import { Sender, Taker } from './outage-clients.ts';
-import { drawOutage, forwardLimit, jobsQueue, jobsTopic, newsTopic, withOutageLimits } from './outage-scenario.ts';
+import {
+  drawOutage,
+  forwardLimit,
+  jobsQueue,
+  jobsTopic,
+  newsTopic,
+  ordersQueue,
+  orderTopics,
+  strictQueue,
+  withOutageLimits,
+} from './outage-scenario.ts';
 import type { OutageScenario } from './outage-scenario.ts';
 import { SimBroker } from './sim-broker.ts';
 
 /** The simulated time within which each goal must be reached. A refused topic pauses for up to a minute. */
 const convergeMs = 240_000;
 const jobCount = 12;
+const orderedCount = 40;
 const shareError = /backlogs of links take their share/;
 
 /** A broker with its clients. */
@@ -29,6 +40,12 @@ interface Site {
   /** This client and the next use a queue that no other broker knows. */
   readonly bystander: Sender;
   readonly localConsumer: Taker;
+}
+
+/** Messages from the branch for a small queue of its neighbour, which must arrive in the order of their sending. */
+interface OrderedFlow {
+  readonly sender: Sender;
+  readonly taker: Taker;
 }
 
 /**
@@ -51,6 +68,13 @@ export async function runOutage(
   }
 }
 
+function checkOrder(sender: Sender, taker: Taker, broker: string): void {
+  const confirmed = new Set(sender.confirmed);
+  const taken = [...taker.taken].filter((id) => confirmed.has(id));
+  const early = taken.find((id, i) => id !== sender.confirmed[i]);
+  if (early !== undefined) throw new InvariantViolation('a backlog keeps its order', `${early} at ${broker}`);
+}
+
 class OutageRun {
   readonly #world: SimWorld;
   readonly #scenario: OutageScenario;
@@ -59,6 +83,7 @@ class OutageRun {
   readonly #clients: SimProcess;
   readonly #sites: readonly Site[];
   readonly #jobs: Sender;
+  readonly #ordered: readonly OrderedFlow[];
   readonly #step: ReturnType<typeof stepper>;
   /** The worker at the branch, which finishes none of its jobs. */
   readonly #quitter = new Taker('quitter', jobsQueue, true);
@@ -79,6 +104,7 @@ class OutageRun {
     this.#jobs = new Sender({ name: 'job', destination: jobsTopic, clock, paceMs: 50, batch: 4, bodyBytes: 0 });
     this.#connect(this.#broker(scenario.hub), 'jobs', this.#jobs);
     this.#quitterClient = this.#connect(this.#broker(scenario.branch), 'quitter', this.#quitter);
+    this.#ordered = scenario.limit === 'queues' ? this.#startOrderedFlows() : [];
     const [first, ...others] = this.#sites.map(({ broker }) => broker);
     this.#step = stepper(first!, ...others);
   }
@@ -92,6 +118,11 @@ class OutageRun {
       });
       return unready === undefined ? null : `${unready.broker.id} is not ready`;
     });
+    if (this.#ordered.length > 0)
+      await this.#reach('the branch learns of the collecting queue', () => {
+        const links = this.#broker(this.#scenario.branch).master?.broker.replica.state.links;
+        return orderTopics.every((topic) => links?.brokersFor(topic).length === 1) ? null : 'it does not';
+      });
     this.#jobs.left = jobCount;
     await this.#reach('the jobs begin', () => (this.#jobs.isDone && this.#quitter.held > 0 ? null : 'none has'));
   }
@@ -103,7 +134,10 @@ class OutageRun {
     this.#setLine('cut');
     this.#quitterClient.stop();
     for (const { publisher } of this.#sites) publisher.left = isAtShare ? Infinity : forwardLimit / 2;
-    await this.#reach('the backlogs stop growing', () => this.#findBusy('publisher'));
+    for (const { sender } of this.#ordered) sender.left = orderedCount;
+    await this.#reach('the backlogs stop growing', () =>
+      this.#ordered.every(({ sender }) => sender.isDone) ? this.#findBusy('publisher') : 'the branch still sends',
+    );
     for (const { bystander } of this.#sites) bystander.left = 10;
     await this.#reach('local queues work during an outage', () => this.#findBusy('bystander') ?? this.#findUnserved());
     const errors = this.#sites.flatMap(({ publisher, bystander }) => [
@@ -130,6 +164,7 @@ class OutageRun {
     };
     await this.#reach('each confirmed message arrives after an outage', () => {
       const missing = this.#sites.map(({ broker, subscriber }) => findMissing(subscriber, published, broker.id));
+      missing.push(...this.#ordered.map(({ sender, taker }) => findMissing(taker, sender.confirmed, 'a small queue')));
       return missing.find((one) => one !== null) ?? findMissing(worker, this.#jobs.confirmed, 'the worker');
     });
     const brokers = this.#sites.map(({ broker }) => broker);
@@ -139,6 +174,7 @@ class OutageRun {
     // The branch's former disk may have the job too, and deliver it later without that mark. That is no duplicate here.
     const jobs = worker.doubled.filter((id) => event !== 'empty' || !worker.marked.has(id));
     const doubled = [...jobs, ...this.#sites.flatMap(({ subscriber }) => subscriber.doubled)];
+    doubled.push(...this.#ordered.flatMap(({ taker }) => taker.doubled));
     if (doubled.length > 0) throw new InvariantViolation('a repetition is marked', doubled.join(', '));
     if (event !== 'empty' && this.#scenario.hasSingleRoutes) this.#checkOrder();
   }
@@ -177,6 +213,30 @@ class OutageRun {
     for (const node of cluster.nodes) cluster.start(node);
     for (const [name, script] of Object.entries(clients)) this.#connect(broker, `${name} ${id}`, script);
     return { broker, ...clients };
+  }
+
+  #startOrderedFlows(): readonly OrderedFlow[] {
+    const { branch, neighbour } = this.#scenario;
+    const pace = { clock: this.#clients.clock, paceMs: 50, batch: 10, bodyBytes: 200 };
+    const [orders, strict] = [ordersQueue, strictQueue].map((queue) => {
+      const taker = new Taker(queue, queue);
+      this.#connect(this.#broker(neighbour), queue, taker);
+      return taker;
+    });
+    const plans = [
+      { name: 'order', destination: orderTopics, taker: orders! },
+      ...['a', 'b', 'c', 'd'].map((group) => ({
+        name: `group${group}`,
+        destination: strictQueue,
+        group,
+        taker: strict!,
+      })),
+    ];
+    return plans.map(({ taker, ...plan }) => {
+      const sender = new Sender({ ...plan, ...pace });
+      this.#connect(this.#broker(branch), plan.name, sender);
+      return { sender, taker };
+    });
   }
 
   #connect({ cluster }: SimBroker, name: string, script: ClientScript): SimClient {
@@ -264,12 +324,8 @@ class OutageRun {
 
   #checkOrder(): void {
     for (const { broker, subscriber } of this.#sites)
-      for (const { publisher } of this.#sites) {
-        const confirmed = new Set(publisher.confirmed);
-        const taken = [...subscriber.taken].filter((id) => confirmed.has(id));
-        const early = taken.find((id, i) => id !== publisher.confirmed[i]);
-        if (early !== undefined) throw new InvariantViolation('a backlog keeps its order', `${early} at ${broker.id}`);
-      }
+      for (const { publisher } of this.#sites) checkOrder(publisher, subscriber, broker.id);
+    for (const { sender, taker } of this.#ordered) checkOrder(sender, taker, this.#scenario.neighbour);
   }
 
   #pass(forMs: number): Promise<void> {

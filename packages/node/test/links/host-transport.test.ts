@@ -50,6 +50,19 @@ t.test('names and general routes are plain on the wire, and belong to the host b
   t.same([bench.sent, bench.received], [[plain], [own]]);
 });
 
+t.test('the topics of a shared lane are plain on the wire too', async (t) => {
+  const bench = new Bench('shop');
+  const [own, plain] = ['/topic@shop/order.>', '/topic/order.>'].map((topic): Message => ({
+    type: 'taken',
+    upTo: 1,
+    refused: [],
+    shared: [{ topics: [topic], numbers: [1] }],
+  }));
+  bench.transport.send(own!);
+  bench.receive(plain!);
+  t.same([bench.sent, bench.received], [[plain], [own]]);
+});
+
 t.test('a link of a virtual host connects again when its series move into the host', async (t) => {
   const begin = { type: 'begin', series: { broker: 'b', link: 'l', incarnation: 1, opened: 2 } } as const;
   for (const host of ['shop', '/']) {
