@@ -68,7 +68,10 @@ t.test('a hub that is rebuilt from its file is handed what its collecting queue 
   const worker = await subscribe(hub, '/queue/billing');
   await send(branch, '/topic/orders', ['new']);
   await until('the new order', () => bodiesOf(worker).length > 0);
-  t.match(await run(network, 'branch', 'links', 'hand-over', 'hub'), 'broker hub durably wants 3 topics');
+  t.match(
+    await run(network, 'branch', 'links', 'hand-over', 'hub'),
+    /broker hub durably wants 3 topics.* an old message thus becomes its latest/,
+  );
   await until('the kept orders', () => bodiesOf(worker).length > 500);
   t.same(bodiesOf(worker), ['new', ...numbered('o', 500)]);
   t.match(await run(network, 'branch', 'links'), /and 7 messages \(.*\) for its former subscribers are kept/);

@@ -68,7 +68,7 @@ export const link = sectionKey('', {
     'Queues of the other broker (`peer: stomp` or `activemq`) whose messages all come here, even without consumers here. None of them goes back.',
   ).prefault([]),
   networkTTL: countKey(
-    'Maximum distance of a consumer, in brokers, to which messages are forwarded. The broker learns of no subscription beyond that distance. The highest value of all links applies.',
+    'Maximum distance of a consumer, in brokers, to which messages are forwarded. The broker learns of no subscription beyond that distance. The highest value in this list applies to the whole broker, also to links that other brokers open.',
   ).prefault(8),
   preferLocal: flagKey(
     'Prefer the consumers of this broker; others get the messages beyond their capacity. If any link has `false`, local and remote consumers take turns.',

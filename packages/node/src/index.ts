@@ -51,6 +51,7 @@ export { selectForQueue } from './export/select-queue.ts';
 export { comparedAtOnceMax } from './admin/comparison-service.ts';
 export type { BrokerAnswers, BrokerBasis, BrokerQueueFacts, ComparisonOutcome } from './admin/comparison-types.ts';
 export { readLines } from './export/decode-file.ts';
+export { networkTtlOf } from './links/link-options.ts';
 export { describeReplaced } from './links/link-views.ts';
 export type { DiscardOutcome, HandOverOutcome, LinkOutcome, LinkView, RemoteBacklogView } from './links/link-views.ts';
 export { linkPeers } from './links/link-settings.ts';

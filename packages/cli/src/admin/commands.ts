@@ -60,7 +60,9 @@ function addLinkCommands(program: Command): void {
     );
   links
     .command('hand-over')
-    .description('give a broker that has lost its data the kept messages of the topics that it durably wants now')
+    .description(
+      'give a broker that has lost its data the kept messages of the topics that it durably wants now; they arrive behind newer ones, and can replace a retained value',
+    )
     .argument('<broker>', 'id of the broker, as shown by `lockstep links`')
     .action(async (broker: string, _flags: AdminFlags, command: Command) =>
       (await import('./links.ts')).handOverBacklog(broker, command.optsWithGlobals<AdminFlags>()),

@@ -95,7 +95,7 @@ export async function discardBacklog(
 export async function handOverBacklog(broker: string, flags: AdminFlags): Promise<void> {
   const path = `/api/v1/backlogs/${encodeURIComponent(broker)}/hand-over`;
   const outcome = (await askAdmin(adminUrlOf(flags), 'POST', path)) as Extract<HandOverOutcome, { done: true }>;
-  const text = `broker ${broker} durably wants ${formatQuantity(outcome.topics, 'topic')}, and now gets the messages that were kept of ${outcome.topics === 1 ? 'it' : 'them'}, behind newer ones. Other messages stay: \`lockstep links\` shows what is left. If the master changes meanwhile, repeat this command`;
+  const text = `broker ${broker} durably wants ${formatQuantity(outcome.topics, 'topic')}, and now gets the messages that were kept of ${outcome.topics === 1 ? 'it' : 'them'}, behind newer ones. If a topic retains messages there, an old message thus becomes its latest: publish the current value again when the kept messages have arrived. Other messages stay: \`lockstep links\` shows what is left. If the master changes meanwhile, repeat this command`;
   printText(flags.json === true ? jsonText(outcome) : text);
 }
 

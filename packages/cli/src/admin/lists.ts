@@ -59,7 +59,8 @@ export interface TopicsFlags extends StatusFlags {
 
 function missedMessages(flags: StatusFlags): Promise<void> {
   const head = ['topic', 'messages', 'reason', 'cause', 'latest'];
-  return listClients<TopicDropView>(flags, 'topic-drops', head, 'no subscriber has missed messages', (drop) => [
+  const none = 'no subscriber has missed messages, not counting those behind a link that was down for over a minute';
+  return listClients<TopicDropView>(flags, 'topic-drops', head, none, (drop) => [
     drop.topic,
     String(drop.messages),
     drop.reason,

@@ -146,8 +146,8 @@ async function planChange(
   );
   const { effect, missing, flows } = await findEffect(node, ports.clock, text, [before, after]);
   warnings.push(...findAccessWarnings(before.security, after.security), ...flows);
-  const isLinked = differences.length > 0 && ((await node.services.links.list()) ?? []).length > 0;
-  warnings.push(...findLinkWarnings(before, after, isLinked));
+  const links = differences.length === 0 ? [] : ((await node.services.links.list()) ?? []);
+  warnings.push(...findLinkWarnings(before, after, links));
   for (const id of differences.length === 0 ? [] : missing.filter((one) => !review.missing.includes(one)))
     warnings.push(`the effect lacks the clients of node ${id}, which is too old or too busy to describe them`);
   return {

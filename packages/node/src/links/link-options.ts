@@ -141,7 +141,11 @@ export function incomingLinkOptions(name: string, hello: LinkHello, host: string
 
 /** Options of the whole network, although each link can configure them. */
 export function networkOptions(links: readonly LinkSettings[]): BrokerLinksOptions {
-  const ttl = links.length === 0 ? networkTtl : Math.max(...links.map((link) => link.networkTtl));
   const ms = Math.min(...links.map((link) => link.replayDelayMs), links.length === 0 ? replayDelayMs : Infinity);
-  return { networkTtl: ttl, replayDelay: { ms, msMax: Math.max(ms, replayDelayMsMax) }, holdMs };
+  return { networkTtl: networkTtlOf(links), replayDelay: { ms, msMax: Math.max(ms, replayDelayMsMax) }, holdMs };
+}
+
+/** Returns the `networkTTL` of a broker with these links of its own. It applies to incoming links too. */
+export function networkTtlOf(links: readonly LinkSettings[]): number {
+  return links.length === 0 ? networkTtl : Math.max(...links.map((link) => link.networkTtl));
 }
