@@ -10,12 +10,15 @@ import t from 'tap';
 import { parse, stringify } from 'yaml';
 
 import type { LinkView } from '@lockstep/node';
+import { isShortRun } from '@lockstep/testkit';
 
 import { freePorts } from '../harness/free-ports.ts';
 import { Guide } from '../harness/guide.ts';
+import { LinkProxy } from '../harness/link-proxy.ts';
 import { patientSettings } from '../harness/patient-settings.ts';
 import { ProcessCluster } from '../harness/process-cluster.ts';
 import { lockstep, ProgramRun } from '../harness/program-runs.ts';
+import { startPrometheus } from '../harness/prometheus.ts';
 import { until } from '../harness/until.ts';
 import { prepareFolder } from '../logins/guarded-node.ts';
 import { Issuer } from '../logins/issuer.ts';
@@ -83,7 +86,15 @@ async function prepareHub(): Promise<void> {
 await prepareHub();
 
 const script = { orders: oneBroker.next("login: 'orders'"), notifier: oneBroker.next("login: 'notifier'") };
-const pageScript = oneBroker.next("from '/client.js'");
+const branchFile = withOwnValues(guide.next('networkTTL: 1'));
+const broadcast = guide.next("send('/topic/news'");
+/** A short run divides the times of the ticks by ten. */
+const withOwnPace = (code: string): string => (isShortRun ? code.replaceAll('_000', '00') : code);
+const ticker = withOwnPace(guide.next("send('/topic/tick'"));
+const catchingUp = `${withOwnPace(guide.next('reloadState'))}
+  Object.assign(window, { client, isSilent: () => Date.now() - lastTickMs > ${isShortRun ? 3000 : 75_000} });`;
+const pageScript = oneBroker.next("from '/client.js'").replace(/^const client = .*$/m, () => catchingUp);
+const scraping = guide.next('scrape_configs');
 const env = { ...freshEnvironment(), BROKER: hub.failoverUri, PASSCODE: 'secret' };
 
 function startService(name: string, source: string): ReturnType<typeof spawn> {
@@ -93,16 +104,20 @@ function startService(name: string, source: string): ReturnType<typeof spawn> {
   t.teardown(() => void child.kill('SIGKILL'));
   return child;
 }
-for (const [name, source] of Object.entries(script)) startService(name, source);
+const orders = startService('orders', script.orders);
+startService('notifier', script.notifier);
+startService('ticker', ticker);
 
 /** The failover URI of each user's page. */
 const brokerOf = new Map<string, string>();
+let state = 'first state';
 const server = createServer(({ url = '', headers }, response) => {
   // The first level of a page's path is its user.
   const user = new URL(headers.referer ?? url, 'http://page').pathname.slice(1);
   const files: Readonly<Record<string, () => string | Promise<string>>> = {
     '/client.js': () => readFileSync(join(installed, 'build/browser/client.js'), 'utf8'),
     '/session': () => JSON.stringify({ user, broker: brokerOf.get(user) }),
+    '/state': () => state,
     '/token': () => issuer.sign({ sub: user, groups: ['customers'], aud: 'lockstep' }),
   };
   const html = `<!doctype html><button></button><script type="module">${pageScript}</script>`;
@@ -115,20 +130,22 @@ await once(server.listen(0, '127.0.0.1'), 'listening');
 t.teardown(() => server.close().closeAllConnections());
 const origin = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
 
-const branchFile = withOwnValues(guide.next('networkTTL: 1'));
-for (const [name, source] of Object.entries({ 'public.crt': tls.cert, 'public.key': tls.key, 'ca.crt': tls.ca }))
+const keyFiles = { 'public.crt': tls.cert, 'public.key': tls.key, 'node.crt': tls.cert, 'node.key': tls.key };
+for (const [name, source] of Object.entries({ ...keyFiles, 'ca.crt': tls.ca }))
   copyFileSync(source, join(folder, name));
 
 async function startBranch(name: string) {
   const [port, adminPort] = await freePorts(2);
+  const line = await LinkProxy.open(hubPorts);
+  t.teardown(() => line.close());
   const file = join(folder, `${name}.yaml`);
   const text = branchFile
     .replace('web1', name)
     .replace('/var/lib/lockstep', join(folder, name))
     .replace('0.0.0.0:61615', `127.0.0.1:${port}`)
-    .replace('127.0.0.1:8161', `127.0.0.1:${adminPort}`)
+    .replace('0.0.0.0:8161', `127.0.0.1:${adminPort}`)
     .replace('https://shop.example.com', origin)
-    .replace(/broker-([abc])\.example:61612/g, (_, node: string) => `127.0.0.1:${hubPorts['abc'.indexOf(node)]}`);
+    .replace(/broker-([abc])\.example:61612/g, (_, node: string) => `127.0.0.1:${line.ports['abc'.indexOf(node)]}`);
   writeFileSync(file, text);
   const run = new ProgramRun(['start', '--config', file]);
   t.teardown(async () => {
@@ -136,11 +153,11 @@ async function startBranch(name: string) {
     await run.ended;
   });
   await run.line(/link hub: connected/);
-  const ask = async (path: string): Promise<unknown> => {
-    const headers = { authorization: `Basic ${btoa('ann:secret')}` };
-    return (await fetch(`http://127.0.0.1:${adminPort}/api/v1/${path}`, { headers })).json();
+  const ask = async (command: string): Promise<unknown> => {
+    const admin = `https://ann:secret@127.0.0.1:${adminPort}`;
+    return JSON.parse((await lockstep(command, '--json', '--admin', admin, '--ca', tls.ca)).stdout);
   };
-  return { run, uri: `wss://127.0.0.1:${port}`, ask };
+  return { run, line, port: port!, adminPort, uri: `wss://127.0.0.1:${port}`, ask };
 }
 const web1 = await startBranch('web1');
 const web2 = await startBranch('web2');
@@ -157,7 +174,7 @@ async function openPage(user: string, branches: readonly { readonly uri: string 
     await page.evaluate("document.querySelector('button').click()");
     for (const text of ['Ordered tea.', 'tea is on its way.']) await shows(text);
   };
-  return { page, shows, order };
+  return { page, holds, shows, order };
 }
 const kim = await openPage('kim', [web1, web2]);
 const lee = await openPage('lee', [web2, web1]);
@@ -172,7 +189,7 @@ t.test('a page at each branch orders, and gets its own notification and the broa
   // The reply to a command shows that the hub knows the branch's earlier subscriptions.
   await kim.order();
   await lee.order();
-  const [code] = await once(startService('broadcast', guide.next("send('/topic/news'")), 'exit');
+  const [code] = await once(startService('broadcast', broadcast), 'exit');
   t.equal(code, 0);
   for (const { page, shows } of [kim, lee]) {
     await shows('The shop closes at six');
@@ -187,6 +204,32 @@ t.test('a branch knows only the hub', async (t) => {
   t.notMatch(JSON.stringify(links), 'web2');
 });
 
+t.test('a command that a page repeats at its second branch takes effect once', async (t) => {
+  const line = await LinkProxy.open([web1.port]);
+  t.teardown(() => line.close());
+  const { page, shows } = await openPage('max', [{ uri: `wss://127.0.0.1:${line.ports[0]}` }, web2]);
+  const otherTab = await openPage('max', [web2]);
+  await otherTab.order();
+  await shows('first state');
+  line.mute('far');
+  await page.evaluate("void (window.sent = client.send('/queue/commands', { item: 'jam' }))");
+  await otherTab.shows('jam is on its way');
+  state = 'state after the reconnect';
+  line.cut();
+  await page.evaluate("sent.then(() => client.send('/queue/commands', { item: 'oil' }))");
+  await otherTab.shows('oil is on its way');
+  t.equal(String(await otherTab.page.evaluate('document.body.textContent')).match(/jam/g)!.length, 1);
+  await t.resolves(shows(state));
+});
+
+t.test('a connected page reloads its state after an outage of the link', async (t) => {
+  web2.line.cut();
+  await lee.holds('isSilent()');
+  state = 'state after the outage';
+  web2.line.heal();
+  await t.resolves(lee.shows(state));
+});
+
 t.test('the pages go on after the master of the hub is killed', async (t) => {
   await hub.kill(await hub.settled());
   await t.resolves(Promise.all([kim.order(), lee.order()]));
@@ -196,4 +239,30 @@ t.test('a page moves to another branch after its own is killed', async (t) => {
   web1.run.child.kill('SIGKILL');
   await web1.run.ended;
   await t.resolves(kim.order());
+});
+
+t.test('Prometheus reports a dead branch, and commands that expire at a branch', async (t) => {
+  orders.kill('SIGKILL');
+  await once(orders, 'exit');
+  // The rule compares with the count of ten minutes ago.
+  const rules = readFileSync(new URL('../../../deploy/prometheus/lockstep-alerts.yml', import.meta.url), 'utf8');
+  writeFileSync(join(folder, 'alerts.yml'), rules.replaceAll('offset 10m', 'offset 3s'));
+  writeFileSync(join(folder, 'passcode'), 'secret');
+  const jobs = scraping
+    .replace('web1.example:8161', `127.0.0.1:${web1.adminPort}`)
+    .replace('web2.example:8161', `127.0.0.1:${web2.adminPort}`);
+  const global = { scrape_interval: '2s', evaluation_interval: '1s' };
+  const prometheus = await startPrometheus(folder, { global, rule_files: ['alerts.yml'], ...(parse(jobs) as object) });
+  t.teardown(() => prometheus.stop());
+  const labelsOf = (name: string, job: string) =>
+    until(name, async () => {
+      await lee.page.evaluate("client.request('/queue/commands', {}, { timeoutMs: 300 }).catch(() => {})");
+      const labels = (await prometheus.alerts()).map((alert) => alert.labels);
+      return labels.find((one) => one['alertname'] === name && one['job'] === job) ?? null;
+    });
+  t.match(await labelsOf('LockstepMessagesDestroyed', 'lockstep-web2'), {
+    queue: '/queue/commands',
+    reason: 'expired',
+  });
+  await t.resolves(labelsOf('LockstepNodeDown', 'lockstep-web1'));
 });
