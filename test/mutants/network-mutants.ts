@@ -13,6 +13,7 @@ const opening = 'port.connect(context.remoteDemand, (message) => unstored.send(m
 
 const quiet: NetworkChoices = { shape: 'line', faults: [], intervention: null };
 const failOvers: NetworkChoices = { shape: 'pair', faults: ['slowLink', 'kill'], intervention: null };
+const smallQueues: NetworkChoices = { shape: 'pair', outage: { limit: 'queues', event: 'none' } };
 const outages: NetworkChoices = { shape: 'pair', faults: ['slowLink', 'cutLink'], intervention: null };
 const repairs: NetworkChoices = { shape: 'pair', faults: ['slowLink'], intervention: 'repair' };
 const restores: NetworkChoices = { shape: 'pair', faults: [], intervention: 'restore' };
@@ -100,6 +101,16 @@ export const networkMutants: readonly NetworkMutant[] = [
         context.interests.endAll(broker, (changes) => port.propose({ type: 'interests', changes }), () => true);`,
     ),
   ),
+  broken('the topics of a full queue resume one by one', smallQueues, {
+    file: incoming,
+    from: 'sharesLanes === true',
+    to: 'false',
+  }),
+  broken('a refused message waits behind its successor in a strict group', smallQueues, {
+    file: 'core/build/src/master/dispatch/group-heads.js',
+    from: 'group?.takenBy === null',
+    to: 'false',
+  }),
   broken('a link that is down ends the interests behind it', outages, {
     file: 'federation/build/src/routing/interest-synchronizer.js',
     from: 'return !durable && unreachableMs >= this.#holdMs;',

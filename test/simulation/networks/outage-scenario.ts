@@ -48,17 +48,7 @@ export function drawOutage(random: SimRandom, choices: NetworkChoices): OutageSc
   const network = drawNetwork(random.fork('network'), { shape, intervention: null });
   const ids = [...network.brokers.keys()];
   const {
-    limit = random.pick([
-      'index',
-      'store',
-      'store',
-      'drop-oldest',
-      'drop-oldest',
-      'wait',
-      'reject-publish',
-      'queues',
-      'queues',
-    ] as const),
+    limit = random.pick(['index', 'store', 'store', 'drop-oldest', 'drop-oldest', 'wait', 'reject-publish'] as const),
     event = random.pick(['none', 'none', 'kill', 'break', 'empty', 'empty'] as const),
   } = choices.outage ?? {};
   const branch = shape === 'star' || event === 'empty' || random.chance(0.6) ? ids.at(-1)! : random.pick(ids);

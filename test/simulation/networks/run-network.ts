@@ -38,11 +38,15 @@ const convergeMs = 120_000;
 const idleMs = 1500;
 /** One seed of this many has a long outage in place of many short faults. */
 const outageEvery = 5;
+/** In one seed of this many, the backlog of such an outage meets small queues. */
+const smallQueuesEvery = 20;
 
 /** Runs a network of logical brokers with clients and faults, all selected by one seed, and checks it after every step. */
 export async function runNetwork(options: NetworkOptions): Promise<SeedReport> {
   const { seed, choices = {} } = options;
-  const hasOutage = Object.keys(choices).length === 0 ? seed % outageEvery === 3 : choices.outage !== undefined;
+  const isDrawn = Object.keys(choices).length === 0;
+  if (isDrawn && seed % smallQueuesEvery === 18) return runOutage(options, { outage: { limit: 'queues' } });
+  const hasOutage = isDrawn ? seed % outageEvery === 3 : choices.outage !== undefined;
   if (hasOutage) return runOutage(options, choices);
   const run = new NetworkRun(options);
   try {
