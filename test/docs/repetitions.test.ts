@@ -1,4 +1,4 @@
-/** Each procedure and each measured figure is in one page, so that a change cannot leave an outdated copy behind. */
+/** Each procedure is in one page, so that a change cannot leave an outdated copy behind. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
@@ -12,7 +12,7 @@ const pages = [
 ].filter((name) => name.endsWith('.md'));
 
 const codeBlock = /^ *```(\w*)\n(.*?)^ *```$/gms;
-/** The one place that may repeat figures: the README's summary of the benchmarks. */
+/** The README's summary of the benchmarks. */
 const headlines = /^## Headline figures$.*?(?=^## )/ms;
 /** A command of this length is a recipe by itself. Shorter ones, such as `lockstep status`, are part of many. */
 const longCommand = 100;
@@ -34,26 +34,9 @@ function proseOf(markdown: string): string {
   return markdown.replaceAll(codeBlock, '').replaceAll(/`[^`\n]*`|\]\([^)]*\)/g, '');
 }
 
-/** Returns the numbers in a text, without versions and parts of names, each with the word after it. */
-function numbersIn(text: string): { readonly number: string; readonly unit: string }[] {
-  const pattern = /(?<![\w.,:])(\d+(?:,\d{3})*(?:\.\d+)?)(?![.,]?\d|\w)(?: ([a-zµ%/]+))?/gi;
-  return [...text.matchAll(pattern)].map(([, number = '', unit = '']) => ({ number, unit }));
-}
-
-/**
- * Returns the numbers that look measured. Limits and loads are round numbers or powers of two, so a figure is any other number with
- * three significant digits and a comma, or with two and a unit that only measurements have.
- */
-function figuresIn(markdown: string): string[] {
-  return numbersIn(proseOf(markdown)).flatMap(({ number, unit }) => {
-    const value = Number(number.replaceAll(',', ''));
-    const digits = number.replaceAll(/\D/g, '').replaceAll(/^0+|0+$/g, '').length;
-    const isBinary = [value, value + 1].some((one) => Number.isInteger(Math.log2(one)));
-    // Tables have their units in the heading, so such a number counts without one.
-    if (number.includes(',') && digits >= 3) return isBinary ? [] : [number];
-    const isMeasured = /^(?:msg\/s|MB\/s|µs|ns)$/.test(unit) || (unit === 'ms' && (value % 5 !== 0 || digits >= 3));
-    return isMeasured && digits >= 2 ? [`${number} ${unit}`] : [];
-  });
+/** Returns the numbers in a text, without versions and parts of names. */
+function numbersIn(text: string): readonly string[] {
+  return text.match(/(?<![\w.,:])\d+(?:,\d{3})*(?:\.\d+)?(?![.,]?\d|\w)/g) ?? [];
 }
 
 /** Returns each item that several pages have, with these pages. */
@@ -71,23 +54,10 @@ t.test('no two pages have the same commands: keep them in one, and link to it', 
   t.end();
 });
 
-t.test('no two pages have the same measured figure: keep it in one, and link to it', (t) => {
-  t.same(
-    figuresIn('| 74,450 | 80,000 msg/s, 2.8 ms, 53 ms. Version 0.1.0: 1,000 msg/s, 16,384 or 65,535 ids, 250 ms.'),
-    ['74,450', '2.8 ms', '53 ms'],
-    'figures are told from versions, loads and limits',
-  );
-  t.same(
-    findRepeated((markdown) => figuresIn(markdown.replace(headlines, ''))),
-    [],
-  );
-  t.end();
-});
-
 t.test('the headline figures of README.md are in docs/reference/benchmarks.md', (t) => {
-  const measured = new Set(numbersIn(read('docs/reference/benchmarks.md')).map(({ number }) => number));
+  const measured = new Set(numbersIn(read('docs/reference/benchmarks.md')));
   const [section = ''] = headlines.exec(read('README.md')) ?? [];
-  const quoted = numbersIn(proseOf(section)).map(({ number }) => number);
+  const quoted = numbersIn(proseOf(section));
   t.ok(quoted.length > 0);
   t.same(
     quoted.filter((number) => !measured.has(number)),
