@@ -28,7 +28,7 @@ t.test('decision records have unique numbers and their four parts', (t) => {
   t.equal(new Set(files.map((file) => file.slice(0, 4))).size, files.length);
   for (const file of files) {
     const text = readFileSync(join(records, file), 'utf8');
-    const parts = [/^Status: \w/m, /^## Context$/m, /^## Decision$/m, /^## Consequences$/m];
+    const parts = [/^Status: \w/m, /^## Context$/m, /^## Decision$/m, /^## Rejected alternatives$/m];
     t.same(
       parts.filter((part) => !part.test(text)),
       [],
@@ -79,16 +79,28 @@ t.test('the targets of relative links in documents exist', (t) => {
     ...readdirSync(root).filter((name) => name.endsWith('.md')),
     ...pages.map((name) => `docs/${name}`),
     'deploy/README.md',
+    ...readdirSync(join(root, 'packages')).map((name) => `packages/${name}/README.md`),
   ];
   t.ok(documents.includes('CONTRIBUTING.md'));
   for (const document of documents) t.same(deadLinks(document), [], document);
   t.end();
 });
 
-t.test('docs/README.md links to every page', (t) => {
+t.test('docs/README.md links to every page for users', (t) => {
   const index = readFileSync(join(root, 'docs/README.md'), 'utf8');
-  const expected = pages.filter((name) => name !== 'README.md' && !/^internals\/decisions\/\d/.test(name));
+  const expected = pages.filter((name) => name !== 'README.md' && !name.startsWith('internals/'));
   t.ok(expected.length > 30);
+  t.same(
+    expected.filter((name) => !index.includes(`](${name})`)),
+    [],
+  );
+  t.end();
+});
+
+t.test('docs/internals/README.md links to every page of the internals', (t) => {
+  const index = readFileSync(join(root, 'docs/internals/README.md'), 'utf8');
+  const expected = pages.flatMap((name) => /^internals\/(?!README|decisions\/\d)(.*)/.exec(name)?.[1] ?? []);
+  t.ok(expected.includes('decisions/README.md'));
   t.same(
     expected.filter((name) => !index.includes(`](${name})`)),
     [],

@@ -8,7 +8,7 @@ import { keptPosition, sharedPosition } from '../standby/takeover-notice.ts';
 import type { TakeoverNotice } from '../standby/takeover-notice.ts';
 import type { HelloMeeting, Meeting, MeetingEffect, OwnSide, RefusalMeeting, MeetingVerdict } from './types.ts';
 
-/** Decides what a meeting of two nodes means, and changes nothing. ADR 0056 has the table of all meetings. */
+/** Decides what a meeting of two nodes means, and changes nothing. docs/internals/meetings.md has all cases. */
 export function judgeMeeting(own: OwnSide, meeting: Meeting): MeetingVerdict {
   if (meeting.type === 'trial') {
     const later = hasCommittedOwnConfiguration(meeting.history, own) ? meeting.configuration : null;
