@@ -191,6 +191,22 @@ export class Mastership {
   }
 
   /**
+   * If a run of topic messages begins at the index `from`, stores as many of them as possible together. Returns the index
+   * of the next message for `handleNodeMessage`.
+   */
+  storeTopicRun(node: string, messages: readonly NodeMessage[], from: number): number {
+    const isTopicAt = (at: number): boolean => at >= 0 && at < messages.length && messages[at]!.type === 'publish';
+    if (!isTopicAt(from) || !isTopicAt(from + 1) || isTopicAt(from - 1)) return from;
+    const { attachedNode, waiting } = this.#context.connections.of(node);
+    if (attachedNode === null || waiting.size > 0 || this.#copier.holdsBackMessages) return from;
+    for (let at = from; ;) {
+      const count = this.#handler.receiver.storeTogether(attachedNode, messages, at);
+      if (count === 0) return at;
+      at += count;
+    }
+  }
+
+  /**
    * The node's channel is closed. The node's clients keep their messages until the node attaches again or `expireLease`
    * has taken effect.
    */

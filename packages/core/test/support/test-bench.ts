@@ -17,6 +17,7 @@ import type {
   Message,
   MessageAttributes,
   NewMessage,
+  NodeMessage,
   CommandLog,
   RecordPort,
   Request,
@@ -102,16 +103,23 @@ export function readStoredDeliveries(
 type Unsent<T> = T extends Request ? Omit<T, 'token'> : never;
 export type UnsentRequest = Unsent<Request>;
 
+/** Gives the master the messages of a node's turn. */
+function passToMaster({ master }: Broker, node: string, messages: readonly NodeMessage[]): void {
+  for (let at = 0; at < messages.length; at++) {
+    at = master!.storeTopicRun(node, messages, at);
+    const message = messages[at];
+    if (message !== undefined && !master!.handleNodeMessage(node, message))
+      throw new Error(`the master has dropped ${node} for its ${message.type}`);
+  }
+}
+
 /** Ends a turn of a node that is its own master: the edge and the master exchange messages until there are none. */
 export function turn(broker: Broker, node: string, effects: BrokerEffect[], dispatch: boolean): void {
   for (let quiet = false; !quiet;) {
     broker.beginTurn();
     broker.flush(effects, dispatch);
     const toMaster = broker.edge.takeMessages();
-    for (const message of toMaster) {
-      if (!broker.master!.handleNodeMessage(node, message))
-        throw new Error(`the master has dropped ${node} for its ${message.type}`);
-    }
+    passToMaster(broker, node, toMaster);
     const toEdge = broker.master?.takeMessages().get(node) ?? [];
     for (const message of toEdge) broker.edge.handleMasterMessage(message, effects);
     quiet = toMaster.length + toEdge.length === 0;

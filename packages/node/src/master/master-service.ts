@@ -105,6 +105,15 @@ export class MasterService {
     else connection.destroy();
   }
 
+  /** Like `handleNodeMessage`, for all messages of a turn. */
+  handleNodeMessages(node: string, messages: readonly NodeMessage[]): boolean {
+    for (let at = 0; at < messages.length; at++) {
+      at = this.#options.broker.master?.storeTopicRun(node, messages, at) ?? at;
+      if (at < messages.length && !this.handleNodeMessage(node, messages[at]!)) return false;
+    }
+    return true;
+  }
+
   /** Processes a message of a node. A turn must follow. Returns false if it does not fit the earlier ones. */
   handleNodeMessage(node: string, message: NodeMessage): boolean {
     const { master, replica } = this.#options.broker;

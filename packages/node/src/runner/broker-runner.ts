@@ -468,8 +468,7 @@ export class BrokerRunner implements BrokerPort {
     const messages = this.#broker.edge.takeMessages();
     if (messages.length === 0) return false;
     if (!this.#masterConnection.isHere) this.#masterConnection.send(messages);
-    else if (!messages.every((message) => this.masterService.handleNodeMessage(this.#options.node, message)))
-      this.#masterConnection.reset();
+    else if (!this.masterService.handleNodeMessages(this.#options.node, messages)) this.#masterConnection.reset();
     return true;
   };
 }

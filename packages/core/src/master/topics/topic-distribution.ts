@@ -122,6 +122,17 @@ export class TopicDistribution {
     return position;
   }
 
+  /** Like `store`, for several messages while `isConfirmed`. Returns the first position. */
+  storeAll(commands: readonly Uint8Array[]): number | null {
+    const first = this.logIncomplete() ? this.#ports.proposer.propose(commands) : null;
+    if (first === null) return null;
+    for (let i = 0; i < commands.length; i++)
+      this.#entries.push({ publication: null, position: first + i, isBarrier: false });
+    this.#logged = this.last;
+    this.onWork();
+    return first;
+  }
+
   /** A client waits until the present messages are complete. */
   expedite(): void {
     this.#awaited = this.last;

@@ -15,6 +15,7 @@ import { predecessorRefused } from '../../model/refusals.ts';
 import { countIfUnreachable } from '../links/unreachable-replies.ts';
 import type { MasterContext } from '../master-context.ts';
 import { hasFeature } from '../../model/features.ts';
+import { TopicBatch } from './topic-batch.ts';
 import { ReceivedPublication } from './topic-publisher.ts';
 
 type Publish = Extract<NodeMessage, { type: 'publish' }>;
@@ -57,6 +58,56 @@ export class TopicReceiver {
       this.#add(attachedNode, number, null);
     }
     return 'accepted';
+  }
+
+  /**
+   * The fast path of `receive`: stores the messages from the index `from` on with one admission and one proposal. It stops
+   * before the first message that is not simply stored, and returns how many it has accepted.
+   */
+  storeTogether(attachedNode: AttachedNode, messages: readonly NodeMessage[], from: number): number {
+    const { limits, distribution, turns } = this.#context;
+    const { publisher } = attachedNode;
+    const mustWait = publisher.decidedCount < publisher.waiting.size || publisher.hasUnconfirmedRefusal;
+    if (mustWait || !distribution.isConfirmed) return 0;
+    const { batch, ids } = this.#collect(attachedNode, messages, from);
+    if (batch.commands.length === 0 || !distribution.logIncomplete() || !limits.admitAll(batch.commands)) return 0;
+    let completeWith = distribution.last;
+    const first = distribution.storeAll(batch.commands);
+    if (first === null) return 0;
+    for (const [key, index] of ids) this.#idsInFlight.set(key, first + index);
+    for (const { number, destination } of batch.messages) {
+      publisher.waiting.push({ number, message: null, completeWith: ++completeWith, refusal: null, unstored: null });
+      publisher.lastReceived = number;
+      countIfUnreachable(this.#context, destination);
+    }
+    publisher.decidedCount = publisher.waiting.size;
+    this.#waiting.add(attachedNode);
+    turns.add(this);
+    return batch.messages.length;
+  }
+
+  /** `ids`: the index within the batch for each `duplicateKey`. The commands are valid until the next use of `#scratch`. */
+  #collect(
+    { epoch, publisher }: AttachedNode,
+    messages: readonly NodeMessage[],
+    from: number,
+  ): { readonly batch: TopicBatch; readonly ids: ReadonlyMap<string, number> } {
+    const { state } = this.#context;
+    const batch = new TopicBatch(this.#context, epoch, this.#scratch);
+    const ids = new Map<string, number>();
+    let last = Math.max(publisher.lastReceived, state.openSequence(epoch)?.published ?? 0);
+    for (let at = from; at < messages.length; at++) {
+      const next = messages[at]!;
+      if (next.type !== 'publish' || next.number <= last || next.stored !== 0 || publisher.isRefused(next.from)) break;
+      const known = { destination: next.destination, id: duplicateIdOf(next.message), timestampMs: next.timestampMs };
+      const key = known.id === '' ? null : duplicateKey(known);
+      if (key !== null && (ids.has(key) || this.#isDuplicate(known, key))) break;
+      if (!batch.add(next)) break;
+      if (key !== null) ids.set(key, at - from);
+      last = next.number;
+    }
+    this.#scratch.clear();
+    return { batch, ids };
   }
 
   /**
@@ -271,8 +322,8 @@ export class TopicReceiver {
     return removal;
   }
 
-  #isDuplicate(known: StoredDuplicateId): boolean {
-    return this.#idsInFlight.has(duplicateKey(known)) || this.#context.state.duplicateIds.isDuplicate(known);
+  #isDuplicate(known: StoredDuplicateId, key: string = duplicateKey(known)): boolean {
+    return this.#idsInFlight.has(key) || this.#context.state.duplicateIds.isDuplicate(known);
   }
 }
 

@@ -8,7 +8,12 @@ import { commandType, commandVersion } from './format.ts';
  * Stores a topic message for the queues bound to the topic. `route`: `encodeTopicRoute` in UTF-8. `toAll`: each node also
  * delivers it to its subscribers. Repeated commands have no effect.
  */
-export function writePublished(out: ByteWriter, publication: Publication, route: Uint8Array, toAll: boolean): void {
+export function writePublished(
+  out: ByteWriter,
+  publication: Pick<Publication, 'epoch' | 'number' | 'timestampMs' | 'message'>,
+  route: Uint8Array,
+  toAll: boolean,
+): void {
   const { epoch, number, timestampMs, message } = publication;
   out.byte(commandVersion);
   out.byte(toAll ? commandType.publishedToAll : commandType.published);
