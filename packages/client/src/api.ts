@@ -40,6 +40,8 @@ export interface ConnectOptions {
    * Timeout of each connection attempt, and again for its CONNECTED, in milliseconds; `Infinity`: none. Default 3,000.
    */
   readonly connectTimeoutMs?: number;
+  /** The module `@opentelemetry/api`. The client then makes spans, and passes the trace on in the headers of messages. */
+  readonly openTelemetry?: Readonly<Record<'trace' | 'context' | 'propagation' | 'ROOT_CONTEXT', object>>;
   /** Ends the attempts to connect. Has no effect once `connect` has resolved. */
   readonly signal?: AbortSignal;
   /**

@@ -1,6 +1,7 @@
 /** The whole client for browsers. It has the exports and the types of `index.ts`. */
 import { JobClient } from './jobs/job-client.ts';
 import { runtimeForPage } from './runtime/browser-runtime.ts';
+import { openWithTracing } from './tracing/traced-client.ts';
 import type { ConnectOptions, StompClient } from './api.ts';
 
 export { levelOfUser } from '@lockstep/stomp-server/codec';
@@ -8,5 +9,6 @@ export { HandlerError, StompClientError } from './connection/client-error.ts';
 export { connectWithJobs as connect };
 
 async function connectWithJobs(uri: string, options: ConnectOptions = {}): Promise<StompClient> {
-  return new JobClient(uri, options, runtimeForPage(uri, options)).openFirst();
+  const runtime = runtimeForPage(uri, options);
+  return openWithTracing(options, (given) => new JobClient(uri, given, runtime).openFirst());
 }

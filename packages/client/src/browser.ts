@@ -39,5 +39,6 @@ class PageClient extends FailoverClient implements StompClient {
 }
 
 async function connectInBrowser(uri: string, options: ConnectOptions = {}): Promise<StompClient> {
+  if (options?.openTelemetry) refuse();
   return new PageClient(uri, options, runtimeForPage(uri, options)).openFirst();
 }

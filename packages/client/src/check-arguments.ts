@@ -40,6 +40,7 @@ const OPTIONS: { readonly [Call in keyof OptionsOf]: Names<OptionsOf[Call]> } = 
     tls: true,
     heartBeatMs: true,
     connectTimeoutMs: true,
+    openTelemetry: true,
     signal: true,
     onConnected: true,
     onDisconnected: true,

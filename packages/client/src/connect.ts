@@ -2,6 +2,7 @@ import { checkConnectOptions } from './check-arguments.ts';
 import type { ConnectOptions, StompClient } from './api.ts';
 import { JobClient } from './jobs/job-client.ts';
 import { NodeRuntime } from './runtime/node-runtime.ts';
+import { openWithTracing } from './tracing/traced-client.ts';
 
 /**
  * Connects to a STOMP broker.
@@ -21,5 +22,6 @@ import { NodeRuntime } from './runtime/node-runtime.ts';
  */
 export async function connect(uri: string, options: ConnectOptions = {}): Promise<StompClient> {
   checkConnectOptions(options);
-  return new JobClient(uri, options, new NodeRuntime(options.tls ?? {}, /^\s*failover:/.test(uri))).openFirst();
+  const runtime = new NodeRuntime(options.tls ?? {}, /^\s*failover:/.test(uri));
+  return openWithTracing(options, (given) => new JobClient(uri, given, runtime).openFirst());
 }

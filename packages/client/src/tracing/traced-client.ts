@@ -1,0 +1,109 @@
+import { StompClientError } from '../connection/client-error.ts';
+import { checkOptions } from '../check-arguments.ts';
+import { sendAll } from '../send-all.ts';
+import { MessageSpans } from './message-spans.ts';
+import { toOpenTelemetry } from './open-telemetry.ts';
+import type * as api from '../api.ts';
+import type { JobClient } from '../jobs/job-client.ts';
+import type { Attributes } from './open-telemetry.ts';
+
+/** Opens a client, and wraps it if the options have `openTelemetry`. @throws StompClientError */
+export async function openWithTracing(
+  options: api.ConnectOptions,
+  open: (options: api.ConnectOptions) => Promise<JobClient>,
+): Promise<api.StompClient> {
+  if (options.openTelemetry === undefined) return open(options);
+  const openTelemetry = toOpenTelemetry(options.openTelemetry);
+  let server: Attributes = {};
+  const onConnected = (broker: string): void => {
+    const [, host, port] = /^\[?(.*?)\]?:(\d+)$/.exec(broker) ?? [];
+    server = { 'server.address': host, 'server.port': Number(port) };
+    options.onConnected?.(broker);
+  };
+  const client = await open({ ...options, onConnected });
+  const describeBroker = (): Attributes => ({
+    'messaging.system': client.broker.isLockstep ? 'lockstep' : 'stomp',
+    ...server,
+  });
+  return traceClient(client, new MessageSpans(openTelemetry, describeBroker));
+}
+
+/** Only the program's calls pass the wrapper, so the client's own messages, such as the states of jobs, make no spans. */
+function traceClient(client: api.StompClient, spans: MessageSpans): api.StompClient {
+  const send = (destination: string, body: api.MessageContent | object, options: api.SendOptions = {}): Promise<void> =>
+    spans.send(destination, options, (traced) => client.send(destination, body, traced));
+  return {
+    get isConnected() {
+      return client.isConnected;
+    },
+    send: send as api.StompClient['send'],
+    sendAll: (destination, messages, options = {}) =>
+      sendAll((body, each) => send(destination, body, each), messages, options),
+    submit: (queue, body, options = {}) => spans.send(queue, options, (traced) => client.submit(queue, body, traced)),
+    request: (destination, body, options = {}) =>
+      spans.send(destination, options, (traced) => client.request(destination, body, traced)),
+    work: async (destination, handler, options = {}) =>
+      client.work(destination, traceHandler(handler, spans), traceTimeouts(options, spans)),
+    respond: (destination, handler, options) => client.respond(destination, traceHandler(handler, spans), options),
+    subscribe: async (destination, options) => traceSubscription(await client.subscribe(destination, options), spans),
+    read: async (destination, options) => traceSubscription(await client.read(destination, options), spans),
+    begin: () => traceTransaction(client.begin(), spans),
+    // A schedule gets no trace, which would otherwise contain all its runs for ever.
+    schedule: client.schedule.bind(client),
+    unschedule: client.unschedule.bind(client),
+    job: client.job.bind(client),
+    hasKey: client.hasKey.bind(client),
+    removeKey: client.removeKey.bind(client),
+    counts: client.counts.bind(client),
+    close: client.close.bind(client),
+    [Symbol.asyncDispose]: () => client.close(),
+  };
+}
+
+function traceHandler<Message extends api.ReceivedMessage>(
+  handler: (message: Message) => unknown,
+  spans: MessageSpans,
+): (message: Message) => unknown {
+  // The client itself reports a handler that is no function.
+  return typeof handler === 'function' ? (message) => spans.process(message, handler) : handler;
+}
+
+/** A handler that exceeds `timeoutMs` may never return, so the worker's report ends its span. */
+function traceTimeouts<Data>(options: api.WorkOptions<Data>, spans: MessageSpans): api.WorkOptions<Data> {
+  checkOptions('work', options);
+  return {
+    ...options,
+    onError(error: unknown, job) {
+      if (error instanceof StompClientError && error.code !== 'refused') spans.failProcessing(job, error);
+      options.onError?.(error, job);
+    },
+  };
+}
+
+function traceSubscription<Data>(
+  subscription: api.ClientSubscription<Data>,
+  spans: MessageSpans,
+): api.ClientSubscription<Data> {
+  const traced: api.ClientSubscription<Data> = {
+    destination: subscription.destination,
+    async next() {
+      const step = await subscription.next();
+      if (step.done !== true) spans.receive(step.value);
+      return step;
+    },
+    return: () => subscription.return(),
+    unsubscribe: () => subscription.unsubscribe(),
+    [Symbol.asyncIterator]: () => traced,
+  };
+  return traced;
+}
+
+function traceTransaction(transaction: api.ClientTransaction, spans: MessageSpans): api.ClientTransaction {
+  return {
+    send: (destination, body, options = {}) => transaction.send(destination, body, spans.create(destination, options)),
+    ack: (message) => transaction.ack(message),
+    nack: (message, options) => transaction.nack(message, options),
+    commit: () => transaction.commit(),
+    abort: () => transaction.abort(),
+  };
+}
