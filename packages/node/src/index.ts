@@ -41,7 +41,13 @@ export { formatByteCount, formatDuration, formatList, formatQuantity, formatTime
 export { decodeFile } from './export/decode-file.ts';
 export { exportBlocks, exportMessage } from './export/export-blocks.ts';
 export type { ExportBlock } from './export/export-blocks.ts';
-export { ExportFileError, ExportFileReader, headLine, topicMatcher } from './export/export-file.ts';
+export {
+  ExportFileError,
+  ExportFileReader,
+  formatNeededVersion,
+  headLine,
+  topicMatcher,
+} from './export/export-file.ts';
 export type { ExportedBinding } from './export/export-file.ts';
 export type { ExportedStream } from './export/export-streams.ts';
 export { ExportRewriter } from './export/export-rewriter.ts';

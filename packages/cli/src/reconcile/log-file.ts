@@ -1,12 +1,24 @@
 import { basename, dirname, resolve } from 'node:path';
 
 import { isAncestor, openParts, partEpochOf, Replica, sourcesOf, storedFormats } from '@lockstep/core';
-import { arrayOf, decodeText, isCount, isFlag, isObject, isText, orAbsent, orNull, withFields } from '@lockstep/kernel';
+import {
+  arrayOf,
+  AssertionError,
+  decodeText,
+  isCount,
+  isFlag,
+  isObject,
+  isText,
+  orAbsent,
+  orNull,
+  withFields,
+} from '@lockstep/kernel';
 import type { DiskFile } from '@lockstep/kernel';
 import {
   entryInLine,
   ExportFileError,
   ExportFileReader,
+  formatNeededVersion,
   formatTimestamp,
   isBackupSummary,
   logLine,
@@ -16,7 +28,7 @@ import {
 } from '@lockstep/node';
 import type { BackupSummary } from '@lockstep/node';
 import { CommandError, exitCodes } from '@lockstep/platform/program';
-import { isHistory } from '@lockstep/raft-log';
+import { isHistory, supportedLevels } from '@lockstep/raft-log';
 
 import type { MachinePorts } from '../offline/command-ports.ts';
 import { batchBytes } from './saved-log.ts';
@@ -208,6 +220,13 @@ class RecordLines {
 
 /** Opens a backup, or a file of `members rejoin`, and checks all of it. @throws CommandError, DiskError */
 export async function openLogFile(path: string, machine: MachinePorts): Promise<SavedLog> {
+  const { program, level } = await readHead(path, machine);
+  const refuseUnknown = (unknown: string): CommandError =>
+    new CommandError(exitCodes.failed, `${path} holds ${unknown}: ${formatNeededVersion(program)}`);
+  if (isCount(level) && level > supportedLevels.max)
+    throw refuseUnknown(
+      `data of feature level ${level}, and this program supports levels up to ${supportedLevels.max}`,
+    );
   const file = await machine.diskOf(dirname(resolve(path))).open(basename(path), 'read');
   try {
     const lines = new LineReader(file);
@@ -225,9 +244,15 @@ export async function openLogFile(path: string, machine: MachinePorts): Promise<
       for (const place of states) {
         const chunk = Buffer.from((JSON.parse(await lines.read(...place)) as { state: string }).state, 'base64');
         const unknown = place === states[0] ? storedFormats.unknownInSnapshot(chunk) : null;
-        if (unknown !== null)
-          throw new CommandError(exitCodes.failed, `${path} holds ${unknown}: it needs a newer version of Lockstep`);
-        onChunk(chunk);
+        if (unknown !== null) throw refuseUnknown(unknown);
+        try {
+          onChunk(chunk);
+        } catch (error) {
+          // The checksum of the file is right, so the state is not damaged.
+          if (error instanceof AssertionError)
+            throw refuseUnknown(`a state that this program cannot read (${error.message})`);
+          throw error;
+        }
       }
     };
     return {

@@ -23,6 +23,8 @@ export interface BackupServicePorts extends AskingNode {
   readonly replica: Pick<Replica, 'snapshot' | 'applied'>;
   /** Id of the logical broker. */
   readonly id: string;
+  /** Version of this program. */
+  readonly version: string;
   readonly records: Pick<ReplicatedLog, 'readPayloads' | 'pinRecords' | 'appliedHistory' | 'status' | 'level'>;
   readonly isMaster: () => boolean;
   /** A witness has no messages, so another node makes the copy. */
@@ -146,7 +148,7 @@ const goneText =
  * a second index of all messages. @throws Error if a message can't be read or the node is too far behind.
  */
 async function* backupCopy(
-  { clock, replica, id, records }: BackupServicePorts,
+  { clock, replica, id, version, records }: BackupServicePorts,
   applied: number,
   { state: hasState = false, queue }: BackupContent,
 ): AsyncGenerator<ExportBlock, void> {
@@ -183,6 +185,7 @@ async function* backupCopy(
     // Below this feature level, older versions must be able to read the file, and they would report a saved state as
     // damage.
     const savesState = hasState && queue === undefined && records.level >= featureLevels.reconciliations;
+    const writer = { program: version, level: records.level };
     const restore = copy.restore((position) => live.retain(position));
     for (const chunk of replica.snapshot()) {
       restore.write(chunk);
@@ -195,7 +198,7 @@ async function* backupCopy(
       id,
       read,
       queue,
-      state: savesState ? new StateWriter(summary, live) : undefined,
+      state: savesState ? new StateWriter(summary, writer, live) : undefined,
     });
   } finally {
     unpin();

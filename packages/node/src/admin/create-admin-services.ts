@@ -69,7 +69,12 @@ export function createAdminServices(parts: NodeParts, linking: NodeLinking): Adm
     close: (session) => runner.sessions.close(session),
     forgetLogins: (user) => options.access?.external?.forgetLogins(user),
   });
-  const backups = new BackupService({ ...common, id: options.broker, isWitness: options.cluster.witness === true });
+  const backups = new BackupService({
+    ...common,
+    id: options.broker,
+    version: options.version,
+    isWitness: options.cluster.witness === true,
+  });
   const storeBytesMax = options.journal.hardLimitBytes ?? Infinity;
   const queueAdmin = new QueueService(common);
   const schedules = new ScheduleService(common);

@@ -97,6 +97,13 @@ export function headLine(broker: string, settings?: string, isExtended = false, 
   return JSON.stringify({ lockstep: 'export', version: isExtended ? extendedVersion : exportVersion, broker, ...more });
 }
 
+/** The remedy for a file of a later version. `program`: that field of its first line. */
+export function formatNeededVersion(program: unknown): string {
+  return typeof program === 'string' && /^[\w.+-]{1,64}$/.test(program)
+    ? `Lockstep ${program} wrote it, so use that version or a later one`
+    : 'it needs a newer version of Lockstep';
+}
+
 /** Returns the first line with the version that marks a file of `members rejoin`. */
 export function withLogVersion(head: string): string {
   return JSON.stringify({ ...(JSON.parse(head) as object), version: logVersion });
@@ -389,12 +396,16 @@ export class ExportFileReader {
     return this.#fail('it is not a JSON object');
   }
 
-  #head({ lockstep, version, origin }: Fields): void {
+  #head({ lockstep, version, origin, program }: Fields): void {
     if (typeof origin === 'string' && /^\w{1,64}$/.test(origin)) this.origin = origin;
     if (lockstep !== 'export') this.#fail('this is not an export made by `lockstep export`');
     if (version === exportVersion || version === extendedVersion || version === logVersion) return;
     const detail = `the export has version ${String(version)}, and this program supports versions up to ${logVersion}`;
-    throw new ExportFileError(this.#lines, detail, false);
+    throw new ExportFileError(
+      this.#lines,
+      program === undefined ? detail : `${detail}: ${formatNeededVersion(program)}`,
+      false,
+    );
   }
 
   #end({ messages, sha256 }: Fields): void {

@@ -10,7 +10,7 @@ import type { History, LiveSet } from '@lockstep/raft-log';
  * A backup is an export that also has the replicated state and its records (ADR 0047). They are in fields and lines
  * that an import ignores:
  *
- *   {"lockstep":"export",…,"cluster":"…","position":9,"term":2}
+ *   {"lockstep":"export",…,"cluster":"…","position":9,"term":2,"program":"0.9.0","level":9}
  *   {"queue":"/queue/a",…,"entry":[7,2,1234,"…"]}             position, term and CRC-32 of the record, and its bytes
  *                                                             before the headers; only in the record's first line
  *   {"lockstep":"log","backup":{…}}                           a `BackupSummary`
@@ -36,6 +36,12 @@ export const isBackupSummary: JsonCheck<BackupSummary> = withFields<BackupSummar
   atMs: isCount,
 });
 
+/** The version that has made a backup, and the feature level of its state. Backups before 0.9.0 name neither. */
+interface BackupWriter {
+  readonly program: string;
+  readonly level: number;
+}
+
 /** `logLines` reads this many records at once. The number is small, because their sizes are unknown. */
 const readRecordsMax = 32;
 
@@ -50,10 +56,12 @@ export function toBase64(bytes: Uint8Array): string {
 /** Writes the parts that make an export a backup. Its records must come from `ReplicatedLog.readPayloads`. */
 export class StateWriter {
   readonly #summary: BackupSummary;
+  readonly #writer: BackupWriter;
   readonly #unsaved: LiveSet;
 
   /** `live`: the records that the state refers to. The writer empties this set. */
-  constructor(summary: BackupSummary, live: LiveSet) {
+  constructor(summary: BackupSummary, writer: BackupWriter, live: LiveSet) {
+    this.#writer = writer;
     this.#summary = summary;
     this.#unsaved = live;
   }
@@ -65,6 +73,7 @@ export class StateWriter {
       cluster,
       position: history.last.index,
       term: history.last.term,
+      ...this.#writer,
     });
   }
 
