@@ -15,6 +15,7 @@ import { ProcessCluster } from '../harness/process-cluster.ts';
 import type { ProcessNode } from '../harness/process-cluster.ts';
 import { spawnProgram } from '../harness/program-runs.ts';
 import type { Ended } from '../harness/program-runs.ts';
+import { RawClient } from '../harness/raw-client.ts';
 import { buildReleased, newestRelease } from '../harness/released-build.ts';
 import { access } from '../harness/secured-setup.ts';
 import { until } from '../harness/until.ts';
@@ -44,7 +45,7 @@ const policyOfLevel8 = { match: '/queue/in-order', strictGroupOrder: true, rateL
 class Machines {
   readonly cluster: ProcessCluster;
 
-  private constructor(cluster: ProcessCluster) {
+  constructor(cluster: ProcessCluster) {
     this.cluster = cluster;
   }
 
@@ -86,9 +87,10 @@ class Machines {
 
   /** Runs a command of `lockstep` with the version that the machine has, and with the variables of the guide. */
   async lockstep(node: ProcessNode, command: string): Promise<Ended> {
+    const { secured } = this.cluster;
     const variables = {
-      LOCKSTEP_ADMIN_URL: `https://127.0.0.1:${node.adminPort}`,
-      NODE_EXTRA_CA_CERTS: this.cluster.secured!.caFile,
+      LOCKSTEP_ADMIN_URL: `${secured === null ? 'http' : 'https'}://127.0.0.1:${node.adminPort}`,
+      ...(secured && { NODE_EXTRA_CA_CERTS: secured.caFile }),
       LOCKSTEP_LOGIN: 'root',
       LOCKSTEP_PASSCODE: passcode,
     };
@@ -125,25 +127,33 @@ class Machines {
 }
 
 /** Follows the page's numbered steps in order, each on the machines that it names. */
-async function rollBack(machines: Machines, old: string): Promise<void> {
+async function rollBack(machines: Machines, old: string, standby: readonly ProcessNode[] = []): Promise<void> {
   const { cluster } = machines;
   const page = readFileSync(new URL('../../../docs/operate/upgrades.md', import.meta.url), 'utf8');
   const section = page.slice(page.indexOf('## Roll back'), page.indexOf('## Feature levels'));
   const steps = section.match(/^\d+\. .*/gm)!;
   const blocks = new Guide('docs/operate/upgrades.md', 'Roll back').rest;
   if (steps.length !== blocks.length) throw new Error('each step needs one block of commands');
-  const master = await cluster.settled();
+  const master = await cluster.master();
   for (const [i, step] of steps.entries()) {
+    if (step.includes('each standby member')) {
+      await untilVoters(cluster, master, cluster.nodes.length - standby.length);
+      for (const { id, peerPort } of standby)
+        await machines.require(master, blocks[i]!.trim().replace('ID=HOST:PORT', `${id}=127.0.0.1:${peerPort}`));
+      continue;
+    }
     const others = /on each machine/i.test(step) ? cluster.nodes.filter((node) => node !== master) : [];
     for (const node of [...others, master])
       for (const command of commandsIn(blocks[i]!)) await machines.follow(node, command, old);
   }
+}
+
+async function untilVoters(cluster: ProcessCluster, master: ProcessNode, count: number): Promise<void> {
   await until('all nodes to vote', async () => {
     const response = await cluster.ask(master, '/api/v1/members').catch(() => null);
     const { members = [] } = (response?.ok === true ? await response.json() : {}) as Partial<MembersAnswer>;
-    return members.filter(({ part, alive }) => part === 'voter' && alive).length === cluster.nodes.length;
+    return members.filter(({ part, alive }) => part === 'voter' && alive).length === count;
   });
-  await cluster.settled();
 }
 
 /** A broker with one of everything, including a backlog for a linked broker that is away. */
@@ -162,6 +172,7 @@ async function startFilled(t: Test): Promise<{ machines: Machines; data: Rollbac
 }
 
 async function checkRolledBack(t: Test, { cluster }: Machines, data: RollbackData, version: string): Promise<void> {
+  await cluster.settled();
   for (const node of cluster.nodes) t.equal((await cluster.status(node))?.version, version);
   await data.check(t);
   const backup = await (await cluster.ask(cluster.nodes[0]!, '/api/v1/backup')).text();
@@ -206,4 +217,66 @@ if (!isShortRun)
     t.equal(countKeys(await machines.require(node, backUp)), 0);
     await rollBack(machines, old);
     await checkRolledBack(t, machines, data, '0.6.0');
+  });
+
+/** Returns the client when the broker has confirmed the frames. */
+async function say(t: Test, { stompPort }: ProcessNode, frames: string): Promise<RawClient> {
+  const client = await RawClient.connected(stompPort);
+  t.teardown(() => client.drop());
+  client.say(`${frames}SEND\ndestination:/queue/other\nreceipt:said\n\n\0`);
+  await client.receipt('said');
+  return client;
+}
+
+/** The hub has the members a to d, of which d has joined later and is the master, and the standby member e. */
+async function startHub(t: Test): Promise<{ machines: Machines; d: ProcessNode; e: ProcessNode }> {
+  const hub = await ProcessCluster.start({ age: null });
+  t.teardown(() => hub.stop(!t.passing()));
+  const machines = new Machines(hub);
+  const addressOf = ({ id, peerPort }: ProcessNode): string => `${id}=127.0.0.1:${peerPort}`;
+  const d = await hub.join('d');
+  await machines.require(hub.nodes[0]!, `lockstep members add ${addressOf(d)}`);
+  await untilVoters(hub, d, 4);
+  await machines.require(d, 'lockstep transfer d');
+  // The last step of the guide's "Add a fourth node".
+  const members = hub.nodes.map(addressOf).join();
+  for (const node of hub.nodes) Object.assign(node, { flags: ['--members', members] });
+  const e = await hub.join('e');
+  Object.assign(e, { flags: ['--members', `${members},${addressOf(e)}`] });
+  await machines.require(d, `lockstep members add ${addressOf(e)} --standby`);
+  return { machines, d, e };
+}
+
+if (!isShortRun)
+  t.test('the steps lead back to 0.7.0 for a hub with a fourth node and a standby member', async (t) => {
+    const { machines, d, e } = await startHub(t);
+    const config = JSON.stringify({
+      links: [{ name: 'hub', uri: machines.cluster.uriOf(d), duplex: true }],
+      destinations: [{ match: '/queue/prices', topics: ['/topic/prices'] }],
+    });
+    const branch = await ProcessCluster.start({ nodes: 1, flags: ['--broker', 'lyon'], config, age: null });
+    t.teardown(() => branch.stop(!t.passing()));
+    const lyon = branch.nodes[0]!;
+    const untilLinked = (): Promise<unknown> =>
+      until('the link', async () => /lyon.* up /.test(await machines.require(d, 'lockstep links')));
+    await untilLinked();
+    await branch.kill(lyon, 'SIGTERM');
+    await say(t, d, 'SEND\ndestination:/topic/prices\n\nbefore\0SEND\ndestination:/queue/job\n\njob\0');
+    const subscribe = 'SUBSCRIBE\nid:0\ndestination:/queue/job\nack:client\n\n\0';
+    const worker = await say(t, d, subscribe);
+    const { headers } = await worker.frame('MESSAGE');
+    worker.say(`NACK\nid:${headers['ack']}\naction:delay\ndelay:3600000\nreceipt:failed\n\n\0`);
+    await worker.receipt('failed');
+
+    await rollBack(machines, await buildReleased('0.7.0'), [e]);
+    t.match(await machines.require(d, 'lockstep members'), /^e +standby/m);
+    await t.resolves((await say(t, d, subscribe)).frame('MESSAGE'), 'the job does not wait for its retry');
+    await say(t, d, 'SEND\ndestination:/topic/prices\n\ntoo early\0');
+    branch.revive(lyon);
+    await untilLinked();
+    await say(t, d, 'SEND\ndestination:/topic/prices\n\nafter\0');
+    const reader = await say(t, lyon, 'SUBSCRIBE\nid:0\ndestination:/queue/prices\n\n\0');
+    await reader.frameWhere('the last message', ({ body }) => String(body) === 'after');
+    const bodies = reader.frames.filter(({ command }) => command === 'MESSAGE').map(({ body }) => String(body));
+    t.same(bodies, ['before', 'after'], 'only a producer that starts before the last step loses a message');
   });

@@ -117,8 +117,8 @@ function withinSection(key: string, node: SchemaNode): readonly (readonly [strin
 
 function flagTable(): string {
   const rows = settings.map(
-    ({ flag, path, isSecret = false }) =>
-      `| ${isSecret ? '' : `\`--${flag}\``} | \`${environmentName(flag)}\` | \`${path.join('.')}\` |`,
+    ({ flag, path, isSecret = false, isVariableOnly = false }) =>
+      `| ${isSecret || isVariableOnly ? '' : `\`--${flag}\``} | \`${environmentName(flag)}\` | \`${path.join('.')}\` |`,
   );
   const anonymous = '| `--anonymous` | `LOCKSTEP_ANONYMOUS=true` | `anonymous` of every listener and of `admin` |';
   return ['| flag | variable | key |', '| --- | --- | --- |', ...rows, anonymous].join('\n');

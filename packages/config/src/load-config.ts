@@ -302,11 +302,6 @@ function settle(
   const { sendWait, transactionAge, ...otherLimits } = limits;
   const processBytes = limits.processBytes ?? memoryBytes;
   const node = values.node as NodeId;
-  const members = Object.entries(cluster.members ?? { [node]: DEFAULT_PEERS }).map(([id, address]) => ({
-    id: id as NodeId,
-    address,
-  }));
-  const memberAddress = members.find(({ id }) => id === node)?.address ?? DEFAULT_PEERS;
   return {
     broker: values.broker as BrokerId,
     node,
@@ -318,19 +313,7 @@ function settle(
     adminIsSecure: values.admin?.tls ?? false,
     adminProxies: values.admin?.trustedProxies ?? [],
     adminHosts: values.admin?.hosts ?? null,
-    cluster: {
-      members,
-      // The node listens for other nodes even if `members` lists only itself, because other nodes may join later.
-      listen: cluster.members === undefined ? null : (cluster.listen ?? memberAddress),
-      witness: cluster.witness,
-      refusedMeansDead: cluster.refusedMeansDead,
-      electionMs: cluster.electionMs,
-      heartbeatMs: cluster.heartbeatMs,
-      leaseMs: cluster.lease,
-      masterWaitMs: cluster.masterWait,
-      portsWithoutMaster: cluster.portsWithoutMaster,
-      standbyLagMs: cluster.standbyLag,
-    },
+    cluster: settleCluster(cluster, node),
     slaveClients: values.slaveClients,
     clientThreads: values.clientThreads,
     keepAliveMs: values.keepAlive,
@@ -361,6 +344,28 @@ function settle(
       ...settleMemory(limits, processBytes, heapBytes),
     },
     log: { ...log, auditFile: log.auditFile === undefined ? null : absolute(['log', 'auditFile'], log.auditFile) },
+  };
+}
+
+function settleCluster(cluster: ConfigValues['cluster'], node: NodeId): SettledValues['cluster'] {
+  const members = Object.entries(cluster.members ?? { [node]: DEFAULT_PEERS }).map(([id, address]) => ({
+    id: id as NodeId,
+    address,
+  }));
+  const memberAddress = members.find(({ id }) => id === node)?.address ?? DEFAULT_PEERS;
+  return {
+    members,
+    // The node listens for other nodes even if `members` lists only itself, because other nodes may join later.
+    listen: cluster.members === undefined ? null : (cluster.listen ?? memberAddress),
+    witness: cluster.witness,
+    holdsFeatureLevel: cluster.holdFeatureLevel,
+    refusedMeansDead: cluster.refusedMeansDead,
+    electionMs: cluster.electionMs,
+    heartbeatMs: cluster.heartbeatMs,
+    leaseMs: cluster.lease,
+    masterWaitMs: cluster.masterWait,
+    portsWithoutMaster: cluster.portsWithoutMaster,
+    standbyLagMs: cluster.standbyLag,
   };
 }
 

@@ -17,6 +17,8 @@ export interface Setting {
    * can read command lines.
    */
   readonly isSecret?: boolean;
+  /** The command has no such flag, because an earlier version would refuse it after a rollback. */
+  readonly isVariableOnly?: boolean;
 }
 
 function plain(text: string): unknown {
@@ -58,6 +60,7 @@ export const settings: readonly Setting[] = [
   { flag: 'secret', path: ['cluster', 'secret'], read: plain, isSecret: true },
   { flag: 'users', path: ['users'], read: parseUserList, isSecret: true },
   { flag: 'witness', path: ['cluster', 'witness'], read: plain },
+  { flag: 'hold-feature-level', path: ['cluster', 'holdFeatureLevel'], read: plain, isVariableOnly: true },
   { flag: 'client-threads', path: ['clientThreads'], read: plain },
   { flag: 'log-level', path: ['log', 'level'], read: plain },
   { flag: 'pretty', path: ['log', 'pretty'], read: plain },

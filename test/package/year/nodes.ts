@@ -1,5 +1,5 @@
 /** Chapters in which the team works on healthy nodes. */
-import type { MembersAnswer } from '@lockstep/node';
+import type { MembersAnswer, NodeStatus } from '@lockstep/node';
 
 import { printed, printedBlock } from '../../harness/manual.ts';
 import { newestRelease } from '../../harness/released-build.ts';
@@ -13,6 +13,7 @@ export const upgrade: Chapter = async (t, team, load) => {
   await team.run(printed('operate/backup', 'lockstep backup broker.jsonl'));
   await team.run(`mv broker.jsonl before-upgrade.jsonl; cp ${team.tarball} lockstep-VERSION.tgz`);
   const version = (await team.run(printed('operate/troubleshooting', 'lockstep --version'))).trim();
+  await team.on('a', printedBlock('operate/upgrades', 'LOCKSTEP_HOLD_FEATURE_LEVEL'));
   for (const id of firstSite) {
     await team.on(id, printed('operate/upgrades', 'npm install'));
     await team.on(id, printed('operate/upgrades', 'systemctl restart').replace('@b', `@${id}`));
@@ -20,6 +21,15 @@ export const upgrade: Chapter = async (t, team, load) => {
     await team.watch(list, new RegExp(`^${id} .* ${version}$`, 'm'));
     await load.progress();
   }
+  await team.watch('lockstep status', /feature level \d+ is held by node a;/);
+  await team.on('a', 'rm /etc/systemd/system/lockstep@.service.d/hold.conf; systemctl restart lockstep@a');
+  await team.settled();
+  await team.answers<NodeStatus>(
+    'b',
+    '/api/v1/status',
+    ({ featureLevel }) => featureLevel?.heldBy.length === 0 && featureLevel.inUse === featureLevel.supported,
+  );
+  // If both versions have the same level, the line is from the founding of the broker.
   const [level = ''] = printedBlock('operate/upgrades', 'all members support').split(':');
   await team.watch(`grep -h '${level}' *.log`, /it is in use/);
 };

@@ -8,9 +8,10 @@ mkdir -p $state
 
 supervise() {
   command=$(sed -n "s/%i/${unit#*@}/; s/^ExecStart=//p" /etc/systemd/system/lockstep@.service)
+  variables=$(cat /etc/systemd/system/lockstep@.service.d/*.conf 2> /dev/null | sed -n 's/^Environment=//p')
   cd /
   while [ -e $state/wanted ]; do
-    env -i PATH="$PATH" $command &
+    env -i PATH="$PATH" $variables $command &
     echo $! > $state/pid
     wait $! || true
     rm $state/pid

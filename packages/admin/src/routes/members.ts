@@ -87,6 +87,13 @@ export const nodeStatusSchema: z.ZodType<NodeStatus> = z
     lastIndex: z.int(),
     members: z.array(z.object(member)),
     version: z.string(),
+    featureLevel: z
+      .object({
+        inUse: countSchema('Feature level of the broker'),
+        supported: countSchema('Highest level of this node’s version'),
+        heldBy: z.array(nodeIdSchema('Member that keeps the level from rising')),
+      })
+      .exactOptional(),
     connections: countSchema('Client connections of this node'),
     producers: z
       .object({

@@ -1,5 +1,5 @@
 import { escapeControls } from '@lockstep/kernel';
-import { formatAccount, formatDuration, formatQuantity, parseSubject, subjectForms } from '@lockstep/node';
+import { formatAccount, formatDuration, formatList, formatQuantity, parseSubject, subjectForms } from '@lockstep/node';
 import type { Alarm, ClusterMemberStatus, Explanation, MembersAnswer, NodeStatus, Reason } from '@lockstep/node';
 import { CommandError, exitCodes, jsonText, onOutputEnd, printText, textTable } from '@lockstep/platform/program';
 
@@ -48,6 +48,13 @@ function droppedLines({ droppedReplies }: NodeStatus): readonly string[] {
       ];
 }
 
+function holdLines({ featureLevel }: NodeStatus): readonly string[] {
+  if (featureLevel === undefined || featureLevel.heldBy.length === 0) return [];
+  const { inUse, supported, heldBy } = featureLevel;
+  const holders = `${heldBy.length === 1 ? 'node' : 'nodes'} ${formatList(heldBy)}`;
+  return [`feature level ${inUse} is held by ${holders}; this version supports level ${supported}`];
+}
+
 /** Formats the status as text. */
 function showStatus(status: NodeStatus, remedies: readonly string[]): string {
   const { broker, node, term, commitIndex, lastIndex, connections, members, version, takeover } = status;
@@ -56,6 +63,7 @@ function showStatus(status: NodeStatus, remedies: readonly string[]): string {
     `broker ${broker}: node ${node} ${roleText(status)} (term ${term}, Lockstep ${version})`,
     `${commitIndex} of ${lastIndex} entries committed; ${formatQuantity(connections, 'client connection')} on this node`,
     ...(takeover === undefined ? [] : [`takeover ${takeover.number} has kept the entries up to ${takeover.position}`]),
+    ...holdLines(status),
     ...waitingLines(status),
     ...remedies,
     ...droppedLines(status),

@@ -24,9 +24,12 @@ import { DestinationPolicies, entryBytesMax, explainMissingHost, ImportService }
 import type { DestinationRule } from '@lockstep/node';
 import { NodeClock, NodeNetwork, NodeRandom } from '@lockstep/platform';
 import { CommandError, exitCodes, programVersion } from '@lockstep/platform/program';
-import { ReplicatedLog, supportedLevels } from '@lockstep/raft-log';
+import { ReplicatedLog } from '@lockstep/raft-log';
 import type { StateMachine } from '@lockstep/raft-log';
 import type { DataOwner } from '@lockstep/server';
+
+/** The feature level that can store everything in an export. */
+const neededLevel = featureLevels.keys;
 
 const discardBatchMax = 10_000;
 /** Maximum size of commands that are proposed but not yet applied. */
@@ -87,12 +90,27 @@ export class SingleMemberLog {
     this.#clock = clock;
   }
 
-  /** Resolves when the log accepts proposals. `isRepairing`: see `ReplicatedLogOptions`. */
+  /**
+   * Resolves when the log accepts proposals. `isRepairing`: see `ReplicatedLogOptions`. A command cannot know whether
+   * the node holds the feature level, so it raises only a level below `neededLevel`.
+   */
   static async open(
     disk: Disk,
-    { broker, node }: DataOwner,
+    owner: DataOwner,
     ports: OfflinePorts = systemPorts(),
     isRepairing = false,
+  ): Promise<SingleMemberLog> {
+    const held = await SingleMemberLog.#open(disk, owner, ports, { isRepairing, holdsLevel: true });
+    if (held.#log!.level >= neededLevel) return held;
+    await held.close();
+    return SingleMemberLog.#open(disk, owner, ports, { isRepairing, holdsLevel: false });
+  }
+
+  static async #open(
+    disk: Disk,
+    { broker, node }: DataOwner,
+    ports: OfflinePorts,
+    mode: { readonly isRepairing: boolean; readonly holdsLevel: boolean },
   ): Promise<SingleMemberLog> {
     const singleLog = new SingleMemberLog(ports.clock, broker);
     const id = node as NodeId;
@@ -109,7 +127,7 @@ export class SingleMemberLog {
       network: ports.network,
       log: silentLogger,
       machine: singleLog.#createStateMachine(),
-      isRepairing,
+      ...mode,
       isOffline: true,
       program: programVersion(),
       settings: { payloadBytesMax: entryBytesMax },
@@ -136,7 +154,7 @@ export class SingleMemberLog {
    * hosts and the policies. If the service reports an interruption, `flush` throws the cause.
    */
   async openImports(settings: SettingsDocument): Promise<ImportService> {
-    await this.#waitForLevel(supportedLevels.max);
+    await this.#waitForLevel(neededLevel);
     // From here on, the state notes the times of the messages in streams.
     if (!this.#replica.state.messages.streams.isEnabled) await this.#propose(beginStreamsCommand());
     await this.flush();

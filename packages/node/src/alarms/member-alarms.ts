@@ -148,7 +148,7 @@ function notMember(node: NodeId, holder: NodeId | undefined, isWitness: boolean)
     return { code: 'no-majority', severity: 'critical', about: null, reason, remedy };
   }
   const reason = `node ${node} is not a member of the broker yet, and serves no clients`;
-  const remedy = `if the broker exists, add the node with \`lockstep members add ${node}=HOST:PORT${isWitness ? ' --witness' : ''}\`; to found a new one, start all of its members with empty directories, or take the missing ones out of \`cluster.members\``;
+  const remedy = `if the broker exists, add the node with \`lockstep members add ${node}=HOST:PORT${isWitness ? ' --witness' : ''}\`, and with \`--standby\` if it belongs to a standby site; to found a new one, start all of its members with empty directories, or take the missing ones out of \`cluster.members\``;
   return { code: 'no-majority', severity: 'critical', about: null, reason, remedy };
 }
 

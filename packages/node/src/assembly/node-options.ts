@@ -172,6 +172,8 @@ export interface ClusterOptions {
   readonly tls?: MutualTls | null;
   /** Whether this node joins as a witness: a member without a state. */
   readonly witness?: boolean;
+  /** See `ReplicatedLogOptions.holdsLevel`. */
+  readonly holdsFeatureLevel?: boolean;
   /**
    * If true, a member counts as dead when its connection was reset and its address refuses a new connection. If that
    * member is the master, an election then starts at once.

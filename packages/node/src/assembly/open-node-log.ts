@@ -37,6 +37,7 @@ export function openNodeLog(options: BrokerNodeOptions, parts: NodeLogParts): Pr
     tls: cluster.tls ?? null,
     witness: isWitness,
     levelMax: options.levelMax ?? null,
+    holdsLevel: cluster.holdsFeatureLevel ?? false,
     about: isWitness ? '' : listenerUris(listeners),
     machine,
     recoveryMachine: () => createRecoveryMachine(clock),

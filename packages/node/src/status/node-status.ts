@@ -1,6 +1,7 @@
 import type { BlockedProducers } from '@lockstep/core';
 import { formatAddress } from '@lockstep/kernel';
 import type { NodeId } from '@lockstep/kernel';
+import { supportedLevels } from '@lockstep/raft-log';
 import type {
   LeadershipState,
   LeaderTerm,
@@ -99,6 +100,7 @@ export function nodeStatus(inputs: StatusInputs): NodeStatus {
       ...(member.id === options.node ? own : {}),
     })),
     version: options.version,
+    featureLevel: { inUse: log.level, supported: supportedLevels.max, heldBy: log.levelHolders ?? [] },
     connections,
     producers: producersStatus(producers),
     droppedReplies,

@@ -16,6 +16,8 @@ export interface NodeStatus {
   readonly lastIndex: number;
   readonly members: readonly ClusterMemberStatus[];
   readonly version: string;
+  /** Absent in the answers of versions before 0.9.0. */
+  readonly featureLevel?: FeatureLevelStatus;
   /** Client connections of this node. */
   readonly connections: number;
   readonly producers: ProducersStatus;
@@ -31,6 +33,14 @@ export interface NodeStatus {
   readonly takeover?: { readonly number: number; readonly position: number };
   /** Absent while this node is connected to a master. */
   readonly waiting?: MasterWait;
+}
+
+interface FeatureLevelStatus {
+  readonly inUse: number;
+  /** The highest level of this node's version. */
+  readonly supported: number;
+  /** The members that keep the level from rising. */
+  readonly heldBy: readonly NodeId[];
 }
 
 /** The disk of a node, with the limits of its journal. Nodes of earlier versions report only the disk. */

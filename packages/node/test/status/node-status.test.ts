@@ -4,6 +4,7 @@ import { configurationOf } from '@lockstep/raft-log';
 import type { LeadershipState, MemberRole, PeerProgress, RaftStatus, ReplicatedLogStatus } from '@lockstep/raft-log';
 import { silentLogger } from '@lockstep/kernel';
 import { SimWorld } from '@lockstep/testkit';
+import { supportedLevels } from '@lockstep/raft-log';
 import t from 'tap';
 
 import { nodeStatus, readiness } from '../../src/status/node-status.ts';
@@ -71,6 +72,7 @@ function statusOf(log: ReplicatedLogStatus, leadership: LeadershipState | null):
 t.test('a master reports the progress, role and reachability of all members', async (t) => {
   const peers = [peer(b, { standing: 'abstaining' }), peer(c, { alive: false, matchIndex: 4 })];
   t.strictSame(statusOf(logStatus({ peers }), leading), {
+    featureLevel: { inUse: 2, supported: supportedLevels.max, heldBy: [] },
     broker: 'paris',
     node: 'a',
     role: 'master',

@@ -58,6 +58,11 @@ export interface ReplicatedLogOptions {
    * program supports.
    */
   readonly levelMax?: number | null;
+  /**
+   * The feature level does not rise while this node is a member, except in a new cluster. The node still supports all
+   * levels, so it accepts any level that is in use.
+   */
+  readonly holdsLevel?: boolean;
   /** Called with the Raft node before its first input, so that a simulation can check all inputs and batches. */
   readonly observeRaft?: ((node: RaftNode) => void) | undefined;
   /** For tests: the Raft node, the loop and the storage also check the invariants that take time. */
@@ -178,6 +183,8 @@ export interface ReplicatedLogStatus {
   readonly appliedIndex: number;
   /** The feature level in use; see `levels.ts`. */
   readonly level: number;
+  /** The members that keep the level from rising, as they last told this node; left out: none. */
+  readonly levelHolders?: readonly NodeId[];
   /**
    * This node has been removed from the cluster: either the change is committed, or another member proves it and no
    * leader contacts this node.

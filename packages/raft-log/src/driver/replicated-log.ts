@@ -197,6 +197,7 @@ export class ReplicatedLog {
     const { holder } = this.#cluster.bootstrap;
     const { awaited } = this.#cluster.restoredMembers;
     const { closedBy = null } = this.#context.storage.identity ?? {};
+    const { levelHolders } = this.#cluster.membership;
     return {
       node: this.#context.options.node,
       clusterId: this.#cluster.bootstrap.clusterId,
@@ -209,6 +210,7 @@ export class ReplicatedLog {
       leading: this.leading,
       appliedIndex: this.#context.appliedIndex,
       level: this.level,
+      ...(levelHolders.length === 0 ? {} : { levelHolders }),
       removed: this.#cluster.membership.removed,
       members: this.#cluster.membership.statuses,
       ...(site === null ? {} : { site }),

@@ -229,6 +229,7 @@ export class Cluster {
       incarnation,
       levels,
       level: members.level,
+      ...(options.holdsLevel === true && ({ holdsLevel: true } as const)),
       run: this.run,
       condition: { role: this.#role, restore: this.gate.phase, isStandby: members.isStandby(true) },
     };

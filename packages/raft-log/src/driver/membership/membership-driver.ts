@@ -4,7 +4,7 @@ import type { RaftStatus } from '../../node/index.ts';
 import type { DriverContext } from '../context.ts';
 import { findRemovedEntries } from '../history.ts';
 import type { History, RemovedEntries } from '../history.ts';
-import { explainLevelObstacle } from '../levels.ts';
+import { configurationLevel, explainLevelObstacle } from '../levels.ts';
 import type { FeatureLevelRange } from '../levels.ts';
 import type { PeerHello } from '../peers/peer-hello.ts';
 import type { MemberStatus } from '../replicated-log-options.ts';
@@ -40,6 +40,8 @@ export class MembershipDriver {
   readonly #recentLevels: PeerLevels;
   /** Texts that members announce about themselves. */
   readonly #about = new Map<NodeId, string>();
+  /** The nodes that hold the feature level, including former members. */
+  readonly #holding = new Set<NodeId>();
   /** The nodes that have refused this one as removed since it last had a leader. */
   readonly #refusals = new Map<NodeId, RemovalRefusal>();
   /** Members that run as two processes. */
@@ -54,6 +56,13 @@ export class MembershipDriver {
     this.#context = context;
     this.#standbyLagMs = standbyLagMs;
     this.#recentLevels = new PeerLevels(context.clock);
+    if (context.options.holdsLevel === true) this.#holding.add(context.options.node);
+  }
+
+  /** See `ReplicatedLogStatus.levelHolders`. */
+  get levelHolders(): readonly NodeId[] {
+    if (this.#holding.size === 0) return [];
+    return this.#context.members.members.map(({ id }) => id).filter((id) => this.#holding.has(id));
   }
 
   /** The members' states as far as this node knows them; the leader knows most. */
@@ -135,7 +144,9 @@ export class MembershipDriver {
     return this.#about.get(member) ?? null;
   }
 
-  authenticated({ node, about, levels }: PeerHello): void {
+  authenticated({ node, about, levels, holdsLevel }: PeerHello): void {
+    if (holdsLevel) this.#holding.add(node);
+    else this.#holding.delete(node);
     this.#about.set(node, about);
     this.#context.announcedLevels.set(node, levels);
   }
@@ -205,6 +216,8 @@ export class MembershipDriver {
       context.isReachable(id) ? (context.announcedLevels.get(id) ?? null) : null;
     const change = context.members.upgrade(status, context.levels, levelsOf);
     if (change === null) return false;
+    // A new cluster begins at level 1, and has no earlier version to return to.
+    if (context.members.level >= configurationLevel && this.levelHolders.length > 0) return false;
     const index = context.changeMembership(change);
     if (typeof index !== 'number') return false;
     context.log.info(`all members support feature level ${change.level ?? 1}: it is in use from entry ${index} on`);

@@ -64,6 +64,8 @@ export interface LocalIdentity {
   readonly levels: FeatureLevelRange;
   /** The feature level in use, as far as the node knows. */
   readonly level: number;
+  /** See `ReplicatedLogOptions.holdsLevel`. It travels with the condition, and versions before 0.9 ignore it. */
+  readonly holdsLevel?: true;
   /** The node becomes a witness when it founds a cluster. */
   readonly witness: boolean;
   /** Changes whenever the process starts; empty in layout 1, which lacks it. */
@@ -226,10 +228,11 @@ const takeoverTag = 1;
 const replacesTag = 2;
 const noNoticeTag = 3;
 
-/** A condition is one byte: the role in bits 0 and 1, the phase in bits 2 and 3, and `standbyBit`. */
+/** A condition is one byte: the role in bits 0 and 1, the phase in bits 2 and 3, `standbyBit` and `holdBit`. */
 const roles: readonly NodeCondition['role'][] = ['leaderless', 'follower', 'leader'];
 const phases: readonly RestorePhase[] = ['none', 'waiting', 'closed', 'open'];
 const standbyBit = 16;
+const holdBit = 32;
 
 /**
  * The extension of a hello: a notice, and then the condition. Each program ignores the bytes that it does not know:
@@ -241,7 +244,7 @@ function writeExtension(hello: PeerHello): Uint8Array {
   if (hello.condition === undefined || hello.levels.max < conditionLevel) return notice ?? new Uint8Array(0);
   const { role, restore, isStandby } = hello.condition;
   const condition = roles.indexOf(role) | (phases.indexOf(restore) << 2) | (isStandby ? standbyBit : 0);
-  return Uint8Array.of(...(notice ?? [noNoticeTag]), condition);
+  return Uint8Array.of(...(notice ?? [noNoticeTag]), condition | (hello.holdsLevel ? holdBit : 0));
 }
 
 function writeNotice({ takeover, replaces }: PeerHello): Uint8Array | null {
@@ -253,14 +256,18 @@ function writeNotice({ takeover, replaces }: PeerHello): Uint8Array | null {
   return writer.done();
 }
 
-function readExtension(bytes: Uint8Array, leaderText: string): Pick<PeerHello, 'takeover' | 'replaces' | 'condition'> {
+function readExtension(
+  bytes: Uint8Array,
+  leaderText: string,
+): Pick<PeerHello, 'takeover' | 'replaces' | 'condition' | 'holdsLevel'> {
   const reader = new Reader(bytes);
   const notice = readNotice(reader, leaderText);
   if (notice === null) return {};
   const byte = reader.byte();
   const role = roles[byte & 3];
   if (!reader.isValid || role === undefined) return notice;
-  return { ...notice, condition: { role, restore: phases[(byte >> 2) & 3]!, isStandby: (byte & standbyBit) !== 0 } };
+  const condition = { role, restore: phases[(byte >> 2) & 3]!, isStandby: (byte & standbyBit) !== 0 };
+  return { ...notice, condition, ...((byte & holdBit) !== 0 && { holdsLevel: true }) };
 }
 
 /** Null: its layout is unknown or invalid. */
