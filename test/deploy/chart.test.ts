@@ -5,7 +5,7 @@ import { join } from 'node:path';
 
 import type { IStatefulSet } from 'kubernetes-models/apps/v1';
 import type { IJob } from 'kubernetes-models/batch/v1';
-import type { IConfigMap, ISecret } from 'kubernetes-models/v1';
+import type { IConfigMap, ISecret, IService } from 'kubernetes-models/v1';
 import t from 'tap';
 import { parse } from 'yaml';
 
@@ -45,6 +45,8 @@ const everything = {
   tolerations: [{ key: 'brokers', operator: 'Exists' }],
   spreadOverZones: 'require',
   service: { type: 'LoadBalancer' },
+  webSocketService: { enabled: true, annotations: { 'example.com/scheme': 'public' } },
+  holdFeatureLevel: true,
   serviceMonitor: { enabled: true, labels: { release: 'monitoring' } },
 };
 
@@ -63,6 +65,7 @@ t.test('Helm and the schemas of Kubernetes accept the chart with all its options
     'PodDisruptionBudget',
     'PrometheusRule',
     'Secret',
+    'Service',
     'Service',
     'Service',
     'ServiceMonitor',
@@ -108,6 +111,22 @@ t.test('the WebSocket listener can have a certificate of its own', async (t) => 
   t.same(pod.containers[0]!.volumeMounts!.at(-1), { name: 'websocket-tls', mountPath });
   t.same(pod.volumes!.at(-1), { name: 'websocket-tls', secret: { secretName: 'public' } });
   t.notMatch(renderChart('shop', { webSocketTls: null }), 'websocket', 'the values of an earlier chart');
+});
+
+t.test('the Service for WebSocket publishes no other port', async (t) => {
+  const published = (values: object): unknown =>
+    (parseManifests(renderChart('shop', values, 'services.yaml')) as readonly IService[])
+      .filter(({ spec }) => spec?.type === 'LoadBalancer')
+      .flatMap(({ metadata, spec }) => spec!.ports!.map((one) => `${metadata!.name}:${one.port} ${one.targetPort}`));
+  t.same(published({ webSocketService: { enabled: true } }), ['shop-websocket:443 ws']);
+  t.same(published({ service: { type: 'LoadBalancer' } }), ['shop:61613 stomp', 'shop:61614 ws', 'shop:8161 admin']);
+  t.same(published({ webSocketService: null }), [], 'the values of an earlier chart');
+});
+
+t.test('the hold of the feature level is a variable, which earlier versions ignore', async (t) => {
+  const pod = renderOne<IStatefulSet>({ holdFeatureLevel: true }, 'nodes.yaml', 'StatefulSet').spec!.template.spec!;
+  t.strictSame(pod.containers[0]!.env!.at(-1), { name: 'LOCKSTEP_HOLD_FEATURE_LEVEL', value: 'true' });
+  t.notMatch(renderChart('shop', {}), 'HOLD_FEATURE_LEVEL');
 });
 
 t.test('the nodes can be spread over zones', async (t) => {

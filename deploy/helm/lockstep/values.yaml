@@ -3,6 +3,8 @@
 # Empty: the image of the chart's version. In a clone, build one, and push it to a registry that your cluster can reach.
 image: ''
 imagePullSecrets: []
+# Keeps the feature level from rising, so that `helm rollback` can undo an upgrade. See docs/operate/upgrades.md.
+holdFeatureLevel: false
 
 # The founding members. Later, also add or remove each node with `lockstep members`.
 replicas: 3
@@ -67,8 +69,16 @@ tolerations: []
 # before the installation.
 spreadOverZones: none
 
+# The Service for STOMP, WebSocket and the admin port. Another type publishes all three.
 service:
   type: ClusterIP
+
+# A further Service, RELEASE-websocket, that publishes only the WebSocket listener.
+webSocketService:
+  enabled: false
+  type: LoadBalancer
+  port: 443
+  annotations: {}
 
 podDisruptionBudget:
   enabled: true

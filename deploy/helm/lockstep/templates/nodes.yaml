@@ -72,6 +72,9 @@ spec:
             - { name: LOCKSTEP_NODE, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: LOCKSTEP_USERS, valueFrom: { secretKeyRef: { name: {{ include "lockstep.secret" . }}, key: users } } }
             - { name: LOCKSTEP_SECRET, valueFrom: { secretKeyRef: { name: {{ include "lockstep.secret" . }}, key: secret } } }
+            {{- if .Values.holdFeatureLevel }}
+            - { name: LOCKSTEP_HOLD_FEATURE_LEVEL, value: 'true' }
+            {{- end }}
             {{- range .Values.env }}
             - {{ toJson . }}
             {{- end }}

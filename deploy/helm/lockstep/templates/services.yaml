@@ -29,3 +29,21 @@ spec:
     - { name: stomp, port: 61613, targetPort: stomp }
     - { name: peers, port: 61619, targetPort: peers }
     - { name: admin, port: 8161, targetPort: admin }
+{{- /* `helm upgrade --reuse-values` keeps the values of the earlier chart, which may lack these keys. */}}
+{{- if (.Values.webSocketService).enabled }}
+---
+# For browsers: only the WebSocket listener.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ .Release.Name }}-websocket
+  labels: { {{ include "lockstep.label" . }} }
+  {{- with .Values.webSocketService.annotations }}
+  annotations: {{ toJson . }}
+  {{- end }}
+spec:
+  type: {{ .Values.webSocketService.type | default "LoadBalancer" }}
+  selector: { {{ include "lockstep.label" . }} }
+  ports:
+    - { name: ws, port: {{ .Values.webSocketService.port | default 443 }}, targetPort: ws }
+{{- end }}
