@@ -303,3 +303,23 @@ tests:
       - expr: count by (alertname, instance) (ALERTS)
         eval_time: 10m
         exp_samples: [{ labels: '{alertname="LockstepNodeDown",instance="b"}', value: 1 }]
+
+  - name: a queue whose jobs all fail is an alert, and occasional or past failures are none
+    interval: 1m
+    input_series:
+      - { series: 'lockstep_queue_recent_failure_ratio{job="p",queue="failing"}', values: '1x9' }
+      - { series: 'lockstep_queue_recent_failures{job="p",queue="failing"}', values: '2250x9' }
+      - { series: 'lockstep_queue_messages{job="p",queue="failing"}', values: '2250x9' }
+      - { series: 'lockstep_queue_recent_failure_ratio{job="p",queue="flaky"}', values: '0.02x9' }
+      - { series: 'lockstep_queue_recent_failures{job="p",queue="flaky"}', values: '40x9' }
+      - { series: 'lockstep_queue_messages{job="p",queue="flaky"}', values: '9x9' }
+      - { series: 'lockstep_queue_recent_failure_ratio{job="p",queue="one-job"}', values: '1x9' }
+      - { series: 'lockstep_queue_recent_failures{job="p",queue="one-job"}', values: '3x9' }
+      - { series: 'lockstep_queue_messages{job="p",queue="one-job"}', values: '1x9' }
+      - { series: 'lockstep_queue_recent_failure_ratio{job="p",queue="drained"}', values: '0.75x9' }
+      - { series: 'lockstep_queue_recent_failures{job="p",queue="drained"}', values: '30x9' }
+      - { series: 'lockstep_queue_messages{job="p",queue="drained"}', values: '0x9' }
+    promql_expr_test:
+      - expr: count by (queue) (ALERTS{alertname="LockstepDeliveriesFailing",alertstate="firing"})
+        eval_time: 4m
+        exp_samples: [{ labels: '{queue="failing"}', value: 1 }]

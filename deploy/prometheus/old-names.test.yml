@@ -66,3 +66,14 @@ tests:
         exp_samples:
           - { labels: 'activemq_enqueue_total{job="j",instance="a"}', value: 14 }
           - { labels: 'activemq_enqueue_total{job="j",instance="b"}', value: 15 }
+
+  - name: delayed messages are not ready
+    input_series:
+      - { series: 'lockstep_role{job="j",instance="a",role="master"}', values: '1' }
+      - { series: 'lockstep_queue_messages{job="j",instance="a",queue="/queue/jobs"}', values: '509' }
+      - { series: 'lockstep_queue_unsettled{job="j",instance="a",queue="/queue/jobs"}', values: '2' }
+      - { series: 'lockstep_queue_delayed{job="j",instance="a",queue="/queue/jobs"}', values: '500' }
+    promql_expr_test:
+      - expr: rabbitmq_queue_messages_ready
+        exp_samples:
+          - { labels: 'rabbitmq_queue_messages_ready{job="j",instance="a",queue="jobs",vhost="/"}', value: 7 }

@@ -80,6 +80,7 @@ const sortFields: Readonly<Record<'queues' | 'topics' | 'subscriptions' | 'conne
     'outPerSecond',
     'growth',
     'oldestAgeMs',
+    'work',
   ],
   topics: ['name', 'consumers', 'waitingMessages', 'waitingBytes', 'droppedMessages', 'inPerSecond', 'outPerSecond'],
   subscriptions: [
@@ -131,7 +132,7 @@ export function listQuery(list: keyof typeof sortFields): z.ZodType<ListQuery | 
     sort: matchingKey(
       `one of ${fields.join(', ')}, with a leading - for descending order`,
       (given) => fields.includes(given.replace(/^-/, '')),
-      `Sort field (default: ${fields[0]})${fields.includes('growth') ? '; `growth` is `inPerSecond` minus `outPerSecond`' : ''}`,
+      `Sort field (default: ${fields[0]})${fields.includes('growth') ? '; `growth` is `inPerSecond` minus `outPerSecond`, and `work` is the due messages plus the recent failures of a failing queue' : ''}`,
     ).optional(),
   });
   return query.transform((values) => {

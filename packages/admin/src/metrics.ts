@@ -342,6 +342,23 @@ function addQueues(metrics: Metrics, { items, matched }: Page<QueueStatus>): voi
   );
   add('readers', 'Readers of a stream at this node.', ({ stream }) => stream?.readers ?? null);
   add('lag_messages', 'Messages that the slowest of them has not received.', ({ stream }) => stream?.lag ?? null);
+  addFailures(metrics, items);
+}
+
+function addFailures(metrics: Metrics, queues: readonly QueueStatus[]): void {
+  const help = 'Deliveries that ended with a NACK, a timeout or a lost connection while this node was the master.';
+  const total = metrics.counter('queue_failed_deliveries', help, 'queue', 'host');
+  for (const { name, stream, failedDeliveries = 0 } of queues)
+    if (stream === undefined) total.inc(labelsOf('queue', name), failedDeliveries);
+  const add = metrics.gaugesOf('queue', queues, (queue) => queue.name);
+  add(
+    'recent_failures',
+    'The latest failed deliveries, until five minutes after their last retry was due; reported by the master.',
+    ({ recentFailures }) => recentFailures?.failed ?? null,
+  );
+  add('recent_failure_ratio', 'Their share of all deliveries since the first of them.', ({ recentFailures }) =>
+    recentFailures === undefined ? null : recentFailures.failed / recentFailures.deliveries,
+  );
 }
 
 /** All nodes have the same counts. A queue has a series for a reason only after a message has left it for that reason. */

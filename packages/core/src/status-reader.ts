@@ -13,6 +13,7 @@ import type {
   MessageTotals,
   OldestMessage,
   QueueDetails,
+  QueueFailures,
   QueueFeed,
   QueueStatus,
   StreamStatus,
@@ -26,6 +27,7 @@ import type { ReplicatedState } from './state/replicated-state.ts';
 import type { Imbalance, QueueAccount } from './model/queue-account.ts';
 import { lostConnectionsIn } from './state/messages/message-chunk.ts';
 import { checkAccounts } from './state/queues/present-messages.ts';
+import type { Queue } from './state/queues/queue.ts';
 import { copyAccount, emptyAccount } from './state/queues/queue-accounts.ts';
 
 export interface StatusReaderPorts {
@@ -165,6 +167,7 @@ export class StatusReader {
         ...(stream && { stream }),
         ...(oldestAgeMs !== undefined && { oldestAgeMs }),
         ...(queue?.traffic.rates ?? noTraffic),
+        ...this.#describeFailures(queue),
       };
     };
   }
@@ -174,7 +177,7 @@ export class StatusReader {
     this.updateTime();
     const { queues, links } = this.#ports.state();
     const dispatch = this.#ports.master()?.describeQueue(name, queues.get(name)?.list.length ?? 0) ?? null;
-    return { ...this.#describe(name, links.describeBound()), dispatch };
+    return { ...this.#describe(name, links.describeBound()), ...this.#describeFailures(queues.get(name)), dispatch };
   }
 
   /**
@@ -221,11 +224,22 @@ export class StatusReader {
     return list?.findFrom(0) === true ? this.#describeAge(list.position) : null;
   }
 
-  /** Like `oldestOf`, among the messages that are due. */
+  /**
+   * Like `oldestOf`, among the messages that are due. `ageMs` is the longest wait of any of them: a message that was
+   * delayed has waited since it became due, and every other one since it was sent.
+   */
   oldestDueOf(queue: string): OldestMessage | null {
     const list = this.#ports.state().queues.get(queue)?.list;
-    const position = list?.firstDuePosition(this.#ports.wallMs()) ?? Infinity;
-    return position === Infinity ? null : this.#describeAge(position);
+    const nowMs = this.#ports.wallMs();
+    const position = list?.firstDuePosition(nowMs) ?? Infinity;
+    if (list === undefined || position === Infinity) return null;
+    const oldest = this.#describeAge(position);
+    const undelayed = list.firstUndelayedPosition(nowMs);
+    if (oldest.ageMs === null || undelayed === position) return oldest;
+    const sinceSentMs = undelayed === Infinity ? 0 : (this.#describeAge(undelayed).ageMs ?? 0);
+    const sinceDueMs = Math.round(nowMs - list.countDelayed(nowMs).firstElapsedMs);
+    // An imported message can have been due before it arrived.
+    return { position, ageMs: Math.min(oldest.ageMs, Math.max(sinceSentMs, sinceDueMs)) };
   }
 
   #describeAge(position: number): OldestMessage {
@@ -319,6 +333,13 @@ export class StatusReader {
 
   #consumersOf(name: string): { readonly consumers: number; readonly inFlight: number } {
     return this.#ports.master()?.dispatcher.countConsumers(name) ?? noConsumers;
+  }
+
+  #describeFailures(queue: Queue | undefined): QueueFailures | null {
+    if (queue === undefined || queue.traffic.failedDeliveries === 0) return null;
+    const { traffic, list } = queue;
+    const recentFailures = this.#ports.master() && traffic.recentFailures(list.length > 0, this.#ports.wallMs());
+    return { failedDeliveries: traffic.failedDeliveries, ...(recentFailures && { recentFailures }) };
   }
 
   #countDelayed(name: string): number {

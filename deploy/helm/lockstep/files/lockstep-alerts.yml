@@ -76,6 +76,18 @@ groups:
         annotations:
           summary: 'messages of {{ $labels.destination }} in {{ $labels.job }} do not move: {{ $labels.code }}'
           description: '`lockstep alarms` names the client or the limit, and the remedy.'
+      - alert: LockstepDeliveriesFailing
+        # Unlike a rate, these gauges last through the back-off. A new master has them from the next failure on.
+        expr: >-
+          max by (namespace, job, host, queue) (
+            lockstep_queue_recent_failure_ratio > 0.5 and lockstep_queue_recent_failures >= 10 and lockstep_queue_messages > 0
+          )
+        for: 2m
+        keep_firing_for: 3m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $value | humanizePercentage }} of the deliveries of {{ $labels.queue }} in {{ $labels.job }} fail'
+          description: 'Look for the error in the logs of the consumers. `lockstep explain QUEUE` shows when the next retry is due.'
       - alert: LockstepJournalFilling
         expr: >-
           max by (namespace, job) (lockstep_journal_live_bytes / ignoring (limit) lockstep_journal_limit_bytes{limit="hard"}) > 0.8

@@ -19,8 +19,8 @@ import type { AddCall, ProcessLimits, Row } from './requests.ts';
 const rabbitMqVersion = '4.2.0';
 const pageSizeMax = 500;
 const patternLengthMax = 1000;
-const emptyQueue = { depth: 0, bytes: 0, consumers: 0, unsettled: 0, inPerSecond: 0, outPerSecond: 0 };
-type QueueFigures = typeof emptyQueue & Pick<QueueStatus, 'consumedPerSecond' | 'account' | 'stream'>;
+const emptyQueue = { depth: 0, bytes: 0, consumers: 0, unsettled: 0, delayed: 0, inPerSecond: 0, outPerSecond: 0 };
+type QueueFigures = Pick<QueueStatus, keyof typeof emptyQueue | 'consumedPerSecond' | 'account' | 'stream'>;
 
 /** See `AdminOptions`. */
 interface RabbitMqSources {
@@ -97,10 +97,10 @@ function countersOf({ entered, left }: NonNullable<QueueStatus['account']>, unse
 }
 
 function messageFields(queue: QueueFigures): Row & { message_stats: Row } {
-  const { depth, unsettled, inPerSecond, account } = queue;
+  const { depth, unsettled, delayed = 0, inPerSecond, account } = queue;
   return {
     messages: depth,
-    messages_ready: Math.max(0, depth - unsettled),
+    messages_ready: Math.max(0, depth - unsettled - delayed),
     messages_unacknowledged: unsettled,
     message_stats: {
       ...(account && countersOf(account, unsettled)),
@@ -154,8 +154,8 @@ async function addNamedSubscriptions(
       if (queueOfNamedSubscription(one.name, one.topic ?? '') !== queue) continue;
       // Only the present amounts are added up. Messages pass through the queue into the subscription, so a sum of rates
       // or counters would count them twice.
-      const keys = ['depth', 'bytes', 'consumers', 'unsettled'] as const;
-      sum = { ...one, ...Object.fromEntries(keys.map((key) => [key, sum[key] + one[key]])) };
+      const keys = ['depth', 'bytes', 'consumers', 'unsettled', 'delayed'] as const;
+      sum = { ...one, ...Object.fromEntries(keys.map((key) => [key, (sum[key] ?? 0) + (one[key] ?? 0)])) };
     }
   }
   return sum;
@@ -229,7 +229,7 @@ async function sumQueues(request: FastifyRequest): Promise<QueueFigures & Record
   for await (const queues of queueSlices(request)) {
     sum.count += queues.length;
     for (const queue of queues) {
-      for (const key of keys) sum[key] += queue[key];
+      for (const key of keys) sum[key] += queue[key] ?? 0;
       if (queue.account) sum.ack += queue.account.left.acknowledged + queue.account.left.forwarded;
       sum.consumedPerSecond += consumedRateOf(queue);
     }
@@ -243,7 +243,7 @@ async function describeVirtualHosts(request: FastifyRequest): Promise<Row[]> {
   for await (const queues of queueSlices(request)) {
     for (const queue of queues) {
       const sum = sums.get(hostOf(queue.name));
-      if (sum !== undefined) for (const key of keys) sum[key] += queue[key];
+      if (sum !== undefined) for (const key of keys) sum[key] += queue[key] ?? 0;
     }
   }
   return [...sums].map(([name, sum]) => ({ name, ...messageFields(sum) }));

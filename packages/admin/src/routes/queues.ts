@@ -38,6 +38,17 @@ const status = {
   consumers: countSchema('Number of consumers; only the master knows it, and the number of unacknowledged messages'),
   unsettled: countSchema('Messages delivered to consumers and not yet acknowledged'),
   delayed: countSchema('Messages that are not due yet; absent: there are none').exactOptional(),
+  failedDeliveries: countSchema('Failed deliveries that this master has seen; absent: none').exactOptional(),
+  recentFailures: z
+    .object({
+      failed: countSchema('Deliveries that ended with a NACK, a timeout or a lost connection'),
+      deliveries: countSchema('All deliveries that have ended since the first of them'),
+      spanMs: countSchema('Time since the first of them'),
+      lastAgoMs: countSchema('Time since the last of them'),
+      isFailing: z.boolean().describe('Whether the queue has messages, and more than a tenth has failed'),
+    })
+    .exactOptional()
+    .describe('The latest failures, until five minutes after their last retry was due'),
   paused: z.boolean().describe('Whether an operator has paused deliveries'),
   topic: z.string().nullable().describe('Topic or topic pattern that the queue is bound to'),
   account: accountSchema.nullable().exactOptional().describe('Null or absent below feature level 5'),
@@ -60,7 +71,7 @@ export const hostQueueSchema: z.ZodType<HostQueue> = z
 const queueView: z.ZodType<QueueAdminView & { readonly policy: PolicyInForce }> = z
   .object({
     ...status,
-    ready: countSchema('Messages that are ready for delivery'),
+    ready: countSchema('Messages that no consumer holds, including the delayed ones'),
     policy: policySchema,
     by: nodeIdSchema('Node that answered'),
     confirmed: z
@@ -79,6 +90,7 @@ const message = z
       .describe(
         'ready: available for delivery; held: delivered and unacknowledged; settling: being removed; set-aside: its record could not be read; bound: being transferred to another broker',
       ),
+    dueMs: z.number().exactOptional().describe('When a delayed message is due, milliseconds since 1970'),
     headers: z
       .record(z.string(), z.string())
       .describe('Headers as delivered; of repeated headers only the first, which is the effective one'),

@@ -36,6 +36,17 @@ function describeStream(stream: QueueStatus['stream']): readonly string[] {
   return [stream.readers ? `stream, lag ${stream.lag}` : 'stream'];
 }
 
+function formatRemarks({ paused, delayed, recentFailures, stream, topic }: QueueStatus): string {
+  return [
+    ...(paused ? ['PAUSED'] : []),
+    ...(recentFailures?.isFailing === true ? ['FAILING'] : []),
+    ...(recentFailures === undefined ? [] : [`${recentFailures.failed} of ${recentFailures.deliveries} failed`]),
+    ...(delayed === undefined ? [] : [`${delayed} delayed`]),
+    ...describeStream(stream),
+    ...(topic === null ? [] : [`gets ${topic}`]),
+  ].join(', ');
+}
+
 /** Formats queues as a table, the deepest first. */
 function showQueues(queues: readonly QueueStatus[], { node, master }: NodeStatus): string {
   // Without a master, the list can be incomplete: a node that has restarted applies the rest of its log only when a
@@ -44,16 +55,14 @@ function showQueues(queues: readonly QueueStatus[], { node, master }: NodeStatus
   if (queues.length === 0) return master === null ? doubt : 'there are no queues with messages or consumers';
   const rows = queues
     .toSorted((a, b) => b.depth - a.depth || (a.name < b.name ? -1 : 1))
-    .map(({ name, depth, bytes, consumers, unsettled, paused, topic, oldestAgeMs, stream }) => [
-      name,
-      String(depth),
-      formatByteCount(bytes),
-      oldestAgeMs === undefined ? '-' : formatDuration(oldestAgeMs),
-      String(unsettled),
-      String(stream?.readers ?? consumers),
-      [...(paused ? ['PAUSED'] : []), ...describeStream(stream), ...(topic === null ? [] : [`gets ${topic}`])].join(
-        ', ',
-      ),
+    .map((queue) => [
+      queue.name,
+      String(queue.depth),
+      formatByteCount(queue.bytes),
+      queue.oldestAgeMs === undefined ? '-' : formatDuration(queue.oldestAgeMs),
+      String(queue.unsettled),
+      String(queue.stream?.readers ?? queue.consumers),
+      formatRemarks(queue),
     ]);
   const table = textTable(['queue', 'messages', 'size', 'oldest', 'unsettled', 'consumers', ''], rows);
   return master === null ? `${table}\n\n${doubt}` : table;

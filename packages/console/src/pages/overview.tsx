@@ -14,8 +14,8 @@ import { Table } from '../parts/table.tsx';
 import type { Column } from '../parts/table.tsx';
 import { hasHosts } from '../virtual-host.ts';
 import { NodesAtAGlance } from './nodes-at-a-glance.tsx';
-import { busiest } from './busiest.ts';
-import { depthColumn, growthColumn, idOfQueue, nameColumn, oldestColumn, Takers } from './queue-cells.tsx';
+import { backlogGrowthOf, busiest, countDue } from './busiest.ts';
+import { createGrowthColumn, idOfQueue, nameColumn, oldestColumn, Takers } from './queue-cells.tsx';
 import type { ListedQueue } from './queue-cells.tsx';
 
 /** The state of the broker at a glance. */
@@ -78,8 +78,7 @@ function BusyQueues(): JSX.Element {
   const path = `api/v1/${hasHosts() ? 'hosts/' : ''}queues`;
   const { value, error } = useResource<QueueList>(`${path}?limit=10&sort=-growth`);
   const growing = error === null ? (value?.items ?? []) : [];
-  // Streams are often the deepest, and `busiest` leaves them out.
-  const deepest = useResource<QueueList>(`${path}?limit=100&sort=-depth`);
+  const deepest = useResource<QueueList>(`${path}?limit=100&sort=-work`);
   return (
     <section>
       <h2>
@@ -103,8 +102,8 @@ function BusyQueues(): JSX.Element {
 
 const busyColumns: readonly Column<ListedQueue>[] = [
   nameColumn,
-  depthColumn,
+  { key: 'due', title: 'Due', isNumber: true, value: countDue },
   oldestColumn,
-  growthColumn,
+  createGrowthColumn(backlogGrowthOf),
   { key: 'consumers', title: 'Consumers', isNumber: true, cell: (queue) => <Takers queue={queue} none="none" /> },
 ];

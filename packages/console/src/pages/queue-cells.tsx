@@ -1,9 +1,15 @@
 import type { JSX } from 'preact';
 
 import type { QueueStatus } from '@lockstep/admin/types';
-import { bareName, isDurableQueue, isNamedDestination } from '@lockstep/kernel';
+import {
+  bareName,
+  isDurableQueue,
+  isNamedDestination,
+  isTemporaryQueue,
+  withoutTemporarySecrets,
+} from '@lockstep/kernel';
 
-import { bytesText, changeText, countText, durationText } from '../format.ts';
+import { bytesText, changeText, countText, durationText, numberText } from '../format.ts';
 import { Count } from '../parts/count.tsx';
 import type { Column } from '../parts/table.tsx';
 import { destinationHref } from '../route.ts';
@@ -26,37 +32,55 @@ function growthOf({ inPerSecond, outPerSecond, stream }: QueueStatus): number {
   return stream === undefined ? inPerSecond - outPerSecond : 0;
 }
 
-export const growthColumn: Column<QueueStatus> = {
-  key: 'growth',
-  title: 'Growth/s',
-  isNumber: true,
-  value: growthOf,
-  cell: (queue) => {
-    if (queue.stream !== undefined) return <Count value={null} />;
-    const growth = growthOf(queue);
-    const text = changeText(growth);
-    if (text === '0') return <span class="quiet">0</span>;
-    return <span class={growth > 0 ? 'grows' : 'shrinks'}>{text}</span>;
-  },
-};
+export function createGrowthColumn(value: (queue: QueueStatus) => number): Column<QueueStatus> {
+  return {
+    key: 'growth',
+    title: 'Growth/s',
+    isNumber: true,
+    value,
+    cell: (queue) => {
+      if (queue.stream !== undefined) return <Count value={null} />;
+      const growth = value(queue);
+      const text = changeText(growth);
+      if (text === '0') return <span class="quiet">0</span>;
+      return <span class={growth > 0 ? 'grows' : 'shrinks'}>{text}</span>;
+    },
+  };
+}
+
+export const growthColumn: Column<QueueStatus> = createGrowthColumn(growthOf);
 
 /** Shortens `/queue/orders` to `orders`. */
 export function shortName(destination: string): string {
   return isNamedDestination(destination) || isDurableQueue(destination) ? bareName(destination) : destination;
 }
 
-function QueueName({ queue: { name, host, paused, stream } }: CellProps): JSX.Element {
+/** Leaves out the random parts, with which the name would take several lines. */
+function shortTemporaryName(name: string): string {
+  return `temp ${bareName(withoutTemporarySecrets(name)).replace(/-[\da-f]{16}-/, '…')}`;
+}
+
+export function failuresText({ failed, deliveries }: NonNullable<QueueStatus['recentFailures']>): string {
+  return `${numberText(failed)} of ${numberText(deliveries)}`;
+}
+
+function QueueName({ queue: { name, host, paused, stream, delayed, recentFailures } }: CellProps): JSX.Element {
+  const shown = isTemporaryQueue(name) ? shortTemporaryName(name) : shortName(name);
   return (
     <>
       {host !== undefined && <span class="host-name">{host}</span>}
       <a href={hostHref(host ?? currentHost, destinationHref(name))} title={name}>
         {/* A name that wraps does so between its levels. */}
-        {shortName(name)
-          .split(/(?<=\.)/)
-          .flatMap((level, i) => (i === 0 ? [level] : [<wbr key={i} />, level]))}
+        {shown.split(/(?<=\.)/).flatMap((level, i) => (i === 0 ? [level] : [<wbr key={i} />, level]))}
       </a>
       {stream !== undefined && <span class="tag">stream</span>}
       {paused && <span class="tag warn">paused</span>}
+      {recentFailures?.isFailing === true && (
+        <span class="tag warn" title={`${failuresText(recentFailures)} deliveries failed`}>
+          failing
+        </span>
+      )}
+      {delayed !== undefined && <span class="tag quiet">{numberText(delayed)} delayed</span>}
     </>
   );
 }

@@ -11,7 +11,7 @@ import { listText, numberText, timeText } from '../format.ts';
 import { alarmsFeed, hostOfAlarms } from '../standing.ts';
 import { currentHost, hasHosts, hostHref } from '../virtual-host.ts';
 import { Loaded } from './loaded.tsx';
-import { Sentence } from './sentence.tsx';
+import { hasOwnBackticks, Sentence } from './sentence.tsx';
 
 /** Returns the alarms that concern a virtual host. */
 export function alarmsOfHost(host: string): readonly Alarm[] {
@@ -59,9 +59,10 @@ function AlarmItem({ alarm }: { readonly alarm: AlarmGroup }): JSX.Element {
   // A command in the remedy can contain the name of the alarm's destination, which a client has chosen. A backtick in
   // that name would break the markup, so the remedy is then shown as plain text.
   const hasMarkup = alarm.about?.includes('`') !== true;
+  const hasCode = hasOwnBackticks(reason, [alarm.about, alarm.queues]);
   return (
     <li class={severity}>
-      <Sentence text={reason} hasLead /> <Sentence text={remedy} hasMarkup={hasMarkup} />
+      <Sentence text={reason} hasLead hasCode={hasCode} /> <Sentence text={remedy} hasMarkup={hasMarkup} />
       <div class="subjects">
         {subjectsOf(alarm, hostOfAlarms())
           .filter(({ host }) => host !== null || seesBroker())

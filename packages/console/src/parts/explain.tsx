@@ -4,7 +4,7 @@ import type { Explanation } from '@lockstep/admin/types';
 
 import { useResource } from '../api/polled-resource.ts';
 import { Loaded } from './loaded.tsx';
-import { Sentence } from './sentence.tsx';
+import { hasOwnBackticks, Sentence } from './sentence.tsx';
 
 type Reason = Explanation['reasons'][number];
 
@@ -24,7 +24,7 @@ export function Explain({ subject, isConsumed = false }: ExplainProps): JSX.Elem
           <ul>
             {(isConsumed ? steadied(value.reasons) : value.reasons).map((reason, i) => (
               <li key={`${reason.code} ${i}`} class={isCalm(reason, value.kind) ? 'calm' : ''}>
-                <Sentence text={withoutError(reason)} />
+                <ReasonText subject={subject} reason={reason} />
               </li>
             ))}
           </ul>
@@ -33,6 +33,11 @@ export function Explain({ subject, isConsumed = false }: ExplainProps): JSX.Elem
       )}
     </Loaded>
   );
+}
+
+function ReasonText({ subject, reason }: { readonly subject: string; readonly reason: Reason }): JSX.Element {
+  const text = withoutError(reason);
+  return <Sentence text={text} hasCode={hasOwnBackticks(text, { ...reason, subject, text: null, error: null })} />;
 }
 
 /**

@@ -33,3 +33,15 @@ t.test('streams are left out, and queues of two hosts can have the same name', (
   t.same(busiest(all, all), all.slice(1));
   t.end();
 });
+
+t.test('failing queues come first, and delayed messages are no backlog', (t) => {
+  const recentFailures = { failed: 3, deliveries: 3, spanMs: 0, lastAgoMs: 0, isFailing: true };
+  const all = [
+    { ...queue('only reminders', 900, 50, 0), delayed: 900 },
+    { ...queue('reminders', 507, 0, 0), delayed: 500 },
+    queue('backlog', 40, 0, 0),
+    { ...queue('failing', 3, 0, 0), delayed: 3, recentFailures },
+  ];
+  t.same(busiest(all, all), all.slice(1).reverse());
+  t.end();
+});

@@ -1,10 +1,19 @@
 import type { LogPosition, SessionId } from '@lockstep/kernel';
 import type { DeadLetter } from './effects.ts';
+import type { RecentFailures } from '../state/queues/delivery-failures.ts';
 import type { TrafficRates } from '../state/queues/queue-traffic.ts';
 import type { QueueAccount } from './queue-account.ts';
 
+/** A delivery fails with a NACK that neither releases nor postpones it, with a timeout, or with a lost connection. */
+export interface QueueFailures {
+  /** The failures that this process has seen as the master. Absent: none, or an older node has answered. */
+  readonly failedDeliveries?: number;
+  /** Only the master knows them. Absent: there are none. */
+  readonly recentFailures?: RecentFailures;
+}
+
 /** Summary of a queue. Only the master knows consumers and their messages; other nodes report 0. */
-export interface QueueStatus extends TrafficRates {
+export interface QueueStatus extends TrafficRates, QueueFailures {
   readonly name: string;
   /** Live messages: waiting, or delivered and not acknowledged. */
   readonly depth: number;
@@ -94,7 +103,7 @@ export interface BoundMessageDetails {
 }
 
 /** Details of a queue that explain why its messages move or do not. */
-export interface QueueDetails extends TrafficRates {
+export interface QueueDetails extends TrafficRates, QueueFailures {
   readonly name: string;
   readonly depth: number;
   /** See `QueueStatus.delayed`. */

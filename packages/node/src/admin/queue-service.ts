@@ -291,12 +291,20 @@ export class QueueService {
   }
 }
 
-/** `growth`: incoming minus outgoing messages per second. A stream is meant to grow, and to have old messages. */
+/**
+ * `growth`: incoming minus outgoing messages per second. `work`: the due messages, and in a failing queue also its recent
+ * failures. A stream is meant to grow, and to have old messages.
+ */
 export function sortQueueBy(queue: QueueRow, sort: string): number | undefined {
   const { inPerSecond = 0, outPerSecond = 0, oldestAgeMs = -1, stream } = queue;
   if (sort === 'oldestAgeMs') return stream === undefined ? oldestAgeMs : -1;
+  if (sort === 'work') return stream === undefined ? countWork(queue) : -1;
   if (sort !== 'growth') return undefined;
   return stream === undefined ? inPerSecond - outPerSecond : 0;
+}
+
+function countWork({ depth = 0, delayed = 0, recentFailures }: QueueRow): number {
+  return depth - delayed + (recentFailures?.isFailing === true ? recentFailures.failed : 0);
 }
 
 function rankAccount(account: QueueAccount): number {
@@ -326,9 +334,9 @@ function* namesOf(names: Iterable<string>, { prefixes = [''], hosts }: ListQuery
 
 /** `record` is null if it can't be read. */
 function messageView(found: BrowsedMessage, record: Uint8Array | null, bodyBytesMax: number): MessageView {
-  const { position, state, deadLetter, redelivered, count, size } = found;
+  const { position, state, deadLetter, redelivered, count, size, dueMs } = found;
   const described = deadLetter && { ...deadLetter, ...splitDeadLetterReason(deadLetter.reason) };
-  const common = { id: String(position), deadLetter: described };
+  const common = { id: String(position), deadLetter: described, ...(dueMs !== undefined && { dueMs }) };
   if (record === null) return { ...common, state: 'set-aside', headers: {}, bodyBytes: size, truncated: true };
   const message = readMessage(record, found);
   const { length } = message.body;

@@ -69,6 +69,8 @@ export interface MessageView {
    * `set-aside`: its record could not be read.
    */
   readonly state: HolderDetails['state'];
+  /** When a delayed message is due. Absent: it is due, or an older master has answered. */
+  readonly dueMs?: number;
   /** The headers with which it would be delivered. Of repeated headers only the first one counts. */
   readonly headers: Readonly<Record<string, string>>;
   readonly deadLetter: (DeadLetter & { readonly error?: string | undefined }) | null;

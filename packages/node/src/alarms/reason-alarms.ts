@@ -72,6 +72,7 @@ export const reasonAlarms: Readonly<Record<ReasonCode, readonly AlarmCode[] | Ha
   delayed: 'the sender or the policy has asked for it',
   scheduled: 'the sender or the policy has asked for it',
   collects: 'the sender or the policy has asked for it',
+  failing: 'it tells what has happened',
   left: 'it tells what has happened',
   destroyed: 'it tells what has happened',
   missed: 'it tells what has happened',

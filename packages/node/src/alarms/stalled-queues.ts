@@ -261,12 +261,13 @@ function measureProgress(
     const oldest = holders.reduce((lowest, { oldestDelivery = 0 }) => Math.min(lowest, oldestDelivery), Infinity);
     return holders.length === 0 ? null : { level: -oldest };
   }
-  if (alarm === 'queue-blocked') return { level: -(times.oldestDue?.position ?? 0) };
+  const hasWaited = (times.oldestDue?.ageMs ?? Infinity) >= times.ageMinMs;
+  if (alarm === 'queue-blocked') return hasWaited ? { level: -(times.oldestDue?.position ?? 0) } : null;
   if (alarm === 'queue-full') return { level: 0 };
   if (!causeOrder.includes(alarm)) return null;
   // The other alarms say only that messages wait. Delayed messages are meant to wait, and can be much older than the rest.
   const backlog = countBacklog(queue);
-  if (backlog === 0 || (times.oldestDue?.ageMs ?? Infinity) < times.ageMinMs) return null;
+  if (backlog === 0 || !hasWaited) return null;
   const growth = { level: backlog, mustRise: true, isGrowing } as const;
   // A strict group waits on purpose during a redelivery delay, which can be longer than `alarmAfter`.
   if (!times.hasLimit || reason.code === 'group-order') {

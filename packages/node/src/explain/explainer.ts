@@ -37,6 +37,7 @@ import {
   unknownMessageReason,
 } from './message-reasons.ts';
 import { findSubscription } from './explain-input.ts';
+import { failingReason } from './failure-reasons.ts';
 import type { AskableLinks, ExplainInput, IntakeUsage, QueueWithTrend } from './explain-input.ts';
 import { queueLimitReasons, intakeReasons, refusingQueueReasons } from './intake-reasons.ts';
 import { withOutputReasons } from './output-reasons.ts';
@@ -314,6 +315,7 @@ export class Explainer {
       ...deadLetterProblems,
       ...diedProblems,
       ...others,
+      ...failingReason(queue),
     ];
     return { queue, summary: summarizeQueue(queue), reasons };
   }
@@ -384,6 +386,8 @@ export class Explainer {
 function appliesToMessage({ code, node, session }: Reason, { holder }: MessageDetails, input: ExplainInput): boolean {
   // A dead letter has a reason of its own, so the queue's reasons about dead letters would repeat it.
   if (code === 'dead-letters' || code === 'died') return false;
+  // The failures can be those of other messages.
+  if (code === 'failing') return false;
   if (holder === null) return true;
   const { consumer } = holder;
   // The message's own reasons already report its group.

@@ -16,6 +16,7 @@ import {
 import type { ConsumerDescription, QueueFlow } from './consumer-text.ts';
 import { delayedReason } from './delay-reasons.ts';
 import type { ExplainInput, QueueWithTrend } from './explain-input.ts';
+import { formatFailures } from './failure-reasons.ts';
 import { forwardReasons, linkReasons } from './link-reasons.ts';
 import { boundReason, lostConnectionsRemedy, runsAloneReasons } from './message-reasons.ts';
 import { retryText } from './retry-obstacles.ts';
@@ -23,14 +24,16 @@ import type { Reason } from './types.ts';
 import { formatByteCount, formatCommand, formatDuration, formatList, formatQuantity } from './wording.ts';
 
 /** The state of the queue in one line. */
-export function summarizeQueue({ depth, bytes, dispatch }: QueueDetails): string {
+export function summarizeQueue({ depth, bytes, dispatch, recentFailures }: QueueDetails): string {
   const size = depth === 0 ? 'no messages' : `${formatQuantity(depth, 'message')} (${formatByteCount(bytes)})`;
   if (dispatch === null) return size;
-  const { ready, consumers, awaited } = dispatch;
+  const { ready, delayed, consumers, awaited } = dispatch;
   const consumerText = consumers.length === 0 ? 'no consumers' : formatQuantity(consumers.length, 'consumer');
   if (awaited.length > 0) return `${size}; ${consumerText} known so far`;
-  const parts = depth === 0 ? [size] : [size, `${ready} ready`, `${depth - ready} unacknowledged or being settled`];
-  return `${parts.join(', ')}; ${consumerText}`;
+  const waiting = [`${countDue(dispatch)} ready`, ...(delayed === 0 ? [] : [`${delayed} delayed`])];
+  const parts = depth === 0 ? [size] : [size, ...waiting, `${depth - ready} unacknowledged or being settled`];
+  const failures = recentFailures === undefined ? '' : `; ${formatFailures(recentFailures)}`;
+  return `${parts.join(', ')}; ${consumerText}${failures}`;
 }
 
 /**
@@ -232,7 +235,8 @@ function waitingReasons(
     const barred = dispatch.isBarredFromNamed
       ? `. The subscription with x-queue-name:${bareName(plainName(name))} does not get its messages, because the permissions for its topic differ from those for the queue; to pass them on, set \`subscribeByName\` in the policy of the queue`
       : '';
-    const text = `${formatWaiting(ready)}, and ${name} has no consumer: start one${barred}`;
+    const due = countDue(dispatch);
+    const text = `${due === 0 ? 'no message is due yet' : formatWaiting(due)}, and ${name} has no consumer: start one${barred}`;
     return [{ code: 'no-consumer', text, ready }];
   }
   const served = consumersInState(dispatch, 'served');
@@ -344,7 +348,8 @@ function idleReason(queue: QueueWithTrend, dispatch: DispatchDetails): Reason {
     return { code: 'outpaced', text, ready, count: consumers.length, inPerSecond, outPerSecond };
   }
   if (depth > 0) {
-    const text = `nothing blocks the queue: ${formatQuantity(ready, 'message')} ${ready === 1 ? 'is' : 'are'} about to be delivered to ${consumerText}. Ask again to check the progress`;
+    const due = countDue(dispatch);
+    const text = `nothing blocks the queue: ${formatQuantity(due, 'message')} ${due === 1 ? 'is' : 'are'} about to be delivered to ${consumerText}. Ask again to check the progress`;
     return { code: 'moving', text, ready };
   }
   const waiting = consumers.length === 0 ? 'it has no consumer now' : `new messages go to ${consumerText}`;

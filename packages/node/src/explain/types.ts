@@ -15,6 +15,7 @@ export const reasonCodes = [
   'queue-waits',
   'paused',
   'delayed',
+  'failing',
   'scheduled',
   'no-consumer',
   'far-consumers',

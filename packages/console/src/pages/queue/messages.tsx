@@ -122,7 +122,12 @@ function columnsOf(open: (message: MessageView) => void): readonly Column<Messag
       ),
     },
     { key: 'sent', title: 'Sent', isMinor: true, cell: ({ headers }) => sentText(headers) },
-    { key: 'state', title: 'State', cell: ({ state }) => states[state] },
+    {
+      key: 'state',
+      title: 'State',
+      cell: ({ state, dueMs }) =>
+        dueMs === undefined ? states[state] : <span title={`due at ${timeText(dueMs)}`}>delayed</span>,
+    },
     { key: 'size', title: 'Body', isNumber: true, isMinor: true, cell: ({ bodyBytes }) => bytesText(bodyBytes) },
     {
       key: 'start',

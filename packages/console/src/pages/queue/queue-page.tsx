@@ -16,7 +16,7 @@ import { Policy } from '../../parts/policy.tsx';
 import { publish } from '../../parts/publish.tsx';
 import { destinationHref } from '../../route.ts';
 import { Producers } from '../producers.tsx';
-import { shortName } from '../queue-cells.tsx';
+import { failuresText, shortName } from '../queue-cells.tsx';
 import { Subscribers } from '../subscribers.tsx';
 import { Account } from './account.tsx';
 import {
@@ -145,10 +145,14 @@ function Actions({
 
 function QueueFigures({ queue }: { readonly queue: QueueAdminView }): JSX.Element {
   const { depth, bytes, ready, unsettled, consumers, topic, inPerSecond, outPerSecond, destroyedPerSecond = 0 } = queue;
-  const { oldestAgeMs = null } = queue;
+  const { oldestAgeMs = null, delayed = 0, recentFailures } = queue;
   const growth = inPerSecond - outPerSecond;
   // Only the master knows the consumers.
   const ofMaster = (count: number): string => (queue.confirmed ? numberText(count) : '–');
+  const failures =
+    recentFailures === undefined
+      ? { value: ofMaster(0) }
+      : { value: failuresText(recentFailures), note: `in ${durationText(recentFailures.spanMs)}` };
   return (
     <>
       <Figures
@@ -165,8 +169,10 @@ function QueueFigures({ queue }: { readonly queue: QueueAdminView }): JSX.Elemen
             value: rateText(outPerSecond),
             note: destroyedPerSecond === 0 ? '/s' : `/s, ${rateText(destroyedPerSecond)} destroyed`,
           },
-          { name: 'Ready', value: ofMaster(ready) },
+          { name: 'Ready', value: ofMaster(Math.max(0, ready - delayed)) },
+          { name: 'Delayed', value: numberText(delayed) },
           { name: 'Unacked', value: ofMaster(unsettled) },
+          { name: 'Failed', ...failures },
           { name: 'Consumers', value: ofMaster(consumers) },
           { name: 'Size', value: bytesText(bytes) },
         ]}

@@ -269,6 +269,7 @@ export class SequenceProposals {
       this.#undo(settling);
       return 'later';
     }
+    for (const group of settling) this.#writer.countFailures(group, group.positions.length);
     attachedNode.number = last;
     return 'accepted';
   }

@@ -152,7 +152,8 @@ export class MasterSettlements {
       commands.push(out.view(0, out.length));
     }
     const isProposed = this.#ports.proposer.propose(commands) !== null;
-    if (!isProposed) for (const position of positions) this.#dispatcher.cancelSettlement(destination, position);
+    if (isProposed) this.#writer.countFailures({ destination, outcome: 'timeout' }, positions.filter(counts).length);
+    else for (const position of positions) this.#dispatcher.cancelSettlement(destination, position);
     return isProposed;
   }
 }

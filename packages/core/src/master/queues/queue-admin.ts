@@ -49,6 +49,8 @@ export interface BrowsedMessage extends MessageReference {
   readonly count: number;
   readonly redelivered: boolean;
   readonly state: HolderDetails['state'];
+  /** When a delayed message is due; absent: it is due. */
+  readonly dueMs?: number;
 }
 
 /**
@@ -99,13 +101,15 @@ export class QueueAdmin {
   browse(queue: string, from: number, max: number): readonly BrowsedMessage[] {
     const found = this.#context.state.queues.get(queue);
     const messages: BrowsedMessage[] = [];
+    const nowMs = this.#context.dispatcher.now();
     for (let next = from; messages.length < max && found?.list.findFrom(next) === true;) {
-      const { position, deadLetter: stored, size, count } = found.list;
+      const { position, deadLetter: stored, size, count, notBeforeMs } = found.list;
       const deadLetter = stored && { ...stored, originalDestination: withoutBroker(stored.originalDestination) };
       const redelivered = found.foundWasDelivered;
       const { state } = this.#context.dispatcher.findHolder(found.list);
       const { key } = found.list.found;
-      messages.push({ position, destination: queue, deadLetter, size, count, redelivered, state, ...(key && { key }) });
+      const traits = { ...(key && { key }), ...(notBeforeMs > nowMs && { dueMs: notBeforeMs }) };
+      messages.push({ position, destination: queue, deadLetter, size, count, redelivered, state, ...traits });
       next = position + 1;
     }
     return messages;

@@ -80,7 +80,7 @@ export class SettlementWriter {
     // consumer in order. A delay would break that order, so they are delayed only if the queue's policy has a delay.
     const hasFailed = outcome === 'lost' || outcome === 'timeout';
     const orderedTerms = hasFailed && policy.redeliveryDelayMs === 0 ? { ...terms, delayMs: 0 } : terms;
-    const list = this.#ports.state.queues.get(destination)?.list;
+    const { list, traffic } = this.#ports.state.queues.get(destination) ?? {};
     const nowMs = this.#ports.now();
     for (const position of positions) {
       const isOrdered = attributes.exclusive || (list?.find(position) === true && list.group !== 0);
@@ -89,11 +89,23 @@ export class SettlementWriter {
     const { requeued, delayed, dead, discarded } = decisions;
     writeSettlementGroup(out, queue, outcomeCode.requeue, requeued, 0, requeued.length);
     for (const [notBeforeMs, delayedPositions] of delayed) writeDelays(out, queue, notBeforeMs, delayedPositions);
+    for (const notBeforeMs of delayed.keys()) traffic?.noteRetry(notBeforeMs);
     writeSettlementGroup(out, queue, outcomeCode.discard, discarded, 0, discarded.length);
     if (policy.deadLetterQueue === null) return;
     const to = this.#ports.names.bytesOf(policy.deadLetterQueue);
     const kept = error !== undefined && this.#hasRoomFor(error, dead.length) ? error : undefined;
     writeDeadLetters(out, queue, to, joinDeadLetterReason(isRejected ? 'rejected' : 'max-deliveries', kept), dead);
+  }
+
+  /**
+   * Counts the deliveries of a group if they have failed. Call it once the log has accepted the command, because a
+   * refused command is written again. A released or postponed message has the outcome `return`.
+   */
+  countFailures({ destination, outcome }: WrittenGroup, deliveries: number): void {
+    if (outcome === 'ack' || outcome === 'auto-ack' || outcome === 'return' || outcome === 'cancel') return;
+    const { state, options } = this.#ports;
+    if (deliveries === 0 || (outcome === 'lost' && !options.policyOf(destination).countsLostConnections)) return;
+    state.queues.get(destination)?.traffic.countFailed(deliveries, this.#ports.now());
   }
 
   /**

@@ -175,8 +175,18 @@ export class MessageChunk {
   /** Returns the position of the first message that is due; Infinity: there is none. */
   firstDuePosition(nowMs: number): number {
     if (this.countDelayed(nowMs).count === this.live) return Infinity;
+    return this.#firstDueAt(nowMs);
+  }
+
+  /** Like `firstDuePosition`, among the messages that have had no delay. */
+  firstUndelayedPosition(nowMs: number): number {
+    const { count, elapsed } = this.countDelayed(nowMs);
+    return count + elapsed === this.live ? Infinity : this.#firstDueAt(0);
+  }
+
+  #firstDueAt(timeMs: number): number {
     for (let slot = 0; slot < this.used; slot++)
-      if (this.sizes[slot] !== removedSlot && this.notBeforeMs(slot) <= nowMs) return this.positions[slot]!;
+      if (this.sizes[slot] !== removedSlot && this.notBeforeMs(slot) <= timeMs) return this.positions[slot]!;
     return Infinity;
   }
 

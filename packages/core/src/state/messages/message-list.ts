@@ -261,8 +261,17 @@ export class MessageList {
 
   /** Returns the position of the oldest message that is due; Infinity: there is none. */
   firstDuePosition(nowMs: number): number {
+    return this.#firstPosition((chunk) => chunk.firstDuePosition(nowMs));
+  }
+
+  /** Like `firstDuePosition`, among the messages that have had no delay. */
+  firstUndelayedPosition(nowMs: number): number {
+    return this.#firstPosition((chunk) => chunk.firstUndelayedPosition(nowMs));
+  }
+
+  #firstPosition(findIn: (chunk: MessageChunk) => number): number {
     for (const chunk of this.#chunks) {
-      const position = chunk.firstDuePosition(nowMs);
+      const position = findIn(chunk);
       if (position !== Infinity) return position;
     }
     return Infinity;

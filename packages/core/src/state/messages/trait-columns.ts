@@ -9,13 +9,21 @@ export interface DelayedCount {
   readonly count: number;
   /** When the first of them is due; Infinity: there is none. */
   readonly nextDueMs: number;
+  /** The messages whose delay has elapsed, and when the first of them became due; Infinity: there is none. */
+  readonly elapsed: number;
+  readonly firstElapsedMs: number;
 }
 
-export const noneDelayed: DelayedCount = { count: 0, nextDueMs: Infinity };
+export const noneDelayed: DelayedCount = { count: 0, nextDueMs: Infinity, elapsed: 0, firstElapsedMs: Infinity };
 
 export function addDelayed(one: DelayedCount, other: DelayedCount): DelayedCount {
-  if (other.count === 0) return one;
-  return { count: one.count + other.count, nextDueMs: Math.min(one.nextDueMs, other.nextDueMs) };
+  if (other.count === 0 && other.elapsed === 0) return one;
+  return {
+    count: one.count + other.count,
+    nextDueMs: Math.min(one.nextDueMs, other.nextDueMs),
+    elapsed: one.elapsed + other.elapsed,
+    firstElapsedMs: Math.min(one.firstElapsedMs, other.firstElapsedMs),
+  };
 }
 
 /**
@@ -123,13 +131,19 @@ export class TraitColumns {
     if (known !== null && known.atMs <= nowMs && nowMs < known.nextDueMs) return known;
     let count = 0;
     let nextDueMs = Infinity;
+    let elapsed = 0;
+    let firstElapsedMs = Infinity;
     for (let slot = 0; slot < times.length; slot++) {
       const timeMs = times[slot]!;
-      if (timeMs <= nowMs) continue;
-      count++;
-      if (timeMs < nextDueMs) nextDueMs = timeMs;
+      if (timeMs > nowMs) {
+        count++;
+        if (timeMs < nextDueMs) nextDueMs = timeMs;
+      } else if (timeMs !== 0) {
+        elapsed++;
+        if (timeMs < firstElapsedMs) firstElapsedMs = timeMs;
+      }
     }
-    this.#delayed = { count, nextDueMs, atMs: nowMs };
+    this.#delayed = { count, nextDueMs, elapsed, firstElapsedMs, atMs: nowMs };
     return this.#delayed;
   }
 

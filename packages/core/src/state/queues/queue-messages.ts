@@ -92,6 +92,11 @@ export class QueueMessages {
     return Math.min(...this.priorities.map((priority) => this.list(priority)!.firstDuePosition(nowMs)));
   }
 
+  /** Like `firstDuePosition`, among the messages that have had no delay. */
+  firstUndelayedPosition(nowMs: number): number {
+    return Math.min(...this.priorities.map((priority) => this.list(priority)!.firstUndelayedPosition(nowMs)));
+  }
+
   /**
    * For each priority, skips `count` messages from the position `from` on. Returns the lowest position among the
    * messages that come next; Infinity: there is none. The getters still describe the same message afterwards.

@@ -1,5 +1,7 @@
 import { destroyingReasons } from '../../model/queue-account.ts';
 import type { LeaveReason } from '../../model/queue-account.ts';
+import { DeliveryFailures } from './delivery-failures.ts';
+import type { RecentFailures } from './delivery-failures.ts';
 
 /** Length of a measuring interval. */
 const spanMs = 5000;
@@ -77,6 +79,7 @@ export class QueueTraffic {
   #consumed: Meter | null = null;
   #moved: Meter | null = null;
   #destroyed: Meter | null = null;
+  #failures: DeliveryFailures | null = null;
 
   constructor(time: TrafficTime) {
     this.#time = time;
@@ -89,6 +92,23 @@ export class QueueTraffic {
   /** `reason` null: a link takes the message. */
   countRemoved(reason: LeaveReason | null): void {
     if (this.#time.isCounting) this.#meterOf(reason).count(this.#time);
+  }
+
+  countFailed(deliveries: number, nowMs: number): void {
+    (this.#failures ??= new DeliveryFailures()).count(deliveries, this.#consumed?.total ?? 0, nowMs);
+  }
+
+  /** See `DeliveryFailures.noteRetry`. */
+  noteRetry(dueMs: number): void {
+    (this.#failures ??= new DeliveryFailures()).noteRetry(dueMs);
+  }
+
+  get failedDeliveries(): number {
+    return this.#failures?.total ?? 0;
+  }
+
+  recentFailures(hasMessages: boolean, nowMs: number): RecentFailures | null {
+    return this.#failures?.describe(this.#consumed?.total ?? 0, hasMessages, nowMs) ?? null;
   }
 
   /** Counts since this object exists. `removed` includes `moved`, which are in another queue now or outdated, and `destroyed`. */
