@@ -197,7 +197,7 @@ export class ReplicatedLog {
     const { holder } = this.#cluster.bootstrap;
     const { awaited } = this.#cluster.restoredMembers;
     const { closedBy = null } = this.#context.storage.identity ?? {};
-    const { levelHolders } = this.#cluster.membership;
+    const { membership } = this.#cluster;
     return {
       node: this.#context.options.node,
       clusterId: this.#cluster.bootstrap.clusterId,
@@ -210,7 +210,7 @@ export class ReplicatedLog {
       leading: this.leading,
       appliedIndex: this.#context.appliedIndex,
       level: this.level,
-      ...(levelHolders.length === 0 ? {} : { levelHolders }),
+      ...(membership.holding.size === 0 ? {} : { levelHolders: membership.levelHolders }),
       removed: this.#cluster.membership.removed,
       members: this.#cluster.membership.statuses,
       ...(site === null ? {} : { site }),

@@ -41,7 +41,7 @@ export class MembershipDriver {
   /** Texts that members announce about themselves. */
   readonly #about = new Map<NodeId, string>();
   /** The nodes that hold the feature level, including former members. */
-  readonly #holding = new Set<NodeId>();
+  readonly holding: Set<NodeId> = new Set();
   /** The nodes that have refused this one as removed since it last had a leader. */
   readonly #refusals = new Map<NodeId, RemovalRefusal>();
   /** Members that run as two processes. */
@@ -56,13 +56,12 @@ export class MembershipDriver {
     this.#context = context;
     this.#standbyLagMs = standbyLagMs;
     this.#recentLevels = new PeerLevels(context.clock);
-    if (context.options.holdsLevel === true) this.#holding.add(context.options.node);
+    if (context.options.holdsLevel === true) this.holding.add(context.options.node);
   }
 
   /** See `ReplicatedLogStatus.levelHolders`. */
   get levelHolders(): readonly NodeId[] {
-    if (this.#holding.size === 0) return [];
-    return this.#context.members.members.map(({ id }) => id).filter((id) => this.#holding.has(id));
+    return this.#context.members.members.map(({ id }) => id).filter((id) => this.holding.has(id));
   }
 
   /** The members' states as far as this node knows them; the leader knows most. */
@@ -145,8 +144,8 @@ export class MembershipDriver {
   }
 
   authenticated({ node, about, levels, holdsLevel }: PeerHello): void {
-    if (holdsLevel) this.#holding.add(node);
-    else this.#holding.delete(node);
+    if (holdsLevel) this.holding.add(node);
+    else this.holding.delete(node);
     this.#about.set(node, about);
     this.#context.announcedLevels.set(node, levels);
   }
