@@ -22,14 +22,16 @@ export const upgrade: Chapter = async (t, team, load) => {
     await load.progress();
   }
   await team.watch('lockstep status', /feature level \d+ is held by node a;/);
+  const { inUse, supported } = (await team.answers<NodeStatus>('a', '/api/v1/status', () => true)).featureLevel!;
   await team.on('a', 'rm /etc/systemd/system/lockstep@.service.d/hold.conf; systemctl restart lockstep@a');
   await team.settled();
   await team.answers<NodeStatus>(
     'b',
     '/api/v1/status',
-    ({ featureLevel }) => featureLevel?.heldBy.length === 0 && featureLevel.inUse === featureLevel.supported,
+    ({ featureLevel }) => featureLevel?.heldBy.length === 0 && featureLevel.inUse === supported,
   );
-  // If both versions have the same level, the line is from the founding of the broker.
+  // Not every version has a new level.
+  if (inUse === supported) return;
   const [level = ''] = printedBlock('operate/upgrades', 'all members support').split(':');
   await team.watch(`grep -h '${level}' *.log`, /it is in use/);
 };
