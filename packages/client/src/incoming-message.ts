@@ -58,8 +58,10 @@ export class IncomingMessage implements Job {
   rejection: NackOptions | undefined;
   /** The program has added its ACK or NACK to a transaction. */
   isInTransaction = false;
-  /** An acknowledgement timeout has taken the message from its worker, so its job should not run. */
+  /** The broker has taken the message from its worker, so its job should not run. */
   isRevoked = false;
+  /** The lease of the worker's node has expired, so another worker may have the job's group or exclusive queue. */
+  hasLostTurn = false;
   /** The broker has delivered the message to the same worker again, as after an acknowledgement timeout. */
   isSuperseded = false;
   /** The number of the connection that delivered the message. */

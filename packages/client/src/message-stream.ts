@@ -108,7 +108,7 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
   }
 
   push(message: IncomingMessage): void {
-    if (this.hasWorker && message.id === 'revoked') return this.#markRevoked(new Set(message.text().split('\n')));
+    if (this.hasWorker && message.id === 'revoked') return this.#markRevoked(message);
     if (this.#end !== undefined) return this.#release(message);
     if (this.#ack === 'auto') this.#pass(message);
     const isCopy = this.hasWorker && message.redelivered;
@@ -300,10 +300,16 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
    * Marks the messages that an acknowledgement timeout has taken from this worker. A buffered message gets its NACK
    * only when its turn comes: an earlier NACK could cross a copy that the broker is sending now.
    */
-  #markRevoked(ackIds: ReadonlySet<string>): void {
+  #markRevoked(notice: IncomingMessage): void {
+    const ackIds = new Set(notice.text().split('\n'));
     for (const backlog of [...this.#groups.values(), this.#messages])
       for (const message of backlog.all) message.isRevoked ||= ackIds.has(message.ackId);
-    for (const job of this.#jobs) if (ackIds.has(job.ackId)) this.#abortIfSurplus(job);
+    for (const job of this.#jobs) {
+      if (!ackIds.has(job.ackId)) continue;
+      job.hasLostTurn ||= notice.headers.get('revoked-by') === 'lease';
+      if (job.hasLostTurn) job.markRevoked();
+      else this.#abortIfSurplus(job);
+    }
   }
 
   /**

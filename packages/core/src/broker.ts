@@ -192,7 +192,10 @@ export class Broker {
       this.edge.completeNumber(epoch, number, accepted, parts, this.#effects, key),
     refused: (epoch, _number, through, refusal) => this.edge.refuseNumbers(epoch, through, refusal, this.#effects),
     marked: (epoch, queues) => this.#master?.handleMarked(epoch, queues),
-    leaseExpired: (epoch) => this.#master?.handleLeaseExpiry(epoch),
+    leaseExpired: (epoch) => {
+      this.#master?.handleLeaseExpiry(epoch);
+      this.edge.handleLeaseExpiry(epoch, this.#effects);
+    },
   };
 
   /** Replaces the whole replicated state: see `Replica.restore`. Ends a mastership. */

@@ -50,6 +50,8 @@ export class FeatureConsumer implements ClientScript {
   readonly #options: FeatureConsumerOptions;
   readonly #random: FeatureContext['random'];
   #connections = 0;
+  /** The owner of a group gets an ERROR if the lease of its node expires. */
+  #hasHadGroup = false;
   #frames = 0;
   /** The messages of pending ACKs, by receipt. */
   readonly #acknowledging = new Map<string, string>();
@@ -100,6 +102,7 @@ export class FeatureConsumer implements ClientScript {
   #receive(client: SimClient, frame: Frame): void {
     const { history, isOnlyConsumer, check, awayMs = [0, 0, 500, 3000], holdMs = [0, 0, 50, 800] } = this.#options;
     this.received++;
+    this.#hasHadGroup ||= frame.header('JMSXGroupID') !== undefined;
     // A broker that returns to the same backup twice gives the same message-ids to other messages.
     const message = `${frame.header('message-id')} (${idOf(frame)})`;
     const problem = check?.(frame, this.#connections) ?? null;
@@ -150,6 +153,7 @@ export class FeatureConsumer implements ClientScript {
 
   /** The broker may refuse a COMMIT after a lease has expired. */
   #error(message: string): void {
+    if (this.#hasHadGroup && message.includes('has lost its message groups')) return;
     if (!isExpectedRefusal(message)) this.errors.push(`${this.#name}: ${message}`);
   }
 }

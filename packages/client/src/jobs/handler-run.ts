@@ -51,9 +51,10 @@ export class HandlerRun {
   }
 
   noteRevoked(): void {
-    // An acknowledgement timeout has taken the job back. A handler that has not asked for the signal runs on, and the
+    // The broker has taken the job back. A handler that has not asked for the signal runs on, and the
     // broker may still accept its late ACK.
     if (!this.isObserved || this.job.isSettled || this.job.isInTransaction) return;
+    if (this.job.hasLostTurn) return this.abort(new StompClientError('lost', 'the lease of the node has expired'));
     const advice = 'An earlier attempt still runs here. Set timeoutMs for jobs that can hang, or raise ackTimeout.';
     this.abort(new StompClientError('lost', 'an acknowledgement timeout has taken the job back', undefined, advice));
   }

@@ -172,6 +172,7 @@ export class Edge {
       return false;
     }
     consumer.noteWritten(delivery.tag, position, deliveryCount, priority);
+    if (delivery.hasGroup === true) consumer.noteGrouped(position);
     return true;
   }
 
@@ -334,6 +335,14 @@ export class Edge {
   /** The log has opened a sequence for a node and its process `run`. */
   handleSequenceOpened(node: string, run: string, epoch: number, effects: BrokerEffect[]): void {
     if (node === this.#options.node) this.#attachment.setEpoch(run === this.#options.run ? epoch : 0, effects);
+  }
+
+  /**
+   * The log has expired the lease of a sequence. A node that follows the log, but has no channel to the master, learns
+   * only here that its own lease has ended.
+   */
+  handleLeaseExpiry(epoch: number, effects: BrokerEffect[]): void {
+    if (epoch === this.#parts.sequence.epoch) this.#sessions.revokeDeliveries(effects);
   }
 
   /**

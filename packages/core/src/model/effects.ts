@@ -92,9 +92,11 @@ export type Effect =
       readonly subscription: number;
       readonly destination: string;
     }
-  /** The subscription has lost these deliveries by its acknowledgement timeout. */
+  /** The subscription has lost these deliveries by its acknowledgement timeout, or with its node's lease. */
   | {
       readonly type: 'revoked';
+      /** Absent: a timeout. */
+      readonly cause?: 'lease';
       readonly session: SessionId;
       readonly subscription: number;
       readonly tags: readonly number[];
@@ -110,7 +112,7 @@ export type Effect =
   | {
       readonly type: 'closeSession';
       readonly session: SessionId;
-      readonly code: 'slow-consumer' | 'missed-messages' | 'refused';
+      readonly code: 'slow-consumer' | 'missed-messages' | 'lost-turn' | 'refused';
       readonly message: string;
     };
 
@@ -133,6 +135,8 @@ export interface StoredDelivery extends MessageReference {
   readonly attachment: number;
   /** See `QueueSubscription.revocations`. Absent: it is a local copy. */
   readonly revocations?: number;
+  /** The message belongs to a message group. Absent: it is a local copy. */
+  readonly hasGroup?: boolean;
   /** Header block and body together, in bytes. */
   readonly size: number;
   /** The queue orders its messages by priority. */

@@ -279,7 +279,7 @@ export class MasterAttachment {
     this.#windowBytes = windowBytes;
     this.#reason = windowBytes === 0 ? 'the master accepts no messages at the moment' : '';
     if (leaseExpired) {
-      consumers.expireLease();
+      this.#sessions.revokeDeliveries(effects);
       this.#sessions.handleLeaseExpiry(state.sequences.get(this.#parts.options.node)?.leaseExpiredAt ?? 0, effects);
       const reason = 'the lease of this node has expired, and linked brokers have stopped sending for it';
       if (state.links.hasLinked) this.#sessions.closeSubscribers(topics.subscribers(), reason, effects);

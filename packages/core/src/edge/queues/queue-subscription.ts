@@ -29,6 +29,9 @@ export type LedgerAction = Pick<SettlementGroup, 'outcome' | 'delayMs' | 'error'
 /** The ledger has this value instead of a delivery count if the message has gone back to its queue: see `revoke`. */
 const returned = 0;
 
+/** A subscription looks for settled messages among those with a group only when it has noted this many. */
+const groupedSweepMin = 64;
+
 /** A subscription to a queue on its client's node, with the ledger of the client's unacknowledged messages. */
 export class QueueSubscription {
   readonly kind = 'queue';
@@ -81,6 +84,11 @@ export class QueueSubscription {
   readonly ledger: TransitMap<number, number> = new TransitMap();
   /** The messages in the ledger that the client has got more than once; null: there were none so far. */
   #repeated: Set<number> | null = null;
+  /**
+   * The messages in the ledger that belong to a group, and some that have left it; null: there were none so far. The
+   * queue cannot tell this after a lease has expired, because another consumer may have removed the messages by then.
+   */
+  #grouped: Set<number> | null = null;
   /** Oldest first. */
   readonly outstanding: PendingSettlements[] = [];
   /** By priority: the highest position written to the client, and the highest one in flight to it. */
@@ -158,6 +166,27 @@ export class QueueSubscription {
     }
     if (priority !== null && position > (this.#newestWritten[priority] ?? 0)) this.#newestWritten[priority] = position;
     this.parent?.noteWritten(tag, this, position);
+  }
+
+  /** The message that was just written belongs to a group. */
+  noteGrouped(position: number): void {
+    const grouped = (this.#grouped ??= new Set()).add(position);
+    if (grouped.size < groupedSweepMin + 2 * this.ledger.size) return;
+    // A refused transaction puts its messages back into the ledger.
+    const undecided = this.outstanding.flatMap(({ state, positions }) => (state === 'in-transaction' ? positions : []));
+    this.#grouped = new Set([...this.ledger.keys(), ...undecided].filter((one) => grouped.has(one)));
+  }
+
+  /**
+   * The unacknowledged messages beside which no other consumer may work: all messages of an exclusive consumer, and
+   * otherwise those with a group.
+   */
+  listHeldInTurn(): number[] {
+    const isExclusive = this.attributes?.exclusive === true;
+    if (!isExclusive && this.#grouped === null) return [];
+    return [...this.ledger.keys()].filter(
+      (position) => this.ledger.get(position) !== returned && (isExclusive || this.#grouped!.has(position)),
+    );
   }
 
   /**

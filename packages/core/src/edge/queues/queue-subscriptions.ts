@@ -213,6 +213,28 @@ export class QueueSubscriptions {
     this.#settledSinceAttach = null;
   }
 
+  /**
+   * The node's lease has expired, so other consumers take over the groups and exclusive places of its consumers. Tells
+   * the workers which of these messages they have lost. Returns the other consumers that held such messages, which only
+   * an ERROR can tell. A draining worker is among them, because no MESSAGE may follow the RECEIPT of its UNSUBSCRIBE.
+   */
+  revokeTurns(effects: BrokerEffect[]): readonly QueueSubscription[] {
+    const untold: QueueSubscription[] = [];
+    for (const consumer of this.#byKey.values()) {
+      const positions = consumer.isOpen ? consumer.listHeldInTurn() : [];
+      if (positions.length === 0) continue;
+      if (!consumer.isWorker || consumer.isDraining) {
+        untold.push(consumer);
+        continue;
+      }
+      const { session, subscription, parent } = consumer;
+      const lost = new Set(positions);
+      const tags = parent?.tagsOf(consumer, (position) => lost.has(position)) ?? positions;
+      effects.push({ type: 'revoked', cause: 'lease', session: session.id, subscription, tags });
+    }
+    return untold;
+  }
+
   /** The node's lease has expired, and its clients' messages were returned to their queues. */
   expireLease(): void {
     for (const consumer of this.#byKey.values()) consumer.revoke();
@@ -280,6 +302,7 @@ export class QueueSubscriptions {
         consumer: key,
         attachment,
         revocations: consumer.revocations,
+        hasGroup: list.group !== 0,
         position,
         destination: consumer.destination,
         size,

@@ -240,6 +240,21 @@ export class EdgeSessions {
   }
 
   /**
+   * This node's lease has expired, and its clients' messages are back in their queues. Tells the consumers that would
+   * otherwise work beside their successors.
+   */
+  revokeDeliveries(effects: BrokerEffect[]): void {
+    const { consumers } = this.#parts;
+    const untold = consumers.revokeTurns(effects);
+    consumers.expireLease();
+    for (const { session, attributes } of untold) {
+      const turn = attributes?.exclusive === true ? 'its exclusive place' : 'its message groups';
+      const message = `the lease of this node has expired, and a subscription has lost ${turn}: drop the unacknowledged messages, and connect again`;
+      this.#close(session.id, 'lost-turn', message, effects);
+    }
+  }
+
+  /**
    * This node's lease has expired at that log position, so the other nodes may have considered its clients gone.
    * Abandons the sessions that have lost an exclusive queue to another consumer, and registers the other owners of
    * temporary queues again.

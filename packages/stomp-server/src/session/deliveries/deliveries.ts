@@ -244,12 +244,12 @@ export class Deliveries {
    * Tells a worker which messages an acknowledgement timeout has taken from it, so that it does not start the jobs that
    * are still in its buffer.
    */
-  reportRevoked({ subscription: number, tags }: Extract<Effect, { type: 'revoked' }>): void {
+  reportRevoked({ subscription: number, tags, cause }: Extract<Effect, { type: 'revoked' }>): void {
     const subscription = this.#byNumber.get(number);
     if (!subscription?.worker || subscription.isDraining) return;
     const lost = new Set(tags);
     const ids = [...subscription.all()].flatMap((held) => (lost.has(held.tag) ? [held.ackValue] : []));
-    writeRevocation(this.#writer, subscription, ids);
+    writeRevocation(this.#writer, subscription, ids, cause);
   }
 
   /** Tells a browser that it has received all messages, by a final MESSAGE that can be acknowledged like the others. */

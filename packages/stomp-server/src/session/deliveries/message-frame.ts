@@ -13,6 +13,7 @@ import type { Subscription } from '../subscribe/subscription.ts';
 
 // The names that every MESSAGE has are encoded once.
 const MESSAGE_ID = Buffer.from('message-id');
+const REVOKED_BY = Buffer.from('revoked-by');
 const SUBSCRIPTION = Buffer.from('subscription');
 const ACK = Buffer.from('ack');
 const DESTINATION = Buffer.from('destination');
@@ -101,14 +102,20 @@ export function writeMessageFrame(
 }
 
 /**
- * Writes the MESSAGE that tells a worker which deliveries an acknowledgement timeout has taken from it. It is marked by
- * `message-id:revoked`, because no sender can choose a message id.
+ * Writes the MESSAGE that tells a worker which deliveries it has lost. It is marked by `message-id:revoked`, because no
+ * sender can choose a message id. Without a `cause`, an acknowledgement timeout has taken them.
  */
-export function writeRevocation(writer: FrameWriter, subscription: Subscription, ackValues: readonly string[]): void {
+export function writeRevocation(
+  writer: FrameWriter,
+  subscription: Subscription,
+  ackValues: readonly string[],
+  cause?: 'lease',
+): void {
   writer.begin('MESSAGE');
   writer.header(MESSAGE_ID, 'revoked');
   writer.header(SUBSCRIPTION, subscription.id);
   writer.header(DESTINATION, subscription.destination);
+  if (cause !== undefined) writer.header(REVOKED_BY, cause);
   writer.end(Buffer.from(ackValues.join('\n')));
 }
 
