@@ -254,6 +254,7 @@ export class Cluster {
         bootstrap.reachable(peer);
         this.#loop?.onReconnect(peer);
       },
+      uncalled: (peer) => this.requests.askToRedial(peer),
       connectionRefused: (peer) => {
         context.members.connectionRefused(peer);
         if (context.settings.refusedMeansDead) this.#markDead(peer);

@@ -183,6 +183,11 @@ export class OperatorRequests {
     return this.#requests.ask(to, question, timeoutMs);
   }
 
+  /** See `PeerEvents.uncalled`. Versions up to 0.8.0 refuse the request. */
+  askToRedial(peer: NodeId): void {
+    void this.#requests.ask(peer, { type: 'redial', to: this.#context.options.node }, pingMs);
+  }
+
   receive(message: RequestMessage, from: NodeId): void {
     this.#requests.receive(message, from);
   }
@@ -235,6 +240,10 @@ export class OperatorRequests {
   async #serve(request: unknown): Promise<unknown> {
     const { type, question, leader, to = null, change } = isObject(request) ? request : {};
     if (type === 'ping') return true;
+    if (type === 'redial' && isNodeId(to)) {
+      this.#context.transport!.redial(to);
+      return true;
+    }
     if (type === 'standby') return this.onStandbyRequest(question);
     if (type === 'members') return this.#viewHere();
     if (type === 'own') return this.questions.serve({ type, question, leader: leader === true });

@@ -11,11 +11,15 @@ import { UnknownFormatError } from '../storage/newer-format-error.ts';
 const fullReadBytes = 64 * 1024;
 /** After this many full reads in a row, the rest waits for the next turn: records take long to check. */
 const fullReadsMax = 8;
+/** A shorter read that completes no message may be a fragment of a heartbeat. */
+const partBytesMin = 256;
 
 export interface IncomingPeerEvents {
   message(message: PeerMessage): void;
   /** The peer has violated the protocol; the connection is closed. */
   violated(text: string): void;
+  /** A part of a long message has arrived. */
+  partArrived?(): void;
   closed(): void;
 }
 
@@ -54,7 +58,9 @@ export class IncomingPeerConnection implements ConnectionHandlers {
     this.#fullReads = chunk.length < fullReadBytes ? 0 : this.#fullReads + 1;
     if (this.#fullReads === fullReadsMax) this.#pauseForTurn();
     this.#reader.push(chunk);
-    for (let frame = this.#reader.next(); frame !== null; frame = this.#reader.next()) {
+    let frame = this.#reader.next();
+    if (frame === null && chunk.length >= partBytesMin) this.#events.partArrived?.();
+    for (; frame !== null; frame = this.#reader.next()) {
       if (frame === 'too-large') {
         this.#reportViolation('it announced a message above the size limit');
         return;

@@ -70,6 +70,11 @@ export class OutgoingPeerConnection {
     return this.#state === 'up';
   }
 
+  /** For how long the connection has been open; 0: it is not. */
+  get upMs(): number {
+    return this.isUp ? this.#ports.clock.monotonicMs() - this.#upSinceMs : 0;
+  }
+
   /** Bytes that the operating system has not accepted yet, including those queued in this turn. */
   get bufferedBytes(): number {
     return (this.#connection?.bufferedBytes ?? 0) + this.#pendingBytes;

@@ -38,6 +38,11 @@ export interface PeerEvents {
   reachable(peer: NodeId): void;
   /** The peer is not connected, and its address refuses connections. Called at every attempt. */
   connectionRefused(peer: NodeId): void;
+  /**
+   * The peer's connection fell silent, and the peer opens no new one, although this node reaches it. The peer receives
+   * nothing on that connection, so it cannot notice that a firewall has forgotten it. Called repeatedly.
+   */
+  uncalled?(peer: NodeId): void;
   /** A peer has been authenticated, on an incoming or outgoing connection. */
   authenticated(hello: PeerHello): void;
   /** A node has identified itself, whether it was accepted or refused. */
@@ -67,6 +72,8 @@ const aliveMs = 1000;
  * minutes.
  */
 const silentMs = 3000;
+/** The time that a reachable peer gets to replace its silent connection, before it is asked to. */
+const uncalledMsMax = 2000;
 /** Number of recent processes to remember per node. */
 const runsMax = 8;
 /** Limit of connections whose other side is not authenticated yet. */
@@ -95,10 +102,14 @@ interface Peer {
   /** Entries were dropped because the buffer was full. */
   hasDroppedEntries: boolean;
   idleMs: number;
+  /** For how long this node has reached the peer since the peer's connection fell silent; null: that has not happened. */
+  uncalledMs: number | null;
 }
 
 /** Carries messages between the members of one logical broker, and opens channels to the leader. */
 export class PeerTransport {
+  /** Counts the arrivals of parts of snapshots and of long messages, which take a long time on a slow line. */
+  transferSteps = 0;
   readonly #options: PeerTransportOptions;
   readonly #events: PeerEvents;
   readonly #peers: Map<NodeId, Peer> = new Map();
@@ -218,10 +229,30 @@ export class PeerTransport {
       }
       if (peer.outgoing.isUp) peer.check.tick(ms, peer.outgoing.address);
       const incoming = peer.incoming;
-      if (incoming === null) continue;
+      if (incoming === null) {
+        this.#awaitCall(peer, ms);
+        continue;
+      }
       incoming.silentMs += ms;
-      if (incoming.silentMs >= silentMs) this.disconnect(peer.id);
+      if (incoming.silentMs < silentMs) continue;
+      peer.uncalledMs = 0;
+      this.disconnect(peer.id);
     }
+  }
+
+  #awaitCall(peer: Peer, ms: number): void {
+    if (peer.uncalledMs === null || !peer.outgoing.isUp) return;
+    peer.uncalledMs += ms;
+    if (peer.uncalledMs < uncalledMsMax) return;
+    peer.uncalledMs = 0;
+    this.#events.uncalled?.(peer.id);
+  }
+
+  /** Replaces this node's connection to a peer that does not hear it. */
+  redial(id: NodeId): void {
+    const outgoing = this.#peers.get(id)?.outgoing;
+    // The peer's request may have been sent before a new connection reached it.
+    if (outgoing !== undefined && outgoing.upMs >= silentMs) outgoing.reconnect();
   }
 
   /**
@@ -295,7 +326,7 @@ export class PeerTransport {
   #addPeer(id: NodeId, address: Address): Peer {
     const outgoing = this.#makeOutgoing(id, address);
     const initialState = { incoming: null, levelMax: 1, runs: [], original: null, hasDroppedEntries: false, idleMs: 0 };
-    const peer: Peer = { id, outgoing, check: new ConnectionCheck(this.#options), ...initialState };
+    const peer: Peer = { id, outgoing, check: new ConnectionCheck(this.#options), uncalledMs: null, ...initialState };
     this.#peers.set(id, peer);
     return peer;
   }
@@ -452,8 +483,10 @@ export class PeerTransport {
     }
     const incoming: IncomingPeerConnection = new IncomingPeerConnection(connection, hello, this.#options, {
       message: (message) => {
+        if (message.type === 'snapshotPiece' || message.type === 'records') this.transferSteps++;
         if (message.type !== 'alive') this.#events.message(message, peer.id);
       },
+      partArrived: () => this.transferSteps++,
       violated: (text) => {
         this.#problems.warn(`${peer.id} violated`, `closed the connection from node ${peer.id}: ${text}`);
       },
@@ -465,6 +498,7 @@ export class PeerTransport {
     });
     peer.incoming?.drop();
     peer.incoming = incoming;
+    peer.uncalledMs = null;
     this.#events.authenticated(hello);
     // The peer is running, so its listener is probably open: dial without waiting for the next attempt.
     peer.outgoing.dial();
