@@ -159,7 +159,11 @@ const add = {
   answers,
 };
 
-const remove = { summary: 'Remove a node', params, answers };
+const remove = {
+  summary: 'Remove a node',
+  params: inputOf({ id: z.string().describe('Id of a node, or the ids of nodes that leave together, with commas') }),
+  answers,
+};
 const promote = { summary: 'Make a learner a voter when it has caught up', params, answers };
 
 const transfer = {
@@ -213,9 +217,10 @@ export function addMemberRoutes(server: TypedServer): void {
     sendResult(reply, node.changeMembers({ type: 'add', id: id as NodeId, ...rest, ...(standby ? { standby } : {}) })),
   );
 
-  server.delete('/api/v1/members/:id', { schema: remove }, ({ params: { id }, node }, reply) =>
-    sendResult(reply, node.changeMembers({ type: 'remove', id: id as NodeId })),
-  );
+  server.delete('/api/v1/members/:id', { schema: remove }, ({ params: { id: ids }, node }, reply) => {
+    const [id, ...others] = ids.split(',') as [NodeId, ...NodeId[]];
+    return sendResult(reply, node.changeMembers({ type: 'remove', id, ...(others.length > 0 && { others }) }));
+  });
 
   server.post(
     '/api/v1/members/:id/promote',

@@ -178,10 +178,11 @@ export function addMemberCommands(program: Command): void {
     .action(async (member: string, _flags: ChangeFlags, command: Command) =>
       (await import('./members.ts')).addMember(member, command.optsWithGlobals<ChangeFlags>()),
     );
-  change('remove', '<id>', 'id of the member', 'remove a member; the master transfers mastership first').action(
-    async (id: string, _flags: ChangeFlags, command: Command) =>
-      (await import('./members.ts')).removeMember(id, command.optsWithGlobals<ChangeFlags>()),
-  );
+  change('remove', '<id>', 'id of the member', 'remove a member; the master transfers mastership first')
+    .argument('[others...]', 'members that leave in the same step, such as a witness')
+    .action(async (id: string, others: string[], _flags: ChangeFlags, command: Command) =>
+      (await import('./members.ts')).removeMembers([id, ...others], command.optsWithGlobals<ChangeFlags>()),
+    );
   change('promote', '<id>', 'id of the learner', 'give a learner a vote as soon as it has caught up').action(
     async (id: string, _flags: ChangeFlags, command: Command) =>
       (await import('./members.ts')).promoteMember(id, command.optsWithGlobals<ChangeFlags>()),

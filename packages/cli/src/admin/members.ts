@@ -60,11 +60,19 @@ export async function addMember(member: string, flags: ChangeFlags): Promise<voi
   );
 }
 
-export async function removeMember(given: string, flags: ChangeFlags): Promise<void> {
-  const id = checkedId(given);
-  await askAdmin(adminUrlOf(flags), 'DELETE', `/api/v1/members/${id}`);
+export async function removeMembers(given: readonly string[], flags: ChangeFlags): Promise<void> {
+  const ids = given.map(checkedId);
+  const url = adminUrlOf(flags);
+  const before = (await askAdmin(url, 'GET', '/api/v1/status')) as NodeStatus;
+  await askAdmin(url, 'DELETE', `/api/v1/members/${ids.join(',')}`);
+  for (const id of ids)
+    printText(
+      `node ${id} is leaving: when \`lockstep members\` no longer lists it, stop its process and delete its data. If the node is down or unreachable, keep its data until it has reached the members: its alarm \`removed\` then says whether it has messages that they lack`,
+    );
+  const holders = before.members.filter(({ id, role }) => role !== 'witness' && !ids.includes(id));
+  if (holders.length !== 1) return;
   printText(
-    `node ${id} is leaving: when \`lockstep members\` no longer lists it, stop its process and delete its data. If the node is down or unreachable, keep its data until it has reached the members: its alarm \`removed\` then says whether it has messages that they lack`,
+    `warning: only one copy of the messages remains, on node ${holders[0]!.id}: take a backup, and add members again soon`,
   );
 }
 

@@ -1,6 +1,6 @@
 import { formatAddress, isLoopback } from '@lockstep/kernel';
 import type { Address, NodeId } from '@lockstep/kernel';
-import type { MemberChangeResult, MembershipChange, ReplicatedLogStatus } from '@lockstep/raft-log';
+import type { LogMemberStatus, MemberChangeResult, MembershipChange, ReplicatedLogStatus } from '@lockstep/raft-log';
 
 export type MembersChange =
   /** Adds a member, or changes the address of an existing one, which keeps its role. */
@@ -11,7 +11,8 @@ export type MembersChange =
       readonly witness: boolean;
       readonly standby?: boolean;
     }
-  | { readonly type: 'remove'; readonly id: NodeId }
+  /** `others` leave in the same change. */
+  | { readonly type: 'remove'; readonly id: NodeId; readonly others?: readonly NodeId[] }
   /** A learner gets a vote as soon as it has caught up. */
   | { readonly type: 'promote'; readonly id: NodeId };
 
@@ -26,7 +27,7 @@ export function membershipChange(
   { members, raft }: Pick<ReplicatedLogStatus, 'members' | 'raft'>,
   proven: boolean,
 ): MembershipChange | Refusal {
-  if (change.type === 'remove') return { remove: [change.id] };
+  if (change.type === 'remove') return { remove: [change.id, ...(change.others ?? [])] };
   if (change.type === 'promote') return { promote: [change.id] };
   const { id, address, witness, standby = false } = change;
   const text = formatAddress(address);
@@ -47,6 +48,32 @@ export function membershipChange(
   if ((witness && !isWitness) || (standby && known.part !== 'standby'))
     return refusal(`node ${id} is already a member, and keeps its role: to give it another one, remove it first`);
   return { addresses: { [id]: text } };
+}
+
+/** Adds the witnesses that must leave with these members, because fewer than half of the voters may be witnesses. */
+export function withSurplusWitnesses(
+  leaving: readonly NodeId[],
+  members: readonly LogMemberStatus[],
+): readonly NodeId[] {
+  const staying = members.filter(({ id }) => !leaving.includes(id));
+  const holders = staying.filter(({ part }) => part === 'voter' || part === 'joining');
+  const witnesses = staying.filter(({ part }) => part === 'witness').map(({ id }) => id);
+  return [...leaving, ...witnesses.slice(Math.max(0, holders.length - 1))];
+}
+
+/** If a node that is down and a witness can only leave together, the refusal to remove one of them says so. */
+export function withRemovalAdvice(
+  result: MemberChangeResult,
+  change: MembersChange,
+  members: readonly LogMemberStatus[],
+): MemberChangeResult {
+  if (result.done || (result.why !== 'refused' && result.why !== 'busy')) return result;
+  if (change.type !== 'remove' || change.others !== undefined) return result;
+  const down = members.filter(({ part, alive }) => part === 'voter' && !alive).map(({ id }) => id);
+  const leaving = withSurplusWitnesses(down, members);
+  if (leaving.length === down.length || !leaving.includes(change.id)) return result;
+  const advice = `add another node first, or go on with fewer copies: \`lockstep members remove ${leaving.join(' ')}\``;
+  return { ...result, reason: `${result.reason}; ${advice}` };
 }
 
 function refusal(reason: string): Refusal {
