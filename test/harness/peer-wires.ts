@@ -21,8 +21,22 @@ function dialler(bytes: Buffer): string | null {
   return end > bytes.length ? null : bytes.toString('utf8', node + 1, end);
 }
 
+/** Whether the hello opens a node's channel to the master. */
+function opensChannel(bytes: Buffer): boolean {
+  const mark = bytes.indexOf(helloMark);
+  return mark >= 0 && bytes[mark + 6] === 2;
+}
+
+/** The connections that one node opens to another: its channel to the master, or the connection for the log. */
+export interface WireChoice {
+  readonly from: string;
+  readonly to: string;
+  readonly kind: 'channel' | 'log';
+}
+
 /** The condition of the path from one node to another. */
 interface Ways {
+  readonly isBlocked: (wire: Wire) => boolean;
   readonly isCut: (from: string, to: string) => boolean;
   /** Infinity means no limit. */
   readonly bytesPerSecond: (from: string, to: string) => number;
@@ -34,6 +48,8 @@ interface Ways {
 class Wire {
   readonly to: string;
   from: string | null = null;
+  /** No bytes pass any more, and neither side learns that the other has closed the connection. */
+  isDead = false;
   readonly #near: Socket;
   readonly #port: number;
   readonly #ways: Ways;
@@ -50,9 +66,13 @@ class Wire {
     near.on('close', () => this.#over());
   }
 
+  matches({ from, to, kind }: WireChoice): boolean {
+    return from === this.from && to === this.to && opensChannel(this.#first) === (kind === 'channel');
+  }
+
   /** Pauses or resumes both directions after a path has been cut or healed. */
   look(): void {
-    if (this.from === null) return;
+    if (this.from === null || this.isDead) return;
     const outCut = this.#ways.isCut(this.from, this.to);
     const backCut = this.#ways.isCut(this.to, this.from);
     if (this.#far === null) {
@@ -73,6 +93,7 @@ class Wire {
   }
 
   #heard(chunk: Buffer): void {
+    if (this.isDead) return;
     if (this.#far !== null) {
       this.#out.push(chunk, this.#ways.delayMs(this.from!, this.to));
       this.#rest(chunk.length);
@@ -80,6 +101,7 @@ class Wire {
     }
     this.#first = Buffer.concat([this.#first, chunk]);
     this.from ??= dialler(this.#first);
+    this.isDead = this.#ways.isBlocked(this);
     this.look();
   }
 
@@ -96,13 +118,16 @@ class Wire {
     const far = connect({ host: '127.0.0.1', port: this.#port, noDelay: true });
     this.#far = far;
     far.write(this.#first);
-    far.on('data', (chunk: Buffer) => this.#back.push(chunk, this.#ways.delayMs(this.to, this.from!)));
+    far.on('data', (chunk: Buffer) => {
+      if (!this.isDead) this.#back.push(chunk, this.#ways.delayMs(this.to, this.from!));
+    });
     far.on('error', () => undefined);
     far.on('close', () => this.#over());
   }
 
   /** One side has closed the connection. The other side notices the end only when neither direction is cut. */
   #over(): void {
+    if (this.isDead) return;
     const { from, to } = this;
     if (from === null || (!this.#ways.isCut(from, to) && !this.#ways.isCut(to, from))) this.destroy();
   }
@@ -115,6 +140,7 @@ class Wire {
 export class PeerWires {
   readonly #servers = new Map<string, Server>();
   readonly #wires = new Set<Wire>();
+  #blocked: WireChoice[] = [];
   readonly #disconnects = new Set<string>();
   readonly #paces = new Map<string, { readonly bytesPerSecond: number; readonly delayMs: () => number }>();
 
@@ -147,7 +173,19 @@ export class PeerWires {
     this.#paces.set(`${from}>${to}`, { bytesPerSecond, delayMs });
   }
 
+  /** The present connections of this kind die silently, as when a firewall forgets them. It needs a cluster without TLS. */
+  forget(choice: WireChoice): void {
+    for (const wire of this.#wires) wire.isDead ||= wire.matches(choice);
+  }
+
+  /** Like `forget`, and new connections of this kind get no answer until `healAll`. */
+  block(choice: WireChoice): void {
+    this.forget(choice);
+    this.#blocked.push(choice);
+  }
+
   healAll(): void {
+    this.#blocked = [];
     this.#disconnects.clear();
     this.#paces.clear();
     this.#look();
@@ -161,6 +199,7 @@ export class PeerWires {
   async #serve(id: string, peerPort: number): Promise<void> {
     const server = createServer({ noDelay: true, allowHalfOpen: false }, (socket) => {
       const ways: Ways = {
+        isBlocked: (wire) => this.#blocked.some((choice) => wire.matches(choice)),
         isCut: (from, to) => this.#disconnects.has(`${from}>${to}`),
         bytesPerSecond: (from, to) => this.#paces.get(`${from}>${to}`)?.bytesPerSecond ?? Infinity,
         delayMs: (from, to) => this.#paces.get(`${from}>${to}`)?.delayMs() ?? 0,

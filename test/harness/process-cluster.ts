@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 import type { NodeId } from '@lockstep/kernel';
-import type { NodeStatus } from '@lockstep/node';
+import type { Alarm, NodeStatus } from '@lockstep/node';
 import { NodeClock, NodeDisk } from '@lockstep/platform';
 
 import { writePast } from './age/aged-disk.ts';
@@ -116,6 +116,7 @@ export class ProcessCluster {
   readonly #options: ProcessClusterOptions;
   /** The first members, as `--members` takes them. */
   #founders = '';
+  readonly #mounted: string[] = [];
   #wires: PeerWires | null = null;
   /** The content of the configuration file; null without one. */
   #config: string | null = null;
@@ -160,6 +161,7 @@ export class ProcessCluster {
       if (dataBytes === undefined) continue;
       await mkdir(data);
       mountMemory(data, dataBytes);
+      cluster.#mounted.push(data);
     }
     const wires = options.wired === true ? await PeerWires.open(cluster.nodes, setup !== null) : null;
     cluster.#wires = wires;
@@ -325,6 +327,11 @@ export class ProcessCluster {
     }
   }
 
+  /** The alarms of all members that this node reaches. */
+  async alarms(node: ProcessNode): Promise<readonly Alarm[]> {
+    return (await (await this.ask(node, '/api/v1/alarms')).json()) as readonly Alarm[];
+  }
+
   async #ready(node: ProcessNode): Promise<boolean> {
     if (node.process === null) return false;
     return (await this.ask(node, '/readyz', { waitMs: attemptMs }).catch(() => null))?.ok ?? false;
@@ -402,7 +409,7 @@ export class ProcessCluster {
     for (const node of this.nodes) if (node.process !== null) node.process.kill('SIGCONT');
     await Promise.all(this.nodes.map(async (node) => this.kill(node)));
     await this.wires?.close();
-    if (this.#options.dataBytes !== undefined) for (const { data } of this.nodes) unmount(data);
+    for (const data of this.#mounted.splice(0)) unmount(data);
     if (!keep) await rm(this.directory, { recursive: true, force: true });
   }
 }

@@ -15,7 +15,7 @@ import { branch } from './year/branch.ts';
 import { damage, majority, purge, restore, standby } from './year/disasters.ts';
 import { Load } from './year/load.ts';
 import type { Chapter } from './year/load.ts';
-import { certificates, maintenance, members, upgrade } from './year/nodes.ts';
+import { certificates, maintenance, members, outage, upgrade, witness } from './year/nodes.ts';
 import { monitoring, queues } from './year/routine.ts';
 import { followProductionGuide } from './year/set-up.ts';
 import { Team } from './year/team.ts';
@@ -34,6 +34,8 @@ const chapters: Readonly<Record<string, Chapter>> = {
   maintenance,
   certificates,
   members,
+  witness,
+  outage,
   purge,
   damage,
   standby,

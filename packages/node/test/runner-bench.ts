@@ -126,6 +126,7 @@ export class RunnerBench {
     const memoryShare = (): number => this.runner.memory.share;
     this.broker = new Broker({ ...defaultBrokerOptions, node: 'a', run: 'r', memoryShare, ...options });
     this.runner = new BrokerRunner({
+      reportLostChannel() {},
       avoidBlocking: () => void this.blockingHints++,
       node: 'a' as NodeId,
       run: 'r',
@@ -134,7 +135,9 @@ export class RunnerBench {
       log: () => ({
         propose: (commands) => this.#propose(commands),
         leading: this.leading,
-        raft: { persistedIndex: this.persistedIndex },
+        raft: { persistedIndex: this.persistedIndex, isInContact: true },
+        progress: { isPending: false, steps: 0 },
+        isWitness: false,
         payload: (position) => (this.inMemory(this.numberOf(position)) ? this.#record(position) : null),
         readPayloads: (positions) => this.readPayloads(positions),
         dialChannel: () => Promise.reject(new Error('there is no other node')),

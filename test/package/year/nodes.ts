@@ -37,7 +37,8 @@ export const upgrade: Chapter = async (t, team, load) => {
 };
 
 export const maintenance: Chapter = async (t, team, load) => {
-  t.match(await team.run(printed('operate/membership', 'lockstep members')), /^c +(?:master|slave) .* yes/m);
+  const row = team.witness === 'c' ? /^c +witness .* yes/m : /^c +(?:master|slave) .* yes/m;
+  t.match(await team.run(printed('operate/membership', 'lockstep members')), row);
   t.match(await team.run(printed('operate/membership', 'lockstep transfer')), 'node b is the master');
   await team.on('b', printed('operate/membership', 'systemctl stop'));
   await load.progress();
@@ -121,5 +122,42 @@ export const members: Chapter = async (t, team, load) => {
     foreground.type('\u0003');
     await ended;
     await foreground.run('rm -r /srv/lockstep');
+  }
+};
+
+/** Node c becomes a witness, and stays one in the chapters before `outage`. */
+export const witness: Chapter = async (t, team, load) => {
+  await team.run('lockstep members remove c');
+  await team.settled(['a', 'b']);
+  await team.service('stop', ['c']);
+  await team.on(
+    'c',
+    `rm -r /var/lib/lockstep; sed -i 's/^cluster:.*/&\\n  witness: true/' /etc/lockstep/lockstep.yaml`,
+  );
+  await team.service('start', ['c']);
+  const add = printed('operate/membership', 'lockstep members add --witness');
+  await team.run(add.replace('w=HOST:PORT', 'c=broker-c.example:61619'));
+  team.witness = 'c';
+  await team.settled();
+  await maintenance(t, team, load);
+};
+
+/** After `witness`: the slave is lost for long, the master goes on alone, and the broker gets three nodes again. */
+export const outage: Chapter = async (t, team, load) => {
+  await team.service('crash', ['b']);
+  await load.progress();
+  const remove = printed('operate/membership', 'lockstep members remove b w').replace(/w$/, 'c');
+  t.match(await team.run(remove), 'only one copy of the messages remains');
+  team.witness = null;
+  await team.settled(['a']);
+  await team.service('stop', ['c']);
+  await load.progress();
+  const voters = ['a'];
+  for (const id of ['b', 'c']) {
+    await team.on(id, `rm -r /var/lib/lockstep; sed -i '/witness: true/d' /etc/lockstep/lockstep.yaml`);
+    await team.service('start', [id]);
+    await team.run(`lockstep members add ${id}=broker-${id}.example:61619`);
+    voters.push(id);
+    await team.settled(voters);
   }
 };

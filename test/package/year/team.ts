@@ -57,6 +57,8 @@ export class Team {
   readonly tarball: string;
   /** The hash of `password`, once the guide has printed it. */
   hash = '';
+  /** The voter that is a witness at present. */
+  witness: string | null = null;
   readonly #shells = new Map<string, Terminal>();
   #terminals = 0;
 
@@ -181,13 +183,14 @@ export class Team {
 
   /** Waits until exactly these nodes are members and have caught up, and the voters serve clients. */
   async settled(voters: readonly string[] = firstSite, standbys: readonly string[] = []): Promise<void> {
-    const wanted = [...voters.map((id) => `${id} voter`), ...standbys.map((id) => `${id} standby`)].toSorted();
+    const partOf = (id: string): string => (id === this.witness ? 'witness' : 'voter');
+    const wanted = [...voters.map((id) => `${id} ${partOf(id)}`), ...standbys.map((id) => `${id} standby`)].toSorted();
     await this.answers<MembersAnswer>(voters[0]!, '/api/v1/members', ({ confirmed, members }) => {
       const parts = members.map(({ id, part }) => `${id} ${part}`).toSorted();
       const areCurrent = members.every(({ alive, lagEntries }) => alive && lagEntries !== null && lagEntries < 10);
       return confirmed && areCurrent && parts.join() === wanted.join();
     });
-    for (const id of voters) await this.answers(id, '/readyz', () => true);
+    for (const id of voters) if (id !== this.witness) await this.answers(id, '/readyz', () => true);
   }
 
   async alarmsEnded(): Promise<void> {

@@ -94,9 +94,13 @@ export class ScriptedCluster {
   readonly #step: ReturnType<typeof stepper>;
   #receipts = 0;
 
-  private constructor(options: (options: BrokerNodeOptions) => BrokerNodeOptions, seed: number | string) {
+  private constructor(
+    options: (options: BrokerNodeOptions) => BrokerNodeOptions,
+    seed: number | string,
+    witnesses: readonly string[],
+  ) {
     this.world = new SimWorld(seed);
-    this.cluster = new SimCluster(this.world, scenario, { options }, null);
+    this.cluster = new SimCluster(this.world, { ...scenario, witnesses }, { options }, null);
     this.clients = this.world.host('clients').start();
     this.#step = stepper({ cluster: this.cluster, invariants: new Invariants() });
     makeSteady(this.world, [...nodes, 'clients']);
@@ -108,8 +112,9 @@ export class ScriptedCluster {
   static async start(
     options = (plain: BrokerNodeOptions): BrokerNodeOptions => plain,
     seed: number | string = 'scripted',
+    witnesses: readonly string[] = [],
   ): Promise<ScriptedCluster> {
-    const started = new ScriptedCluster(options, seed);
+    const started = new ScriptedCluster(options, seed, witnesses);
     await started.until('a master', () => started.cluster.leader !== undefined);
     await started.pass(1000);
     return started;

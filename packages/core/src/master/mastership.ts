@@ -44,7 +44,7 @@ const noMessages: ReadonlyMap<string, readonly MasterMessage[]> = new Map();
  */
 export class Mastership {
   readonly proposer: Proposer;
-  readonly admission: Pick<CostAdmission, 'heapRatio' | 'fullnessOf' | 'boundFor' | 'reachedBounds'>;
+  readonly admission: Pick<CostAdmission, 'heapRatio' | 'fullnessOf' | 'boundFor' | 'reachedBounds' | 'diskRefusal'>;
   readonly dispatcher: Dispatcher;
   readonly timekeeping: Timekeeping;
   readonly idle: Pick<IdleBindingExpiry, 'deletionTimeMs' | 'passes'>;

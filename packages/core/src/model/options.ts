@@ -122,6 +122,11 @@ export interface BrokerOptions {
    * master for each message.
    */
   readonly sendsRefused: () => string | null;
+  /**
+   * On the master: the log must not grow, because a witness that keeps all of it is running out of space. Unlike with
+   * `sendsRefused` alone, that also bars messages that the state does not keep, or that replace others.
+   */
+  readonly isWitnessFull: () => boolean;
   /** The members that may serve clients: all except witnesses. */
   readonly servingNodes: () => readonly string[];
   /** Maximum backlog of a topic subscription beyond its window, before its session is closed as a slow consumer. */
@@ -185,6 +190,7 @@ export const defaultBrokerOptions: BrokerOptions = {
   memoryShare: () => 0,
   diskRoom: () => unknownDiskRoom,
   sendsRefused: () => null,
+  isWitnessFull: () => false,
   servingNodes: () => [],
   topicBacklogBytesMax: 16 * 1024 * 1024,
   onTopicDrop: () => {},

@@ -41,6 +41,9 @@ function shortenName(destination: string): string {
   return printable.length <= nameLengthMax ? printable : `${printable.slice(0, nameLengthMax - 3)}...`;
 }
 
+/** The `limit` of `storeFull` for `BrokerOptions.isWitnessFull`. */
+export const witnessLimit = 'the disk of a witness is nearly full; consuming frees no space';
+
 /** `limit`: the exceeded limit, at most 65 bytes. */
 export function storeFull(destination: string, limit: string): Refusal {
   return { code: 'store-full', message: `${shortenName(destination)}: ${limit}; try again later` };

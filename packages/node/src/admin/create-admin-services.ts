@@ -141,7 +141,7 @@ function createImportServices(
     hasHost,
     takeAnnouncedHosts: () => settings.takeAnnouncedHosts(),
     clusterId: () => log.status.clusterId,
-    sendsRefused: () => (log.disk.state.pressure === 'hard' ? log.disk.state.reason : null),
+    sendsRefused: () => broker.master?.admission.diskRefusal ?? null,
   });
   return { imports, comparisons: new ComparisonService({ id: options.broker, broker, log, requests, hasHost }) };
 }

@@ -2,7 +2,7 @@ import { defaultHost } from '@lockstep/kernel';
 import type { AdvisoryEvent } from '@lockstep/core';
 import type { Clock, Logger, NodeId } from '@lockstep/kernel';
 
-import type { Alarm, AlarmCondition } from './types.ts';
+import type { Alarm, AlarmChange, AlarmCondition } from './types.ts';
 import { formatLargestQueues, hostOfAlarm } from './types.ts';
 
 interface ActiveCondition {
@@ -18,7 +18,7 @@ export interface AlarmRegistryPorts {
   readonly clock: Clock;
   readonly log: Logger;
   /** Publishes an advisory to its subscribers. */
-  readonly publishAdvisory: (advisoryEvent: AdvisoryEvent) => void;
+  readonly publishAdvisory: (advisoryEvent: AdvisoryEvent & { readonly details: AlarmChange }) => void;
 }
 
 /**

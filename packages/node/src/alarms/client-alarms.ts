@@ -117,6 +117,17 @@ export class SubscriberAlarms {
   }
 }
 
+/** The alarm of a node that has made no progress for `cluster.masterWait`. */
+export function stallAlarm(node: NodeId, isWitness: boolean): AlarmCondition {
+  return {
+    code: isWitness ? 'member-behind' : 'clients-wait',
+    severity: 'warning',
+    about: node,
+    reason: `node ${node} makes no progress with the log, and ${isWitness ? 'helps to confirm no message' : 'accepts no clients'}`,
+    remedy: 'check the disks of the members, the connections between that node and the master, and its log',
+  };
+}
+
 /** Raises an alarm if this node keeps its clients waiting although it has a master. */
 export function createWaitingClientsCheck(
   node: NodeId,

@@ -99,6 +99,13 @@ export interface Alarm extends Omit<AlarmCondition, 'afterMs' | 'isLogged'> {
   readonly sinceMs: number;
 }
 
+/** The details of the advisory for an alarm. A node of a later version may have other codes and severities. */
+export interface AlarmChange extends Pick<Alarm, 'about' | 'reason' | 'remedy' | 'node'> {
+  readonly event: 'started' | 'stopped';
+  readonly code: string;
+  readonly severity: string;
+}
+
 /** Checks for one kind of problem. */
 export type AlarmCheck = () => readonly AlarmCondition[];
 

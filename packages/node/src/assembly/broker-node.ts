@@ -11,7 +11,7 @@ import type { Explanation } from '../explain/types.ts';
 import { HostLimits } from '../limits/host-limits.ts';
 import { nodeLimits } from '../limits/node-limits.ts';
 import type { NodeLimits } from '../limits/node-limits.ts';
-import { membershipChange } from '../members/member-request.ts';
+import { membershipChange, withRemovalAdvice } from '../members/member-request.ts';
 import type { MembersChange } from '../members/member-request.ts';
 import { readMemberUsers } from '../members/member-users.ts';
 import { BrokerRunner } from '../runner/broker-runner.ts';
@@ -81,6 +81,7 @@ export class BrokerNode implements RunningNode {
       log: () => this.log,
       runner: () => this.#runner,
       settings: () => this.appliedSettings,
+      isWitnessFull: () => this.#services?.witnessDisks.isFull === true,
       onTopicDrop: this.#topicDrops.count,
     };
     this.#broker = createNodeBroker(options, ports);
@@ -99,6 +100,7 @@ export class BrokerNode implements RunningNode {
       masterWaitMs: options.cluster.masterWaitMs,
       log: ports.log,
       onServing: (isServing) => this.#clients.handleServing(isServing),
+      reportLostChannel: (master) => void this.#services?.requests.lostChannel.ask(master, node),
       avoidBlocking: () => options.disk.avoidBlocking?.(),
       checksInvariants: options.checksInvariants ?? false,
     });
@@ -315,7 +317,7 @@ export class BrokerNode implements RunningNode {
     const request = membershipChange(change, this.log.status, authenticatesMembers);
     const isRefused = 'why' in request;
     if (isRefused) return request;
-    return this.log.members.change(request);
+    return withRemovalAdvice(await this.log.members.change(request), change, this.log.status.members);
   }
 
   transfer(to: NodeId | null): Promise<MemberChangeResult> {

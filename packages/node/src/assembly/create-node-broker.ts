@@ -1,4 +1,4 @@
-import { Broker, defaultBrokerOptions, defaultPolicyOf, retainsMessages } from '@lockstep/core';
+import { Broker, defaultBrokerOptions, defaultPolicyOf, retainsMessages, witnessLimit } from '@lockstep/core';
 import type { SettingsRevision, TopicDropListener } from '@lockstep/core';
 import type { ReplicatedLog } from '@lockstep/raft-log';
 import { advisoryMessage, isSentToDeclaredQueue, schedulesDeletedBy, messageFilter } from '@lockstep/stomp-server';
@@ -20,6 +20,7 @@ export interface NodeBrokerPorts {
   /** Asserts that the log is open. */
   readonly log: () => ReplicatedLog;
   readonly runner: () => BrokerRunner;
+  readonly isWitnessFull: () => boolean;
   readonly onTopicDrop: TopicDropListener;
   readonly settings: () => AppliedSettings;
 }
@@ -95,7 +96,9 @@ export function createNodeBroker(options: BrokerNodeOptions, ports: NodeBrokerPo
     ...limits.broker,
     memoryShare: () => runner().memory.share,
     diskRoom: () => openedLog()?.disk.room ?? defaultBrokerOptions.diskRoom(),
+    isWitnessFull: ports.isWitnessFull,
     sendsRefused: () => {
+      if (ports.isWitnessFull()) return witnessLimit;
       const state = openedLog()?.disk.state;
       return state?.pressure === 'hard' ? state.reason : null;
     },

@@ -91,6 +91,7 @@ export class LogEvents {
   #handleLeadership(leadership: LeadershipState): void {
     const { role } = this.#parts;
     role.setLeadership(leadership);
+    if (!leadership.leading) this.#services?.witnessDisks.clear();
     this.#services?.work.notifyProgress();
     this.#services?.hostRemovals.continue();
     this.#services?.handover.update();

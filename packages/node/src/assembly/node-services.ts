@@ -3,6 +3,7 @@ import type { LogMemberStatus } from '@lockstep/raft-log';
 import { createAdminServices } from '../admin/create-admin-services.ts';
 import type { AdminServices } from '../admin/create-admin-services.ts';
 import { DiskHandover } from '../master/disk-handover.ts';
+import { WitnessDisks } from '../master/witness-disks.ts';
 import { createExplainer } from '../explain/create-explainer.ts';
 import type { Explainer } from '../explain/explainer.ts';
 import { LoginProbe } from '../members/login-probe.ts';
@@ -23,6 +24,7 @@ export interface NodeServices extends AdminServices, NodeLinking, Monitoring {
   readonly explainer: Explainer;
   readonly publisher: OperatorPublisher;
   readonly handover: DiskHandover;
+  readonly witnessDisks: WitnessDisks;
   /** Null: the node has no access control. */
   readonly memberUsers: MemberUsers | null;
   /** Stops the requests that the services send to other members. */
@@ -30,7 +32,7 @@ export interface NodeServices extends AdminServices, NodeLinking, Monitoring {
 }
 
 /** Creates the services of a node whose log is open. */
-export function createNodeServices(node: Omit<NodeParts, 'requests'>): NodeServices {
+export function createNodeServices(node: Omit<NodeParts, 'requests' | 'witnessDisks'>): NodeServices {
   const { options, log, serve } = node;
   const members = (): readonly LogMemberStatus[] => log.status.members;
   const requests = new NodeRequests({
@@ -39,7 +41,12 @@ export function createNodeServices(node: Omit<NodeParts, 'requests'>): NodeServi
     questions: log.members.questions,
     members,
   });
-  const parts = { ...node, requests };
+  requests.lostChannel.serve((member) => {
+    node.runner.masterService.handleLostChannel(member);
+    return true;
+  });
+  const witnessDisks = watchWitnessDisks({ ...node, requests });
+  const parts = { ...node, requests, witnessDisks };
   const linking = createNodeLinking(parts);
   const explainer: Explainer = createExplainer(parts, linking.nodeLinks, (queue) => watch.history.trendOf(queue));
   const watch = createMonitoring(parts, linking, explainer);
@@ -62,6 +69,7 @@ export function createNodeServices(node: Omit<NodeParts, 'requests'>): NodeServi
     hosts: node.hostLimits,
     requests,
     handover,
+    witnessDisks,
     memberUsers: users,
     explainer,
     stop() {
@@ -73,6 +81,17 @@ export function createNodeServices(node: Omit<NodeParts, 'requests'>): NodeServi
     },
     publisher: new OperatorPublisher({ clock: options.clock, serve, siteRole: () => siteRoleOf(log.status) }),
   };
+}
+
+function watchWitnessDisks({ options, log, requests, runner }: Omit<NodeParts, 'witnessDisks'>): WitnessDisks {
+  requests.diskUsage.serve(async () => (await log.disk.measure()) ?? 'none');
+  const disks = new WitnessDisks({
+    clock: options.clock,
+    raft: () => log.raft,
+    measure: (witness) => requests.diskUsage.ask(witness),
+  });
+  runner.masterService.onCheck = () => disks.check();
+  return disks;
 }
 
 /** Returns null if the node has no access control. */

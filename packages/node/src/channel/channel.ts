@@ -63,6 +63,8 @@ export interface ChannelPorts {
  * messages wait. No input from the other side causes an exception.
  */
 export class Channel<Outgoing, Incoming> {
+  /** Also counts the bytes of a message that is not complete yet. */
+  receivedBytes = 0;
   readonly #connection: Connection;
   readonly #clock: ChannelPorts['clock'];
   readonly #codec: ChannelCodec<Outgoing, Incoming>;
@@ -163,6 +165,7 @@ export class Channel<Outgoing, Incoming> {
     // The connection is paused while a long message is read in steps. Bytes arrive during that pause only if the
     // connection is closing, so they can be ignored.
     if (this.#isClosed || this.#isReading) return;
+    this.receivedBytes += chunk.length;
     this.#reader.push(chunk);
     this.#read();
   }

@@ -1,3 +1,4 @@
+import { witnessLimit } from '@lockstep/core';
 import { policyDestinationOf } from '@lockstep/core';
 import type { DestinationPolicy, QueueDetails, QueueStatus, ReachedBound } from '@lockstep/core';
 
@@ -55,8 +56,11 @@ function boundReason(bound: ReachedBound, intake: IntakeUsage): Reason | null {
       const text = `SENDs are refused: virtual host ${host} has reached ${which}. Consume or purge messages of any of its queues, or raise the limit`;
       return { code, text, limit };
     }
-    case 'disk-full':
-      return null;
+    case 'disk-full': {
+      if (!bound.refusal.message.includes(witnessLimit)) return null;
+      const text = `SENDs are refused: ${witnessLimit}. \`lockstep alarms\` names the remedy`;
+      return { code, text, why: witnessLimit };
+    }
   }
 }
 

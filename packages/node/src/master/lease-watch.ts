@@ -10,6 +10,7 @@ const silenceShare = 0.9;
  * suspension, the node has time to read its sockets before the lease ends.
  */
 const suspensionShare = 0.5;
+const checkIntervalMsMax = 2000;
 
 /**
  * The node's side of its lease (`NodeLeases` is the master's). A node usually loses its connection to the master long
@@ -20,6 +21,7 @@ const suspensionShare = 0.5;
 export class LeaseWatch {
   readonly #clock: Clock;
   readonly #leaseMs: number;
+  readonly #onCheck: (intervalMs: number) => void;
   #timer: Timer | null = null;
   /** When the process was last seen running, by the monotonic clock. */
   #ranAtMs = 0;
@@ -31,7 +33,9 @@ export class LeaseWatch {
    */
   #hadGap = false;
 
-  constructor(clock: Clock, leaseMs: number) {
+  /** `onCheck` is called periodically while the connection is open, so that other checks need no timer of their own. */
+  constructor(clock: Clock, leaseMs: number, onCheck: (intervalMs: number) => void = () => {}) {
+    this.#onCheck = onCheck;
     this.#clock = clock;
     this.#leaseMs = leaseMs;
   }
@@ -77,11 +81,13 @@ export class LeaseWatch {
   }
 
   #scheduleCheck(): void {
+    const intervalMs = Math.min(this.#leaseMs / 5, checkIntervalMsMax);
     // An aligned delay is up to one and a half intervals long.
-    const delayMs = alignedDelay(this.#ranAtMs, this.#leaseMs / 5);
+    const delayMs = alignedDelay(this.#ranAtMs, intervalMs);
     this.#timer = this.#clock.setTimer(delayMs, () => {
       this.#noteRunning();
       this.#scheduleCheck();
+      this.#onCheck(intervalMs);
     });
   }
 }

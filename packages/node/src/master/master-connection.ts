@@ -6,6 +6,7 @@ import { Channel } from '../channel/channel.ts';
 import { ChannelFrameWriter } from '../channel/channel-frame-writer.ts';
 import { readMasterMessage, writeHello, writeNodeMessage } from '../channel/message-codec.ts';
 import type { RunnerOptions } from '../runner/runner-options.ts';
+import { ChannelSilence } from './channel-silence.ts';
 import { LeaseWatch } from './lease-watch.ts';
 import type { MasterWait } from '../explain/types.ts';
 
@@ -14,6 +15,8 @@ import type { MasterWait } from '../explain/types.ts';
  * just gone.
  */
 const retryMs = 25;
+/** The time that a node gets to open a new channel, before it reports the loss or gives up its clients. */
+const reopenMs = 2000;
 
 export interface MasterConnectionHandlers {
   /** A connection to the master is open; the master is this node or another one. */
@@ -22,6 +25,8 @@ export interface MasterConnectionHandlers {
   onDisconnected(): void;
   /** Called once in each outage, after `masterWaitMs`. Clients should then connect to another node. */
   onOutageTimeout(): void;
+  /** Called periodically while a connection is open. */
+  onCheck(): void;
   /** Receives a message from a master on another node. */
   onMessage(message: MasterMessage): void;
 }
@@ -33,31 +38,37 @@ const codec = { write: writeNodeMessage, read: readMasterMessage };
 /**
  * This node's connection to the current master. The connection is within the process if this node is the master.
  * Otherwise it is a channel that is dialled until it opens.
+ *
+ * A channel that falls silent is replaced. If no new one works, the master still has the old one, and still hears this
+ * node through the log. The node then reports the loss, so that its lease begins.
  */
 export class MasterConnection {
   readonly #options: RunnerOptions;
   readonly #handlers: MasterConnectionHandlers;
   readonly #lease: LeaseWatch;
+  readonly #silence = new ChannelSilence();
   #master: NodeId | null = null;
   #connection: MasterChannel | 'here' | null = null;
   /** Counts the attempts to connect, so that the results of earlier attempts can be ignored. */
   #attempt = 0;
   #retry: Timer | null = null;
   #closed = false;
-  /** Monotonic time since which there is no connection. */
-  #outageSinceMs = 0;
+  /** Monotonic time since which there is no working connection; null: there is one. */
+  #outageSinceMs: number | null = null;
+  /** Monotonic time from which a failed attempt to connect is reported to the master. */
+  #reportAtMs = 0;
   #outageTimer: Timer | null = null;
 
   constructor(options: RunnerOptions, handlers: MasterConnectionHandlers) {
     this.#options = options;
     this.#handlers = handlers;
-    this.#lease = new LeaseWatch(options.clock, options.leaseMs);
+    this.#lease = new LeaseWatch(options.clock, options.leaseMs, (intervalMs) => this.#check(intervalMs));
     this.#beginOutage();
   }
 
-  /** How long there has been no connection; null while there is one. */
+  /** How long there has been no working connection; null while there is one. */
   get outage(): Omit<MasterWait, 'clients'> | null {
-    if (this.isOpen) return null;
+    if (this.#outageSinceMs === null) return null;
     const forMs = Math.round(this.#options.clock.monotonicMs() - this.#outageSinceMs);
     return { forMs, closedInMs: this.#outageTimer === null ? null : Math.max(0, this.#options.masterWaitMs - forMs) };
   }
@@ -90,6 +101,8 @@ export class MasterConnection {
     if (master === this.#master || this.#closed) return;
     this.#disconnect();
     this.#master = master;
+    this.#silence.deadChannels = 0;
+    this.#reportAtMs = this.#options.clock.monotonicMs() + reopenMs;
     if (master === node) this.#connect('here');
     else if (master !== null) void this.#dial(master);
   }
@@ -97,7 +110,12 @@ export class MasterConnection {
   /** Sends messages to a master on another node, with the next `flush`. */
   send(messages: readonly NodeMessage[]): void {
     const connection = this.#connection;
-    if (connection instanceof Channel) for (const message of messages) connection.send(message);
+    if (!(connection instanceof Channel)) return;
+    for (const message of messages) {
+      if (message.type === 'attach') this.#silence.expectsMessages = true;
+      else if (message.type === 'open') this.#silence.expectsMessages = false;
+      connection.send(message);
+    }
   }
 
   flush(): void {
@@ -121,15 +139,48 @@ export class MasterConnection {
 
   #connect(connection: MasterChannel | 'here'): void {
     this.#connection = connection;
-    this.#outageTimer?.cancel();
+    this.#silence.restart();
+    // After a dead channel, only a message from the master proves that the new one works.
+    if (this.#silence.deadChannels === 0) this.#endOutage();
     this.#lease.start();
     this.#handlers.onConnected();
   }
 
-  #beginOutage(): void {
+  #check(intervalMs: number): void {
+    this.#handlers.onCheck();
+    const { log, logger, masterWaitMs } = this.#options;
+    const channel = this.#connection;
+    // If the log does not hear the master either, the channel is not to blame, and an election decides.
+    if (!(channel instanceof Channel) || log().raft?.isInContact !== true) return;
+    if (!this.#silence.check(channel.receivedBytes, intervalMs)) return;
+    const { silentMs } = this.#silence;
+    const master = this.#master!;
+    logger.warn(`the channel to node ${master} is silent, although that node runs: opening a new one`, { silentMs });
+    this.#beginOutage(Math.max(0, Math.min(silentMs, masterWaitMs - reopenMs)));
+    this.#reportIfDue(master);
+    this.reset();
+  }
+
+  #reportIfDue(master: NodeId): void {
+    const { clock, reportLostChannel } = this.#options;
+    if (clock.monotonicMs() < this.#reportAtMs) return;
+    this.#reportAtMs = clock.monotonicMs() + reopenMs;
+    reportLostChannel(master);
+  }
+
+  #endOutage(): void {
+    this.#outageSinceMs = null;
+    this.#silence.deadChannels = 0;
+    this.#outageTimer?.cancel();
+  }
+
+  /** Has no effect during an outage. `pastMs`: how long ago the outage began. */
+  #beginOutage(pastMs = 0): void {
+    if (this.#outageSinceMs !== null) return;
     const { clock, masterWaitMs } = this.#options;
-    this.#outageSinceMs = clock.monotonicMs();
-    this.#outageTimer = clock.setTimer(masterWaitMs, () => {
+    this.#outageSinceMs = clock.monotonicMs() - pastMs;
+    this.#reportAtMs = clock.monotonicMs() + reopenMs;
+    this.#outageTimer = clock.setTimer(masterWaitMs - pastMs, () => {
       this.#outageTimer = null;
       this.#handlers.onOutageTimeout();
     });
@@ -155,8 +206,11 @@ export class MasterConnection {
     const dial = async (): Promise<Connection> => this.#options.log().dialChannel(master);
     const connection = await dial().catch(() => null);
     if (attempt !== this.#attempt) connection?.destroy();
-    else if (connection === null) this.#scheduleRetry(master);
-    else this.#open(connection, master);
+    else if (connection !== null) this.#open(connection, master);
+    else {
+      this.#reportIfDue(master);
+      this.#scheduleRetry(master);
+    }
   }
 
   #scheduleRetry(master: NodeId): void {
@@ -177,6 +231,7 @@ export class MasterConnection {
       limits,
       {
         onMessage: (message) => {
+          if (this.#outageSinceMs !== null) this.#endOutage();
           this.#lease.noteMessage(message.type === 'attached');
           this.#handlers.onMessage(message);
           return true;

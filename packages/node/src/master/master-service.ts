@@ -15,6 +15,8 @@ const checkIntervalMs = 200;
 
 /** The master's service for the other nodes: their channels, their limits for SENDs in flight, and their leases. */
 export class MasterService {
+  /** Called periodically while this node is the master. */
+  onCheck: () => void = () => {};
   readonly #options: RunnerOptions;
   readonly #wake: () => void;
   readonly #channels: NodeChannels;
@@ -136,6 +138,11 @@ export class MasterService {
     this.#wake();
   }
 
+  /** The node reports that its channel is dead, and that it cannot open another one. Its lease begins. */
+  handleLostChannel(node: NodeId): void {
+    this.#channels.drop(node, 'the node has lost it, and cannot open another one');
+  }
+
   /** See `NodeLeases.remainingMs`. */
   leaseLeftMs(node: string): number | null {
     return this.#leases.remainingMs(node);
@@ -199,6 +206,7 @@ export class MasterService {
     this.#silentNodes = silent;
     this.#checkAwaitedNodes();
     this.#checkRemovedNodes();
+    this.onCheck();
     this.#scheduleCheck();
   }
 

@@ -1,13 +1,13 @@
 import type { ComparisonQuery, LossForecast, QueueStatus, SettingsRevision, StreamReading } from '@lockstep/core';
-import { arrayOf, either, exactly, isCount, isFlag, isNumber, isText, orNull } from '@lockstep/kernel';
+import { arrayOf, either, exactly, isCount, isFlag, isNodeId, isNumber, isText, orNull } from '@lockstep/kernel';
 import type { NodeId } from '@lockstep/kernel';
-import type { LogMemberStatus } from '@lockstep/raft-log';
+import type { DiskUsage, LogMemberStatus } from '@lockstep/raft-log';
 
 import type { NodeEffects } from '../admin/effect-types.ts';
 import type { ListQuery, Page } from '../admin/paging.ts';
 import type { ComparisonOutcome } from '../admin/comparison-types.ts';
 import type * as admin from '../admin/types.ts';
-import type { Alarm } from '../alarms/types.ts';
+import type { Alarm, AlarmChange } from '../alarms/types.ts';
 import type { SettingsCheck } from '../settings/applied-settings.ts';
 import type { Departures, Explanation, NodeClientsView } from '../explain/types.ts';
 import type {
@@ -116,6 +116,12 @@ export class NodeRequests extends RequestRouter {
     clientsMs,
   ).withStandby();
 
+  /** See `RunnerOptions.reportLostChannel`. */
+  readonly lostChannel: NodeRequest<[node: NodeId], true> = this.toNode(
+    valueAt('lostChannel', isNodeId),
+    exactly(true),
+  );
+
   // Backups and imports
 
   /** The position up to which the master has applied the log. */
@@ -222,10 +228,14 @@ export class NodeRequests extends RequestRouter {
 
   // Monitoring
 
-  readonly alarms: NodeRequest<[], readonly Alarm[]> = this.toNode(
-    fixedAt('alarms'),
-    arrayOf(check.isAlarm),
-  ).withStandby();
+  readonly alarms: NodeRequest<[], readonly Alarm[]> = this.toNode(fixedAt('alarms'), arrayOf(check.isAlarm))
+    .withStandby()
+    .withWitnesses();
+  /** Publishes the advisory for an alarm of a witness, which is not attached to the master. */
+  readonly adviseAlarm: MasterRequest<[AlarmChange], true> = this.toMaster(
+    valueAt('adviseAlarm', check.isAlarmChange),
+    exactly(true),
+  );
   readonly figures: NodeRequest<[], readonly NodeFiguresReply[]> = this.toNode(
     fixedAt('figures'),
     arrayOf(check.isFigures),
@@ -257,6 +267,11 @@ export class NodeRequests extends RequestRouter {
   readonly diskPressure: NodeRequest<[], { readonly pressure: string }> = this.toNode(
     fixedAt('diskPressure'),
     check.isDiskPressure,
+  );
+  /** See `DiskReport.measure`. */
+  readonly diskUsage: NodeRequest<[], DiskUsage | 'none'> = this.toNode(
+    fixedAt('diskUsage'),
+    either(check.isDiskUsage, exactly('none')),
   );
   /** Null: the node does not know the broker's settings yet, which may bring it users. */
   readonly hasUsers: NodeRequest<[], { readonly hasUsers: boolean | null }> = this.toNode(

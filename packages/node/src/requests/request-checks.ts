@@ -28,12 +28,13 @@ import {
   withSomeFields,
 } from '@lockstep/kernel';
 import type { JsonCheck } from '@lockstep/kernel';
+import type { DiskUsage } from '@lockstep/raft-log';
 
 import type { ComparisonOutcome } from '../admin/comparison-types.ts';
 import type { AccessEffect, NodeEffects } from '../admin/effect-types.ts';
 import type { ListQuery, Page } from '../admin/paging.ts';
 import type * as admin from '../admin/types.ts';
-import type { Alarm } from '../alarms/types.ts';
+import type { Alarm, AlarmChange } from '../alarms/types.ts';
 import type { SettingsCheck } from '../settings/applied-settings.ts';
 import type { DestinationRule } from '../settings/destination-policies.ts';
 import { parseDestination } from '../explain/subject.ts';
@@ -289,6 +290,15 @@ export const isHandOverOutcome: JsonCheck<HandOverOutcome> = outcomeWith('topics
 // Monitoring
 
 export const isAlarm: JsonCheck<Alarm> = withSomeFields<Alarm>({ node: isNodeId, reason: isText });
+export const isAlarmChange: JsonCheck<AlarmChange> = withFields<AlarmChange>({
+  event: either(exactly('started'), exactly('stopped')),
+  code: isText,
+  severity: isText,
+  about: orNull(isText),
+  reason: isText,
+  remedy: isText,
+  node: isNodeId,
+});
 export const isFigures: JsonCheck<NodeFiguresReply> = withSomeFields<NodeFiguresReply>({
   node: isNodeId,
   connections: isNumber,
@@ -356,6 +366,11 @@ export const isClock: JsonCheck<admin.ClockView> = withFields<admin.ClockView>({
 });
 export const isClockRequest: JsonCheck<admin.ClockRequest> = withFields({ force: isFlag });
 export const isClockOutcome: JsonCheck<admin.ClockOutcome> = outcomeWith('byMs');
+export const isDiskUsage: JsonCheck<DiskUsage> = withFields<DiskUsage>({
+  ownBytes: isNumber,
+  freeBytes: isNumber,
+  totalBytes: isNumber,
+});
 export const isDiskPressure: JsonCheck<{ readonly pressure: string }> = withFields({ pressure: isText });
 export const isHasUsers: JsonCheck<{ readonly hasUsers: boolean | null }> = withFields({ hasUsers: orNull(isFlag) });
 export const isUsersDigest: JsonCheck<{ readonly usersDigest: string | null }> = withFields({

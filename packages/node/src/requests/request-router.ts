@@ -130,6 +130,7 @@ export class MasterRequest<Args extends Arguments, Reply> extends RequestKind<Ar
 export class NodeRequest<Args extends Arguments, Reply> extends RequestKind<Args, Reply> {
   readonly #timeoutMs: number | undefined;
   #asksStandby = false;
+  #asksWitnesses = false;
 
   constructor(ports: RequestPorts, form: RequestForm<Args>, isReply: JsonCheck<Reply>, timeoutMs?: number) {
     super(ports, form, isReply);
@@ -139,6 +140,12 @@ export class NodeRequest<Args extends Arguments, Reply> extends RequestKind<Args
   /** Makes `askOthers` and `collect` also ask the standby members that are up. They never count as missing. */
   withStandby(): this {
     this.#asksStandby = true;
+    return this;
+  }
+
+  /** Like `withStandby`, for the witnesses. */
+  withWitnesses(): this {
+    this.#asksWitnesses = true;
     return this;
   }
 
@@ -154,14 +161,17 @@ export class NodeRequest<Args extends Arguments, Reply> extends RequestKind<Args
   async askOthers(...args: Args): Promise<NodeAnswers<Reply>> {
     const { node, members } = this.ports;
     const others = members().filter(
-      ({ id, part }) => id !== node && part !== 'witness' && (part !== 'standby' || this.#asksStandby),
+      ({ id, part }) =>
+        id !== node && (part !== 'witness' || this.#asksWitnesses) && (part !== 'standby' || this.#asksStandby),
     );
     const replies = await Promise.all(
       others.map(async ({ id, alive }) => (alive ? (await this.ask(id, ...args)).reply : undefined)),
     );
     return {
       items: replies.filter((reply) => reply !== undefined),
-      missing: others.filter(({ part }, i) => replies[i] === undefined && part !== 'standby').map(({ id }) => id),
+      missing: others
+        .filter(({ part }, i) => replies[i] === undefined && part !== 'standby' && part !== 'witness')
+        .map(({ id }) => id),
     };
   }
 

@@ -75,6 +75,8 @@ export class BrokerRunner implements BrokerPort {
   #spareEffects: BrokerEffect[] = [];
   #isStopping = false;
   #isServing = false;
+  /** A master has accepted this node, which has not applied enough of the log since then to serve clients. */
+  #isCatchingUp = false;
   #isTurnRequested = false;
   #isNextTurnRequested = false;
   readonly #wakeTimer: WakeTimer;
@@ -120,8 +122,10 @@ export class BrokerRunner implements BrokerPort {
       onConnected: () => this.#handleMasterConnected(),
       onOutageTimeout: () => this.#disconnectClients('no master'),
       onDisconnected: () => this.#handleMasterLost(),
+      onCheck: () => this.#checkLog(),
       onMessage: (message) => {
         broker.edge.handleMasterMessage(message, this.#effects);
+        if (message.type === 'attached') this.#handleAcceptance();
         wake();
       },
     });
@@ -145,7 +149,8 @@ export class BrokerRunner implements BrokerPort {
     this.#stallDetector = new StallDetector({
       clock,
       waitMs: options.masterWaitMs,
-      isWaiting: () => broker.edge.waitsForApply,
+      // A witness has no state, so its attachment never completes.
+      isWaiting: () => broker.edge.waitsForApply && !options.log().isWitness,
       appliedIndex: () => broker.replica.applied,
       onStalled: () => this.#disconnectClients('this node is behind the master and makes no progress'),
     });
@@ -181,7 +186,7 @@ export class BrokerRunner implements BrokerPort {
   }
 
   /**
-   * This node is connected to the master but has applied nothing for too long. Its clients should connect to another
+   * This node is connected to the master but has made no progress for too long. Its clients should connect to another
    * node.
    */
   get isStalled(): boolean {
@@ -336,6 +341,22 @@ export class BrokerRunner implements BrokerPort {
     this.wake();
   }
 
+  /**
+   * A master that does not hear this node through the log sends it no entries, and drops each of its channels before the
+   * first periodic check. So each acceptance counts as a check too.
+   */
+  #handleAcceptance(): void {
+    this.#isCatchingUp = !this.#broker.edge.isAccepted;
+    this.#checkLog();
+  }
+
+  #checkLog(): void {
+    const { isPending, steps } = this.#options.log().progress;
+    const wasStalled = this.isStalled;
+    this.#stallDetector.checkLog({ isPending: isPending || this.#isCatchingUp, steps });
+    if (wasStalled && !this.isStalled) this.wake();
+  }
+
   #handleMasterLost(): void {
     this.#broker.edge.detach(this.#effects);
     this.#stallDetector.reset();
@@ -368,7 +389,9 @@ export class BrokerRunner implements BrokerPort {
   }
 
   #reportServing(): void {
-    const isServing = this.#broker.edge.isAccepted && !this.isStalled;
+    const { isAccepted } = this.#broker.edge;
+    if (isAccepted) this.#isCatchingUp = false;
+    const isServing = isAccepted && !this.isStalled;
     if (isServing === this.#isServing) return;
     this.#isServing = isServing;
     this.#options.onServing?.(isServing);

@@ -10,9 +10,17 @@ export interface RunnerLog
     CommandLog,
     Pick<
       ReplicatedLog,
-      'leading' | 'isMember' | 'isSilent' | 'notifyCommits' | 'dialChannel' | 'payload' | 'readPayloads'
+      | 'leading'
+      | 'isMember'
+      | 'isSilent'
+      | 'notifyCommits'
+      | 'dialChannel'
+      | 'payload'
+      | 'readPayloads'
+      | 'progress'
+      | 'isWitness'
     > {
-  readonly raft: { readonly persistedIndex: number } | null;
+  readonly raft: { readonly persistedIndex: number; readonly isInContact: boolean } | null;
   readonly otherStateHolders: readonly NodeId[];
   readonly dead: { has(node: NodeId): boolean };
 }
@@ -38,6 +46,8 @@ export interface RunnerOptions {
   readonly leaseMs: number;
   /** How long clients stay connected without a master, or to a node that makes no progress. */
   readonly masterWaitMs: number;
+  /** Tells the master, over the connections of the log, that this node has lost its channel. */
+  readonly reportLostChannel: (master: NodeId) => void;
   /** See `Disk.avoidBlocking`. */
   readonly avoidBlocking: () => void;
 }

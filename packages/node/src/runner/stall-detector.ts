@@ -1,7 +1,10 @@
 import type { Clock, Timer } from '@lockstep/kernel';
+import type { ReplicatedLog } from '@lockstep/raft-log';
 
 /** Number of checks within `waitMs`. A stall is reported at most one check interval late. */
 const checksPerWait = 4;
+/** At most this much of the time between two calls of `checkLog` counts. The process may have been suspended. */
+const logCheckMsMax = 3000;
 
 export interface StallDetectorPorts {
   readonly clock: Clock;
@@ -19,6 +22,10 @@ export interface StallDetectorPorts {
  * applied. For example, the installation of a snapshot takes long, the snapshot lacks records that no member provides,
  * or the disk hangs. The master still hears the node, so the node's lease does not expire, but the node's clients
  * should connect to another node.
+ *
+ * Some clients, such as the readers of a stream, wait without a request. So the node is also stalled if the log itself
+ * has work and gets no further (`checkLog`). Since nobody is known to wait then, any step counts as progress, such as a
+ * part of a snapshot.
  */
 export class StallDetector {
   readonly #ports: StallDetectorPorts;
@@ -26,14 +33,17 @@ export class StallDetector {
   /** Number of consecutive checks without progress. */
   #checksWithoutProgress = 0;
   #isStalled = false;
+  /** The log's pending work at the last check, and for how long it has not moved; null: there was none. */
+  #logWait: { readonly steps: number; readonly checkedAtMs: number; readonly forMs: number } | null = null;
+  #isLogStalled = false;
 
   constructor(ports: StallDetectorPorts) {
     this.#ports = ports;
   }
 
-  /** True until an entry is applied. */
+  /** True until the node makes progress. */
   get isStalled(): boolean {
-    return this.#isStalled;
+    return this.#isStalled || this.#isLogStalled;
   }
 
   /** Starts the checks if something waits. Call it at the end of each turn. */
@@ -55,9 +65,22 @@ export class StallDetector {
     });
   }
 
+  /** Call it periodically. A new connection to the master does not restart this wait, because it repairs no disk. */
+  checkLog({ isPending, steps }: ReplicatedLog['progress']): void {
+    const { clock, waitMs, onStalled } = this.#ports;
+    const checkedAtMs = clock.monotonicMs();
+    const before = this.#logWait;
+    const standsStill = isPending && before?.steps === steps;
+    const forMs = standsStill ? before.forMs + Math.min(checkedAtMs - before.checkedAtMs, logCheckMsMax) : 0;
+    this.#logWait = isPending ? { steps, checkedAtMs, forMs } : null;
+    const wasStalled = this.isStalled;
+    this.#isLogStalled = forMs >= waitMs;
+    if (this.#isLogStalled && !wasStalled) onStalled();
+  }
+
   /** An entry has been applied. */
   notifyProgress(): void {
-    this.#isStalled = false;
+    this.#isStalled = this.#isLogStalled = false;
   }
 
   /** The connection to the master has changed or was lost. */

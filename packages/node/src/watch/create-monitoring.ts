@@ -6,7 +6,7 @@ import type { AlarmPolicies } from '../alarms/alarm-policy.ts';
 import { AlarmRegistry } from '../alarms/alarm-registry.ts';
 import { AlarmService } from '../alarms/alarm-service.ts';
 import { ClockAlarms, clockDifferenceAlarms } from '../alarms/clock-alarms.ts';
-import { createWaitingClientsCheck, SubscriberAlarms } from '../alarms/client-alarms.ts';
+import { createWaitingClientsCheck, stallAlarm, SubscriberAlarms } from '../alarms/client-alarms.ts';
 import { ConnectionAlarms } from '../alarms/connection-alarms.ts';
 import { LargestQueues } from '../alarms/largest-queues.ts';
 import { createMemoryCheck } from '../memory/memory-alarm.ts';
@@ -23,6 +23,7 @@ import {
 import { memberAlarms } from '../alarms/member-alarms.ts';
 import { QueueAlarms } from '../alarms/queue-alarms.ts';
 import { UserAlarms } from '../alarms/user-alarms.ts';
+import { fillingWitnessAlarms, witnessDiskAlarms } from '../alarms/witness-alarms.ts';
 import type { AlarmCheck } from '../alarms/types.ts';
 import type { Explainer } from '../explain/explainer.ts';
 import { BrokerHistory } from '../history/broker-history.ts';
@@ -100,12 +101,8 @@ function createAlarms(
   return new AlarmService({
     requests,
     clock,
-    book: new AlarmRegistry({
-      node,
-      clock,
-      log: options.log,
-      publishAdvisory: (advisoryEvent) => runner.publishAdvisory(advisoryEvent),
-    }),
+    book: createAlarmRegistry(parts),
+    isWitness: (member) => log.raft?.configuration.witnesses.includes(member) === true,
     finders: [
       () => {
         const { members, raft, holder, awaited, site, gate } = log.status;
@@ -121,6 +118,7 @@ function createAlarms(
           isWitness: cluster.witness === true,
           removed: log.removedEntries,
           waiting: status().waiting ?? null,
+          heardMaster: raft?.role === 'follower' ? parts.master() : null,
           lookups: lookups(),
         });
       },
@@ -129,6 +127,7 @@ function createAlarms(
       () => lostEndAlarms(log.status),
       lookups,
       createSpaceCheck(parts),
+      () => parts.witnessDisks.filling.flatMap((witness) => fillingWitnessAlarms(witness, log.status.members)),
       ...createClientLimitChecks(clock, clientLimits, limits),
       createMemoryCheck(clock, runner.memory, () => broker.replica.state.costs.memoryBytes),
       () => parts.hostLimits.findAlarms(broker.master?.admission ?? null),
@@ -149,9 +148,26 @@ function createAlarms(
   });
 }
 
+function createAlarmRegistry({ options, log, requests, runner }: NodeParts): AlarmRegistry {
+  requests.adviseAlarm.serve((change) => {
+    runner.publishAdvisory({ kind: 'Alarm', destination: null, details: { ...change } });
+    return true;
+  });
+  return new AlarmRegistry({
+    node: options.node,
+    clock: options.clock,
+    log: options.log,
+    publishAdvisory(advisoryEvent) {
+      if (log.isWitness) void requests.adviseAlarm.ask(advisoryEvent.details);
+      else runner.publishAdvisory(advisoryEvent);
+    },
+  });
+}
+
 function createSpaceCheck({ options, log, broker }: NodeParts): AlarmCheck {
   const largest = new LargestQueues(options.clock, broker.status);
   return () => {
+    if (log.isWitness) return witnessDiskAlarms(log.disk.state);
     const { messages, bytes } = broker.status.messageTotals;
     const ofStore = storeAlarms({
       broker,
@@ -172,7 +188,7 @@ function createSpaceCheck({ options, log, broker }: NodeParts): AlarmCheck {
 
 /** The checks that ask `explain` why messages do not move. */
 function createStallChecks(
-  { options, log, broker }: NodeParts,
+  { options, log, broker, runner }: NodeParts,
   links: NodeLinking['nodeLinks'],
   explainer: Explainer,
 ): readonly AlarmCheck[] {
@@ -197,12 +213,16 @@ function createStallChecks(
       isDefaultDeadLetterQueue(queue) || options.destinations?.isForDeadLetters(queue) === true,
   });
   const subscribers = new SubscriberAlarms({ ...common, subscribers: () => broker.edge.eachBusySubscriber() });
+  const checkWaitingClients = createWaitingClientsCheck(node, clock, explainer, () => {
+    return { committed: log.status.raft?.commitIndex ?? 0, applied: broker.replica.applied };
+  });
   return [
     () => queues.check(),
     () => subscribers.check(),
-    createWaitingClientsCheck(node, clock, explainer, () => {
-      return { committed: log.status.raft?.commitIndex ?? 0, applied: broker.replica.applied };
-    }),
+    () => {
+      const lasting = log.isWitness ? [] : checkWaitingClients();
+      return runner.isStalled ? [stallAlarm(node, log.isWitness)] : lasting;
+    },
   ];
 }
 

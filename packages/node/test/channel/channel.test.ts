@@ -81,9 +81,10 @@ class Bench {
       return this.#dial();
     };
     const times = { masterWaitMs: 30_000, leaseMs: 5000 };
-    const options = { node: 'b', run: 'r', clock, logger, channelLimits: limits, ...times };
+    const options = { node: 'b', run: 'r', clock, logger, channelLimits: limits, reportLostChannel() {}, ...times };
     this.masterConnection = new MasterConnection({ ...options, log: () => ({ dialChannel }) } as never, {
       onOutageTimeout() {},
+      onCheck() {},
       onConnected: () => {
         this.atNode.push('opened');
         this.masterConnection.flush();

@@ -1,3 +1,5 @@
+import type { NodeId } from '@lockstep/kernel';
+
 import type { NodeRequests } from '../../src/requests/node-requests.ts';
 
 /** One exchange as it is sent between nodes. */
@@ -265,6 +267,30 @@ export const wireSamples: { readonly [Name in keyof NodeRequests]: WireSample<Na
     args: [{ force: false }],
     request: '{"setTime":{"force":false}}',
     reply: '{"done":true,"byMs":-1}',
+  },
+  diskUsage: {
+    to: 'node',
+    args: [],
+    request: '{"diskUsage":true}',
+    reply: '{"ownBytes":1,"freeBytes":2,"totalBytes":4}',
+  },
+  lostChannel: { to: 'node', args: ['b' as NodeId], request: '{"lostChannel":"b"}', reply: 'true' },
+  adviseAlarm: {
+    to: 'master',
+    args: [
+      {
+        event: 'started',
+        code: 'disk-full',
+        severity: 'critical',
+        about: null,
+        reason: 'full',
+        remedy: 'free space',
+        node: 'w' as NodeId,
+      },
+    ],
+    request:
+      '{"adviseAlarm":{"event":"started","code":"disk-full","severity":"critical","about":null,"reason":"full","remedy":"free space","node":"w"}}',
+    reply: 'true',
   },
   diskPressure: { to: 'node', args: [], request: '{"diskPressure":true}', reply: '{"pressure":"soft"}' },
   hasUsers: { to: 'node', args: [], request: '{"hasUsers":true}', reply: '{"hasUsers":null}' },

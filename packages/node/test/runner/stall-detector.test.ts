@@ -94,3 +94,20 @@ t.test('a reset ends a stall and stops the checks until the next start', async (
   watch.detector.reset();
   t.notOk(watch.detector.isStalled);
 });
+
+t.test('a log that stands still is a stall without any request, also across new connections', async (t) => {
+  const watch = new Watch();
+  const check = async (isPending: boolean, ...progress: readonly number[]): Promise<boolean> => {
+    for (const steps of progress) {
+      await watch.pass(500);
+      watch.detector.reset();
+      watch.detector.checkLog({ isPending, steps });
+    }
+    return watch.detector.isStalled;
+  };
+  t.notOk(await check(false, 1, 1, 1, 1), 'an idle log');
+  t.notOk(await check(true, 1, 1, 2, 2, 3, 3), 'a slow log');
+  t.ok(await check(true, 3, 3, 3));
+  t.equal(watch.stalls, 1);
+  t.notOk(await check(true, 4));
+});

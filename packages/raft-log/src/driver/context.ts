@@ -5,6 +5,7 @@ import { DiskLimits } from './disk-limits/disk-limits.ts';
 import { capLevels } from './levels.ts';
 import type { FeatureLevelRange } from './levels.ts';
 import type { LiveSet } from './live-set.ts';
+import { isWitness } from './membership/founding-configuration.ts';
 import { MemberDirectory } from './membership/member-directory.ts';
 import type { PeerMessage } from './peers/messages.ts';
 import type { PeerTransport } from './peers/peer-transport.ts';
@@ -83,6 +84,7 @@ export class DriverContext {
       log,
       disk,
       ownBytes: () => storage.diskBytes,
+      isWitness: isWitness(options, storage),
       failed: this.fail,
     });
     this.members = new MemberDirectory(

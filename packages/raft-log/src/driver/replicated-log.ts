@@ -29,7 +29,7 @@ import { writeStoredFormats } from './storage/formats-file.ts';
 import type { StateMachine } from './types.ts';
 
 /** State of the disk, for the users of the log. */
-export interface DiskReport extends Readonly<Pick<DiskLimits, 'state' | 'usage' | 'room' | 'onChange'>> {
+export interface DiskReport extends Readonly<Pick<DiskLimits, 'state' | 'usage' | 'room' | 'onChange' | 'measure'>> {
   /** Sets the handler that replaces `transferLeadership(to)` when this member leads and its disk is too slow. */
   onSlow(handler: (to: NodeId) => void): void;
 }
@@ -89,6 +89,7 @@ export class ReplicatedLog {
       get room() {
         return diskLimits().room;
       },
+      measure: () => diskLimits().measure(),
       onChange: (listener) => this.#register(() => diskLimits().onChange(listener)),
       onSlow: (handler) => void (onSlow = handler),
     };
@@ -179,6 +180,23 @@ export class ReplicatedLog {
    */
   get leading(): boolean {
     return this.#context.leading;
+  }
+
+  /** Whether this member has no state machine. The cluster decides that, whatever `options.witness` says. */
+  get isWitness(): boolean {
+    return this.#loop?.snapshots.isWitness === true;
+  }
+
+  /**
+   * `isPending`: entries wait to be written or applied. `steps` changes whenever this member gets further with the log.
+   * Data that arrives counts only while the disk has nothing to write, because a leader also sends to a hanging disk.
+   */
+  get progress(): { readonly isPending: boolean; readonly steps: number } {
+    const { raft, appliedIndex, transport } = this.#context;
+    if (raft === null) return { isPending: false, steps: 0 };
+    const isWriting = raft.persistedIndex < raft.lastIndex;
+    const steps = raft.persistedIndex + appliedIndex + (isWriting ? 0 : transport!.transferSteps);
+    return { isPending: isWriting || appliedIndex < raft.commitIndex, steps };
   }
 
   /** Address of the peer listener; null without one. */

@@ -1,3 +1,4 @@
+import { witnessLimit } from '@lockstep/core';
 import { hostOption, messageFragmentsMax, quoteForError } from '@lockstep/kernel';
 import type { Frame, StompError, StompErrorCode } from '../codec/index.ts';
 import type { PendingBrokerRequest } from './pending-broker-request.ts';
@@ -120,8 +121,9 @@ export function hostIsFull({ command }: PendingBrokerRequest, message: string): 
 
 /** Like `refusedByBroker`, for a limit of the whole broker. */
 export function storeIsFull(request: PendingBrokerRequest, message: string): FrameError {
-  const hint =
-    'The broker accepts it when consumers or an operator have made room. `lockstep alarms` names what takes the room.';
+  const hint = message.includes(witnessLimit)
+    ? 'The broker accepts it when the absent node is back, or an operator has acted. `lockstep alarms` names the remedy.'
+    : 'The broker accepts it when consumers or an operator have made room. `lockstep alarms` names what takes the room.';
   return refusedByBroker(request, message).with({ hint });
 }
 

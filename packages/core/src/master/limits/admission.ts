@@ -7,7 +7,7 @@ import type { Declaration } from '../../model/declarations.ts';
 import { readRouteTopic } from '../../model/destinations/topic-route.ts';
 import { hasFeature } from '../../model/features.ts';
 import type { BrokerOptions, DiskRoom } from '../../model/options.ts';
-import { badDestination, hostClosed, hostFull, storeFull, tooLarge } from '../../model/refusals.ts';
+import { badDestination, hostClosed, hostFull, storeFull, tooLarge, witnessLimit } from '../../model/refusals.ts';
 import type { Refusal } from '../../model/requests.ts';
 import { isStreamByPolicy } from '../../model/stream-rules.ts';
 import type { Cost } from '../../state/limits/cost-account.ts';
@@ -219,6 +219,11 @@ export class CostAdmission {
     return this.#refusalOf(this.newCost().addMessages(message), 'received');
   }
 
+  /** Returns why a topic message that no queue stores is refused. It goes through the log while a node is absent. */
+  refusalOfUnstored(destination: string): Refusal | null {
+    return this.#options.isWitnessFull() ? storeFull(destination, witnessLimit) : null;
+  }
+
   /** Reserves the cost of a message in the next proposal, whatever the limits say. */
   reserve(message: PricedMessage): void {
     const { destination, size } = message;
@@ -243,6 +248,11 @@ export class CostAdmission {
   /** True if the store accepts no message that makes it grow. */
   get isStoreFull(): boolean {
     return this.#state.costs.all.storeBytes >= this.#options.storeBytesMax || this.#options.sendsRefused() !== null;
+  }
+
+  /** See `BrokerOptions.sendsRefused`. */
+  get diskRefusal(): string | null {
+    return this.#options.sendsRefused();
   }
 
   get areStreamsFull(): boolean {
@@ -390,6 +400,7 @@ export class CostAdmission {
    * limited to `spareBytes`.
    */
   #fitsOnFullDisk({ isExchange, all, writtenBytes }: NetCost, kind: CostKind): boolean {
+    if (this.#options.isWitnessFull()) return false;
     const makesRoom =
       kind === 'received' ? this.forwards.allowanceOf(broker, 'storeBytes') > 0 : isExchange && all.storeBytes <= 0;
     return makesRoom && this.#spentBytes + writtenBytes <= this.#options.diskRoom().spareBytes;

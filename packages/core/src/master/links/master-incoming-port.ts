@@ -229,11 +229,16 @@ export class MasterIncomingPort implements IncomingPort {
   }
 
   deliverUnstored({ destination, timestampMs, ...message }: ForwardedMessage): void {
-    const { advisories, topicDispatcher, distribution, streams } = this.#context;
+    const { advisories, topicDispatcher, distribution, streams, options, state } = this.#context;
     const received = { ...advisories.nextId(), stored: 0, destination, timestampMs, message: copyMessage(message) };
     const publication = { type: 'publish', ...received } as const;
-    if (distribution.isConfirmed) {
-      const after = Math.max(this.#lastStoredPosition, this.#lastInterestPosition);
+    const after = Math.max(this.#lastStoredPosition, this.#lastInterestPosition);
+    if (options.isWitnessFull()) {
+      // The log must not grow, and this message cannot be refused. So only the attached nodes get it, unless it would
+      // overtake an earlier one.
+      const isInOrder = distribution.completed === distribution.last && after <= state.applied;
+      if (isInOrder) topicDispatcher.publish(publication, false);
+    } else if (distribution.isConfirmed) {
       distribution.add(publication, after);
     } else {
       // Some node runs an earlier version. This message is numbered in the same series as the advisories, and that node

@@ -64,6 +64,9 @@ export class Advisories {
   /** Handles an event that a node reports. */
   handleNodeEvent(node: string, advisoryEvent: AdvisoryEvent): void {
     const { destination, details } = advisoryEvent;
+    // An alarm names its node, which may be a witness for which this node speaks.
+    if (advisoryEvent.kind === 'Alarm')
+      return this.publishEvent({ ...advisoryEvent, details: { ...details, node: details['node'] ?? node } });
     if (advisoryEvent.kind !== 'Producer' || destination === null)
       return this.publishEvent({ ...advisoryEvent, details: { ...details, node } });
     const byNode = this.#producers.get(destination) ?? new Map<string, number>();

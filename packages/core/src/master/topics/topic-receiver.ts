@@ -269,6 +269,8 @@ export class TopicReceiver {
     // All replicas must know the id, so that the next master detects a duplicate. The applied entry itself determines
     // which other brokers receive the message.
     const isStored = route !== null || id !== '' || this.#isStoredForBrokers(destination, message);
+    const refusal = isStored ? null : this.#context.limits.refusalOfUnstored(destination);
+    if (refusal !== null) return refusal;
     if (!isStored) distribution.add(publication.keep());
     const outcome = isStored ? this.#store(publication, route ?? encodeEmptyRoute(destination)) : 0;
     if (typeof outcome === 'number') router.reportMissed();

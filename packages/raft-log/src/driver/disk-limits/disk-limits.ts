@@ -41,6 +41,8 @@ export interface DiskLimitsPorts {
   readonly disk: ReservedDisk;
   /** Size of the node's own files without the reserve. */
   readonly ownBytes: () => number;
+  /** The limits of a witness slow and refuse nothing, so it does not log that they do. */
+  readonly isWitness?: boolean;
   readonly failed: (error: unknown) => void;
 }
 
@@ -102,6 +104,17 @@ export class DiskLimits {
   /** Called after the pressure has changed. */
   onChange(listener: (state: DiskState) => void): void {
     this.#listeners.push(listener);
+  }
+
+  /**
+   * Measures the disk now. `freeBytes` includes the reserve, so it is what the node can write before it must stop. Null:
+   * the size of the disk is unknown.
+   */
+  async measure(): Promise<DiskUsage | null> {
+    const { disk, ownBytes } = this.#ports;
+    const { totalBytes, freeBytes } = await disk.space();
+    if (totalBytes === Infinity) return null;
+    return { ownBytes: ownBytes(), freeBytes: freeBytes + (disk.isAllocated ? disk.reserveBytes : 0), totalBytes };
   }
 
   /** Checks the disk now and then every second. */
@@ -190,6 +203,11 @@ export class DiskLimits {
     const previous = this.#state;
     if (state.pressure === previous.pressure) return;
     this.#state = state;
+    if (this.#ports.isWitness !== true) this.#logState(state, logFields);
+    for (const listener of this.#listeners) listener(state);
+  }
+
+  #logState(state: DiskState, logFields: Readonly<Record<string, number>>): void {
     const { log } = this.#ports;
     if (state.pressure === 'none') log.info('disk space is available again: SENDs are accepted');
     else if (state.pressure === 'soft') log.warn(`${state.reason}: producers are throttled`);
@@ -198,6 +216,5 @@ export class DiskLimits {
         `${state.reason}: SENDs are refused until disk space is available again; consumers are not affected`,
         logFields,
       );
-    for (const listener of this.#listeners) listener(state);
   }
 }

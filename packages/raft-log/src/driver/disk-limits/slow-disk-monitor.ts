@@ -80,7 +80,9 @@ export class SlowDiskMonitor {
   }
 }
 
-/** Whether the member is alive, may vote, and has every committed entry on disk. */
-function canLead({ alive, standing, state, matchIndex }: PeerProgress, { commitIndex }: RaftStatus): boolean {
+/** Whether the member is alive, may vote, is no witness, and has every committed entry on disk. */
+function canLead({ id, alive, standing, state, matchIndex }: PeerProgress, status: RaftStatus): boolean {
+  const { commitIndex, configuration } = status;
+  if (configuration.configuration.witnesses.includes(id)) return false;
   return alive && standing === 'voter' && state === 'replicate' && matchIndex >= commitIndex;
 }

@@ -23,6 +23,7 @@ import { SnapshotTaker } from './snapshot-taker.ts';
  */
 export class Snapshots {
   readonly taker: SnapshotTaker;
+  readonly isWitness: boolean;
   /** A complete snapshot from a leader. The Raft node decides in this turn whether to install it. */
   received: DownloadedSnapshot | null = null;
   /**
@@ -33,7 +34,6 @@ export class Snapshots {
   isInstallingShape = false;
   readonly #context: DriverContext;
   readonly #raft: RaftNode;
-  readonly #isWitness: boolean;
   readonly #fetcher: RecordFetcher;
   readonly #server: RecordServer;
   readonly #sender: SnapshotSender;
@@ -52,10 +52,10 @@ export class Snapshots {
     const repair = (positions: readonly number[]): Promise<unknown> => this.readPayloads(positions);
     this.#context = context;
     this.#raft = raft;
-    this.#isWitness = isWitness(options, storage);
+    this.isWitness = isWitness(options, storage);
     this.#levelLogger = new LevelLogger(context);
     this.#fetcher = new RecordFetcher(context);
-    this.#server = new RecordServer(context, this.#isWitness, (positions) => void repair(positions));
+    this.#server = new RecordServer(context, this.isWitness, (positions) => void repair(positions));
     this.#sender = new SnapshotSender(context, (peer, index, delivered) => this.#onSent(peer, index, delivered));
     this.#download = new SnapshotDownload(context, this.#fetcher, this.#levelLogger, (one) => this.#onArrived(one));
     this.#retention = new LogRetention({
@@ -63,7 +63,7 @@ export class Snapshots {
       matchIndex: (peer) => raft.status.peers.find(({ id }) => id === peer)?.matchIndex ?? null,
       snapshotIndex: () => storage.snapshot?.index ?? 0,
     });
-    this.taker = new SnapshotTaker(context, raft, this.#isWitness, () => {
+    this.taker = new SnapshotTaker(context, raft, this.isWitness, () => {
       this.#maintenance.wake();
       this.#reportSnapshot();
     });
@@ -114,7 +114,7 @@ export class Snapshots {
     const { storage } = context;
     const { received } = this;
     this.received = null;
-    const hasArrived = received === null ? this.#isWitness : received.receiver.index === index;
+    const hasArrived = received === null ? this.isWitness : received.receiver.index === index;
     assert(hasArrived, `no snapshot of entry ${index} has arrived to be installed`);
     assert(index > context.appliedIndex, 'an installed snapshot is ahead of the state');
     // A witness installs only a snapshot's shape: index, term and configuration.

@@ -1,0 +1,45 @@
+import type { DiskState, LogMemberStatus } from '@lockstep/raft-log';
+
+import { formatByteCount, formatList } from '../explain/wording.ts';
+import type { FillingWitness } from '../master/witness-disks.ts';
+import { withSurplusWitnesses } from '../members/member-request.ts';
+import type { AlarmCondition } from './types.ts';
+
+/** The warning begins when a witness has used this share of what it can store. */
+const warningShare = 1 / 3;
+
+const largerDisk = 'stop the witness, and move its data to a larger disk';
+
+/** The master's alarms for a witness that keeps the log for absent members. */
+export function fillingWitnessAlarms(
+  { id, absent, ownBytes, leftBytes, isNeeded }: FillingWitness,
+  members: readonly LogMemberStatus[],
+): readonly AlarmCondition[] {
+  if (ownBytes < warningShare * (ownBytes + leftBytes)) return [];
+  const names = formatList(absent);
+  const cause = `the witness ${id} keeps all traffic for ${names} (${formatByteCount(ownBytes)}), and consuming frees no space`;
+  const removed = withSurplusWitnesses(absent, members).join(' ');
+  const remedy = `bring back or replace ${names}; or ${largerDisk}; or go on with fewer copies: \`lockstep members remove ${removed}\``;
+  if (isNeeded && leftBytes === 0) {
+    const reason = `SENDs are refused: ${cause}; its disk is nearly full`;
+    return [{ code: 'disk-full', severity: 'critical', about: id, reason, remedy }];
+  }
+  const outlook = isNeeded
+    ? `SENDs are refused after another ${formatByteCount(leftBytes)}`
+    : 'it stops when its disk is full';
+  return [{ code: 'disk-filling', severity: 'warning', about: id, reason: `${cause}; ${outlook}`, remedy }];
+}
+
+/** A witness's alarms for the limits of its own disk. */
+export function witnessDiskAlarms({ pressure, reason }: DiskState): readonly AlarmCondition[] {
+  if (pressure === 'none') return [];
+  return [
+    {
+      code: pressure === 'hard' ? 'disk-full' : 'disk-filling',
+      severity: pressure === 'hard' ? 'critical' : 'warning',
+      about: null,
+      reason: `${reason}: this witness needs space for all traffic while another member is down or behind`,
+      remedy: `bring back the members that \`lockstep members\` shows as down or behind; or ${largerDisk}; a witness needs at least four times \`journal.segmentBytes\` of free space`,
+    },
+  ];
+}
