@@ -144,16 +144,16 @@ export const witness: Chapter = async (t, team, load) => {
 
 /** After `witness`: the slave is lost for long, the master goes on alone, and the broker gets three nodes again. */
 export const outage: Chapter = async (t, team, load) => {
-  await team.service('crash', ['b']);
+  await team.service('crash', ['a']);
   await load.progress();
-  const remove = printed('operate/membership', 'lockstep members remove b w').replace(/w$/, 'c');
+  const remove = printed('operate/membership', 'lockstep members remove b w').replace(/b w$/, 'a c');
   t.match(await team.run(remove), 'only one copy of the messages remains');
   team.witness = null;
-  await team.settled(['a']);
+  await team.settled(['b']);
   await team.service('stop', ['c']);
   await load.progress();
-  const voters = ['a'];
-  for (const id of ['b', 'c']) {
+  const voters = ['b'];
+  for (const id of ['a', 'c']) {
     await team.on(id, `rm -r /var/lib/lockstep; sed -i '/witness: true/d' /etc/lockstep/lockstep.yaml`);
     await team.service('start', [id]);
     await team.run(`lockstep members add ${id}=broker-${id}.example:61619`);

@@ -32,8 +32,8 @@ export interface MemberAlarmInput {
   readonly removed: RemovedEntries | null;
   /** Null while this node is connected to a master. */
   readonly waiting: MasterWait | null;
-  /** The master on another node from which this node gets the log; null: none. */
-  readonly heardMaster?: NodeId | null;
+  /** See `MasterConnection.unreachedMaster`. */
+  readonly unreachedMaster?: NodeId | null;
   /** Host names whose lookups are slow or fail. */
   readonly lookups?: readonly AlarmCondition[];
 }
@@ -80,13 +80,14 @@ function availabilityAlarms({
   isWitness = false,
   removed,
   waiting,
-  heardMaster = null,
+  unreachedMaster = null,
   lookups = [],
 }: MemberAlarmInput): readonly AlarmCondition[] {
   if (removed !== null) return [removal(node, removed)];
   if (waiting !== null) {
     if (waiting.forMs < masterlessMs) return [];
-    if (heardMaster !== null && !hasRival) return isWitness ? [] : [noChannel(node, heardMaster, waiting)];
+    if (unreachedMaster !== null && !hasRival && lookups.length === 0)
+      return isWitness ? [] : [noChannel(node, unreachedMaster, waiting)];
     const alarm = isNew
       ? notMember(node, holder, isWitness)
       : noMajority(node, members, waiting, lookups.length > 0, isWitness);
@@ -115,7 +116,7 @@ function availabilityAlarms({
 function noChannel(node: NodeId, master: NodeId, { forMs }: MasterWait): AlarmCondition {
   const reason = `node ${node} hears the master ${master}, but has had no channel to it for ${formatDuration(forMs)}, so it serves no clients`;
   const remedy = `check that ${node} can open new connections to the peer port of ${master}: firewalls, host names and certificates`;
-  return { code: 'clients-wait', severity: 'warning', about: node, reason, remedy };
+  return { code: 'clients-wait', severity: 'warning', about: node, reason, remedy, afterMs: masterlessMs };
 }
 
 function removal(node: NodeId, entries: RemovedEntries): AlarmCondition {

@@ -43,6 +43,8 @@ const codec = { write: writeNodeMessage, read: readMasterMessage };
  * node through the log. The node then reports the loss, so that its lease begins.
  */
 export class MasterConnection {
+  /** The master that the log knows, if the channel to it has died or cannot be opened; otherwise null. */
+  unreachedMaster: NodeId | null = null;
   readonly #options: RunnerOptions;
   readonly #handlers: MasterConnectionHandlers;
   readonly #lease: LeaseWatch;
@@ -101,6 +103,7 @@ export class MasterConnection {
     if (master === this.#master || this.#closed) return;
     this.#disconnect();
     this.#master = master;
+    this.unreachedMaster = null;
     this.#silence.deadChannels = 0;
     this.#reportAtMs = this.#options.clock.monotonicMs() + reopenMs;
     if (master === node) this.#connect('here');
@@ -156,6 +159,7 @@ export class MasterConnection {
     const { silentMs } = this.#silence;
     const master = this.#master!;
     logger.warn(`the channel to node ${master} is silent, although that node runs: opening a new one`, { silentMs });
+    this.unreachedMaster = master;
     this.#beginOutage(Math.max(0, Math.min(silentMs, masterWaitMs - reopenMs)));
     this.#reportIfDue(master);
     this.reset();
@@ -165,11 +169,12 @@ export class MasterConnection {
     const { clock, reportLostChannel } = this.#options;
     if (clock.monotonicMs() < this.#reportAtMs) return;
     this.#reportAtMs = clock.monotonicMs() + reopenMs;
+    this.unreachedMaster = master;
     reportLostChannel(master);
   }
 
   #endOutage(): void {
-    this.#outageSinceMs = null;
+    this.#outageSinceMs = this.unreachedMaster = null;
     this.#silence.deadChannels = 0;
     this.#outageTimer?.cancel();
   }

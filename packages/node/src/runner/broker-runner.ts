@@ -9,7 +9,7 @@ import type {
   SessionEndpoint,
 } from '@lockstep/core';
 import { TurnList } from '@lockstep/kernel';
-import type { InputScheduler, LogPosition, SessionId, TurnTask } from '@lockstep/kernel';
+import type { InputScheduler, LogPosition, NodeId, SessionId, TurnTask } from '@lockstep/kernel';
 import type { CommittedCommand, LeadershipState, LivePositionSource, PayloadRead } from '@lockstep/raft-log';
 
 import { ClientSessions } from '../clients/client-sessions.ts';
@@ -244,6 +244,11 @@ export class BrokerRunner implements BrokerPort {
   /** How long this node has been without a connection to a master; null while it has one. */
   get masterOutage(): Omit<MasterWait, 'clients'> | null {
     return this.#masterConnection.outage;
+  }
+
+  /** See `MasterConnection.unreachedMaster`. */
+  get unreachedMaster(): NodeId | null {
+    return this.#masterConnection.unreachedMaster;
   }
 
   /**

@@ -118,7 +118,7 @@ function createAlarms(
           isWitness: cluster.witness === true,
           removed: log.removedEntries,
           waiting: status().waiting ?? null,
-          heardMaster: raft?.role === 'follower' ? parts.master() : null,
+          unreachedMaster: runner.unreachedMaster,
           lookups: lookups(),
         });
       },
