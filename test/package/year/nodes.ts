@@ -156,7 +156,8 @@ export const outage: Chapter = async (t, team, load) => {
   for (const id of ['a', 'c']) {
     await team.on(id, `rm -r /var/lib/lockstep; sed -i '/witness: true/d' /etc/lockstep/lockstep.yaml`);
     await team.service('start', [id]);
-    await team.run(`lockstep members add ${id}=broker-${id}.example:61619`);
+    // Until node c has started, the master remembers it as a witness.
+    await team.watch(`lockstep members add ${id}=broker-${id}.example:61619`, /is a member at/);
     voters.push(id);
     await team.settled(voters);
   }

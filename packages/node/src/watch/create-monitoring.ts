@@ -117,7 +117,7 @@ function createAlarms(
           hasRival: (site?.rival ?? null) !== null,
           isWitness: cluster.witness === true,
           removed: log.removedEntries,
-          waiting: status().waiting ?? null,
+          waiting: runner.masterOutage === null ? null : (status().waiting ?? null),
           unreachedMaster: runner.unreachedMaster,
           lookups: lookups(),
         });
@@ -214,7 +214,7 @@ function createStallChecks(
   });
   const subscribers = new SubscriberAlarms({ ...common, subscribers: () => broker.edge.eachBusySubscriber() });
   const checkWaitingClients = createWaitingClientsCheck(node, clock, explainer, () => {
-    return { committed: log.status.raft?.commitIndex ?? 0, applied: broker.replica.applied };
+    return { committed: log.raft?.commitIndex ?? 0, applied: broker.replica.applied };
   });
   return [
     () => queues.check(),
