@@ -3,6 +3,8 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import t from 'tap';
 
+import { releasedAddresses } from './released-addresses.ts';
+
 const root = join(import.meta.dirname, '../../..');
 const records = join(root, 'docs/internals/decisions');
 const files = readdirSync(records)
@@ -51,23 +53,22 @@ function withoutCode(markdown: string): string {
   return markdown.replace(/^```.*?^```/gms, '').replace(/`[^`\n]*`/g, '');
 }
 
+/** Whether the file and the heading exist to which a link in the document leads. */
+function exists(document: string, target: string): boolean {
+  const [path = '', fragment] = target.split('#');
+  const file = path === '' ? join(root, document) : join(root, dirname(document), path);
+  if (!existsSync(file)) return false;
+  if (fragment === undefined || !file.endsWith('.md')) return true;
+  const headings = readFileSync(file, 'utf8')
+    .replace(/^```.*?^```/gms, '')
+    .matchAll(/^#+ (.*)$/gm);
+  return [...headings].some(([, heading = '']) => anchor(heading) === fragment);
+}
+
 function deadLinks(document: string): readonly string[] {
-  const markdown = readFileSync(join(root, document), 'utf8');
-  const dead: string[] = [];
-  for (const [, target = ''] of withoutCode(markdown).matchAll(/\]\(([^)\s]+)(?:\s"[^"]*")?\)/g)) {
-    if (/^[a-z]+:/.test(target)) continue;
-    const [path = '', fragment] = target.split('#');
-    const file = path === '' ? join(root, document) : join(root, dirname(document), path);
-    if (!existsSync(file)) {
-      dead.push(target);
-    } else if (fragment !== undefined && file.endsWith('.md')) {
-      const headings = readFileSync(file, 'utf8')
-        .replace(/^```.*?^```/gms, '')
-        .matchAll(/^#+ (.*)$/gm);
-      if (![...headings].some(([, heading = '']) => anchor(heading) === fragment)) dead.push(target);
-    }
-  }
-  return dead;
+  const markdown = withoutCode(readFileSync(join(root, document), 'utf8'));
+  const targets = [...markdown.matchAll(/\]\(([^)\s]+)(?:\s"[^"]*")?\)/g)].map(([, target = '']) => target);
+  return targets.filter((target) => !/^[a-z]+:/.test(target) && !exists(document, target));
 }
 
 const pages = readdirSync(join(root, 'docs'), { recursive: true, encoding: 'utf8' }).filter((name) =>
@@ -125,6 +126,14 @@ t.test('documents that sources and messages name exist', (t) => {
   t.ok(named.length > 20);
   t.same(
     named.filter(({ path }) => !existsSync(join(root, path))),
+    [],
+  );
+  t.end();
+});
+
+t.test('the pages and headings that released versions name still exist', (t) => {
+  t.same(
+    releasedAddresses.filter((address) => !exists('docs/README.md', address)),
     [],
   );
   t.end();
