@@ -6,7 +6,7 @@ import { headerReference } from '@lockstep/stomp-server';
 import { commandOf, print } from './shared/command-line.ts';
 
 const documents = {
-  'docs/operate/configuration.md': configurationDocument,
+  'docs/reference/configuration.md': configurationDocument,
   'docs/reference/headers.md': headerReference,
 };
 

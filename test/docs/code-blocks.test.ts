@@ -20,7 +20,6 @@ const notRun: readonly (readonly [page: string, text: string, reason: string])[]
   ['operate/company-logins', 'ldap:', "It needs the company's directory. test/logins has its own."],
   ['operate/company-logins', 'oidc:', "It needs the company's issuer. test/logins has its own."],
   ['operate/company-logins', '/session/token', 'Its token is cut short.'],
-  ['operate/configuration', 'broker: paris', 'It shows the format of the file, and is no step of a procedure.'],
   ['operate/monitoring', 'DESTROYED', output],
   ['operate/networks', 'peer: activemq', 'It needs two other products. test/federation links to each of them.'],
   ['operate/running', '"msg":"ready"', output],

@@ -7,7 +7,7 @@ import type { Launch } from '../harness/program-runs.ts';
 import { linkLogin } from '../harness/secured-setup.ts';
 import { until } from '../harness/until.ts';
 
-/** A link with the settings of docs/operate/configuration.md. By default, it is duplex, and has the name of the remote broker. */
+/** A link with the settings of docs/reference/configuration.md. By default, it is duplex, and has the name of the remote broker. */
 export interface LinkPlan {
   readonly to: string;
   readonly [setting: string]: unknown;

@@ -1,5 +1,5 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 
 import type { Command } from 'commander';
 
@@ -16,9 +16,9 @@ export function help(program: Command, words: readonly string[]): void {
   const [topic] = words;
   if (topic === undefined) return printText(`${program.helpInformation()}\n${listPages()}`);
   const name = topic.replace(/^\/?docs\//, '').replace(/\.md(?:#.*)?$/, '');
-  const page = sections
-    .flatMap((section) => pagesOf(section).map((one) => `${section}/${one}`))
-    .find((path) => path === name || path.endsWith(`/${name}`));
+  const pages = sections.flatMap((section) => pagesOf(section).map((one) => `${section}/${one}`));
+  // The name alone also finds a page that has moved to another section.
+  const page = pages.includes(name) ? name : pages.find((path) => basename(path) === name.replace(/^\w+\//, ''));
   const command = words.reduce<Command | undefined>(
     (outer, word) => outer?.commands.find((inner) => inner.name() === word),
     program,

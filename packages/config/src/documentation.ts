@@ -34,7 +34,7 @@ journal:
 \`\`\`
 
 Keep \`users\`, \`ldap\`, \`oidc\`, \`permissions\`, \`restricted\`, \`hosts\`, \`virtualHosts\`, \`destinations\`, \`exchanges\` and \`links\` in the
-[settings of the broker](settings.md), which all nodes share.
+[settings of the broker](../operate/settings.md), which all nodes share.
 
 | value | notation |
 | --- | --- |
@@ -84,8 +84,7 @@ function cell(text: string): string {
  */
 function linkPages(text: string): string {
   return text.replaceAll(/docs\/(operate|clients)\/([a-z-]+)\.md(#[a-z-]+)?/g, (_path, folder, page, anchor = '') => {
-    const target = folder === 'operate' ? `${page}.md` : `../${folder}/${page}.md`;
-    return `[${page.replaceAll('-', ' ')}](${target}${anchor})`;
+    return `[${page.replaceAll('-', ' ')}](../${folder}/${page}.md${anchor})`;
   });
 }
 
@@ -124,7 +123,7 @@ function flagTable(): string {
   return ['| flag | variable | key |', '| --- | --- | --- |', ...rows, anonymous].join('\n');
 }
 
-/** Generates `docs/operate/configuration.md`. */
+/** Generates `docs/reference/configuration.md`. */
 export function configurationDocument(): string {
   const top = (configJsonSchema() as SchemaNode).properties ?? {};
   const isSection = (node: SchemaNode): boolean => (node.properties ?? node.items?.properties) !== undefined;

@@ -30,7 +30,7 @@ const documentation: Readonly<Record<string, DocumentationPage>> = {
   links: { title: 'Networks of brokers', path: 'docs/operate/networks.md' },
   users: { title: 'Security', path: 'docs/operate/security.md' },
   permissions: { title: 'Permissions', path: 'docs/operate/security.md#permissions' },
-  policies: { title: 'Policies of destinations', path: 'docs/operate/configuration.md#destinations-list' },
+  policies: { title: 'Policies of destinations', path: 'docs/reference/configuration.md#destinations-list' },
   revisions: { title: 'Settings of the broker', path: 'docs/operate/settings.md' },
   api: { title: 'Admin API', path: 'docs/reference/admin-api.md' },
 };
