@@ -21,7 +21,7 @@ export interface StarOptions {
   readonly profile?: string;
 }
 
-/** The hub's heap for each subscription, as docs/operate/sizing.md advises it. */
+/** The hub's heap for each subscription, as docs/operate/hub-sizing.md advises it. */
 const heapBytesPerUser = 10_000;
 const mebibyte = 1024 * 1024;
 const heapMebibytesMin = 1024;
@@ -30,7 +30,7 @@ const bodyBytes = 256;
 const probeEveryMs = 50;
 
 /**
- * A hub of three real nodes with the settings that docs/operate/sizing.md advises, its branches, and the messages that
+ * A hub of three real nodes with the settings that docs/operate/hub-sizing.md advises, its branches, and the messages that
  * their subscribers receive.
  */
 export class Star {

@@ -6,6 +6,11 @@ export interface Chapter {
   readonly pages: readonly string[];
 }
 
+/** Returns the pages below the folder to which its index, or a part of that index, links. */
+export function linkedPages(index: string, folder: string): readonly string[] {
+  return Array.from(index.matchAll(/\]\((\w[^)#]*\.md)/g), ([, path]) => `${folder}/${path}`);
+}
+
 /** Reads `docs/README.md`: each of its headings, with the pages of `docs` that it links to and no earlier heading does. */
 export function chaptersOf(index: string): readonly Chapter[] {
   const listed = new Set<string>();
@@ -13,8 +18,7 @@ export function chaptersOf(index: string): readonly Chapter[] {
     .split(/^## /m)
     .slice(1)
     .map((section) => {
-      const links = Array.from(section.matchAll(/\]\((\w[^)#]*\.md)/g), ([, path]) => `docs/${path}`);
-      const pages = links.filter((path) => !listed.has(path) && listed.add(path));
+      const pages = linkedPages(section, 'docs').filter((path) => !listed.has(path) && listed.add(path));
       return { title: section.slice(0, section.indexOf('\n')), pages };
     });
 }

@@ -5,7 +5,7 @@ import { Marked } from 'marked';
 import { gfmHeadingId } from 'marked-gfm-heading-id';
 import type { Plugin } from 'vite';
 
-import { chaptersOf, sectionsOf } from './manual-index.ts';
+import { chaptersOf, linkedPages, sectionsOf } from './manual-index.ts';
 
 /** Files outside `docs/` come along if a page links to them. Links to other files, such as tests, become text. */
 const shipped = /^(?:docs\/|deploy\/|examples\/|[A-Z]+\.md$|LICENSE$)/;
@@ -84,9 +84,11 @@ function readChapters(root: string): readonly TitledChapter[] {
   const read = (path: string): string => readFileSync(join(root, path), 'utf8');
   const titleOf = (path: string): string =>
     new Marked().parseInline(/^# ([^:\n]*)/m.exec(read(path))?.[1] ?? path, { async: false });
+  const withSubpages = (path: string): readonly string[] =>
+    path.endsWith('/README.md') ? [path, ...new Set(linkedPages(read(path), posix.dirname(path)))] : [path];
   return chaptersOf(read('docs/README.md')).map(({ title, pages }) => ({
     title,
-    pages: pages.map((path) => ({ path, title: titleOf(path) })),
+    pages: pages.flatMap(withSubpages).map((path) => ({ path, title: titleOf(path) })),
   }));
 }
 

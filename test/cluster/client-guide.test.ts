@@ -6,11 +6,9 @@ import t from 'tap';
 
 import { connect } from '@lockstep/client';
 
+import { clientPrograms } from '../harness/manual.ts';
 import { ProcessCluster } from '../harness/process-cluster.ts';
 
-const pages = ['docs/clients/lockstep-client.md', 'README.md'].map(
-  (path) => new URL(`../../../${path}`, import.meta.url),
-);
 const cluster = await ProcessCluster.start();
 t.teardown(async () => cluster.stop(!t.passing()));
 
@@ -23,16 +21,16 @@ const outputs = [
   '6\n',
   'ann\n',
   'hello en\n',
-  'apples: 3 €\n',
   '24\n',
+  'apples: 3 €\n',
   'tea\n6\n',
 ];
 
 async function readPrograms(): Promise<string[]> {
   const ports = cluster.nodes.map(({ stompPort }) => String(stompPort));
-  const text = (await Promise.all(pages.map(async (page) => readFile(page, 'utf8')))).join('\n');
+  const text = await readFile(new URL('../../../README.md', import.meta.url), 'utf8');
   const blocks = [...text.matchAll(/^```js\n(.*?)^```$/gms)].map(([, program = '']) => program);
-  return blocks.map((program) =>
+  return [...clientPrograms(), ...blocks].map((program) =>
     program
       .replaceAll("'lockstep/client'", "'@lockstep/client'")
       // The failing jobs of the first program must not come back during the test.

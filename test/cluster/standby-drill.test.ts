@@ -1,4 +1,4 @@
-/** Loses a site, takes over, brings it back and switches back, with the commands of docs/operate/standby.md. */
+/** Loses a site, takes over, brings it back and switches back, with the commands of the manual. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
@@ -11,7 +11,9 @@ import { RawClient } from '../harness/raw-client.ts';
 import { adminLogin, clientLogin } from '../harness/secured-setup.ts';
 import { until } from '../harness/until.ts';
 
-const manual = readFileSync(new URL('../../../docs/operate/standby.md', import.meta.url), 'utf8');
+const manual = ['docs/operate/takeover.md', 'docs/operate/site-return.md', 'docs/operate/standby.md']
+  .map((page) => readFileSync(new URL(`../../../${page}`, import.meta.url), 'utf8'))
+  .join('\n');
 const cluster = await ProcessCluster.start({
   secured: true,
   flagsOf: async (id) => (id === 'c' ? ['--witness'] : []),

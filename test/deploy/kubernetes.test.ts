@@ -1,4 +1,4 @@
-/** Runs the commands for Kubernetes of docs/start/containers.md in imitated pods. No cluster is involved. */
+/** Runs the manual's commands for Kubernetes in imitated pods. No cluster is involved. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
@@ -17,9 +17,9 @@ import { runInShell } from './kubernetes-shell.ts';
 // The suite's runner limits the time of this file.
 t.setTimeout(0);
 
-const backUp = printed('start/containers', 'kubectl lockstep backup >');
+const backUp = printed('operate/kubernetes', 'kubectl lockstep backup >');
 const createAuthority = printedBlock('start/production-cluster', 'openssl req');
-const certify = printedBlock('start/containers', 'certificate lockstep');
+const certify = printedBlock('operate/kubernetes', 'certificate lockstep');
 
 /** Returns the beginning of a command of the program in a pod. */
 function inPod(pod: string, user = 'ann'): string {
@@ -27,9 +27,9 @@ function inPod(pod: string, user = 'ann'): string {
 }
 
 function undoPurge(hasTls: boolean): string {
-  const commands = printedBlock('start/containers', 'kubectl run restore').replace('lockstep-nodes', 'shop-nodes');
+  const commands = printedBlock('operate/kubernetes', 'kubectl run restore').replace('lockstep-nodes', 'shop-nodes');
   if (!hasTls) return commands;
-  const copyAuthority = printed('start/containers', 'kubectl exec tee');
+  const copyAuthority = printed('operate/kubernetes', 'kubectl exec tee');
   const withTls = commands.replace(/^(kubectl exec .*) http:(\S+)/m, `${copyAuthority}\n$1 https:$2 --ca /tmp/ca.crt`);
   // Imitated pods share /tmp with the machine.
   return withTls.replaceAll('/tmp/', '/opt/');
@@ -52,7 +52,7 @@ async function followWithHelm(t: Test, hasTls: boolean): Promise<void> {
     printedBlock('start/containers', 'kubectl create secret generic shop').replace(':ops', ":ops' bob:PASSWORD'"),
   );
 
-  const admin = hasTls ? printed('start/containers', '--admin --ca') : '';
+  const admin = hasTls ? printed('operate/kubernetes', '--admin --ca') : '';
   const service = hasTls ? "'failover:(ssl://shop:61613)' --ca /etc/lockstep-tls/ca.crt" : 'tcp://shop:61613';
   const orders = `${service} /queue/orders`;
   await run(`${inPod('shop-1')} send ${orders} saved`);
@@ -61,15 +61,15 @@ async function followWithHelm(t: Test, hasTls: boolean): Promise<void> {
   t.match(await run(undoPurge(hasTls)), /^1 message /m, 'a purge is undone');
 
   await namespace.loseNodes();
-  t.match(await run(printedBlock('start/containers', 'restore=true')), /node shop-0 [^]* is restored/);
+  t.match(await run(printedBlock('operate/kubernetes', 'restore=true')), /node shop-0 [^]* is restored/);
   await namespace.ready();
   await t.rejects(run(`${inPod('shop-2', 'bob')} send ${orders} no`), /no write permission/, 'the settings apply');
-  if (!isShortRun) await run(printed('start/containers', 'helm upgrade restore=false'));
+  if (!isShortRun) await run(printed('operate/kubernetes', 'helm upgrade restore=false'));
   t.equal(await run(`${inPod('shop-2')} receive ${orders}`), 'saved\n');
   if (isShortRun || !hasTls) return;
 
   const [definition] = /^certificate\(\).*?^\}$/ms.exec(createAuthority)!;
-  const renew = certify.replace(/^kubectl .*/m, printed('start/containers', 'kubectl replace'));
+  const renew = certify.replace(/^kubectl .*/m, printed('operate/kubernetes', 'kubectl replace'));
   await run(`cd certs\n${definition}\n${renew.replaceAll('lockstep', 'shop')}`);
   const serial = 'openssl x509 -noout -serial';
   const renewed = await run(`${serial} -in certs/shop/node.crt`);
@@ -90,8 +90,8 @@ if (!isShortRun)
     await run(printedBlock('start/containers', 'kubectl apply'));
     t.match(await run(printed('start/containers', 'kubectl exec status')), 'master');
     await run(`${inPod('lockstep-1')} send tcp://lockstep:61613 /queue/orders kept`);
-    await run(printedBlock('start/containers', 'kubectl rollout restart'));
-    await run(printedBlock('start/containers', 'kubectl delete pod --selector'));
+    await run(printedBlock('operate/kubernetes', 'kubectl rollout restart'));
+    await run(printedBlock('operate/kubernetes', 'kubectl delete pod --selector'));
     await namespace.ready();
     t.equal(await run(`${inPod('lockstep-2', 'bob')} receive tcp://lockstep:61613 /queue/orders`), 'kept\n');
   });

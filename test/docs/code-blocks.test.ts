@@ -14,21 +14,21 @@ const noEngine = 'The tests have no container engine. test/deploy/image.test.ts 
 
 /** The code blocks that no test runs: the page, a text in the block, and the reason. */
 const notRun: readonly (readonly [page: string, text: string, reason: string])[] = [
-  ['operate/backup', 'has committed entries', output],
-  ['operate/backup', 'cannot be applied', output],
-  ['operate/backup', '"lockstep":"export"', output],
+  ['reference/restores', 'has committed entries', output],
+  ['operate/repair', 'cannot be applied', output],
+  ['reference/restores', '"lockstep":"export"', output],
   ['operate/company-logins', 'ldap:', "It needs the company's directory. test/logins has its own."],
   ['operate/company-logins', 'oidc:', "It needs the company's issuer. test/logins has its own."],
   ['operate/company-logins', '/session/token', 'Its token is cut short.'],
-  ['operate/monitoring', 'DESTROYED', output],
-  ['operate/networks', 'peer: activemq', 'It needs two other products. test/federation links to each of them.'],
+  ['operate/message-counts', 'DESTROYED', output],
+  ['operate/other-brokers', 'peer: activemq', 'It needs two other products. test/federation links to each of them.'],
   ['operate/running', '"msg":"ready"', output],
   ['operate/security', 'clientCertificates:', "It needs a proxy, and an authority for clients' certificates."],
   ['operate/security', 'operatorsOnly:', 'It is a line of the file of the production guide.'],
   ['operate/security', '"msg":"audit"', output],
   ['operate/settings', 'secret: lyon', 'It needs a second broker with TLS and users.'],
-  ['operate/standby', 'would take over', output],
-  ['operate/standby', 'would be imported', output],
+  ['operate/takeover', 'would take over', output],
+  ['operate/site-return', 'would be imported', output],
   ['start/containers', 'docker build', noEngine],
   ['start/containers', 'docker run', noEngine],
   ['start/containers', 'docker compose', 'The tests have no container engine. They check the file against its schema.'],
@@ -71,7 +71,7 @@ t.test('a test runs each code block for operators, unless this file has a reason
       .map((line) => `${page}: ${line}`)
       .filter((line) => !used.has(line));
   const excused = new Set(notRun.map(([page, text]) => printedBlock(page, text)));
-  const pages = [...pagesIn('operate'), 'start/production-cluster', 'start/containers'];
+  const pages = [...pagesIn('operate'), 'start/production-cluster', 'start/containers', 'reference/restores'];
   const unused = pages.flatMap((page) =>
     blocksOf(page).flatMap((block) => (excused.has(block) ? [] : unusedIn(page, block))),
   );
@@ -100,7 +100,8 @@ t.test('the parser tells wrong commands from mere names', async (t) => {
 t.test('the program accepts each command in the sentences and blocks of the manual', async (t) => {
   const refused = [];
   let count = 0;
-  for (const page of ['start', 'clients', 'operate'].flatMap(pagesIn)) {
+  const details = ['deliveries', 'overload', 'restores', 'time-zones'].map((name) => `reference/${name}`);
+  for (const page of [...['start', 'clients', 'operate'].flatMap(pagesIn), ...details]) {
     const whole = blocksOf(page).flatMap(commandsIn);
     for (const code of new Set([...whole, ...inlineCodeOf(page)])) {
       const args = argumentsOf(code);

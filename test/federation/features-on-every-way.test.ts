@@ -12,7 +12,7 @@ import { features, policy } from './ways/features.ts';
 import { Way } from './ways/way.ts';
 import type { Ends } from './ways/way.ts';
 
-/** Results that differ from those at a single node, with the words of docs/operate/backup.md that announce it. */
+/** Results that differ from those at a single node, with the words of docs/operate/export.md that announce it. */
 const differences: Readonly<Record<string, { readonly result: string; readonly documented: string }>> = {
   'groups through backup and import': { result: '1 1 2 3 4; other', documented: 'Unacknowledged messages are in it' },
   'exclusive consumers through backup and import': {
@@ -97,7 +97,7 @@ t.test('every feature works alike after a restore, except as documented', async 
     t.match(await lockstep('import', file, '--admin', `127.0.0.1:${restored.adminPort}`), { code: 0 });
     await Promise.all(ways.map(async (way) => way.moveTo(restored)));
   });
-  const page = readFileSync(new URL('../../../docs/operate/backup.md', import.meta.url), 'utf8');
+  const page = readFileSync(new URL('../../../docs/operate/export.md', import.meta.url), 'utf8');
   for (const [title, { documented }] of Object.entries(differences))
     t.ok(page.includes(documented), `documented: ${title}`);
 });

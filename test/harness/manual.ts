@@ -44,3 +44,18 @@ export function printedBlock(page: string, text: string): string {
   if (block === undefined) throw new Error(`docs/${page}.md has no code block with: ${text}`);
   return block;
 }
+
+/** Returns the programs in the guides to Lockstep's client. The first one is the worker. */
+export function clientPrograms(): readonly string[] {
+  const pages = [
+    'jobs',
+    'job-handles',
+    'keys',
+    'schedules',
+    'request-reply',
+    'streams',
+    'lockstep-client',
+    'transactions',
+  ];
+  return pages.flatMap((page) => blocksOf(`clients/${page}`)).filter((block) => block.includes("'lockstep/client'"));
+}

@@ -1,7 +1,7 @@
 /** Installs the tarball once in the project `application`, and uses it there with the tools that its users have. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -12,6 +12,7 @@ import t from 'tap';
 import { connect } from '@lockstep/client';
 import { isShortRun } from '@lockstep/testkit';
 
+import { clientPrograms } from '../harness/manual.ts';
 import { freshEnvironment, root, runCommand, testedTarball } from './run-command.ts';
 
 // The suite's runner limits the time of this file.
@@ -51,8 +52,7 @@ t.test('publint and arethetypeswrong accept the package', async (t) => {
 });
 
 t.test("the guide's worker finishes its job when it is stopped, and returns the other messages", async (t) => {
-  const guide = readFileSync(join(root, 'docs/clients/lockstep-client.md'), 'utf8');
-  const [, source = ''] = /^## Run jobs$.*?^```js\n(.*?)^```$/ms.exec(guide) ?? [];
+  const [source = ''] = clientPrograms();
   const untilStopped = "await new Promise((resolve) => process.once('SIGTERM', resolve))";
   const worker = source
     .replace(/failover:\(.*?\)/, `failover:(${broker.url})`)
@@ -166,8 +166,7 @@ t.test('esbuild finds the modules for browsers, also with conditions of its own'
 t.test(
   "the programs of the client's guide compile in strict TypeScript, given the types of their bodies",
   async (t) => {
-    const guide = readFileSync(join(root, 'docs/clients/lockstep-client.md'), 'utf8');
-    const files = [...guide.matchAll(/^```js\n(.*?)^```$/gms)].map(([, source = ''], index) => {
+    const files = clientPrograms().map((source, index) => {
       const typed = source.replace(/client\.(?:work|respond|request|read|job)(?=\()/g, '$&<Record<string, any>>');
       writeFileSync(join(application, `guide-${index}.mts`), typed);
       return `guide-${index}.mts`;

@@ -96,7 +96,7 @@ const groups = (what: string): z.ZodType<readonly string[]> => listKey(name(''),
 export const permission = sectionKey('', {
   host: entryHostKey,
   match: patternKey(
-    "The destinations to which this entry applies. The level `{user}` stands for the client's name, as in `/topic/user.{user}.>`: see docs/operate/security.md.",
+    "The destinations to which this entry applies. The level `{user}` stands for the client's name, as in `/topic/user.{user}.>`: see docs/operate/permissions.md.",
   ),
   read: groups('Groups that can SUBSCRIBE. `*` means every client, in all these lists.').prefault([]),
   write: groups('Groups that can SEND.').prefault([]),
@@ -112,7 +112,7 @@ export const permission = sectionKey('', {
 });
 
 export const restricted = sectionKey(
-  'Users who need not be trusted, such as those of browsers: see docs/operate/security.md#restricted-users. Each limit counts for one user at one node.',
+  'Users who need not be trusted, such as those of browsers: see docs/operate/permissions.md#restricted-users. Each limit counts for one user at one node.',
   {
     groups: groups('Groups whose users are restricted. `*` means every client.'),
     except: groups('Groups whose users are not restricted, whatever other groups they have.').prefault([]),

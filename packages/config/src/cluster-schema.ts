@@ -13,7 +13,7 @@ import {
 
 export const clusterTlsSection = sectionKey('', {
   cert: pathKey(
-    "PEM file with this node's certificate and any intermediate certificates. The certificate must name the node: see docs/operate/membership.md.",
+    "PEM file with this node's certificate and any intermediate certificates. The certificate must name the node: see docs/operate/certificates.md.",
   ),
   key: pathKey('PEM file with the private key of `cert`.'),
   ca: pathKey("PEM file with the certificate authorities for members' certificates. No others are trusted."),

@@ -114,7 +114,7 @@ export const destinationKey = sectionKey('', {
     'The oldest unacknowledged message of a consumer goes to another one after this time. It applies to later SUBSCRIBE frames without `ack:auto`, which can set a shorter time with `ack-timeout`.',
   ).prefault(0),
   strictGroupOrder: flagKey(
-    'Whether a message with `JMSXGroupID` waits until the one before it in its group has left the queue, also during a redelivery delay. Other groups go on: see docs/clients/queues.md#strict-order-in-groups.',
+    'Whether a message with `JMSXGroupID` waits until the one before it in its group has left the queue, also during a redelivery delay. Other groups go on: see docs/clients/groups.md#strict-order-in-groups.',
   ).prefault(defaultPolicy.hasStrictGroups),
   rateLimit: wholeNumberKey(
     'no limit',

@@ -51,7 +51,7 @@ export const link = sectionKey('', {
   ),
   peer: choiceKey(
     linkPeers,
-    'Type of the other broker. `stomp` is RabbitMQ or any other STOMP broker. With other products, messages can arrive twice after a failure: see docs/operate/networks.md.',
+    'Type of the other broker. `stomp` is RabbitMQ or any other STOMP broker. With other products, messages can arrive twice after a failure: see docs/operate/other-brokers.md.',
   ).prefault('lockstep'),
   uri: matchingKey(uriAllowed, isUri, 'URI of the other broker, with one or more of its nodes.'),
   duplex: flagKey('Transfer messages in both directions. With `false`, they only go to the other broker.').prefault(

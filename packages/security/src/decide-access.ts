@@ -131,7 +131,7 @@ function splitDestination(destination: string): readonly string[] {
   return parts.every(hasPrefix) ? parts : [destination];
 }
 
-/** What one user may do with one destination: the manual's table of permissions (docs/operate/security.md). */
+/** What one user may do with one destination: the manual's table of permissions (docs/reference/required-permissions.md). */
 class Decision {
   readonly #who: Requester;
   readonly #rules: PermissionRules;

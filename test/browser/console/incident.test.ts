@@ -215,6 +215,6 @@ t.test('how do I find it in the manual?', async (t) => {
   t.same(await opened.accessibilityProblems(), []);
   await look(t, 'search');
   await found.click();
-  await page.waitForURL('**/docs/operate/membership.md#run-two-nodes-and-a-witness');
+  await page.waitForURL('**/docs/operate/witness.md#run-two-nodes-and-a-witness');
   t.same([...requested], [origin]);
 });

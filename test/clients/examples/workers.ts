@@ -1,4 +1,4 @@
-/** Adds to an example consumer what docs/clients/queues.md advises for workers. */
+/** Adds to an example consumer what docs/clients/workers.md advises for workers. */
 import { withAsyncHandler } from './libraries.ts';
 
 export interface WorkerOptions {

@@ -18,8 +18,8 @@ export const users: Chapter = (t, team) =>
     t.match(await team.run(printed('operate/settings', 'lockstep settings history')), 'root');
 
     await team.run(printed('operate/security', 'lockstep users add').replace('ann', 'bob'));
-    await team.addSettings(printedBlock('operate/security', '/queue/orders.audit'));
-    await team.addSettings(printedBlock('operate/security', '{user}'));
+    await team.addSettings(printedBlock('operate/permissions', '/queue/orders.audit'));
+    await team.addSettings(printedBlock('operate/permissions', '{user}'));
     const tried = await team.run(printed('operate/security', 'lockstep users test').replace('NAME', 'bob'));
     t.match(tried, /\/topic\/user\.bob\.> +read/);
     t.match(tried, /\/queue\/orders\.audit +write/);

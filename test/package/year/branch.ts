@@ -14,16 +14,16 @@ export const branch: Chapter = (t, team) =>
     await team.install('lyon');
     await team.run(printed('operate/networks', 'lockstep users add'));
     await team.addSettings(printedBlock('operate/networks', '/queue/billing'));
-    await team.addSettings(printedBlock('operate/networks', '/forward/lyon'));
+    await team.addSettings(printedBlock('operate/link-backlogs', '/forward/lyon'));
     const file = printedBlock('operate/networks', 'name: hub').replace('passcode: secret', `passcode: ${password}`);
     team.save('lyon.yaml', `${file}data: /var/lib/lockstep\n`);
     await team.on('lyon', 'cp certs/ca.crt /etc/lockstep; cp lyon.yaml /etc/lockstep/lockstep.yaml');
     await team.service('start', ['lyon']);
     await team.watch(links, /^ *hub +up/m, 'lyon');
 
-    await team.on('lyon', printed('operate/networks', 'lockstep pause').replace('NAME', 'hub'));
+    await team.on('lyon', printed('operate/link-failures', 'lockstep pause').replace('NAME', 'hub'));
     await team.send('/topic/VirtualTopic.orders', ['invoice']);
-    await team.on('lyon', printed('operate/networks', 'lockstep resume').replace('NAME', 'hub'));
+    await team.on('lyon', printed('operate/link-failures', 'lockstep resume').replace('NAME', 'hub'));
     t.equal(await team.on('lyon', `lockstep receive ${local} /queue/billing`), 'invoice\n');
 
     const subscriber = await team.open('lyon');
@@ -43,7 +43,7 @@ export const branch: Chapter = (t, team) =>
     await team.on('lyon', 'rm -r /var/lib/lockstep');
     await team.send(topic, ['never']);
     await team.watch(links, /lyon\/hub +WAITING/);
-    await team.run(printed('operate/networks', 'lockstep links release').replace('NAME', 'lyon/hub'));
-    await team.run(printed('operate/networks', 'lockstep links discard').replace('BROKER', 'lyon'));
+    await team.run(printed('operate/link-failures', 'lockstep links release').replace('NAME', 'lyon/hub'));
+    await team.run(printed('operate/link-failures', 'lockstep links discard').replace('BROKER', 'lyon'));
     t.notMatch(await team.run(links), 'lyon');
   });

@@ -44,7 +44,7 @@ export const restore: Chapter = async (t, team, load) => {
   await team.settled();
   await load.progress();
 
-  const compare = printed('operate/backup', 'lockstep restore /mnt/a broker.jsonl');
+  const compare = printed('operate/lost-nodes', 'lockstep restore /mnt/a broker.jsonl');
   t.match(await team.run(compare), /^[1-9]\d* messages? would be imported/m);
   t.match(await team.run(`${compare} --yes`), someImported);
 };
@@ -56,13 +56,13 @@ export const majority: Chapter = async (t, team, load) => {
   await load.progress();
   await team.service('crash', ['a', 'b']);
   await takeDisks(team, ['a', 'b']);
-  t.match(await team.on('c', printed('operate/backup', 'lockstep restore /var/lib/lockstep --yes')), 'is restored');
+  t.match(await team.on('c', printed('operate/lost-nodes', 'lockstep restore /var/lib/lockstep --yes')), 'is restored');
   load.excuseMessageInFlight();
   await team.service('start', ['c']);
   await load.progress();
   await team.service('start', ['a', 'b']);
   await team.settled();
-  const add = `${printed('operate/backup', 'lockstep restore /mnt/a broker.jsonl')} --yes`;
+  const add = `${printed('operate/lost-nodes', 'lockstep restore /mnt/a broker.jsonl')} --yes`;
   t.match(await team.run(add), someImported);
   t.match(await team.run(add), /^0 messages imported/m);
 };
@@ -88,7 +88,7 @@ export const standby: Chapter = async (t, team, load) => {
   await team.service('crash', firstSite);
   await team.service('start', secondSite);
 
-  const takeOver = printed('operate/standby', 'lockstep takeover --admin');
+  const takeOver = printed('operate/takeover', 'lockstep takeover --admin');
   await team.watch(takeOver, /would take over[^]*members: d, e and f/);
   load.excuseMessageInFlight();
   t.match(await team.run(`${takeOver} --yes`), 'has taken over');
@@ -96,7 +96,7 @@ export const standby: Chapter = async (t, team, load) => {
   await load.progress();
 
   for (const id of firstSite) await team.on(id, `cp -a ${data} data-${id}`);
-  const compare = printed('operate/standby', 'lockstep restore data-a');
+  const compare = printed('operate/site-return', 'lockstep restore data-a');
   t.match(await team.run(compare), 'would be imported from the logs of a, b and c');
   t.match(await team.run(`${compare} --yes`), someImported);
   await addStandbys(team, firstSite, secondSite);
@@ -107,7 +107,7 @@ export const standby: Chapter = async (t, team, load) => {
     .replace(hostOf('d'), hostOf('a'));
   t.match(await team.run(switchBack), 'the sites have exchanged their roles');
   await team.settled(firstSite, secondSite);
-  for (const id of secondSite) await team.run(`${printed('operate/standby', 'lockstep members remove')} ${id}`);
+  for (const id of secondSite) await team.run(`${printed('operate/takeover', 'lockstep members remove')} ${id}`);
   await team.settled();
   await team.service('stop', secondSite);
   await takeDisks(team, secondSite);
@@ -120,7 +120,7 @@ async function corrupt(team: Team, machine: string): Promise<void> {
 
 /** A member repairs itself. A single node needs `repair`, and its messages then move to the team's broker. */
 export const damage: Chapter = async (t, team, load) => {
-  const verify = printed('operate/backup', 'lockstep verify DATA').replace('DATA', data);
+  const verify = printed('operate/repair', 'lockstep verify DATA').replace('DATA', data);
   await team.send('/queue/parcels', ['fragile']);
   await load.progress();
   await team.settled();
@@ -140,12 +140,12 @@ export const damage: Chapter = async (t, team, load) => {
     await team.on('lyon', `lockstep send tcp://127.0.0.1:61613 /queue/parcels ${body}`);
   await team.service('stop', ['lyon']);
   await corrupt(team, 'lyon');
-  await t.rejects(team.on('lyon', printed('operate/backup', 'lockstep repair /var/lib')), /is lost[^]*was not changed/);
-  await team.on('lyon', printed('operate/backup', 'lockstep repair --yes'));
+  await t.rejects(team.on('lyon', printed('operate/repair', 'lockstep repair /var/lib')), /is lost[^]*was not changed/);
+  await team.on('lyon', printed('operate/repair', 'lockstep repair --yes'));
   await team.on('lyon', verify);
-  await team.on('lyon', printed('operate/backup', 'lockstep export messages.jsonl'));
-  t.match(await team.on('lyon', printed('operate/backup', 'lockstep import lockstep-new')), /^2 messages/m);
-  await team.run(printed('operate/backup', 'lockstep import messages.jsonl --admin'));
+  await team.on('lyon', printed('operate/export', 'lockstep export messages.jsonl'));
+  t.match(await team.on('lyon', printed('operate/export', 'lockstep import lockstep-new')), /^2 messages/m);
+  await team.run(printed('operate/export', 'lockstep import messages.jsonl --admin'));
   t.same(await team.receive('/queue/parcels', 2), ['before', 'after']);
   await team.on('lyon', `rm -r ${data}`);
 };

@@ -103,7 +103,7 @@ export const members: Chapter = async (t, team, load) => {
 
   // The same node once more, with the unchanged file of a member and with flags; then as a witness.
   const start = team.fillIn(printed('operate/membership', 'lockstep start --members'));
-  const addWitness = printed('operate/membership', 'lockstep members add --witness');
+  const addWitness = printed('operate/witness', 'lockstep members add --witness');
   const ways = [
     { flags: '', add: printed('operate/membership', 'lockstep members add d=') },
     { flags: '--witness', add: addWitness.replace('w=HOST:PORT', 'd=broker-d.example:61619') },
@@ -135,7 +135,7 @@ export const witness: Chapter = async (t, team, load) => {
     `rm -r /var/lib/lockstep; sed -i 's/^cluster:.*/&\\n  witness: true/' /etc/lockstep/lockstep.yaml`,
   );
   await team.service('start', ['c']);
-  const add = printed('operate/membership', 'lockstep members add --witness');
+  const add = printed('operate/witness', 'lockstep members add --witness');
   await team.run(add.replace('w=HOST:PORT', 'c=broker-c.example:61619'));
   team.witness = 'c';
   await team.settled();
@@ -146,7 +146,7 @@ export const witness: Chapter = async (t, team, load) => {
 export const outage: Chapter = async (t, team, load) => {
   await team.service('crash', ['a']);
   await load.progress();
-  const remove = printed('operate/membership', 'lockstep members remove b w').replace(/b w$/, 'a c');
+  const remove = printed('operate/witness', 'lockstep members remove b w').replace(/b w$/, 'a c');
   t.match(await team.run(remove), 'only one copy of the messages remains');
   team.witness = null;
   await team.settled(['b']);

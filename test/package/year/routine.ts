@@ -27,7 +27,7 @@ export const monitoring: Chapter = (t, team) =>
     t.match(await team.run(printed('operate/monitoring', 'curl /readyz')), '"ready":true');
     t.match(await team.run(printed('operate/monitoring', 'curl /metrics')), 'lockstep_queue_messages{');
     await team.run(printed('operate/monitoring', 'lockstep alarms'));
-    await team.run(printed('operate/monitoring', 'lockstep topics --missed'));
+    await team.run(printed('operate/message-counts', 'lockstep topics --missed'));
     t.match(await team.run(printed('operate/clocks', 'lockstep clocks')), /^c /m);
     await team.run(printed('operate/clocks', 'lockstep clocks set'));
 

@@ -56,7 +56,7 @@ export const envelopeHeaders: HeaderTable<Record<'replyTo' | 'userId' | 'timesta
   userId: documented(
     'user-id',
     'the `login` of the connection',
-    'Forwarded, and added for a [restricted user](../operate/security.md#restricted-users). Any other name is refused, so receivers can trust it, unless the broker has no users or a [link](links.md#links-to-other-products) brings the message. In a [message that is sent on](../clients/queues.md#send-a-received-message-again), it becomes `original-user-id`.',
+    'Forwarded, and added for a [restricted user](../operate/permissions.md#restricted-users). Any other name is refused, so receivers can trust it, unless the broker has no users or a [link](links.md#links-to-other-products) brings the message. In a [message that is sent on](../clients/workers.md#send-a-received-message-again), it becomes `original-user-id`.',
   ),
   timestamp: documented('timestamp', 'text', "Forwarded instead of the broker's own timestamp."),
   correlationId: documented('correlation-id', 'text', 'Forwarded. The replies to a request for statistics repeat it.'),
@@ -152,7 +152,7 @@ export const brokerFrames: readonly (readonly [frame: string, headers: readonly 
       ],
       [
         'lockstep-message-key',
-        'The [key](../clients/queues.md#keys) that the message has in this queue. SEND ignores it.',
+        'The [key](../clients/keys.md#keys-in-stomp) that the message has in this queue. SEND ignores it.',
       ],
       ['x-stream-offset', 'For the reader of a [stream](../clients/streams.md): the same as `message-id`.'],
       ['gap', '`true` if this reader may have missed messages before this one.'],
@@ -181,7 +181,7 @@ export const brokerFrames: readonly (readonly [frame: string, headers: readonly 
       ['receipt-id', '`receipt` of the frame.'],
       [
         'lockstep-key-result',
-        'For a SEND with a [key](../clients/queues.md#keys): `stored`, `kept`, `removed`, `present`, `outdated` or `absent`.',
+        'For a SEND with a [key](../clients/keys.md#keys-in-stomp): `stored`, `kept`, `removed`, `present`, `outdated` or `absent`.',
       ],
       ['lockstep-key-alias', 'With `kept`: the alias of the message that has the key, if it has one.'],
       ['x-stream-offset', 'For a SUBSCRIBE to a stream: the offset at which the reader starts.'],

@@ -23,7 +23,7 @@ export const keyHeaders: HeaderTable<KeyHeaders> = {
     'lockstep-key',
     keyType,
     '',
-    'The [key](../clients/queues.md#keys) by which one queue knows the message, as long as it is there.',
+    'The [key](../clients/keys.md#keys-in-stomp) by which one queue knows the message, as long as it is there.',
   ),
   action: optionalHeader(
     'lockstep-key-action',

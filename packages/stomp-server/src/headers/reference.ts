@@ -74,7 +74,7 @@ export function headerReference(): string {
     KINDS_INTRODUCTION,
     `### Kinds for SEND\n\n${kindTable(SEND)}\n\n${matrixTable(SEND)}\n`,
     `### Kinds for SUBSCRIBE\n\n${kindTable(SUBSCRIBE)}\n\nBelow, ${groups.join('; and ')}.\n\n${matrixTable(SUBSCRIBE)}\n`,
-    `### Kinds for UNSUBSCRIBE\n\nThe kind is that of the subscription that ends. A frame can also [name a durable subscription](../clients/topics.md#durable-subscriptions) that the connection does not use, and so delete it.\n\n${matrixTable(UNSUBSCRIBE)}\n`,
+    `### Kinds for UNSUBSCRIBE\n\nThe kind is that of the subscription that ends. A frame can also [name a durable subscription](../clients/durable-subscriptions.md) that the connection does not use, and so delete it.\n\n${matrixTable(UNSUBSCRIBE)}\n`,
     `### Kinds for NACK\n\nThe kind is that of the message's subscription.\n\n${matrixTable(NACK)}\n`,
   );
   return sections.join('\n');

@@ -12,7 +12,7 @@ export const scheduleCommandHeaders: HeaderTable<ScheduleCommandHeaders> = {
   action: optionalHeader(
     'AMQ_SCHEDULER_ACTION',
     choiceType(['REMOVE', 'REMOVEALL']),
-    'To `/topic/ActiveMQ.Scheduler.Management`: deletes the schedule `scheduledJobId`, or all: see [schedules](../clients/queues.md#scheduled-and-repeated-messages).',
+    'To `/topic/ActiveMQ.Scheduler.Management`: deletes the schedule `scheduledJobId`, or all: see [schedules](../clients/schedules.md#scheduled-and-repeated-messages).',
   ),
   scheduleId: optionalHeader(
     'scheduledJobId',

@@ -104,7 +104,7 @@ export const sendHeaders: HeaderTable<SendHeaders> = {
     'lockstep-schedule',
     textType(scheduleNameBytesMax),
     '',
-    'Creates or replaces the [schedule of this name](../clients/queues.md#named-schedules). It needs `AMQ_SCHEDULED_CRON` or `AMQ_SCHEDULED_PERIOD`.',
+    'Creates or replaces the [schedule of this name](../clients/schedules.md#named-schedules). It needs `AMQ_SCHEDULED_CRON` or `AMQ_SCHEDULED_PERIOD`.',
   ),
   timeZone: headerRule(
     'lockstep-time-zone',
@@ -122,7 +122,7 @@ export const sendHeaders: HeaderTable<SendHeaders> = {
     ['JMSXGroupID', '_AMQ_GROUP_ID'],
     textType(),
     '',
-    'Messages with the same value go to one consumer, in order: see [message groups](../clients/queues.md#message-groups).',
+    'Messages with the same value go to one consumer, in order: see [message groups](../clients/groups.md).',
   ),
   duplicateId: headerRule(
     ['duplicate-id', '_AMQ_DUPL_ID'],
@@ -134,7 +134,7 @@ export const sendHeaders: HeaderTable<SendHeaders> = {
     'lockstep-copy-of',
     textType(255),
     '',
-    'Copied from a MESSAGE together with its `duplicate-id`: the SEND is a [new message](../clients/queues.md#send-a-received-message-again), and no duplicate of the received one. Not forwarded.',
+    'Copied from a MESSAGE together with its `duplicate-id`: the SEND is a [new message](../clients/workers.md#send-a-received-message-again), and no duplicate of the received one. Not forwarded.',
   ),
 };
 

@@ -15,7 +15,7 @@ export const drainHeaders: HeaderTable<{ readonly drains: boolean }> = {
     'drain',
     booleanType,
     false,
-    'The subscription gets no more messages, and the client can still settle those that it has: see [stop a worker](../clients/queues.md#stop-a-worker). Another UNSUBSCRIBE ends it. Without effect with `ack:auto`.',
+    'The subscription gets no more messages, and the client can still settle those that it has: see [stop a worker](../clients/workers.md#stop-a-worker). Another UNSUBSCRIBE ends it. Without effect with `ack:auto`.',
   ),
 };
 

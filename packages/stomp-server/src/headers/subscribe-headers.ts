@@ -145,7 +145,7 @@ export const subscribeHeaders: HeaderTable<SubscribeHeaders> = {
     'ack-timeout',
     millisecondsType,
     0,
-    'The oldest unacknowledged message [goes to another consumer](../clients/queues.md#acknowledgement-timeout) after this time; 0: never. The policy `ackTimeout` can shorten it.',
+    'The oldest unacknowledged message [goes to another consumer](../clients/workers.md#acknowledgement-timeout) after this time; 0: never. The policy `ackTimeout` can shorten it.',
   ),
   maxDeliveries: optionalHeader(
     'max-deliveries',

@@ -1,5 +1,5 @@
 /**
- * The manual's rules for permissions (docs/operate/security.md, virtual-hosts.md) and for names (docs/clients/topics.md).
+ * The manual's rules for permissions (docs/reference/required-permissions.md, virtual-hosts.md) and for names (docs/clients/topics.md).
  * It imports nothing of the product, and prefers plainness to speed.
  */
 import type { Entry, Headers, Settings } from '../run.ts';
