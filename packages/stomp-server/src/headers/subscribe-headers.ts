@@ -166,7 +166,7 @@ export const subscribeHeaders: HeaderTable<SubscribeHeaders> = {
     'lockstep-worker',
     booleanType,
     false,
-    'Asks for `lockstep-last-delivery`, and for a MESSAGE with `message-id:revoked` when an acknowledgement timeout returns messages. The body of that MESSAGE has the `ack` values of the returned messages, one in each line. Release the jobs that you have not started. With `revoked-by:lease`, the node was cut off and another consumer takes over: stop the running jobs too. The timeout of this subscription also runs while the connection works on other subscriptions. A job runs alone if two of its deliveries ended with a lost connection, or if one did and this is its last attempt: the subscription then gets nothing behind that job.',
+    'Asks for `lockstep-last-delivery`, and for a MESSAGE with `message-id:revoked` when an acknowledgement timeout returns messages. Release the jobs that you have not started. With `revoked-by:lease`, the node was cut off and another consumer takes over: stop the running jobs too. See [workers](../clients/workers.md#acknowledgement-timeout), and the effect on [crashes and timeouts](deliveries.md).',
   ),
   queueType: optionalHeader(
     'x-queue-type',
