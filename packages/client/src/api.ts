@@ -407,6 +407,12 @@ export interface JobCalls {
   /**
    * Adds a job to a queue, like `send`, and resolves to its handle. If the queue keeps an earlier job with the same
    * `key`, the call resolves to the handle of that earlier job.
+   *
+   * @example
+   * ```ts
+   * const handle = await client.submit<{ pages: number }>('/queue/reports', { months: 6 });
+   * const { pages } = await handle.result();
+   * ```
    */
   submit<Result = unknown>(
     queue: string,
@@ -418,6 +424,11 @@ export interface JobCalls {
   /**
    * Creates the schedule with this name at its destination, or replaces it. That neither skips nor doubles a run, so
    * every instance of a service can call it at each start.
+   *
+   * @example
+   * ```ts
+   * await client.schedule('morning', { destination: '/queue/digests', cron: '0 9 * * *', timeZone: 'Europe/Berlin' });
+   * ```
    */
   schedule(name: string, options: ScheduleOptions): Promise<void>;
   /** Removes the schedule with this name from its destination, if there is one. */
@@ -440,6 +451,11 @@ export interface StompClient extends JobCalls {
   /**
    * Sends a message, as persistent unless its headers say otherwise. Resolves when the broker has confirmed it. A plain
    * object or an array is sent as JSON.
+   *
+   * @example
+   * ```ts
+   * await client.send('/queue/orders', { number: 1 }, { delayMs: 5000 });
+   * ```
    */
   send<Body extends MessageContent | object = MessageContent | object>(
     destination: string,
@@ -449,6 +465,11 @@ export interface StompClient extends JobCalls {
   /**
    * Sends many messages in order. Takes the next one from `messages` only while fewer than `window` have no receipt, so
    * a fast source waits for the broker. Resolves to the number of messages when all are confirmed.
+   *
+   * @example
+   * ```ts
+   * await client.sendAll('/queue/orders', [{ body: { number: 1 } }, { body: { number: 2 } }]);
+   * ```
    */
   sendAll(
     destination: string,
@@ -457,17 +478,44 @@ export interface StompClient extends JobCalls {
       | AsyncIterable<MessageContent | MessageToSend<MessageContent | object>>,
     options?: SendAllOptions,
   ): Promise<number>;
-  /** Resolves when the broker has confirmed the subscription. */
+  /**
+   * Resolves when the broker has confirmed the subscription.
+   *
+   * @example
+   * ```ts
+   * for await (const message of await client.subscribe('/topic/news')) {
+   *   console.log(message.text());
+   *   await message.ack();
+   * }
+   * ```
+   */
   subscribe<Data = unknown>(destination: string, options?: SubscribeOptions): Promise<ClientSubscription<Data>>;
   /**
    * Reads a stream, or the retained messages of topics. The messages need no acknowledgement. After a fail-over, the
    * reader continues behind the last message that the program has got.
+   *
+   * @example
+   * ```ts
+   * for await (const event of await client.read('/queue/audit', { from: 'first' })) console.log(event.json());
+   * ```
    */
   read<Data = unknown>(destination: string, options?: ReadOptions): Promise<ClientSubscription<Data>>;
   /**
    * Calls the handler for each message of a queue, and acknowledges the message when the handler has returned. If the
    * handler throws, the job is repeated after a delay, and finally becomes a dead letter with the error's text. A job
    * whose connection is lost runs again. Resolves when the broker has confirmed the subscription.
+   *
+   * @example
+   * ```ts
+   * await client.work<{ url: string }>(
+   *   '/queue/webhooks',
+   *   async (job) => {
+   *     const response = await fetch(job.json().url, { method: 'POST', signal: job.signal });
+   *     if (!response.ok) throw new Error(`status ${response.status}`);
+   *   },
+   *   { concurrency: 10, attempts: 5 },
+   * );
+   * ```
    */
   work<Data = unknown>(
     destination: string,
@@ -478,6 +526,12 @@ export interface StompClient extends JobCalls {
    * Sends a request, and resolves to its reply. After a lost connection the client asks again, so the handler can run
    * twice, with the same header `correlation-id`. Rejects with `HandlerError` if the handler has thrown. If the handler
    * has returned a string, read the reply with `text()`, not with `json()`.
+   *
+   * @example
+   * ```ts
+   * const reply = await client.request<{ euros: number }>('/queue/prices', { count: 2 });
+   * console.log(reply.json().euros);
+   * ```
    */
   request<Reply = unknown>(
     destination: string,
@@ -487,6 +541,11 @@ export interface StompClient extends JobCalls {
   /**
    * Answers each request with the result of the handler: a string or bytes as they are, and any other value as JSON. The
    * caller reads a string with `text()`. If the handler throws, the caller gets the `message` and `code` of the error.
+   *
+   * @example
+   * ```ts
+   * await client.respond<{ count: number }>('/queue/prices', (request) => ({ euros: 3 * request.json().count }));
+   * ```
    */
   respond<Data = unknown, Reply = unknown>(
     destination: string,
@@ -502,7 +561,17 @@ export interface StompClient extends JobCalls {
   removeKey(queue: string, key: string, options?: Pick<SendOptions, 'signal'>): Promise<boolean>;
   /** Counts the messages and consumers of one queue. */
   counts(queue: string, options?: Pick<RequestOptions, 'timeoutMs' | 'signal'>): Promise<QueueCounts>;
-  /** Starts a transaction. */
+  /**
+   * Starts a transaction.
+   *
+   * @example
+   * ```ts
+   * const transaction = client.begin();
+   * transaction.send('/queue/orders', { number: 1 });
+   * transaction.send('/queue/invoices', { order: 1 });
+   * await transaction.commit();
+   * ```
+   */
   begin(): ClientTransaction;
   /**
    * Stops the workers, and gives their running jobs `timeoutMs`. Then waits for the receipts of earlier requests if there
