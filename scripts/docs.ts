@@ -2,10 +2,12 @@ import { writeFileSync } from 'node:fs';
 
 import { configurationDocument } from '@lockstep/config';
 import { headerReference } from '@lockstep/stomp-server';
+import { commandReference } from '@lockstep/test/command-reference';
 
 import { commandOf, print } from './shared/command-line.ts';
 
 const documents = {
+  'docs/reference/commands.md': commandReference,
   'docs/reference/configuration.md': configurationDocument,
   'docs/reference/headers.md': headerReference,
 };

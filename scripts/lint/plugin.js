@@ -184,6 +184,7 @@ const testEntries = [
   'platform/testing',
   'raft-log/trials',
   'test/chaos',
+  'test/command-reference',
   'test/compatibility',
   'test/federation',
   'test/fuzz',

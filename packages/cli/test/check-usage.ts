@@ -7,6 +7,11 @@ function withSubcommands(command: Command): readonly Command[] {
   return [command, ...command.commands.flatMap(withSubcommands)];
 }
 
+/** Returns the program's commands, each with its subcommands behind it. */
+export function allCommands(): readonly Command[] {
+  return makeProgram().commands.flatMap(withSubcommands);
+}
+
 /**
  * Parses a command line, and runs nothing. Returns the parser's error, or null. `mayBeName`: a command may lack all of its arguments,
  * as where a sentence only names it or one of its options.
