@@ -46,6 +46,28 @@ async function loseSlave(t: Test, hasSmallDisk: boolean) {
 
 type Outage = Awaited<ReturnType<typeof loseSlave>>;
 
+async function checkRefusalsTakeNoSpace(t: Test, cluster: ProcessCluster, master: ProcessNode): Promise<void> {
+  const lag = async (): Promise<number> => {
+    const status = await until('the status', () => cluster.status(master));
+    return Math.max(...status.members.map(({ lagEntries }) => lagEntries ?? 0));
+  };
+  const rounds = 30;
+  const before = await lag();
+  const answers: string[] = [];
+  for (let i = 0; i < rounds; i++) {
+    const client = await ReceiptClient.accepted(master.stompPort);
+    await client.confirm('BEGIN', { transaction: 't' });
+    await client.confirm('SEND', { destination: '/queue/kept', transaction: 't' }, 'small');
+    answers.push(await client.ask('COMMIT', { transaction: 't' }), await trySend(master, '/queue/kept'));
+    client.raw.drop();
+  }
+  t.same(
+    answers.filter((answer) => !answer.includes(refusal)),
+    [],
+  );
+  t.ok((await lag()) - before < rounds, 'refusals add no entries to those that the slave lacks');
+}
+
 /** Sends messages that nobody keeps, until they are refused. */
 async function fillWitness(t: Test, { cluster, master, slave, witness }: Outage): Promise<void> {
   resize(witness, 64);
@@ -62,6 +84,7 @@ async function fillWitness(t: Test, { cluster, master, slave, witness }: Outage)
   t.match((await alarm('disk-full')).reason, 'SENDs are refused');
   t.match(await trySend(master, '/queue/kept'), refusal);
   t.match(await trySend(master, '/topic/news'), refusal);
+  await checkRefusalsTakeNoSpace(t, cluster, master);
 
   const worker = await ReceiptClient.accepted(master.stompPort);
   await worker.subscribe('/queue/kept', { ack: 'client-individual' });

@@ -5,13 +5,14 @@ import {
   isDurableQueue,
   isNamedDestination,
   isReadableLength,
+  isScheduleCommandTopic,
   isTemporary,
   isTopic,
 } from '@lockstep/kernel';
 import { isComposite, splitComposite } from '../../model/destinations/composite.ts';
 import { hasFeature } from '../../model/features.ts';
 import { receiversOf, replacesOldest } from '../../state/streams/stream-growth.ts';
-import { badDestination, hostFull, requestTooLarge, tooLarge } from '../../model/refusals.ts';
+import { badDestination, hostFull, requestTooLarge, storeFull, tooLarge, witnessLimit } from '../../model/refusals.ts';
 import type { NewMessage, Refusal } from '../../model/requests.ts';
 import type { EdgeContext } from '../edge-context.ts';
 import { messageCommandBytesMax } from '../nodes/proposal-sequence.ts';
@@ -73,6 +74,15 @@ export class RequestLimits {
     const grows = (part: string): boolean =>
       receiversOf(state, options, part).length > 0 && !replacesOldest(state, options, part, size);
     return attributes?.schedule || splitComposite(destination).some(grows) ? hostFull(host, 'maxBytes') : null;
+  }
+
+  /**
+   * The master would refuse the message too, but with an entry in the log. Producers that keep trying would fill the rest
+   * of the witness's disk with those entries. A command that deletes schedules may pass.
+   */
+  refusalOfWitness(destination: string): Refusal | null {
+    const isRefused = this.#context.options.isWitnessFull() && !isScheduleCommandTopic(destination);
+    return isRefused ? storeFull(destination, witnessLimit) : null;
   }
 
   /** Checks the messages of one request together. Each topic gets its own message; all queues of one SEND share one. */

@@ -328,6 +328,7 @@ export class EdgeSessions {
       this.#limits.refusalOf(destination, message) ??
       (kind === 'composite' ? this.#limits.refusalOfAll(destination, [{ destination, message }]) : null) ??
       this.#refusalInAdvance(session, destination) ??
+      this.#limits.refusalOfWitness(destination) ??
       (isHosted ? this.#limits.refusalOfHost(destination, message) : null);
     if (refusal !== null) {
       this.#refuse(session, token, refusal, effects);
@@ -380,6 +381,7 @@ export class EdgeSessions {
     let refusal = request.declarations?.refusal ?? this.#refusalInAdvance(session, 'COMMIT');
     for (const { destination, message } of sends) refusal ??= this.#limits.refusalOf(destination, message);
     refusal ??= this.#limits.refusalOfAll('COMMIT', sends);
+    for (const { destination } of sends) refusal ??= this.#limits.refusalOfWitness(destination);
     if (settlements.length === 0)
       for (const { destination, message } of sends) refusal ??= this.#limits.refusalOfHost(destination, message);
     if (session.hasBatchedSettlements) this.#parts.settlements.flush();
