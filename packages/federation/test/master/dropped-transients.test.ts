@@ -247,3 +247,21 @@ t.test('received messages behind one that the log does not accept count when the
   b.changeMaster(false);
   t.same(b.drops, missedBy('link-down', 'b', 'c'));
 });
+
+t.test('with a full witness, a received message bypasses the log, or counts if it would overtake', async (t) => {
+  const [net, a, b, c] = createChain();
+  b.isWitnessFull = true;
+  const entries = b.log.commands.length;
+  sendTransients(a, 1);
+  net.run();
+  t.same([b.given.splice(0), b.drops, b.log.commands.length], [['s transient'], [], entries]);
+
+  b.log.isRefusing = true;
+  a.publish(topic, 'stored');
+  sendTransients(a, 2);
+  for (let step = 0; step < 20; step++) net.step();
+  b.log.isRefusing = false;
+  net.run();
+  t.same([b.given, b.drops], [['s stored'], missedBy('link-full', 'b', 'b')]);
+  t.equal(c.given.length, 4, 'the next broker misses nothing');
+});

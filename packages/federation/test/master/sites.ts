@@ -116,6 +116,7 @@ export class Site implements ConnectionPort {
   isStopped = false;
   /** Why its log accepts no messages; null if it accepts them. */
   full: string | null = null;
+  isWitnessFull = false;
   #token = 0;
 
   constructor(name: string, net: Net) {
@@ -141,6 +142,7 @@ export class Site implements ConnectionPort {
       grantedPrefixes: () => (this.readableTopics ?? []).map((one) => DestinationPattern.parse(one)!.prefix),
       hasQueueLimits: () => this.policies.size > 0,
       sendsRefused,
+      isWitnessFull: () => this.isWitnessFull,
       onTopicDrop: (...drop: readonly string[]) => void this.drops.push(drop.join(' ')),
     };
     this.options = { ...defaultBrokerOptions, run: `r-${name}`, ...clock, records, filterOf, ...limits };

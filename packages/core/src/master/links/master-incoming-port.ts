@@ -238,6 +238,7 @@ export class MasterIncomingPort implements IncomingPort {
       // overtake an earlier one.
       const isInOrder = distribution.completed === distribution.last && after <= state.applied;
       if (isInOrder) topicDispatcher.publish(publication, false);
+      else options.onTopicDrop(destination, 'link-full', state.links.self.broker);
     } else if (distribution.isConfirmed) {
       distribution.add(publication, after);
     } else {
