@@ -5,11 +5,13 @@ import type { Test } from 'tap';
 import { connect } from '@lockstep/client';
 import { isShortRun } from '@lockstep/testkit';
 
+import { enterOwnNetwork, PacketFilter } from '../harness/packet-filter.ts';
 import { ProcessCluster } from '../harness/process-cluster.ts';
 import type { ProcessNode } from '../harness/process-cluster.ts';
 import { ReceiptClient } from '../harness/receipt-client.ts';
 import { until } from '../harness/until.ts';
 
+if (!isShortRun) enterOwnNetwork();
 // The suite's runner limits the time of this file.
 t.setTimeout(0);
 
@@ -122,5 +124,65 @@ for (const part of isShortRun ? ['disk'] : ['disk', 'channel', 'log to the maste
     await until('the alarm to end', async () => (await cluster.alarms(slave)).every(({ code }) => code !== wanted));
     const returned = await ReceiptClient.accepted(slave.stompPort);
     t.equal(await returned.send('/queue/other', 'again'), 'RECEIPT');
+  });
+}
+
+if (!isShortRun) {
+  t.test('a slave replaces a channel that loses only its packets to the master', async (t) => {
+    const { cluster, wires, master, slave, channel, producer } = await start(t, '10m', '10m');
+    const consumer = await subscribe(slave, '/queue/q', exclusive);
+    for (const state of ['idle', 'busy']) {
+      await producer.send('/queue/q', state);
+      const { headers } = await consumer.message(state);
+      const port = wires.sourcePortOf(channel);
+      const filter = PacketFilter.mute(port, wires.ports.get(master.id)!);
+      t.teardown(() => filter.remove());
+      if (state === 'idle') await cluster.logged(slave, /the channel to node \w+ is silent/);
+      t.equal(await consumer.ask('ACK', { id: headers['ack']! }), 'RECEIPT', state);
+      t.not(wires.sourcePortOf(channel), port);
+    }
+  });
+
+  t.test('slaves that lose a connection to each other serve on, replace it, and can elect a master', async (t) => {
+    const { cluster, wires, master, slave } = await start(t, '10m', '10m');
+    const other = cluster.nodes.find((node) => node !== master && node !== slave)!;
+    const connection = { from: slave.id, to: other.id, kind: 'log' } as const;
+    const consumer = await subscribe(slave, '/queue/q');
+    const producer = await ReceiptClient.accepted(other.stompPort);
+    const port = wires.sourcePortOf(connection);
+    wires.forget(connection);
+    t.equal(await producer.send('/queue/q', 'first'), 'RECEIPT');
+    await consumer.message('first');
+    await until('a new connection', () => wires.sourcePortOf(connection) !== port);
+    await cluster.connected();
+
+    wires.forget(connection);
+    await cluster.kill(master);
+    t.equal(await producer.send('/queue/q', 'second'), 'RECEIPT');
+    await consumer.message('second');
+  });
+}
+
+for (const role of isShortRun ? [] : (['slave', 'master'] as const)) {
+  t.test(`if a write blocks the ${role}, the others raise an alarm and free its messages`, async (t) => {
+    const { cluster, [role]: blocked, master, slave } = await start(t, '10m', '5s');
+    const other = cluster.nodes.find((node) => node !== master && node !== slave)!;
+    const producer = await ReceiptClient.accepted(other.stompPort);
+    const holder = await subscribe(blocked, '/queue/sole', exclusive);
+    await producer.send('/queue/sole', 'job');
+    await holder.message('job');
+    const successor = await subscribe(other, '/queue/sole', exclusive);
+
+    blocked.process!.kill('SIGURG');
+    await until('a small write', async () => {
+      await producer.send('/queue/other', 'small');
+      return cluster.log(blocked).includes('a write blocks the process');
+    });
+    const { headers } = await successor.message('job');
+    t.equal(await successor.ask('ACK', { id: headers['ack']! }), 'RECEIPT');
+    await until('the alarm', async () =>
+      (await cluster.alarms(other)).some(({ code, about }) => code === 'member-down' && about === blocked.id),
+    );
+    await cluster.kill(blocked);
   });
 }

@@ -45,6 +45,11 @@ export class PacketFilter {
     return new PacketFilter(`tcp dport { ${ports.join()} } drop`, `tcp sport { ${ports.join()} } drop`);
   }
 
+  /** The packets from one port to another are lost, and those of the other direction arrive. */
+  static mute(from: number, to: number): PacketFilter {
+    return new PacketFilter(`tcp sport ${from} tcp dport ${to} drop`);
+  }
+
   /** New connections to these ports are refused. */
   static refuse(ports: readonly number[]): PacketFilter {
     return new PacketFilter(`tcp dport { ${ports.join()} } tcp flags == syn reject with tcp reset`);

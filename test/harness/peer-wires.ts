@@ -66,6 +66,10 @@ class Wire {
     near.on('close', () => this.#over());
   }
 
+  get sourcePort(): number {
+    return this.#near.remotePort!;
+  }
+
   matches({ from, to, kind }: WireChoice): boolean {
     return from === this.from && to === this.to && opensChannel(this.#first) === (kind === 'channel');
   }
@@ -176,6 +180,11 @@ export class PeerWires {
   /** The present connections of this kind die silently, as when a firewall forgets them. It needs a cluster without TLS. */
   forget(choice: WireChoice): void {
     for (const wire of this.#wires) wire.isDead ||= wire.matches(choice);
+  }
+
+  /** The port from which the newest connection of this kind comes. */
+  sourcePortOf(choice: WireChoice): number {
+    return [...this.#wires].findLast((wire) => wire.matches(choice))!.sourcePort;
   }
 
   /** Like `forget`, and new connections of this kind get no answer until `healAll`. */
