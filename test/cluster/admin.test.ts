@@ -10,7 +10,7 @@ import { lockstep } from '../harness/program-runs.ts';
 import { until } from '../harness/until.ts';
 
 const fields =
-  'broker commitIndex connections disk droppedReplies failover lastIndex master masters members node producers role term version'.split(
+  'broker commitIndex connections disk droppedReplies failover featureLevel lastIndex master masters members node producers role term version'.split(
     ' ',
   );
 const memberFields = ['address', 'alive', 'id', 'lagEntries', 'matchIndex', 'role'];
