@@ -55,4 +55,4 @@ server.listen(Number(process.env.PORT ?? 3000), '127.0.0.1', () => {
   console.log(`listening at http://127.0.0.1:${server.address().port}`);
 });
 
-for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => server.close(() => void client.close()));
+for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => server.close(() => void client.close()));

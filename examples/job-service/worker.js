@@ -62,4 +62,4 @@ await client.respond('/queue/prices', (request) => ({ euros: priceOf(request.jso
 await client.work('/queue/counts', async () => console.log(`count: ${(await readdir('invoices')).length} invoices`));
 
 // `close` gives the running jobs two seconds, and leaves the unfinished ones to other workers.
-for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => void client.close({ timeoutMs: 2000 }));
+for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => void client.close({ timeoutMs: 2000 }));
