@@ -47,7 +47,7 @@ export interface OpenTelemetry {
 export function toOpenTelemetry(option: unknown): OpenTelemetry {
   const { trace, context, propagation, ROOT_CONTEXT } = Object(option) as Partial<OpenTelemetry>;
   if (typeof trace?.getTracer === 'function' && context && propagation && ROOT_CONTEXT) return option as OpenTelemetry;
-  const advice = "Import the whole module, with 'import * as'.";
+  const advice = 'Pass the whole module, not one of its exports.';
   throw new StompClientError(
     'misuse',
     'connect: openTelemetry must be the module @opentelemetry/api',
