@@ -31,8 +31,8 @@ const files = new Map(
     return file === undefined ? [] : [[name.replaceAll('`', ''), file]];
   }),
 );
-const clauses = rows(4).filter(([clause]) => clause !== 'clause');
-const cited = clauses.flatMap(([clause = '', , , tests = '']) =>
+const clauses = rows(3).filter(([clause]) => clause !== 'clause');
+const cited = clauses.flatMap(([clause = '', , tests = '']) =>
   tests.split('<br>').map((test) => ({ clause, test, match: /^`([a-z-]+)` (.+)$/.exec(test) })),
 );
 
