@@ -111,7 +111,8 @@ function section(key: string, node: SchemaNode): string {
 /** Returns the maps in a section with their full paths. */
 function withinSection(key: string, node: SchemaNode): readonly (readonly [string, SchemaNode])[] {
   const inner = Object.entries(node.properties ?? {}).filter(([, { properties }]) => properties !== undefined);
-  return inner.map(([name, inside]) => [`${key}.${name}`, inside] as const);
+  // The table of the outer section has the description already.
+  return inner.map(([name, inside]) => [`${key}.${name}`, { ...inside, description: '' }] as const);
 }
 
 function flagTable(): string {

@@ -41,7 +41,7 @@ The broker forwards all other headers of a SEND to the receivers.
 
 const KINDS_INTRODUCTION = `## Headers in each kind of destination
 
-A frame is refused if one of its destinations refuses a header. Each row shows an example value, and holds for all aliases. Headers without a row are obeyed everywhere, except for the queue arguments above that have no effect. A number in brackets refers to a reason below the table.
+A frame is refused if one of its destinations refuses a header. Each row shows an example value, and holds for all aliases. Headers without a row are obeyed everywhere, except for the queue arguments above that have no effect. A dagger (†) marks a queue argument with which the policy agrees. A number in brackets refers to a [reason](#reasons).
 `;
 
 /** Kinds that most headers treat alike. */
@@ -70,13 +70,15 @@ export function headerReference(): string {
   }
   const { SEND, SUBSCRIBE, UNSUBSCRIBE, NACK } = headerMatrices;
   const groups = Object.entries(kindGroups).map(([name, labels]) => `*${name}* stands for ${labels.join(', ')}`);
+  const reasons: string[] = [];
   sections.push(
     KINDS_INTRODUCTION,
-    `### Kinds for SEND\n\n${kindTable(SEND)}\n\n${matrixTable(SEND)}\n`,
-    `### Kinds for SUBSCRIBE\n\n${kindTable(SUBSCRIBE)}\n\nBelow, ${groups.join('; and ')}.\n\n${matrixTable(SUBSCRIBE)}\n`,
-    `### Kinds for UNSUBSCRIBE\n\nThe kind is that of the subscription that ends. A frame can also [name a durable subscription](../clients/durable-subscriptions.md) that the connection does not use, and so delete it.\n\n${matrixTable(UNSUBSCRIBE)}\n`,
-    `### Kinds for NACK\n\nThe kind is that of the message's subscription.\n\n${matrixTable(NACK)}\n`,
+    `### Kinds for SEND\n\n${kindTable(SEND)}\n\n${matrixTable(SEND, reasons)}\n`,
+    `### Kinds for SUBSCRIBE\n\n${kindTable(SUBSCRIBE)}\n\nBelow, ${groups.join('; and ')}.\n\n${matrixTable(SUBSCRIBE, reasons)}\n`,
+    `### Kinds for UNSUBSCRIBE\n\nThe kind is that of the subscription that ends. A frame can also [name a durable subscription](../clients/durable-subscriptions.md) that the connection does not use, and so delete it.\n\n${matrixTable(UNSUBSCRIBE, reasons)}\n`,
+    `### Kinds for NACK\n\nThe kind is that of the message's subscription.\n\n${matrixTable(NACK, reasons)}\n`,
   );
+  sections.push(`### Reasons\n\n${reasons.map((reason, i) => `${i + 1}. ${reason}`).join('\n')}\n`);
   return sections.join('\n');
 }
 
@@ -90,8 +92,8 @@ function kindTable<Kind extends string>({ kinds }: HeaderMatrix<Kind>): string {
   return table(['kind', 'destination'], rows);
 }
 
-function matrixTable<Kind extends string>({ kinds, rows }: HeaderMatrix<Kind>): string {
-  const reasons: string[] = [];
+/** Adds the reasons that the table cites to `reasons`, which all tables share. */
+function matrixTable<Kind extends string>({ kinds, rows }: HeaderMatrix<Kind>, reasons: string[]): string {
   const headersByCells = new Map<string, string[]>();
   for (const { rule, example, others = {}, needsPolicy, treatments } of rows) {
     const name = rule.names[0]!;
@@ -103,12 +105,11 @@ function matrixTable<Kind extends string>({ kinds, rows }: HeaderMatrix<Kind>): 
     const key = (['obeyed', 'refused', 'without effect'] as const)
       .map((is) => listKinds(cells, is, reasons))
       .join(' | ');
-    const text = needsPolicy === true ? `${headers}, if the policy agrees` : headers;
+    const text = needsPolicy === true ? `${headers}†` : headers;
     headersByCells.set(key, [...(headersByCells.get(key) ?? []), text]);
   }
   const lines = [...headersByCells].map(([cells, headers]) => [headers.join('<br>'), cells]);
-  const notes = reasons.map((reason, i) => `${i + 1}. ${reason}`).join('\n');
-  return `${table(['header', 'obeyed', 'refused', 'no effect'], lines)}\n\n${notes}`;
+  return table(['header', 'obeyed', 'refused', 'no effect'], lines);
 }
 
 /**
