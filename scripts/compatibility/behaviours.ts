@@ -3,7 +3,6 @@ import {
   columns,
   comparedExchanges,
   observeAll,
-  parse,
   rabbitMqPolicies,
   sections,
   startActiveMq,
@@ -33,14 +32,13 @@ const starts: Readonly<Record<Server['name'], () => Promise<RunningServer>>> = {
 };
 
 /**
- * Observes how single brokers behave. Returns the outcomes, with those of `page` where nothing new was observed, and
- * whether they agree with the page and have notes wherever brokers differ.
+ * Observes how single brokers behave. Returns the outcomes, with those of `written` where nothing new was observed, and
+ * whether they agree with `written` and have notes wherever brokers differ.
  */
 export async function observeBehaviours(
-  page: string,
+  written: Outcomes,
   { wants, wantsSystem, stopAtSignal }: Observation,
 ): Promise<{ readonly outcomes: Outcomes; readonly agrees: boolean; readonly isExplained: boolean }> {
-  const written = parse(page);
   const outcomes = { ...written };
   let different = 0;
   for (const name of columns.filter(wantsSystem)) {
@@ -52,7 +50,7 @@ export async function observeBehaviours(
       const observed = await observeAll(wanted, server, written[name], ({ id }, outcome) => {
         const known = written[name].get(id);
         if (known !== outcome) different++;
-        const note = known === outcome ? '' : `   (the page: ${known ?? 'nothing'})`;
+        const note = known === outcome ? '' : `   (recorded: ${known ?? 'nothing'})`;
         print(`${name.padEnd(9)} ${id.padEnd(32)} ${outcome}${note}`);
       });
       outcomes[name] = new Map([...written[name], ...observed]);
@@ -61,7 +59,7 @@ export async function observeBehaviours(
     }
   }
   print(summary(sections, outcomes));
-  if (different > 0) print(`${different} outcomes differ from docs/reference/compatibility.md`);
+  if (different > 0) print(`${different} outcomes differ from test/compatibility/outcomes.json`);
   const bare = unexplained(sections, outcomes);
   for (const { id } of bare) {
     const seen = columns.map((name) => `${name}: ${outcomes[name].get(id) ?? 'unknown'}`);

@@ -1,19 +1,19 @@
+import { isDeepStrictEqual } from 'node:util';
+
 import type { Behaviour, Section } from './behaviour.ts';
+import type { Outcomes } from './outcomes.ts';
 import type { Server } from './server.ts';
 
 /** The columns, in their order. */
 export const columns: readonly Server['name'][] = ['Lockstep', 'ActiveMQ', 'RabbitMQ'];
 
-/** The observed outcomes by behaviour. */
-export type Outcomes = Readonly<Record<Server['name'], ReadonlyMap<string, string>>>;
-
 const unknown = '—';
 
 const preface = `# Lockstep, ActiveMQ and RabbitMQ compared
 
-How three brokers respond to the same STOMP frames. \`pnpm measure compatibility --peers --write\` writes this page from observations of one node of Lockstep, ActiveMQ 5.17 and RabbitMQ 3.10. The last two are Debian 12's packages with default settings, and with ActiveMQ's scheduler and statistics plugin. Every run of CI observes Lockstep again.
+Where three brokers respond differently to the same STOMP frames. \`pnpm measure compatibility --peers --write\` writes this page from observations of one node of Lockstep, ActiveMQ 5.17 and RabbitMQ 3.10. The last two are Debian 12's packages with default settings, and with ActiveMQ's scheduler and statistics plugin. Every run of CI observes Lockstep again. Each section also names the cases in which all three agree, and [outcomes.json](../../test/compatibility/outcomes.json) has their results.
 
-- **An empty cell means the same as Lockstep.** A number in brackets refers to a reason below the table.
+- **An empty cell means the same as Lockstep.** A row with several lines stands for several cases with the same results. A number in brackets refers to a reason below the table.
 - *Received*: the messages that a consumer gets. *Left*: those that remain in the queue.
 - *Accepted*: there is no ERROR, and the connection still works.
 - *ERROR, usable*: the connection still works after the ERROR.
@@ -46,43 +46,64 @@ export function render(sections: readonly Section[], outcomes: Outcomes): string
   return [preface, ...sections.map((section) => renderSection(section, outcomes))].join('\n');
 }
 
+interface Row {
+  readonly descriptions: string[];
+  /** Lockstep's outcome, then those of the other servers. An outcome that equals Lockstep's is empty. */
+  readonly cells: readonly string[];
+  readonly note: string;
+}
+
 function renderSection({ title, introduction, behaviours }: Section, outcomes: Outcomes): string {
-  const rows = behaviours.map(({ id, description, note = '' }) => {
-    const [own = unknown, ...others] = columns.map((column) => outcomes[column].get(id) ?? unknown);
-    const differences = others.map((outcome) => (outcome === own ? '' : outcome));
-    const cells = [`\`${id}\`: ${description}`, own, ...differences];
-    return { cells, note: differences.join('') === '' ? '' : note };
-  });
-  const notes = rows.map(({ note }) => note).filter((note) => note !== '' && note !== 'As above.');
+  const { rows, agreed } = compare(behaviours, outcomes);
+  const notes = rows.map(({ note }) => note).filter((note) => note !== '');
   const shared = [...new Set(notes.filter((note, i) => notes.indexOf(note) < i))];
   const head = ['behaviour', ...columns, 'reason for differences'];
   const table = [
     head,
     head.map(() => '---'),
-    ...rows.map(({ cells, note }) => [...cells, shared.includes(note) ? `(${shared.indexOf(note) + 1})` : note]),
+    ...rows.map(({ descriptions, cells, note }) => [
+      descriptions.join('<br>'),
+      ...cells,
+      shared.includes(note) ? `(${shared.indexOf(note) + 1})` : note,
+    ]),
   ];
+  const lines = table.map((cells) => `| ${cells.map(cell).join(' | ')} |`.replace(/(?:  \|)+$/, ''));
   const blocks = [
     `## ${title}`,
-    introduction ?? '',
-    table.map((cells) => `| ${cells.map(cell).join(' | ')} |`.replace(/(?:  \|)+$/, '')).join('\n'),
+    ...(rows.length > 0 ? [introduction ?? '', lines.join('\n')] : []),
     shared.map((note, i) => `${i + 1}. ${note}`).join('\n'),
+    agreed.length > 0 ? `All agree in ${agreed.map((id) => `\`${id}\``).join(', ')}.` : '',
   ];
   return `${blocks.filter((block) => block !== '').join('\n\n')}\n`;
 }
 
-/** Parses the outcomes from a page. */
-export function parse(page: string): Outcomes {
-  const maps = columns.map(() => new Map<string, string>());
-  for (const line of page.split('\n')) {
-    const match = /^\| `([^`]+)`: /.exec(line);
-    if (match === null) continue;
-    const cells = line.split(/(?<!\\) ?\| ?/).map((text) => text.replaceAll('\\|', '|'));
-    columns.forEach((_, i) => {
-      const outcome = (cells[2 + i] ?? '') === '' ? cells[2]! : cells[2 + i]!;
-      if (outcome !== unknown) maps[i]!.set(match[1]!, outcome);
-    });
+/**
+ * Returns the rows of the behaviours in which servers differ, and the ids of the others. Successive behaviours with
+ * the same outcomes and note share a row.
+ */
+function compare(
+  behaviours: readonly Behaviour[],
+  outcomes: Outcomes,
+): { readonly rows: readonly Row[]; readonly agreed: readonly string[] } {
+  const cellsOf = ({ id }: Behaviour): readonly string[] => {
+    const [own = unknown, ...others] = columns.map((column) => outcomes[column].get(id) ?? unknown);
+    return [own, ...others.map((outcome) => (outcome === own ? '' : outcome))];
+  };
+  const differs = (behaviour: Behaviour): boolean => cellsOf(behaviour).slice(1).join('') !== '';
+  // A description that begins with "The same" makes sense only below the one before it.
+  const isShown = (i: number): boolean =>
+    differs(behaviours[i]!) || (behaviours[i + 1]?.description.startsWith('The same') === true && isShown(i + 1));
+  const rows: Row[] = [];
+  for (const behaviour of behaviours.filter((_, i) => isShown(i))) {
+    const previous = rows.at(-1);
+    const cells = cellsOf(behaviour);
+    const written = differs(behaviour) ? (behaviour.note ?? '') : '';
+    const note = written === 'As above.' ? (previous?.note ?? '') : written;
+    if (previous?.note === note && isDeepStrictEqual(previous.cells, cells))
+      previous.descriptions.push(behaviour.description);
+    else rows.push({ descriptions: [behaviour.description], cells, note });
   }
-  return { Lockstep: maps[0]!, ActiveMQ: maps[1]!, RabbitMQ: maps[2]! };
+  return { rows, agreed: behaviours.filter((_, i) => !isShown(i)).map(({ id }) => id) };
 }
 
 /** Returns the behaviours in which servers differ without a note. */

@@ -1,12 +1,10 @@
-import { readFileSync } from 'node:fs';
-
 import t from 'tap';
 
 import { BehaviourContext, observe } from './behaviour.ts';
 import { behaviours } from './behaviours/index.ts';
+import { readOutcomes } from './outcomes.ts';
 import { observeAll } from './run.ts';
 import { startLockstep } from './servers/lockstep.ts';
-import { parse } from './table.ts';
 import { comparedHosts, virtualHostCases } from './virtual-host-cases.ts';
 
 /** It has every character that means something in a destination. */
@@ -18,8 +16,7 @@ t.test('virtual hosts', async (t) => {
   t.teardown(server.stop);
 
   await t.test('all behaviours are the same inside a host, and no other host sees anything', async (t) => {
-    const page = readFileSync(new URL('../../../docs/reference/compatibility.md', import.meta.url), 'utf8');
-    const written = parse(page).Lockstep;
+    const written = readOutcomes().Lockstep;
     const context = new BehaviourContext(server);
     const spies = [await context.client('1.2', { host: 'lab' }), await context.client('1.2', { host: '/' })];
     for (const spy of spies) for (const destination of everything) await spy.subscribe(destination);

@@ -7,8 +7,8 @@ import {
   behaviours,
   columns,
   pageOf,
-  parse,
   parseNetworks,
+  readOutcomes,
   render,
   sections,
   tallyKey,
@@ -21,7 +21,7 @@ const page = readFileSync(new URL('../../../docs/reference/compatibility.md', im
 t.test(
   'docs/reference/compatibility.md contains every behaviour, trial and note of the suite (`pnpm measure compatibility --write` and `pnpm measure compatibility --networks --write` write it)',
   (t) => {
-    const outcomes = parse(page);
+    const outcomes = readOutcomes();
     const tallies = parseNetworks(page);
     t.equal(pageOf(outcomes, tallies), page);
     const keys = trials.flatMap(({ name }) => products.map((system) => tallyKey(name, system.name)));
@@ -31,7 +31,7 @@ t.test(
       t.same(
         missing.map(({ id }) => id),
         [],
-        `the page has every behaviour of ${column}`,
+        `every behaviour of ${column} is recorded`,
       );
     }
     t.same(
@@ -48,7 +48,7 @@ t.test('the names of behaviours are unique', (t) => {
   t.end();
 });
 
-t.test('differences without a note are found, and a rendered page can be parsed again', (t) => {
+t.test('differences without a note are found', (t) => {
   const observe = async (): Promise<string> => 'x';
   const own = [{ title: 'T', behaviours: ['a', 'b', 'c'].map((id) => ({ id, description: 'a | b', observe })) }];
   const outcomes: Outcomes = {
@@ -62,7 +62,6 @@ t.test('differences without a note are found, and a rendered page can be parsed 
     ]),
     RabbitMQ: new Map([['b', '`k:a\\cb`']]),
   };
-  t.same(parse(render(own, outcomes)), outcomes);
   t.same(
     unexplained(own, outcomes).map(({ id }) => id),
     ['b'],
@@ -73,5 +72,27 @@ t.test('differences without a note are found, and a rendered page can be parsed 
   }));
   t.same(unexplained(noted, outcomes), []);
   t.match(render(noted, outcomes), /because/);
+  t.end();
+});
+
+t.test('the page shows each difference, and names the other behaviours', (t) => {
+  const cases = [
+    ['agreed', 'Agreed', 'x', ''],
+    ['first', 'First', 'y|z', 'Because.'],
+    ['second', 'Second', 'y|z', 'As above.'],
+    ['base', 'Base', 'x', ''],
+    ['variant', 'The same with a header', 'w', 'Another reason.'],
+  ] as const;
+  const own = cases.map(([id, description, , note]) => ({ id, description, note, observe: async () => 'x' }));
+  const alike = new Map(cases.map(([id]) => [id, 'x']));
+  const different = new Map(cases.map(([id, , outcome]) => [id, outcome]));
+  const text = render([{ title: 'T', behaviours: own }], { Lockstep: alike, ActiveMQ: alike, RabbitMQ: different });
+  t.same(text.trim().split('\n').slice(-5), [
+    '| First<br>Second | x |  | y\\|z | Because. |',
+    '| Base | x |',
+    '| The same with a header | x |  | w | Another reason. |',
+    '',
+    'All agree in `agreed`.',
+  ]);
   t.end();
 });

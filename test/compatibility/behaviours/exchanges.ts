@@ -113,7 +113,7 @@ export const exchangeSection: Section = {
       'exchange-comma',
       'SEND',
       'chat/K,a',
-      'In Lockstep a comma separates destinations, and is no part of a key.',
+      'In Lockstep a comma separates destinations, and is not part of a key.',
     ),
     durable(
       'exchange-durable',

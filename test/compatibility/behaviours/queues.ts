@@ -382,7 +382,7 @@ const deadLetterBehaviours: readonly Behaviour[] = [
       await client.nack(await client.message(), { requeue: 'false', action: 'dead-letter' });
       return listBodies(await deadLetters(context, '1'));
     },
-    note: 'As above.',
+    note: 'RabbitMQ uses dead letter exchanges, which a policy must define for the queue.',
   },
 ];
 
