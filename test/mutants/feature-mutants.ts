@@ -32,8 +32,8 @@ export const featureMutants: readonly (Mutant & { readonly edits: readonly Sourc
     [
       {
         file: 'core/build/src/master/limits/excess-messages.js',
-        from: 'messages > (retained ||',
-        to: 'messages > 1 + (retained ||',
+        from: 'messages > (retain ||',
+        to: 'messages > 1 + (retain ||',
       },
       { file: 'core/build/src/edge/streams/retained-replay.js', from: '>= kept;', to: '> kept;' },
     ],

@@ -108,19 +108,19 @@ export const destinationKey = sectionKey('', {
   ).prefault(defaultPolicy.maxDeliveries),
   countLostConnections: flagKey(
     'Whether a lost connection counts as a failed delivery of its oldest unacknowledged message, which may have crashed the consumer. This never destroys a message: one that cannot become a dead letter stays in its queue.',
-  ).prefault(defaultPolicy.countsLostConnections),
+  ).prefault(defaultPolicy.countLostConnections),
   ackTimeout: timeKey(
     'no limit',
     'The oldest unacknowledged message of a consumer goes to another one after this time. It applies to later SUBSCRIBE frames without `ack:auto`, which can set a shorter time with `ack-timeout`.',
   ).prefault(0),
   strictGroupOrder: flagKey(
     'Whether a message with `JMSXGroupID` waits until the one before it in its group has left the queue, also during a redelivery delay. Other groups go on: see docs/clients/groups.md#strict-order-in-groups.',
-  ).prefault(defaultPolicy.hasStrictGroups),
+  ).prefault(defaultPolicy.strictGroupOrder),
   rateLimit: wholeNumberKey(
     'no limit',
     'Maximum number of deliveries in each `rateLimitPeriod`, to all consumers of a queue together: see docs/clients/queues.md#limit-the-deliveries-of-a-queue.',
   ).prefault(0),
-  rateLimitPeriod: durationKey('1ms', 'The period of `rateLimit`.').prefault(defaultPolicy.ratePeriodMs),
+  rateLimitPeriod: durationKey('1ms', 'The period of `rateLimit`.').prefault(defaultPolicy.rateLimitPeriod),
   maxUnacknowledged: wholeNumberKey(
     'no limit',
     'Maximum number of messages that all consumers of a queue together hold without an acknowledgement.',
@@ -137,12 +137,12 @@ export const destinationKey = sectionKey('', {
   redeliveryDelay: timeKey(
     'no delay',
     'Delay before a returned message is delivered again. A NACK or SUBSCRIBE can set another delay.',
-  ).prefault(defaultPolicy.redeliveryDelayMs),
+  ).prefault(defaultPolicy.redeliveryDelay),
   redeliveryBackoff: factor('Factor by which `redeliveryDelay` grows with each redelivery.').prefault(
     defaultPolicy.redeliveryBackoff,
   ),
   redeliveryDelayMax: timeKey('no limit', 'Maximum delay before a redelivery, unless its NACK has a `delay`.').prefault(
-    defaultPolicy.redeliveryDelayMaxMs,
+    defaultPolicy.redeliveryDelayMax,
   ),
   timeToLive: timeKey(
     'no limit',
@@ -156,7 +156,7 @@ export const destinationKey = sectionKey('', {
   maxBytes: size('no limit', 'Maximum size of the messages in a queue, headers and bodies.').prefault(0),
   countUnacknowledged: flagKey(
     'Whether `maxMessages` and `maxBytes` include the messages that consumers hold. With `false`, only waiting messages count, as in RabbitMQ, and `whenFull` cannot be `wait`.',
-  ).prefault(defaultPolicy.countsUnacknowledged),
+  ).prefault(defaultPolicy.countUnacknowledged),
   whenFull: choiceKey(
     ['wait', 'reject', 'reject-publish', 'drop-oldest', 'dead-letter'],
     'What happens when a SEND exceeds `maxMessages` or `maxBytes`. `wait`: it waits for up to `limits.sendWait`. `reject`: it gets an ERROR at once. `reject-publish`: the same, also for a SEND to a topic that fills the queue. `drop-oldest`, `dead-letter`: the oldest messages leave the queue. See docs/clients/flow-control.md.',
@@ -167,29 +167,29 @@ export const destinationKey = sectionKey('', {
   ).prefault(0),
   deleteIdleQueues: flagKey(
     'Whether `deleteIdle` also deletes plain queues, including dead letter queues, that have had no consumer for that time. Their time starts again with each new master. Paused queues and queues with `topics` stay.',
-  ).prefault(defaultPolicy.deletesIdleQueue),
+  ).prefault(defaultPolicy.deleteIdleQueues),
   collectVirtualTopic: flagKey(
     'Whether the queue of a virtual topic collects before its first SUBSCRIBE, as in ActiveMQ: at once if an entry names it, and otherwise as soon as it holds a message. Its consumers then need no permission for the topic.',
-  ).prefault(defaultPolicy.collectsVirtualTopic),
+  ).prefault(defaultPolicy.collectVirtualTopic),
   subscribeByName: flagKey(
     'Whether `x-queue-name:NAME` in a SUBSCRIBE to a topic names the queue NAME, as in RabbitMQ: the client then needs the permissions for this queue, and consumes the queue if the queue has `topics`. If the queue has no `topics`, the client gets a separate subscription, which takes the messages of the queue.',
   ).prefault(false),
   stream: flagKey('The queue is a stream, whose readers remove nothing: see docs/clients/streams.md.').prefault(
-    defaultPolicy.isStream,
+    defaultPolicy.stream,
   ),
   retain: wholeNumberKey(
     'no such limit',
     'How many of the last messages a topic or a stream keeps. A topic with `retain`, `retainFor` or `retainBytes` retains messages for subscribers with `x-stream-offset` or `activemq.retroactive:true`.',
-  ).prefault(defaultPolicy.retained),
+  ).prefault(defaultPolicy.retain),
   retainFor: timeKey('no such limit', 'How long a topic or a stream keeps a message.').prefault(0),
   retainBytes: size('no such limit', 'How many bytes of headers and bodies each topic or stream keeps.').prefault(0),
   slowSubscriber: choiceKey(
     ['disconnect', 'drop-oldest', 'drop-newest'],
     'For topics: what happens to a subscriber whose backlog exceeds `limits.topicBacklogBytes`.',
-  ).prefault(defaultPolicy.whenSlow),
+  ).prefault(defaultPolicy.slowSubscriber),
   sharedSubscriptions: flagKey(
     'For topics: whether several subscribers can share the messages of a durable subscription. With `false`, a second one gets an ERROR.',
-  ).prefault(defaultPolicy.sharesDurable),
+  ).prefault(defaultPolicy.sharedSubscriptions),
   topics: listKey(
     topic,
     `[${topicNamed('orders.>')}]`,

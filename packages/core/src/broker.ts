@@ -132,7 +132,7 @@ export class Broker {
     const isStream =
       isRetainedQueue(queue) || staysStream(options, queue, this.#replica.state.declarations.streamOf(queue));
     return isStream || !isNamedQueue(queue)
-      ? { ...policyOf(queue, options, this.#replica), isStream }
+      ? { ...policyOf(queue, options, this.#replica), stream: isStream }
       : options.policyOf(queue);
   }
 
@@ -264,16 +264,16 @@ function limitsOfNamedStream(
   topics: string,
   declared: Declaration<'stream'> | undefined,
   options: BrokerOptions,
-): Pick<DestinationPolicy, 'retained' | 'retainedMs' | 'retainedBytes'> {
+): Pick<DestinationPolicy, 'retain' | 'retainFor' | 'retainBytes'> {
   const policies = declared?.hasTopicLimits ? splitComposite(topics).map((topic) => options.policyOf(topic)) : [];
   const lowest = (limits: readonly number[]): number => {
     const limit = Math.min(...limits.map((one) => one || Infinity));
     return limit === Infinity ? 0 : limit;
   };
   return {
-    retained: lowest(policies.flatMap((one) => [one.retained, one.messagesMax])),
-    retainedMs: lowest([declared?.ageMs ?? 0, ...policies.map((one) => one.retainedMs)]),
-    retainedBytes: lowest([declared?.bytesMax ?? 0, ...policies.flatMap((one) => [one.retainedBytes, one.bytesMax])]),
+    retain: lowest(policies.flatMap((one) => [one.retain, one.maxMessages])),
+    retainFor: lowest([declared?.ageMs ?? 0, ...policies.map((one) => one.retainFor)]),
+    retainBytes: lowest([declared?.bytesMax ?? 0, ...policies.flatMap((one) => [one.retainBytes, one.maxBytes])]),
   };
 }
 
@@ -300,11 +300,11 @@ function policyOf(destination: string, options: BrokerOptions, replica: Replica)
     ...policy,
     deadLetterQueue: null,
     expired: 'discard',
-    messagesMax: Infinity,
-    bytesMax: Infinity,
-    deleteIdleMs: Infinity,
-    retained: limits.retained,
-    retainedMs: limits.retainedMs || (declared?.ageMs ?? 0),
-    retainedBytes: limits.retainedBytes || (declared?.bytesMax ?? 0),
+    maxMessages: Infinity,
+    maxBytes: Infinity,
+    deleteIdle: Infinity,
+    retain: limits.retain,
+    retainFor: limits.retainFor || (declared?.ageMs ?? 0),
+    retainBytes: limits.retainBytes || (declared?.bytesMax ?? 0),
   };
 }

@@ -133,10 +133,10 @@ function hasDeadLetterQueue({ deadLetterQueue }: DestinationPolicy, queue: strin
 
 /** The values of a policy that decide which messages a queue has room for. */
 function limitsOf(policy: DestinationPolicy): string {
-  const { isStream, retained, retainedMs, retainedBytes, messagesMax, bytesMax, whenFull } = policy;
-  return isStream
-    ? [retained, retainedMs, retainedBytes].join()
-    : [messagesMax, bytesMax, whenFull, policy.countsUnacknowledged].join();
+  const { stream, retain, retainFor, retainBytes, maxMessages, maxBytes, whenFull } = policy;
+  return stream
+    ? [retain, retainFor, retainBytes].join()
+    : [maxMessages, maxBytes, whenFull, policy.countUnacknowledged].join();
 }
 
 const nothing: Readonly<MessageAmount> = { messages: 0, bytes: 0 };
@@ -169,23 +169,22 @@ class Forecaster {
     const [old, fresh] = [this.#before(name), this.#after(name)];
     if (isRetainedQueue(name) && !retainsMessages(fresh))
       return retainsMessages(old) ? [destroys('retain', list.length, false)] : [];
-    const idleLeftMs = fresh.isStream ? Infinity : this.#idleLeftMs(queue, old, fresh);
+    const idleLeftMs = fresh.stream ? Infinity : this.#idleLeftMs(queue, old, fresh);
     if (idleLeftMs <= 0) return [destroys('deleteIdle', list.length, false)];
     const trimmed = limitsOf(old) === limitsOf(fresh) ? null : yield* this.#trim(queue, fresh, nothing, true);
     const remaining = list.length - (trimmed === null ? 0 : sizeOf(trimmed));
     // `x-expires` does not apply to a stream. If the new policy ends the stream, an `x-expires` that a client has
     // declared for the queue takes effect.
-    const expires =
-      old.isStream && !fresh.isStream && this.#broker.replica.state.declarations.expiryOf(name) !== undefined;
+    const expires = old.stream && !fresh.stream && this.#broker.replica.state.declarations.expiryOf(name) !== undefined;
     const agesSooner =
-      fresh.isStream && fresh.retainedMs > 0 && fresh.retainedMs < ((old.isStream && old.retainedMs) || Infinity);
+      fresh.stream && fresh.retainFor > 0 && fresh.retainFor < ((old.stream && old.retainFor) || Infinity);
     return [
       ...(trimmed === null ? [] : [trimmed]),
       ...(idleLeftMs === Infinity ? [] : [destroys('deleteIdle', remaining, true)]),
       ...(agesSooner ? [destroys('retainFor', remaining, true)] : []),
       ...(expires ? [destroys('x-expires', remaining, true)] : []),
       ...(yield* this.#expire(queue, old, fresh)),
-      ...(fresh.isStream ? [] : yield* this.#redeliver(queue, old, fresh)),
+      ...(fresh.stream ? [] : yield* this.#redeliver(queue, old, fresh)),
     ];
   }
 
@@ -212,13 +211,13 @@ class Forecaster {
     const policy = this.#after(name);
     const own = queue === undefined ? null : yield* this.#trim(queue, policy, nothing, false);
     const all = queue === undefined ? null : yield* this.#trim(queue, policy, arriving, false);
-    const { isStream, retained, retainedBytes, messagesMax, bytesMax, whenFull } = policy;
-    if (!isStream && whenFull !== 'drop-oldest' && whenFull !== 'dead-letter') return [];
-    const [byCount, bySize] = isStream ? [retained || Infinity, retainedBytes || Infinity] : [messagesMax, bytesMax];
-    const fitting = Math.max(+isStream, Math.floor((bySize * arriving.messages) / arriving.bytes));
+    const { stream, retain, retainBytes, maxMessages, maxBytes, whenFull } = policy;
+    if (!stream && whenFull !== 'drop-oldest' && whenFull !== 'dead-letter') return [];
+    const [byCount, bySize] = stream ? [retain || Infinity, retainBytes || Infinity] : [maxMessages, maxBytes];
+    const fitting = Math.max(+stream, Math.floor((bySize * arriving.messages) / arriving.bytes));
     const ofArriving = Math.max(0, arriving.messages - Math.min(byCount, fitting));
     const ofPresent = (all === null ? 0 : sizeOf(all)) - (own === null ? 0 : sizeOf(own));
-    const keys = isStream ? (['retain', 'retainBytes'] as const) : (['maxMessages', 'maxBytes'] as const);
+    const keys = stream ? (['retain', 'retainBytes'] as const) : (['maxMessages', 'maxBytes'] as const);
     return [destroys(keys[byCount <= fitting ? 0 : 1], ofArriving + ofPresent, false)];
   }
 
@@ -232,7 +231,7 @@ class Forecaster {
     arriving: Readonly<MessageAmount>,
     notesDeadLetters: boolean,
   ): Steps<KeyLoss | null> {
-    if (policy.isStream) return yield* this.#trimStream(queue, policy, arriving);
+    if (policy.stream) return yield* this.#trimStream(queue, policy, arriving);
     const { list } = queue;
     const present = measureOverflow(queue, policy, this.#broker.master?.dispatcher ?? null);
     if (present === null) return null;
@@ -257,8 +256,8 @@ class Forecaster {
     const amount = { messages: list.length + arriving.messages, bytes: bytes + arriving.bytes };
     const kept = Math.min(
       newer === Infinity ? 0 : list.countFrom(newer),
-      policy.retained || Infinity,
-      Math.floor(((policy.retainedBytes || Infinity) * amount.messages) / amount.bytes),
+      policy.retain || Infinity,
+      Math.floor(((policy.retainBytes || Infinity) * amount.messages) / amount.bytes),
     );
     let key: QueueLoss['key'] = 'retain';
     const fates = function* (): Generator<Fate, void> {
@@ -281,9 +280,9 @@ class Forecaster {
       if (declarations.get(queue.name) !== undefined || this.#willCollect(queue.name)) return Infinity;
       return limitMs - (master?.idleQueues.idleMs(queue) ?? 0);
     }
-    const { deleteIdleMs } = fresh;
-    if (deleteIdleMs >= old.deleteIdleMs || endsWithConsumers(queue.name)) return Infinity;
-    return (master?.idle.deletionTimeMs(binding, deleteIdleMs) ?? binding.usedMs + deleteIdleMs) - time.now();
+    const { deleteIdle } = fresh;
+    if (deleteIdle >= old.deleteIdle || endsWithConsumers(queue.name)) return Infinity;
+    return (master?.idle.deletionTimeMs(binding, deleteIdle) ?? binding.usedMs + deleteIdle) - time.now();
   }
 
   /** A message keeps the expiry that it got when it was sent. The policy decides what happens then. */

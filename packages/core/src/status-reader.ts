@@ -377,7 +377,7 @@ export class StatusReader {
   #describeStream(name: string): StreamStatus {
     const { queues, messages } = this.#ports.state();
     const list = queues.get(name)?.list;
-    const { retained: retain, retainedMs: retainForMs, retainedBytes: retainBytes } = this.#ports.policyOf(name);
+    const { retain, retainFor: retainForMs, retainBytes } = this.#ports.policyOf(name);
     const limits = { retain, retainForMs, retainBytes };
     if (list?.findFrom(0) !== true) return { firstOffset: null, lastOffset: null, oldestMs: null, ...limits };
     const { position, lastPosition } = list;

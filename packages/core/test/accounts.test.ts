@@ -82,7 +82,7 @@ t.test('the message of a lost entry is counted in each of its queues', async (t)
 
 t.test('messages that a limit or their age removes are dead letters or destroyed', async (t) => {
   const limited = (whenFull: 'drop-oldest' | 'dead-letter'): Bench =>
-    new Bench({ ...everywhere({ messagesMax: 3, whenFull }), hasQueueLimits: () => true });
+    new Bench({ ...everywhere({ maxMessages: 3, whenFull }), hasQueueLimits: () => true });
   const [dropping, keeping, expiring] = [limited('drop-oldest'), limited('dead-letter'), new Bench()];
   for (const bench of [dropping, keeping]) sendAll(bench, 5);
   t.same(countsOf(dropping), { entered: 5, displaced: 2 });
@@ -93,7 +93,7 @@ t.test('messages that a limit or their age removes are dead letters or destroyed
 });
 
 t.test('a limit displaces no message for which a consumer has room', async (t) => {
-  const bench = new Bench({ ...everywhere({ messagesMax: 10, whenFull: 'drop-oldest' }), hasQueueLimits: () => true });
+  const bench = new Bench({ ...everywhere({ maxMessages: 10, whenFull: 'drop-oldest' }), hasQueueLimits: () => true });
   bench.do(subscribe('c', 1, queue, 3000));
   sendAll(bench, 3005);
   for (let turn = 0; turn < 10; turn++) bench.do();
@@ -101,7 +101,7 @@ t.test('a limit displaces no message for which a consumer has room', async (t) =
 });
 
 t.test('retained messages that make way for newer ones are no loss of the broker', async (t) => {
-  const { bench, destroyed } = watched(everywhere({ retained: 1 }));
+  const { bench, destroyed } = watched(everywhere({ retain: 1 }));
   for (let i = 0; i < 3; i++) sendAll(bench, 1, '/topic/t');
   t.same(countsOf(bench, '/retained/t'), { entered: 3, displaced: 2 });
   t.same([summarize(bench.broker.status.totalAccount), destroyed], [{}, []]);

@@ -145,7 +145,7 @@ t.test('an expired message is reported once', async (t) => {
 });
 
 t.test('a full queue is reported once each time it fills up', async (t) => {
-  const bench = new Bench({ ...everywhere({ messagesMax: 2, whenFull: 'drop-oldest' }), hasQueueLimits: () => true });
+  const bench = new Bench({ ...everywhere({ maxMessages: 2, whenFull: 'drop-oldest' }), hasQueueLimits: () => true });
   bench.do(subscribe('m', 1, `${prefix}FULL.Queue.q`));
   const fill = (): string[] => advisories(bench.do(send('p', '/queue/q', '1'), send('p', '/queue/q', '2')));
   t.same(fill(), ['FULL.Queue.q: messages 2 2 drop-oldest']);

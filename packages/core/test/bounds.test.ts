@@ -58,7 +58,7 @@ function exchange(of: string, tag: number, ...sends: (readonly [destination: str
 
 t.test('streams get half of a disk that has no configured limit', async (t) => {
   const room = { capacityBytes: 100 * kibibyte, spareBytes: 0 };
-  const bench = new Bench({ ...topics({ retainedMs: hour }), storeBytesMax: Infinity, diskRoom: () => room });
+  const bench = new Bench({ ...topics({ retainFor: hour }), storeBytesMax: Infinity, diskRoom: () => room });
   const effects = bench.do(...times(100, () => sendBytes('p', '/topic/t', 960)));
   t.equal(refusalOf(effects), '/topic/t: streams take 50% of the disk; try again later');
   t.equal(countReceipts(effects), 50);
@@ -149,7 +149,7 @@ t.test('a transaction that frees as much as it adds passes every limit', async (
     host: limitedShop,
     store: { storeBytesMax: 10 * (kibibyte + 64) },
     index: { indexBytesMax: indexBytesOf(10, 1) },
-    queue: { ...everywhere({ messagesMax: 10, whenFull: 'reject' }), hasQueueLimits: () => true },
+    queue: { ...everywhere({ maxMessages: 10, whenFull: 'reject' }), hasQueueLimits: () => true },
     disk: { sendsRefused: () => (isDiskFull ? 'the disk is full' : null), diskRoom: () => room },
   };
   for (const [name, options] of Object.entries(cases)) {
@@ -217,9 +217,9 @@ t.test('jobs count towards the heap, and those that have filled it still run', a
 });
 
 t.test('jobs that wait for a full destination hold back no others, and run in their order later', async (t) => {
-  let messagesMax = Infinity;
+  let maxMessages = Infinity;
   const policyOf = (name: string) =>
-    name === '/queue/full' ? { ...defaultPolicy, messagesMax, whenFull: 'reject' as const } : defaultPolicy;
+    name === '/queue/full' ? { ...defaultPolicy, maxMessages, whenFull: 'reject' as const } : defaultPolicy;
   const bench = new Bench({ policyOf, hasQueueLimits: () => true });
   const bodies = times(300, String);
   bench.do(
@@ -228,10 +228,10 @@ t.test('jobs that wait for a full destination hold back no others, and run in th
       send('p', '/queue/full', body, { schedule: { delayMs: 100, periodMs: hour, repeat: 1, cron: '' } }),
     ),
   );
-  messagesMax = 1;
+  maxMessages = 1;
   bench.do(subscribe('c', 1, '/topic/t'), send('p', '/topic/t', 'other', after(500)));
   t.equal(got(bench.pass(1000)), 'other');
-  messagesMax = Infinity;
+  maxMessages = Infinity;
   bench.pass(1000);
   t.equal(got(bench.do(subscribe('d', 1, '/queue/full'))), ['first', ...bodies].join(' '));
 });
@@ -239,7 +239,7 @@ t.test('jobs that wait for a full destination hold back no others, and run in th
 t.test('waiting jobs run although their records together exceed the cache', async (t) => {
   let limited: readonly string[] = [];
   const policyOf = (name: string) =>
-    limited.includes(name) ? { ...defaultPolicy, bytesMax: 1, whenFull: 'reject' as const } : defaultPolicy;
+    limited.includes(name) ? { ...defaultPolicy, maxBytes: 1, whenFull: 'reject' as const } : defaultPolicy;
   const requested: LogPosition[] = [];
   const records: RecordPort = { payload: () => null, read: (positions) => void requested.push(...positions) };
   const bench = new Bench({ records, policyOf, hasQueueLimits: () => true });

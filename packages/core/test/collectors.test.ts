@@ -74,7 +74,7 @@ t.test('more collectors than one turn changes are all bound before a message pas
 });
 
 t.test('collectors survive a snapshot and a new master, and no idle time ends them', async (t) => {
-  const { bench } = collecting([collector('/queue/q', '/topic/a', 'x')], everywhere({ deleteIdleMs: 1000 }));
+  const { bench } = collecting([collector('/queue/q', '/topic/a', 'x')], everywhere({ deleteIdle: 1000 }));
   bench.pass(5000);
   const entries = bench.log.commands.length;
   bench.changeMaster();
@@ -121,7 +121,7 @@ t.test('an unused queue goes after its time, and its messages expire', async (t)
 });
 
 t.test('consumers that come and go between two checks keep a queue and a virtual topic', async (t) => {
-  const bench = new Bench(everywhere({ deleteIdleMs: 3000, expired: 'discard' }));
+  const bench = new Bench(everywhere({ deleteIdle: 3000, expired: 'discard' }));
   const queues = ['/queue/e', '/queue/Consumer.A.VirtualTopic.x'];
   bench.do(expire('a', '/queue/e', 3000), send('p', '/queue/e', '1'));
   const kept: number[] = [];
@@ -171,7 +171,7 @@ t.test('a producer declares the expiry of a new queue only, and nobody that of a
 /** Policies in which only /queue/delay has a time to live. */
 function delaying(timeToLiveMs: () => number): Pick<BrokerOptions, 'policyOf'> {
   const policyOf = (name: string) =>
-    everywhere(name === '/queue/delay' ? { timeToLiveMs: timeToLiveMs(), deadLetterQueue: '/queue/due' } : {}).policyOf(
+    everywhere(name === '/queue/delay' ? { timeToLive: timeToLiveMs(), deadLetterQueue: '/queue/due' } : {}).policyOf(
       name,
     );
   return { policyOf };

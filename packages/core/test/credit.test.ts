@@ -32,7 +32,7 @@ function expire(of: string, queue: string, onlyIfNew: boolean): UnsentRequest {
 }
 
 t.test('refused messages leave streams of their topics only within the share of streams', async (t) => {
-  const bench = new Bench({ ...topics({ retainedMs: hour }), heapBytesMax: 64 * kibibyte });
+  const bench = new Bench({ ...topics({ retainFor: hour }), heapBytesMax: 64 * kibibyte });
   const rooms = times(200, (i) => `/topic/room.${i}`);
   t.match(refusalOf(bench.do(commit('p', [], rooms))), /heap/);
   t.ok(heapOf(bench) <= 32 * kibibyte, `${heapOf(bench)} bytes`);

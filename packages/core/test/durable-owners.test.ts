@@ -81,7 +81,7 @@ t.test('a durable subscription without an owner belongs to the next user with a 
 });
 
 t.test('an owner is deleted unless a durable subscription uses it', async (t) => {
-  const bench = new Bench(everywhere({ deleteIdleMs: 10_000 }));
+  const bench = new Bench(everywhere({ deleteIdle: 10_000 }));
   const out = new ByteWriter(0);
   writeBind(out, { kind: 'durable-owner', queue, login: 'ann' }, bench.now);
   bench.log.propose([out.view(0, out.length)]);

@@ -127,7 +127,7 @@ t.test('a full durable subscription drops messages by its policy, and its sender
     ['dead-letter', ['3', '4'], ['1', '2']],
   ] as const) {
     const policyOf = (destination: string) =>
-      destination === '/topic/t' ? { ...defaultPolicy, messagesMax: 2, whenFull } : defaultPolicy;
+      destination === '/topic/t' ? { ...defaultPolicy, maxMessages: 2, whenFull } : defaultPolicy;
     const bench = new Bench({ policyOf, hasQueueLimits: () => true });
     bench.do(durable('c', 1, '/topic/t', 'n'), end('c', 'clean'));
     for (const body of ['1', '2', '3', '4']) t.same(replies(bench.do(send('p', '/topic/t', body))), ['p']);
@@ -169,7 +169,7 @@ t.test('a durable subscription has one subscriber at a time unless its policy al
   t.same(replies(bench.do()), ['d bad-destination', 'e bad-destination']);
   t.same(replies(bench.do(durable('f', 1, '/topic/t', 'n'))), []);
   t.same(replies(bench.do(end('c', 'lost'))), ['f'], 'f waited for the earlier subscriber to leave');
-  const shared = new Bench(everywhere({ ...defaultPolicy, sharesDurable: true }));
+  const shared = new Bench(everywhere({ ...defaultPolicy, sharedSubscriptions: true }));
   t.same(replies(shared.do(durable('c', 1, '/topic/t', 'n'), durable('d', 1, '/topic/t', 'n'))), ['c', 'd']);
   const effects = shared.do(send('p', '/topic/t', '1'), send('p', '/topic/t', '2'));
   t.same(deliveries(effects).toSorted(), ['c/1 1', 'd/1 2']);
@@ -215,8 +215,8 @@ t.test('a full store refuses messages to a durable subscription', async (t) => {
   t.same(deliveries(bench.do(send('q', '/topic/t', '3'))), ['c/1 3']);
 });
 
-t.test('an idle durable subscription is deleted after deleteIdleMs', async (t) => {
-  const bench = new Bench(everywhere({ deleteIdleMs: 10_000 }));
+t.test('an idle durable subscription is deleted after deleteIdle', async (t) => {
+  const bench = new Bench(everywhere({ deleteIdle: 10_000 }));
   const pass = (seconds: number): void => {
     for (let i = 0; i < seconds; i++) {
       bench.now += 1000;

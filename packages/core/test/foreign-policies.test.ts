@@ -24,7 +24,7 @@ const filterOf = (selector: string) => ({ matches: (message: Message) => bodyOf(
 
 /** Only `queue` has the limit. */
 function limited(policy: Partial<DestinationPolicy>, options: Partial<BrokerOptions> = {}): Bench {
-  const own = { ...defaultPolicy, messagesMax: 3, ...policy };
+  const own = { ...defaultPolicy, maxMessages: 3, ...policy };
   const policyOf = (name: string): DestinationPolicy => (name === queue ? own : defaultPolicy);
   return new Bench({ filterOf, hasQueueLimits: () => true, policyOf, ...options });
 }
@@ -50,8 +50,8 @@ const refused = (lines: readonly string[]): string =>
   lines.flatMap((line) => /^(\w+) queue-full/.exec(line)?.[1] ?? []).join('');
 
 t.test('a limit of waiting messages drops none that a consumer has room for', async (t) => {
-  for (const limit of [{ messagesMax: 3 }, { messagesMax: Infinity, bytesMax: 15 }]) {
-    const bench = limited({ ...limit, whenFull: 'drop-oldest', countsUnacknowledged: false });
+  for (const limit of [{ maxMessages: 3 }, { maxMessages: Infinity, maxBytes: 15 }]) {
+    const bench = limited({ ...limit, whenFull: 'drop-oldest', countUnacknowledged: false });
     bench.do(subscribe('c', 1, queue, 4));
     const held = tags(sends(queue, '12345678').flatMap((one) => bench.do(one)));
     t.same(depths(bench), ['q 7']);
@@ -62,8 +62,8 @@ t.test('a limit of waiting messages drops none that a consumer has room for', as
 });
 
 t.test('a limit of waiting messages refuses none that a consumer has room for, also in a burst', async (t) => {
-  for (const limit of [{ messagesMax: 3 }, { messagesMax: Infinity, bytesMax: 15 }]) {
-    const bench = limited({ ...limit, whenFull: 'reject', countsUnacknowledged: false });
+  for (const limit of [{ maxMessages: 3 }, { maxMessages: Infinity, maxBytes: 15 }]) {
+    const bench = limited({ ...limit, whenFull: 'reject', countUnacknowledged: false });
     bench.do(subscribe('c', 1, queue, 4));
     t.equal(refused(replies(bench.do(...sends(queue, '12345678')))), '8');
     bench.do(subscribe('d', 1, queue, 4));
@@ -77,7 +77,7 @@ t.test('a limit of waiting messages refuses none that a consumer has room for, a
 });
 
 t.test('a consumer that takes no message does not keep the queue open', async (t) => {
-  const bench = limited({ whenFull: 'reject', countsUnacknowledged: false });
+  const bench = limited({ whenFull: 'reject', countUnacknowledged: false });
   bench.do(subscribe('c', 1, queue, 100, 1 << 20, { selector: 'x' }));
   t.equal(refused(sends(queue, '12345').flatMap((one) => replies(bench.do(one)))), '45');
 });
@@ -137,7 +137,7 @@ t.test('no queue misses the messages of a refused transaction', async (t) => {
 const [virtualQueue, virtualTopic] = ['/queue/Consumer.A.VirtualTopic.x', '/topic/VirtualTopic.x'];
 
 t.test('the queue of a virtual topic collects from its first message on, also after it was deleted', async (t) => {
-  const bench = new Bench(everywhere({ collectsVirtualTopic: true, deleteIdleMs: 4000 }));
+  const bench = new Bench(everywhere({ collectVirtualTopic: true, deleteIdle: 4000 }));
   for (let round = 0; round < 2; round++) {
     bench.do(send('p', virtualTopic, 'missed'));
     bench.ask(send('p', virtualQueue, '1'));
@@ -156,14 +156,14 @@ t.test('a new master and a new policy bind the queues of virtual topics that hav
     const bench = new Bench({ policyOf: () => policy });
     bench.do(send('p', virtualQueue, '1'));
     bench.do(send('p', virtualTopic, 'missed'));
-    policy = { ...defaultPolicy, collectsVirtualTopic: true };
+    policy = { ...defaultPolicy, collectVirtualTopic: true };
     start(bench);
     bench.do(send('p', virtualTopic, '2'));
     t.same(deliveries(bench.do(subscribe('c', 1, virtualQueue))), ['c/1 1', 'c/1 2']);
   }
 });
 
-const idle = { ...everywhere({ deleteIdleMs: 3000, deletesIdleQueue: true }), deletesIdleQueues: () => true };
+const idle = { ...everywhere({ deleteIdle: 3000, deleteIdleQueues: true }), deletesIdleQueues: () => true };
 
 t.test('an idle queue is deleted with its messages, unless it is used, paused or collects a topic', async (t) => {
   const bench = new Bench({ ...idle, collectors: () => [{ queue: '/queue/collects', topic, selector: '' }] });
@@ -188,7 +188,7 @@ t.test('an idle queue is deleted with its messages, unless it is used, paused or
 });
 
 t.test('the idle time begins anew with a master, and `deleteIdle` alone spares plain queues', async (t) => {
-  const [bench, released] = [new Bench(idle), new Bench({ ...idle, ...everywhere({ deleteIdleMs: 3000 }) })];
+  const [bench, released] = [new Bench(idle), new Bench({ ...idle, ...everywhere({ deleteIdle: 3000 }) })];
   for (const one of [bench, released]) {
     one.do(send('p', queue, 'x'));
     one.pass(3500);
@@ -209,13 +209,11 @@ function forecast(bench: Bench, before: Partial<DestinationPolicy>, after: Parti
 t.test('the forecast follows these policies', async (t) => {
   const bench = new Bench();
   bench.do(subscribe('c', 1, queue, 4), ...sends(queue, '12345678'));
-  const waiting = { messagesMax: 3, whenFull: 'drop-oldest', countsUnacknowledged: false } as const;
+  const waiting = { maxMessages: 3, whenFull: 'drop-oldest', countUnacknowledged: false } as const;
   t.match(forecast(bench, {}, waiting), [{ key: 'maxMessages', destroyed: 1 }]);
-  t.match(forecast(bench, waiting, { ...waiting, countsUnacknowledged: true }), [{ destroyed: 4 }]);
-  const deleting = { deleteIdleMs: 1000, deletesIdleQueue: true };
+  t.match(forecast(bench, waiting, { ...waiting, countUnacknowledged: true }), [{ destroyed: 4 }]);
+  const deleting = { deleteIdle: 1000, deleteIdleQueues: true };
   t.same(forecast(bench, {}, deleting), []);
   bench.do(end('c', 'clean'));
-  t.match(forecast(bench, { deleteIdleMs: 1000 }, deleting), [
-    { key: 'deleteIdle', destroyed: 8, isConditional: true },
-  ]);
+  t.match(forecast(bench, { deleteIdle: 1000 }, deleting), [{ key: 'deleteIdle', destroyed: 8, isConditional: true }]);
 });

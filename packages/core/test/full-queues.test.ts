@@ -39,7 +39,7 @@ function content(bench: Bench, queue: string): string[] {
 }
 
 t.test('a full queue with the policy reject refuses messages, and counts those in flight', async (t) => {
-  const bench = new Bench(limited({ messagesMax: 3, whenFull: 'reject' }));
+  const bench = new Bench(limited({ maxMessages: 3, whenFull: 'reject' }));
   const asked = ['1', '2', '3', '4'].map((body) => send(`s${body}`, '/queue/a', body));
   bench.ask(...asked.slice(0, 2));
   const effects = [...bench.ask(...asked.slice(2)), ...bench.rest()];
@@ -57,7 +57,7 @@ t.test('a full queue with the policy reject refuses messages, and counts those i
 });
 
 t.test('a transaction that exceeds the limit of a queue with the policy reject is refused', async (t) => {
-  const bench = new Bench(limited({ messagesMax: 2, whenFull: 'reject' }));
+  const bench = new Bench(limited({ maxMessages: 2, whenFull: 'reject' }));
   bench.do(send('s', '/queue/a', '1'));
   t.same(
     replies(
@@ -83,13 +83,13 @@ t.test('a transaction that exceeds the limit of a queue with the policy reject i
     ),
     ['u'],
   );
-  const small = new Bench(limited({ bytesMax: 20, whenFull: 'reject' }));
+  const small = new Bench(limited({ maxBytes: 20, whenFull: 'reject' }));
   // The size of a message is 3 bytes and twice its body, which a header repeats.
   t.same(replies(small.do(send('s', '/queue/a', 'xxxx'), send('t', '/queue/a', 'xxxx'))), ['s', 't queue-full']);
 });
 
 t.test('with the policy reject, a message to several queues needs room in each of them', async (t) => {
-  const bench = new Bench(limited({ messagesMax: 2, whenFull: 'reject' }));
+  const bench = new Bench(limited({ maxMessages: 2, whenFull: 'reject' }));
   const effects = bench.do(
     send('s', '/queue/a', '1'),
     send('t', '/queue/a,/queue/b', '2'),
@@ -101,7 +101,7 @@ t.test('with the policy reject, a message to several queues needs room in each o
 });
 
 t.test('a full queue with the policy drop-oldest keeps the newest messages', async (t) => {
-  const bench = new Bench(limited({ messagesMax: 3, whenFull: 'drop-oldest' }));
+  const bench = new Bench(limited({ maxMessages: 3, whenFull: 'drop-oldest' }));
   for (const body of ['1', '2', '3', '4', '5']) bench.do(send('s', '/queue/a', body));
   t.same(depths(bench), { a: 3 });
   bench.ask(send('s', '/queue/a', '6'), send('s', '/queue/a', '7'));
@@ -114,7 +114,7 @@ t.test('a full queue with the policy drop-oldest keeps the newest messages', asy
 });
 
 t.test('the policy drop-oldest applies to bytes, and spares unacknowledged messages', async (t) => {
-  const bench = new Bench(limited({ bytesMax: 15, whenFull: 'drop-oldest' }));
+  const bench = new Bench(limited({ maxBytes: 15, whenFull: 'drop-oldest' }));
   const held = tags(bench.do(send('s', '/queue/a', '1'), subscribe('c', 1, '/queue/a', 1)));
   for (const body of ['2', '3', '4', '5']) bench.do(send('s', '/queue/a', body));
   t.same(depths(bench), { a: 3 });
@@ -123,7 +123,7 @@ t.test('the policy drop-oldest applies to bytes, and spares unacknowledged messa
 });
 
 t.test('a full queue with the policy dead-letter turns its oldest messages into dead letters', async (t) => {
-  const bench = new Bench(limited({ messagesMax: 2, whenFull: 'dead-letter' }));
+  const bench = new Bench(limited({ maxMessages: 2, whenFull: 'dead-letter' }));
   for (const body of ['1', '2', '3', '4', '5', '6']) bench.do(send('s', '/queue/a', body));
   t.same(depths(bench), { a: 2, DLQ: 2 });
   const effects = bench.do(subscribe('c', 1, '/queue/DLQ'));
@@ -137,7 +137,7 @@ t.test('a new limit applies to messages that are already in the queue', async (t
   let limits = false;
   const bench = new Bench({ policyOf: () => policy, hasQueueLimits: () => limits });
   for (const body of ['1', '2', '3']) bench.do(send('s', '/queue/a', body));
-  policy = { ...defaultPolicy, messagesMax: 1, whenFull: 'drop-oldest' };
+  policy = { ...defaultPolicy, maxMessages: 1, whenFull: 'drop-oldest' };
   limits = true;
   bench.ask();
   bench.rest();
@@ -145,7 +145,7 @@ t.test('a new limit applies to messages that are already in the queue', async (t
 });
 
 t.test('a full queue with the policy wait accepts messages, and reports that it is full', async (t) => {
-  const bench = new Bench(limited({ messagesMax: 10 }));
+  const bench = new Bench(limited({ maxMessages: 10 }));
   const sendStatus = (): unknown => bench.broker.edge.sendStatusOf('/queue/a');
   for (let i = 0; i < 8; i++) bench.do(send('s', '/queue/a', 'x'));
   t.equal(sendStatus(), null);
@@ -176,13 +176,13 @@ t.test('the send status gives the reason why the master has made its window smal
 t.test('queue limits apply to non-persistent messages', async (t) => {
   const sendTransient = (from: string, body: string): UnsentRequest =>
     send(from, '/queue/a', body, { persistence: 'no' });
-  const rejecting = new Bench(limited({ messagesMax: 2, whenFull: 'reject' }));
+  const rejecting = new Bench(limited({ maxMessages: 2, whenFull: 'reject' }));
   t.same(replies(rejecting.do(sendTransient('s', '1'), sendTransient('t', '2'), sendTransient('u', '3'))), [
     's',
     't',
     'u queue-full',
   ]);
-  const dropping = new Bench(limited({ messagesMax: 2, whenFull: 'drop-oldest' }));
+  const dropping = new Bench(limited({ maxMessages: 2, whenFull: 'drop-oldest' }));
   for (const body of ['1', '2', '3']) dropping.do(sendTransient('s', body));
   t.same(content(dropping, 'a'), ['2', '3']);
 });

@@ -79,8 +79,8 @@ t.test('states keep most of the room that other streams leave, and all records i
 
 t.test('a stream whose limits somebody has chosen keeps its records', async (t) => {
   const cases: readonly (readonly [Partial<BrokerOptions>, StreamLimits])[] = [
-    [{ policyOf: () => ({ ...defaultPolicy, retainedMs: 30 * 24 * hour }) }, ofClient],
-    [{ policyOf: () => ({ ...defaultPolicy, isStream: true }), hasStreamPolicies: () => true }, ofClient],
+    [{ policyOf: () => ({ ...defaultPolicy, retainFor: 30 * 24 * hour }) }, ofClient],
+    [{ policyOf: () => ({ ...defaultPolicy, stream: true }), hasStreamPolicies: () => true }, ofClient],
     [{}, { ageMs: 24 * hour, bytesMax: 0 }],
   ];
   for (const [more, limits] of cases) {

@@ -110,7 +110,7 @@ t.test('a schedule with a key leaves one run after 40 periods', async (t) => {
 });
 
 t.test('a replacement at the limit displaces no other key', async (t) => {
-  for (const limit of [{ messagesMax: 2 }, { bytesMax: 10 }]) {
+  for (const limit of [{ maxMessages: 2 }, { maxBytes: 10 }]) {
     const bench = new Bench({ ...everywhere({ ...limit, whenFull: 'drop-oldest' }), hasQueueLimits: () => true });
     bench.do(keyed('replace', 'a', {}, 'other'), keyed('replace', 'b'));
     bench.do(keyed('replace', 'c'));

@@ -49,8 +49,8 @@ t.test('a lower maxMessages destroys the forecast number of messages, and none t
   const changing = new ChangingBench();
   changing.bench.do(...many(50, () => send('p', '/queue/a', 'x')), ...many(50, () => send('p', '/queue/b', 'x')));
   changing.bench.do(subscribe('c', 1, '/queue/b', 45));
-  t.match(changing.forecast({ messagesMax: 10 }), { count: 0 }, 'producers wait instead');
-  const change = { messagesMax: 10, whenFull: 'drop-oldest' } as const;
+  t.match(changing.forecast({ maxMessages: 10 }), { count: 0 }, 'producers wait instead');
+  const change = { maxMessages: 10, whenFull: 'drop-oldest' } as const;
   t.match(changing.forecast(change), {
     destroyed: 45,
     deadLettered: 0,
@@ -67,7 +67,7 @@ t.test('a lower maxBytes makes dead letters, but destroys non-persistent message
   const changing = new ChangingBench();
   const body = (i: number): string => 'x'.repeat(i < 4 ? 10_000 : 100);
   changing.bench.do(...many(10, (i) => send('p', '/queue/a', body(i), i === 1 ? { persistence: 'no' } : null)));
-  const change = { bytesMax: changing.bench.broker.status.messageTotals.bytes / 3, whenFull: 'dead-letter' } as const;
+  const change = { maxBytes: changing.bench.broker.status.messageTotals.bytes / 3, whenFull: 'dead-letter' } as const;
   t.match(changing.forecast(change).losses, [{ key: 'maxBytes', destroyed: 1, deadLettered: 2 }]);
   t.same(changing.apply(change), { '/queue/a': 7, '/queue/ActiveMQ.DLQ': 2 });
 });
@@ -80,7 +80,7 @@ t.test('deleteIdle destroys an idle subscription at once, and endangers one that
   bench.do(...many(3, () => send('p', '/topic/VirtualTopic.t', 'x')));
   for (let i = 0; i < 30; i++) bench.pass(1000);
   bench.do(end('b', 'clean'));
-  t.match(changing.forecast({ deleteIdleMs: 10_000 }), {
+  t.match(changing.forecast({ deleteIdle: 10_000 }), {
     count: 2,
     destroyed: 3,
     losses: [
@@ -88,15 +88,15 @@ t.test('deleteIdle destroys an idle subscription at once, and endangers one that
       { queue: recent, destroyed: 3, isConditional: true },
     ],
   });
-  t.same(changing.apply({ deleteIdleMs: 10_000 }), { [recent!]: 3, [used!]: 3 });
+  t.same(changing.apply({ deleteIdle: 10_000 }), { [recent!]: 3, [used!]: 3 });
 });
 
 t.test('a lower retain destroys retained messages', async (t) => {
-  const changing = new ChangingBench({ retained: 5 });
+  const changing = new ChangingBench({ retain: 5 });
   for (let i = 0; i < 5; i++) changing.bench.do(send('p', '/topic/t', 'x'));
-  t.match(changing.forecast({ retained: 2 }).losses, [{ queue: '/retained/t', key: 'retain', destroyed: 3 }]);
-  t.match(changing.forecast({ retained: 0 }), { destroyed: 5 });
-  t.match(changing.forecast({ messagesMax: 1, whenFull: 'drop-oldest' }), { count: 0 });
+  t.match(changing.forecast({ retain: 2 }).losses, [{ queue: '/retained/t', key: 'retain', destroyed: 3 }]);
+  t.match(changing.forecast({ retain: 0 }), { destroyed: 5 });
+  t.match(changing.forecast({ maxMessages: 1, whenFull: 'drop-oldest' }), { count: 0 });
 });
 
 t.test('expired, deadLetter and maxDeliveries cause conditional losses, and timeToLive none', async (t) => {
@@ -111,13 +111,13 @@ t.test('expired, deadLetter and maxDeliveries cause conditional losses, and time
     });
   t.match(changing.forecast({ maxDeliveries: 2 }).losses, [{ deadLettered: 2, isConditional: true }]);
   t.match(changing.forecast({ maxDeliveries: 3 }), { count: 0 });
-  t.match(changing.forecast({ timeToLiveMs: 1 }), { count: 0 });
-  t.same(changing.apply({ timeToLiveMs: 1 }), { '/queue/a': 2 });
+  t.match(changing.forecast({ timeToLive: 1 }), { count: 0 });
+  t.same(changing.apply({ timeToLive: 1 }), { '/queue/a': 2 });
 });
 
 t.test('of many queues, the largest losses are listed and all are added up', async (t) => {
   const changing = new ChangingBench();
   changing.bench.do(...many(301, (i) => send('p', `/queue/q${i === 300 ? 77 : i % 100}`, 'x')));
-  const { losses, count, destroyed } = changing.forecast({ messagesMax: 1, whenFull: 'drop-oldest' });
+  const { losses, count, destroyed } = changing.forecast({ maxMessages: 1, whenFull: 'drop-oldest' });
   t.same([losses.length, losses[0]!.queue, count, destroyed], [20, '/queue/q77', 100, 201]);
 });

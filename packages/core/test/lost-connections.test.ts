@@ -53,7 +53,7 @@ for (const [name, policy, attributes] of [
 }
 
 t.test('a policy turns the counting off', async (t) => {
-  const bench = new Bench(everywhere({ countsLostConnections: false }));
+  const bench = new Bench(everywhere({ countLostConnections: false }));
   bench.do(send('p', queue, 'm'));
   t.same(loseConnections(bench, 20), ['m again']);
   t.equal(depthOf(bench), 1);

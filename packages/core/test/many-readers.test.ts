@@ -23,7 +23,7 @@ t.test('the readers of a node together keep a bounded number of streams, and one
 
 t.test('a reader with room for a part of its topics gets every message once and in order', async () => {
   const rooms = 150;
-  const bench = new Bench({ ...topics({ retainedMs: hour }), checksInvariants: false });
+  const bench = new Bench({ ...topics({ retainFor: hour }), checksInvariants: false });
   const sent: number[] = [];
   const say = (room: number): UnsentRequest => send('p', `/topic/room.${room}`, String(sent.push(sent.length) - 1));
   const settleDown = (...requests: UnsentRequest[]): ReturnType<Bench['do']> => {
@@ -53,7 +53,7 @@ t.test('a reader with room for a part of its topics gets every message once and 
 
 t.test('readers of a pattern share the work of counting their lags', async (t) => {
   const [rooms, readers] = [400, 128];
-  const bench = new Bench({ ...topics({ retainedMs: hour }), checksInvariants: false });
+  const bench = new Bench({ ...topics({ retainFor: hour }), checksInvariants: false });
   const settleDown = (...requests: UnsentRequest[]): void => {
     for (bench.do(...requests); bench.broker.needsTurn;) bench.do();
   };

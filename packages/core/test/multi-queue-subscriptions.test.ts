@@ -226,7 +226,7 @@ t.test('no message overtakes the check of new permissions', async (t) => {
 });
 
 t.test('new permissions keep the consumers that have the ackTimeout of a policy', async (t) => {
-  const bench = new Bench({ policyOf: () => ({ ...defaultPolicy, ackTimeoutMs: 60_000 }) });
+  const bench = new Bench({ policyOf: () => ({ ...defaultPolicy, ackTimeout: 60_000 }) });
   bench.do({ ...subscribe('c', 1, '/queue/a,/queue/b'), attributes: null, acknowledges: true } as UnsentRequest);
   bench.broker.edge.recheckAccess(session('c'));
   t.same(places(bench.do(send('p', '/queue/a', '1'))), ['a 1']);

@@ -104,7 +104,7 @@ t.test('a non-persistent message is dropped where another becomes a dead letter'
   expiring.now += 2000;
   expiring.rest();
   t.same(depths(expiring), { [deadLetters]: 1 }, 'expired');
-  const policy = everywhere({ messagesMax: 2, whenFull: 'dead-letter', deadLetterQueue: deadLetters });
+  const policy = everywhere({ maxMessages: 2, whenFull: 'dead-letter', deadLetterQueue: deadLetters });
   const full = new Bench({ ...policy, hasQueueLimits: () => true });
   full.do(sendTransient('dropped'), send('p', queue, 'kept'), sendTransient('3'), sendTransient('4'));
   t.same(depths(full), { [queue]: 2, [deadLetters]: 1 }, 'queue full');

@@ -153,10 +153,10 @@ t.test('a message of A::A reaches a stream that only a policy asks for', async (
   let policy = defaultPolicy;
   const bench = new Bench({
     policyOf: (name) => (name === '/queue/s' ? policy : defaultPolicy),
-    hasStreamPolicies: () => policy.isStream,
+    hasStreamPolicies: () => policy.stream,
   });
   bench.do(send('p', alias, '1'));
-  policy = { ...defaultPolicy, isStream: true };
+  policy = { ...defaultPolicy, stream: true };
   restart(bench);
   t.same([depthOf(bench, alias), depthOf(bench, '/queue/s')], [0, 1]);
 });
@@ -225,20 +225,20 @@ t.test('such a reader has a gap for what A::A has removed, unless its user may n
 });
 
 t.test('such a reader does not pass the first message of a stream A::A that only a policy asks for', async (t) => {
-  const bench = new Bench({ policyOf: () => ({ ...defaultPolicy, isStream: true }), hasStreamPolicies: () => true });
+  const bench = new Bench({ policyOf: () => ({ ...defaultPolicy, stream: true }), hasStreamPolicies: () => true });
   bench.do(read('/queue/s', 'first'));
   t.equal(got(bench.do(send('p', alias, '1'), send('p', '/queue/s', '2'))), '1 2');
 });
 
 t.test('such a reader has a gap if it has passed a message while A::A was an ordinary queue', async (t) => {
   let policy = defaultPolicy;
-  const bench = new Bench({ policyOf: () => policy, hasStreamPolicies: () => policy.isStream });
+  const bench = new Bench({ policyOf: () => policy, hasStreamPolicies: () => policy.stream });
   bench.do(write('1'));
   bench.broker.master!.queueAdmin!.pause(alias, true);
   bench.rest();
   bench.do(read('/queue/s', 'next'));
   t.equal(got(bench.do(send('p', alias, 'passed'), send('p', '/queue/s', '2'))), '2');
-  policy = { ...defaultPolicy, isStream: true };
+  policy = { ...defaultPolicy, stream: true };
   bench.changeMaster();
   bench.rest();
   t.equal(got(bench.do(send('p', '/queue/s', '3'))), '!3');
@@ -249,7 +249,7 @@ t.test(
   async (t) => {
     for (const isRemoved of [false, true]) {
       let policy = defaultPolicy;
-      const bench = new Bench({ policyOf: () => policy, hasStreamPolicies: () => policy.isStream });
+      const bench = new Bench({ policyOf: () => policy, hasStreamPolicies: () => policy.stream });
       bench.do(write('1'));
       // A consumer, and then a pause, keep the message from moving.
       bench.do(subscribe('holder', 1, alias), send('p', alias, 'passed'), send('p', '/queue/s', '2'));
@@ -258,7 +258,7 @@ t.test(
       bench.broker.master!.queueAdmin!.pause(alias, true);
       bench.rest();
       bench.do(unsubscribe('holder', 1));
-      policy = { ...defaultPolicy, isStream: true };
+      policy = { ...defaultPolicy, stream: true };
       restart(bench);
       const admin = bench.broker.master!.queueAdmin!;
       admin.pause(alias, false);

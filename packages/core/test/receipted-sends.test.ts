@@ -8,8 +8,8 @@ const queue = '/queue/q';
 let isDiskFull = false;
 
 const limits: Readonly<Record<string, Partial<BrokerOptions>>> = {
-  maxMessages: { ...everywhere({ messagesMax: 10, whenFull: 'reject' }), hasQueueLimits: () => true },
-  maxBytes: { ...everywhere({ bytesMax: 100, whenFull: 'reject' }), hasQueueLimits: () => true },
+  maxMessages: { ...everywhere({ maxMessages: 10, whenFull: 'reject' }), hasQueueLimits: () => true },
+  maxBytes: { ...everywhere({ maxBytes: 100, whenFull: 'reject' }), hasQueueLimits: () => true },
   'journal.hardLimitBytes': { storeBytesMax: 2000 },
   'limits.indexBytes': { indexBytesMax: 4096 },
   'a full disk': { sendsRefused: () => (isDiskFull ? 'the disk is full' : null) },

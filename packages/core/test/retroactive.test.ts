@@ -14,7 +14,7 @@ function retroactive(of: string, subscription: number, topic: string, prefetch =
 }
 
 t.test('a retroactive subscriber gets the retained messages first, then new ones', async (t) => {
-  const bench = new Bench(everywhere({ retained: 2 }));
+  const bench = new Bench(everywhere({ retain: 2 }));
   bench.do(...['1', '2', '3'].map((body) => send('p', '/topic/t', body)));
   bench.do(send('p', '/topic/u', 'other'));
   t.same(deliveries(bench.do(subscribe('plain', 1, '/topic/t'))), []);
@@ -35,7 +35,7 @@ t.test(
   'a retroactive subscriber gets no more messages than the policy retains, before the master removes any',
   async (t) => {
     let retained = 3;
-    const bench = new Bench({ policyOf: () => ({ ...defaultPolicy, retained }) });
+    const bench = new Bench({ policyOf: () => ({ ...defaultPolicy, retain: retained }) });
     bench.do(...['1', '2', '3'].map((body) => send('p', '/topic/t', body)));
     retained = 2;
     t.same(deliveries(bench.do(retroactive('c', 1, '/topic/t'))), ['c/1 2', 'c/1 3']);
@@ -43,7 +43,7 @@ t.test(
 );
 
 t.test('the prefetch window of a retroactive subscriber limits retained and new messages', async (t) => {
-  const bench = new Bench(everywhere({ retained: 3 }));
+  const bench = new Bench(everywhere({ retain: 3 }));
   bench.do(...['1', '2', '3'].map((body) => send('p', '/topic/t', body)));
   let effects = bench.do(retroactive('c', 1, '/topic/>', 1));
   const got = deliveries(effects);
@@ -56,7 +56,7 @@ t.test('the prefetch window of a retroactive subscriber limits retained and new 
 });
 
 t.test('a retroactive subscriber gets a message of its node that is neither stored nor new', async (t) => {
-  const bench = new Bench(everywhere({ retained: 1 }));
+  const bench = new Bench(everywhere({ retain: 1 }));
   bench.do(send('p', '/topic/t', 'old'));
   t.equal(deliveries(bench.do(send('p', '/topic/t', 'last'), retroactive('c', 1, '/topic/t'))).at(-1), 'c/1 last');
 });
@@ -64,7 +64,7 @@ t.test('a retroactive subscriber gets a message of its node that is neither stor
 t.test('retained messages survive a change of master', async (t) => {
   let retained = 2;
   const { policyOf } = everywhere({});
-  const bench = new Bench({ policyOf: (destination) => ({ ...policyOf(destination), retained }) });
+  const bench = new Bench({ policyOf: (destination) => ({ ...policyOf(destination), retain: retained }) });
   bench.do(send('p', '/topic/t', '1'), send('p', '/topic/t', '2'));
   bench.changeMaster();
   bench.rest();

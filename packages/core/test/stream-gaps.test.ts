@@ -35,7 +35,10 @@ t.test('the first message behind each loss has the gap, for every reader that cr
 
 t.test('each loss between the messages that a stream adopts is a gap', async (t) => {
   let isStream = false;
-  const bench = new Bench({ policyOf: () => ({ ...defaultPolicy, isStream }), hasStreamPolicies: () => isStream });
+  const bench = new Bench({
+    policyOf: () => ({ ...defaultPolicy, stream: isStream }),
+    hasStreamPolicies: () => isStream,
+  });
   bench.do(write('other'));
   for (const body of ['1', '2']) {
     bench.do(send('p', '/queue/q', body));
@@ -64,7 +67,7 @@ t.test('the RECEIPT reports a lost end that no message follows', async (t) => {
 });
 
 t.test('messages that are removed between others are a gap at their place, and only in their stream', async (t) => {
-  const bench = new Bench(topics({ retained: 9 }));
+  const bench = new Bench(topics({ retain: 9 }));
   for (const body of ['a1', 'b2', 'a3', 'b4', 'a5', 'a6']) bench.do(send('p', `/topic/x.${body[0]}`, body));
   const waiting = bench.do(read('/topic/x.a', 'first', 1, 'c'));
   purge(bench, '/retained/x.a', (i) => i === 2);
@@ -81,7 +84,7 @@ t.test('messages that are removed between others are a gap at their place, and o
 });
 
 t.test('if a topic of a pattern is trimmed, the gap comes before and behind what the reader may miss', async (t) => {
-  const bench = new Bench(topics({ retained: 3 }));
+  const bench = new Bench(topics({ retain: 3 }));
   for (const body of ['a1', 'b2', 'a3', 'b4', 'a5', 'a6', 'a7']) bench.do(send('p', `/topic/x.${body[0]}`, body));
   t.equal(got(bench.do(read('/topic/x.*', { offset: 1 }))), '!b2 !b4 a5 a6 a7');
 });
@@ -112,7 +115,7 @@ t.test('no hole is forgotten if there are too many to keep their places', async 
 
 t.test('the first reader binds the stream of a virtual topic, also if a message has made it before', async (t) => {
   const queue = '/queue/Consumer.a.VirtualTopic.x';
-  const policyOf = (name: string): DestinationPolicy => ({ ...defaultPolicy, isStream: name === queue });
+  const policyOf = (name: string): DestinationPolicy => ({ ...defaultPolicy, stream: name === queue });
   for (const declaration of [{}, { stream: unlimited }]) {
     const bench = new Bench({ policyOf, hasStreamPolicies: () => true });
     bench.do(send('p', queue, 'direct'));
@@ -141,7 +144,7 @@ t.test('a stream that stops collecting a topic has a gap before and behind the m
 });
 
 t.test('a reader of a pattern goes on when the message of a paused stream is removed', async (t) => {
-  const bench = new Bench(topics({ retained: 9 }));
+  const bench = new Bench(topics({ retain: 9 }));
   const admin = bench.broker.master!.queueAdmin!;
   bench.do(read('/topic/x.*', 'next'), send('p', '/topic/x.a', 'a1'));
   admin.pause('/retained/x.a', true);

@@ -22,7 +22,7 @@ function withRules(first: string, level = 6): [Bench, (next: string) => void] {
   let list = rules(first);
   const bench = new Bench({
     featureLevel: () => level,
-    policyOf: (name) => ({ ...defaultPolicy, retained: retains(list, name) ? 9 : 0 }),
+    policyOf: (name) => ({ ...defaultPolicy, retain: retains(list, name) ? 9 : 0 }),
     retainedTopics: () => list.flatMap((rule) => (rule.retains ? [rule.topics] : [])),
     retentionRules: () => list,
   });

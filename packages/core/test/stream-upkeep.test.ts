@@ -20,7 +20,7 @@ t.test('the first messages to many topics that retain share one commit, also in 
   const sends = rooms(300).map((destination, i) => ({ destination, message: newMessage(String(i)) }));
   const commit = { type: 'commit', session: session('p'), sends, settlements: [] } as const;
   for (const requests of [greet(300), [commit]]) {
-    const bench = new Bench({ ...topics({ retained: 1 }), checksInvariants: false });
+    const bench = new Bench({ ...topics({ retain: 1 }), checksInvariants: false });
     t.equal(countCommits(bench, requests), 1);
     const effects = [bench.do(read('/topic/room.*', 'first')), bench.do(), bench.do()].flat();
     t.equal(
@@ -34,14 +34,14 @@ t.test('the first messages to many topics that retain share one commit, also in 
 
 t.test('first messages of topics count towards the share of streams', async (t) => {
   const indexBytesMax = indexBytesOf(1000, 100);
-  const bench = new Bench({ ...topics({ retainedMs: hour }), indexBytesMax, checksInvariants: false });
+  const bench = new Bench({ ...topics({ retainFor: hour }), indexBytesMax, checksInvariants: false });
   const refusals = greet(1000).map((request) => refusalOf(bench.do(request)));
   t.match(refusals.find(Boolean), /streams take/);
 });
 
 t.test('an idle master looks only at the streams whose oldest message gets too old', async (t) => {
   const policyOf = (name: string): DestinationPolicy => {
-    return { ...defaultPolicy, retainedMs: name.endsWith('.7') ? 20_000 : hour };
+    return { ...defaultPolicy, retainFor: name.endsWith('.7') ? 20_000 : hour };
   };
   const bench = new Bench({ policyOf, retainedTopics: () => ['/topic/>'], checksInvariants: false });
   bench.do(...greet(1500));
@@ -62,7 +62,7 @@ t.test(
   'a queue that was filled below the feature level of streams follows its policy when the level rises',
   async (t) => {
     let level = 4;
-    const policyOf = (): DestinationPolicy => ({ ...defaultPolicy, isStream: true, retained: 2 });
+    const policyOf = (): DestinationPolicy => ({ ...defaultPolicy, stream: true, retain: 2 });
     const bench = new Bench({ featureLevel: () => level, policyOf, hasStreamPolicies: () => true });
     bench.do(...sendAll('/queue/s', '1 2 3'));
     bench.pass(2000);

@@ -63,7 +63,7 @@ t.test(
 );
 
 t.test('a reader that has no message yet resumes at the offset of its RECEIPT, under another master', async (t) => {
-  const bench = new Bench(topics({ retainedMs: hour }));
+  const bench = new Bench(topics({ retainFor: hour }));
   bench.do(send('p', '/topic/t', 'old'));
   const { offset } = startOf(bench.do(read('/topic/t', 'next')));
   restart(bench);
@@ -72,7 +72,7 @@ t.test('a reader that has no message yet resumes at the offset of its RECEIPT, u
 });
 
 t.test('one offset serves a pattern, and retroactive subscribers get the same order', async (t) => {
-  const bench = new Bench(topics({ retained: 5 }));
+  const bench = new Bench(topics({ retain: 5 }));
   for (const body of ['b0', 'a1', 'b2', 'a3']) bench.do(send('p', `/topic/room.${body[0]}`, body));
   const retroactive = withOptions(subscribe('x', 1, '/topic/room.*'), { retroactive: true });
   t.equal(got(bench.do(retroactive)), 'b0 a1 b2 a3');
@@ -83,7 +83,7 @@ t.test('one offset serves a pattern, and retroactive subscribers get the same or
 });
 
 t.test('removed messages are a gap only for readers that have not got them, and are counted', async (t) => {
-  const bench = new Bench(topics({ retained: 2 }));
+  const bench = new Bench(topics({ retain: 2 }));
   bench.do(...sendAll('/topic/t', '1 2'));
   const slow = bench.do(read('/topic/t', 'first', 1, 'slow'));
   bench.do(...sendAll('/topic/t', '3 4 5'));
@@ -125,11 +125,11 @@ t.test('a time selects the start, and age removes messages without a SEND, also 
 });
 
 t.test('a size limit keeps the newest messages, and a policy takes precedence', async (t) => {
-  let retainedBytes = 0;
-  const bench = new Bench({ policyOf: () => ({ ...defaultPolicy, retainedBytes }) });
+  let retainBytes = 0;
+  const bench = new Bench({ policyOf: () => ({ ...defaultPolicy, retainBytes }) });
   bench.do(...['1', '2', '3', '4'].map((body) => write(body, { ageMs: 0, bytesMax: 15 })));
   t.equal(depthOf(bench, '/queue/s'), 3);
-  retainedBytes = 1;
+  retainBytes = 1;
   bench.broker.master!.updateCollectors();
   bench.pass(1000);
   t.equal(got(bench.do(read('/queue/s', 'first'))), '4');
@@ -137,7 +137,7 @@ t.test('a size limit keeps the newest messages, and a policy takes precedence', 
 
 t.test('the messages of jobs are trimmed, and a new master goes on trimming', async (t) => {
   let retained = 1;
-  const bench = new Bench({ policyOf: () => ({ ...defaultPolicy, retained }) });
+  const bench = new Bench({ policyOf: () => ({ ...defaultPolicy, retain: retained }) });
   bench.do(send('p', '/topic/t', 'job', { schedule: { delayMs: 10, periodMs: 10, repeat: 20, cron: '' } }));
   bench.pass(500);
   t.equal(depthOf(bench, '/retained/t'), 1);
@@ -150,13 +150,13 @@ t.test('the messages of jobs are trimmed, and a new master goes on trimming', as
 });
 
 t.test('a non-persistent message is retained', async (t) => {
-  const bench = new Bench(topics({ retained: 1 }));
+  const bench = new Bench(topics({ retain: 1 }));
   bench.do(send('p', '/topic/t', 'v1'), send('p', '/topic/t', 'v2', { persistence: 'no' }));
   t.equal(got(bench.do(read('/topic/t', 'first'))), 'v2');
 });
 
 t.test('the empty stream of a topic is deleted, and its gap is still known', async (t) => {
-  const bench = new Bench(topics({ retainedMs: 2000 }));
+  const bench = new Bench(topics({ retainFor: 2000 }));
   bench.do(send('p', '/topic/a.b', '1'));
   bench.pass(8000);
   t.same(bench.broker.status.queues(), []);
@@ -181,7 +181,7 @@ t.test('expired messages are skipped without a gap, and delayed ones enter when 
 });
 
 t.test('moved messages get new offsets in their order, and a purge of one topic skips no other', async (t) => {
-  const bench = new Bench(topics({ retained: 9 }));
+  const bench = new Bench(topics({ retain: 9 }));
   bench.do(...sendAll('/queue/q', 'm1 m2'), write('1'));
   const before = bench.do(read('/queue/s', 'first'));
   const admin = bench.broker.master!.queueAdmin!;
@@ -220,7 +220,7 @@ t.test('a transaction whose parts readers have passed enters behind them, before
 });
 
 t.test('a transaction keeps its order if one of its topics has no stream yet', async (t) => {
-  const bench = new Bench(topics({ retained: 9 }));
+  const bench = new Bench(topics({ retain: 9 }));
   bench.do(send('p', '/topic/x.old', '0'));
   const sends = ['new', 'old'].map((body) => ({ destination: `/topic/x.${body}`, message: newMessage(body) }));
   bench.do({ type: 'commit', session: session('p'), sends, settlements: [] });
@@ -228,7 +228,7 @@ t.test('a transaction keeps its order if one of its topics has no stream yet', a
 });
 
 t.test('a reader goes on after a snapshot, and learns of what it has skipped', async (t) => {
-  const [behind, ahead] = [new Bench(topics({ retained: 2 })), new Bench(topics({ retained: 2 }))];
+  const [behind, ahead] = [new Bench(topics({ retain: 2 })), new Bench(topics({ retain: 2 }))];
   for (const bench of [behind, ahead]) bench.do(send('p', '/topic/t', '1'));
   t.equal(got(behind.do(read('/topic/t', 'first'))), '1');
   ahead.do(...sendAll('/topic/t', '2 3 4'));
@@ -280,7 +280,10 @@ t.test('requests that do not fit are refused', async (t) => {
 
 t.test('a policy makes a queue a stream and a queue again, and its subscribers are told', async (t) => {
   let isStream = false;
-  const bench = new Bench({ policyOf: () => ({ ...defaultPolicy, isStream }), hasStreamPolicies: () => isStream });
+  const bench = new Bench({
+    policyOf: () => ({ ...defaultPolicy, stream: isStream }),
+    hasStreamPolicies: () => isStream,
+  });
   const change = (to: boolean): Effect[] => {
     isStream = to;
     bench.broker.edge.handlePolicyChange();
@@ -296,7 +299,7 @@ t.test('a policy makes a queue a stream and a queue again, and its subscribers a
 
 t.test('below feature level 5, no consumer takes the messages of a queue whose policy makes it a stream', async (t) => {
   let level = 4;
-  const policy = { policyOf: () => ({ ...defaultPolicy, isStream: true }), hasStreamPolicies: () => true };
+  const policy = { policyOf: () => ({ ...defaultPolicy, stream: true }), hasStreamPolicies: () => true };
   const bench = new Bench({ ...policy, featureLevel: () => level });
   bench.do(...sendAll('/queue/s', '1 2'));
   const named = [...bench.do(subscribe('c', 1, '/queue/s')), ...bench.pass(2000)];
@@ -312,7 +315,7 @@ t.test('below feature level 5, no consumer takes the messages of a queue whose p
 
 t.test('below feature level 5, topics retain and trim, and streams are refused', async (t) => {
   let level = 4;
-  const bench = new Bench({ ...topics({ retained: 2 }), featureLevel: () => level });
+  const bench = new Bench({ ...topics({ retain: 2 }), featureLevel: () => level });
   bench.do(...sendAll('/topic/t', '1 2 3'));
   t.match(refusalOf(bench.do(read('/topic/t', 'first'))), 'need feature level 5');
   t.match(refusalOf([...bench.do(write('x', unlimited, 'w')), ...bench.pass(600)]), 'need feature level 5');
@@ -327,8 +330,8 @@ t.test('below feature level 5, topics retain and trim, and streams are refused',
 t.test('streams get half of the index, topics with retain alone more, and queues keep the rest', async (t) => {
   const indexBytesMax = indexBytesOf(1000, 0);
   for (const [policy, share] of [
-    [{ retainedMs: hour }, 0.5],
-    [{ retained: 5000 }, 0.8],
+    [{ retainFor: hour }, 0.5],
+    [{ retain: 5000 }, 0.8],
   ] as const) {
     const bench = new Bench({ ...topics(policy), indexBytesMax });
     const effects = bench.do(...Array.from({ length: 1000 }, () => send('p', '/topic/t', 'x')));
@@ -339,7 +342,7 @@ t.test('streams get half of the index, topics with retain alone more, and queues
 });
 
 t.test('a retroactive subscriber that stalls in its replay stays connected, and misses nothing', async (t) => {
-  const bench = new Bench({ ...everywhere({ retained: 1000 }), topicBacklogBytesMax: 5000 });
+  const bench = new Bench({ ...everywhere({ retain: 1000 }), topicBacklogBytesMax: 5000 });
   const bodies = Array.from({ length: 60 }, (_, i) => String(i));
   bench.do(...sendAll('/topic/t', bodies.slice(0, 5).join(' ')));
   let effects = bench.do(withOptions(subscribe('c', 1, '/topic/t', 2), { retroactive: true }));

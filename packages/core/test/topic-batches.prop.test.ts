@@ -10,12 +10,12 @@ const collectors = [
   { queue: '/queue/all', topic: '/topic/a.>', selector: '' },
   { queue: '/queue/some', topic: '/topic/*.x', selector: '1' },
 ];
-const limit = { messagesMax: 4, whenFull: 'reject' } as const;
+const limit = { maxMessages: 4, whenFull: 'reject' } as const;
 const policies = fc.constantFrom<Partial<DestinationPolicy>>(
   {},
   limit,
   { ...limit, rejectsTopics: true },
-  { ...limit, countsUnacknowledged: false },
+  { ...limit, countUnacknowledged: false },
 );
 const sends = fc.record({
   producer: fc.constantFrom('p', 'q'),

@@ -13,7 +13,7 @@ const sends = (count: number, topic = '/topic/t'): UnsentRequest[] =>
 
 t.test('messages beyond the backlog limit count for their topic, once for each subscriber', async (t) => {
   for (const whenSlow of ['drop-oldest', 'drop-newest'] as const) {
-    const { bench, drops } = counting({ topicBacklogBytesMax: 1000, ...everywhere({ whenSlow }) });
+    const { bench, drops } = counting({ topicBacklogBytesMax: 1000, ...everywhere({ slowSubscriber: whenSlow }) });
     bench.do(subscribe('a', 1, '/topic/>', 1), subscribe('b', 1, '/topic/t', 1), subscribe('quick', 1, '/topic/t'));
     bench.do(...sends(4));
     t.same(drops.toSorted(), ['/topic/t backlog-limit a', '/topic/t backlog-limit b']);
@@ -47,7 +47,7 @@ t.test(
   async (t) => {
     const queue = '/queue/Consumer.a.VirtualTopic.t';
     const { bench, drops } = counting({
-      ...everywhere({ messagesMax: 1 }),
+      ...everywhere({ maxMessages: 1 }),
       hasQueueLimits: () => true,
       collectors: () => [{ queue: '/queue/picky', topic: '/topic/VirtualTopic.t', selector: 'first' }],
       filterOf: () => ({ matches: ({ body }) => body.length > 1 }),

@@ -258,7 +258,7 @@ t.test('a policy can drop messages of a slow topic subscriber, which is reported
     ['drop-oldest', ['5', '6']],
     ['drop-newest', ['2', '3']],
   ] as const) {
-    const bench = new Bench({ topicBacklogBytesMax: 1000, ...everywhere({ whenSlow }) });
+    const bench = new Bench({ topicBacklogBytesMax: 1000, ...everywhere({ slowSubscriber: whenSlow }) });
     bench.do(subscribe('slow', 1, '/topic/>', 1), subscribe('quick', 1, '/topic/t'));
     const effects: BrokerEffect[] = [];
     const delivered = bench.do(send('p', '/topic/t', '1'));

@@ -14,10 +14,10 @@ function declare(command: 'SEND' | 'SUBSCRIBE', headers: Headers, policy: Partia
 }
 
 const cases: readonly (readonly [Headers, Partial<DestinationPolicy>, string])[] = [
-  [{ 'x-max-length': '5' }, { messagesMax: 5 }, 'maxMessages=5 whenFull=drop-oldest'],
+  [{ 'x-max-length': '5' }, { maxMessages: 5 }, 'maxMessages=5 whenFull=drop-oldest'],
   [
     { 'x-max-length-bytes': '900', 'x-overflow': 'reject-publish' },
-    { bytesMax: 900, whenFull: 'reject' },
+    { maxBytes: 900, whenFull: 'reject' },
     'maxBytes=900 whenFull=reject',
   ],
   [{ 'x-overflow': 'drop-head' }, { whenFull: 'dead-letter' }, 'whenFull=drop-oldest'],
@@ -42,8 +42,8 @@ t.test('an argument is accepted if the policy fulfils it, and otherwise refused 
       t.match(declare(command, headers), { error: 'differs from the policy', settings: `/queue/a ${settings}` });
     }
   }
-  t.equal(declare('SUBSCRIBE', { 'x-message-ttl': '7' }, { timeToLiveMs: 7 }).error, undefined);
-  t.equal(declare('SUBSCRIBE', { 'x-message-ttl': '7' }, { timeToLiveMs: 8 }).settings, '/queue/a timeToLive=7');
+  t.equal(declare('SUBSCRIBE', { 'x-message-ttl': '7' }, { timeToLive: 7 }).error, undefined);
+  t.equal(declare('SUBSCRIBE', { 'x-message-ttl': '7' }, { timeToLive: 8 }).settings, '/queue/a timeToLive=7');
   t.ok(declare('SEND', { 'x-dead-letter-routing-key': 'a' }, { deadLetterQueue: '/queue/b' }).error);
 });
 

@@ -28,10 +28,12 @@ export function featurePolicies(features: readonly FeatureName[]): NonNullable<B
     hasStreams: false,
     retainedTopics,
     policyOf: (destination) => {
-      if (destination === '/queue/narrow') return { ...defaultPolicy, messagesMax: fullQueueMessagesMax };
-      if (destination === shortRoom) return { ...defaultPolicy, retained: 12 };
-      if (destination.startsWith('/topic/room.')) return { ...defaultPolicy, retainedMs: 86_400_000_000 };
-      return destination === '/topic/retained.news' ? { ...defaultPolicy, retained } : defaultPolicyOf(destination);
+      if (destination === '/queue/narrow') return { ...defaultPolicy, maxMessages: fullQueueMessagesMax };
+      if (destination === shortRoom) return { ...defaultPolicy, retain: 12 };
+      if (destination.startsWith('/topic/room.')) return { ...defaultPolicy, retainFor: 86_400_000_000 };
+      return destination === '/topic/retained.news'
+        ? { ...defaultPolicy, retain: retained }
+        : defaultPolicyOf(destination);
     },
   };
 }

@@ -85,7 +85,7 @@ export function withOutageLimits(
   options: BrokerNodeOptions,
 ): BrokerNodeOptions {
   const usual = featurePolicies([]);
-  const policy = limit in policies ? { ...defaultPolicy, ...policies[limit], messagesMax: forwardLimit } : null;
+  const policy = limit in policies ? { ...defaultPolicy, ...policies[limit], maxMessages: forwardLimit } : null;
   const limited: BrokerNodeOptions = {
     ...options,
     limits: { ...options.limits, ...(limit === 'index' && { indexBytes: 20_000 }) },
@@ -104,10 +104,10 @@ export function withOutageLimits(
 function withOrderedQueues(options: BrokerNodeOptions, isReceiver: boolean): BrokerNodeOptions {
   const usual = options.destinations!;
   // A link's credit respects `maxMessages`, so only a limit of bytes makes the receiver refuse a queue's messages.
-  const small = isReceiver && { ...policies['reject-publish'], bytesMax: 2500 };
+  const small = isReceiver && { ...policies['reject-publish'], maxBytes: 2500 };
   const byQueue = new Map([
     [ordersQueue, { ...defaultPolicy, ...small }],
-    [strictQueue, { ...defaultPolicy, ...small, hasStrictGroups: true }],
+    [strictQueue, { ...defaultPolicy, ...small, strictGroupOrder: true }],
   ]);
   const topics = isReceiver ? ['/topic/order.>', '/topic/shipped'] : [];
   const collectors = [...usual.collectors, ...topics.map((topic) => ({ queue: ordersQueue, topic, selector: '' }))];

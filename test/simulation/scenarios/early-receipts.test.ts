@@ -9,7 +9,7 @@ const destination = '/queue/q';
 const transient = { destination, persistent: 'false' };
 
 function withLimit(options: BrokerNodeOptions): BrokerNodeOptions {
-  const policy = { ...defaultPolicy, messagesMax: 2, whenFull: 'reject' } as const;
+  const policy = { ...defaultPolicy, maxMessages: 2, whenFull: 'reject' } as const;
   return { ...options, destinations: { ...options.destinations!, limitsQueues: true, policyOf: () => policy } };
 }
 

@@ -43,10 +43,10 @@ const waitMsMax = 120_000;
 
 /** The policies of the destinations that need one, in every virtual host. */
 const policies: Readonly<Record<string, object>> = {
-  '/topic/last': { retained: 1 },
-  '/topic/history': { retainedMs: 86_400_000_000 },
-  '/queue/newest': { messagesMax: 1, whenFull: 'drop-oldest' },
-  '/queue/three': { messagesMax: 3, whenFull: 'drop-oldest' },
+  '/topic/last': { retain: 1 },
+  '/topic/history': { retainFor: 86_400_000_000 },
+  '/queue/newest': { maxMessages: 1, whenFull: 'drop-oldest' },
+  '/queue/three': { maxMessages: 3, whenFull: 'drop-oldest' },
   '/queue/rejected1': { maxDeliveries: 1 },
   '/queue/rejected2': { maxDeliveries: 1 },
 };

@@ -79,8 +79,8 @@ t.test('address settings inherit from less specific ones, and multicast queues c
       <addresses><address name="news"><multicast><queue name="eu"><filter string="n = 1"/></queue></multicast></address></addresses>`),
   });
   const policies = new DestinationPolicies(settings.destinations);
-  const inherited = { deadLetterQueue: '/queue/DLA', bytesMax: 2 ** 20, whenFull: 'reject' };
-  t.match(policies.policyOf('/queue/work.a'), { ...inherited, maxDeliveries: 3, redeliveryDelayMaxMs: 500 });
+  const inherited = { deadLetterQueue: '/queue/DLA', maxBytes: 2 ** 20, whenFull: 'reject' };
+  t.match(policies.policyOf('/queue/work.a'), { ...inherited, maxDeliveries: 3, redeliveryDelayMax: 500 });
   t.match(policies.policyOf('/queue/work.a.b'), { ...inherited, maxDeliveries: Infinity });
   t.match(policies.policyOf('/queue/other'), { maxDeliveries: 10, deadLetterQueue: null });
   t.same(policies.collectors, [{ queue: '/queue/news::eu', topic: '/topic/news', selector: 'n = 1' }]);

@@ -188,17 +188,13 @@ t.test('each queue gets the policy with the highest priority whose expression ma
   const exact = patterns.filter((one) => !one.includes('['));
   const { policyOf } = await convert(exact);
   for (const name of names) {
-    const deleteIdleMs = 1000 * (exact.findIndex((one) => new RegExp(one).test(name)) + 1);
-    t.match(policyOf(name), { deleteIdleMs, deletesIdleQueue: true }, name);
+    const deleteIdle = 1000 * (exact.findIndex((one) => new RegExp(one).test(name)) + 1);
+    t.match(policyOf(name), { deleteIdle, deleteIdleQueues: true }, name);
   }
-  t.match(policyOf('declared-user'), { messagesMax: 1, rejectsTopics: true, countsUnacknowledged: false });
+  t.match(policyOf('declared-user'), { maxMessages: 1, rejectsTopics: true, countUnacknowledged: false });
   const partly = await convert(patterns);
-  t.equal(partly.policyOf('errors-userx1').deleteIdleMs, 2000);
-  t.equal(
-    partly.policyOf('tmp1a').deleteIdleMs,
-    Infinity,
-    'a lower policy does not delete the queues of an inexact one',
-  );
+  t.equal(partly.policyOf('errors-userx1').deleteIdle, 2000);
+  t.equal(partly.policyOf('tmp1a').deleteIdle, Infinity, 'a lower policy does not delete the queues of an inexact one');
   t.match(partly.report, 'a policy with a higher priority may match them');
 });
 
@@ -226,7 +222,7 @@ t.test('a quorum queue has the delivery limit of its version, also as the defaul
       'definitions.json': JSON.stringify({ rabbit_version: version, vhosts, queues }),
     });
     const policies = new DestinationPolicies(settings.destinations);
-    t.match(policies.policyOf('/queue/new'), { maxDeliveries, countsLostConnections: maxDeliveries === 21 });
+    t.match(policies.policyOf('/queue/new'), { maxDeliveries, countLostConnections: maxDeliveries === 21 });
     t.match(policies.policyOf('/queue/old'), { maxDeliveries: Infinity });
   }
 });

@@ -10,46 +10,46 @@ export interface DestinationPolicy {
   /** Counted deliveries after which a message becomes a dead letter; Infinity: no limit. */
   readonly maxDeliveries: number;
   /** Whether a lost connection counts a delivery of the message that its client has held longest. */
-  readonly countsLostConnections: boolean;
+  readonly countLostConnections: boolean;
   /** The longest `ack-timeout` of new consumers that acknowledge messages, in milliseconds; Infinity: no limit. */
-  readonly ackTimeoutMs: number;
+  readonly ackTimeout: number;
   /** A message of a group is delivered only when the one before it has left the queue (`strictGroupOrder`). */
-  readonly hasStrictGroups: boolean;
+  readonly strictGroupOrder: boolean;
   /** Deliveries to all consumers together within `ratePeriodMs` (`rateLimit`); Infinity: no limit. */
-  readonly deliveriesPerPeriod: number;
-  readonly ratePeriodMs: number;
+  readonly rateLimit: number;
+  readonly rateLimitPeriod: number;
   /** Messages that all consumers together hold at a time; Infinity: no limit. */
-  readonly unacknowledgedMax: number;
+  readonly maxUnacknowledged: number;
   /**
    * How long messages may wait before an alarm names the reason, in milliseconds; Infinity: for ever. Null: only faults
    * raise alarms.
    */
-  readonly alarmAfterMs: number | null;
+  readonly alarmAfter: number | null;
   /** Destination of dead letters, `/queue/…`; null: they are dropped. */
   readonly deadLetterQueue: string | null;
   /**
    * Delay in milliseconds before a returned message is delivered again. Each further delay is `redeliveryBackoff` times
    * longer, up to `redeliveryDelayMaxMs`.
    */
-  readonly redeliveryDelayMs: number;
+  readonly redeliveryDelay: number;
   readonly redeliveryBackoff: number;
-  readonly redeliveryDelayMaxMs: number;
+  readonly redeliveryDelayMax: number;
   /**
    * Maximum time to live of all messages, and the default of those without their own, in milliseconds; Infinity: no
    * limit.
    */
-  readonly timeToLiveMs: number;
+  readonly timeToLive: number;
   /** Which expired messages become dead letters: all, none, or (`asked`) those sent with `persistent:true`. */
   readonly expired: 'asked' | 'dead-letter' | 'discard';
   /**
    * Limits of the queue, and what happens to a message beyond them: its sender waits, it is refused, or the oldest
    * messages are removed.
    */
-  readonly messagesMax: number;
-  readonly bytesMax: number;
+  readonly maxMessages: number;
+  readonly maxBytes: number;
   readonly whenFull: 'wait' | 'reject' | 'drop-oldest' | 'dead-letter';
   /** False: the limits apply only to the messages that no consumer holds. Never with `wait`. */
-  readonly countsUnacknowledged: boolean;
+  readonly countUnacknowledged: boolean;
   /**
    * Applies with `reject` while the queue is full. True: a SEND to one of its topics is refused, so no receiver gets
    * the message. False: only this queue misses the message.
@@ -59,56 +59,56 @@ export interface DestinationPolicy {
    * Milliseconds after which an unused durable subscription, or queue of a virtual topic, is deleted with its messages;
    * Infinity: never.
    */
-  readonly deleteIdleMs: number;
+  readonly deleteIdle: number;
   /** `deleteIdleMs` also applies to a queue that is bound to no topic. */
-  readonly deletesIdleQueue: boolean;
+  readonly deleteIdleQueues: boolean;
   /** The queue of a virtual topic is bound by its first message, if no consumer has come before. */
-  readonly collectsVirtualTopic: boolean;
+  readonly collectVirtualTopic: boolean;
   /** Subscribers of these topics or patterns consume the queue if they name it. Null: no `subscribeByName`. */
   readonly subscribedTopics: readonly string[] | null;
   /** Queues: the queue is a stream. */
-  readonly isStream: boolean;
+  readonly stream: boolean;
   /** Limits of a stream: its messages, their age and their size; 0: none. A topic with any of them retains messages. */
-  readonly retained: number;
-  readonly retainedMs: number;
-  readonly retainedBytes: number;
+  readonly retain: number;
+  readonly retainFor: number;
+  readonly retainBytes: number;
   /** Topics: what happens to a subscriber whose backlog is too large. */
-  readonly whenSlow: 'disconnect' | 'drop-oldest' | 'drop-newest';
+  readonly slowSubscriber: 'disconnect' | 'drop-oldest' | 'drop-newest';
   /** Topics: several subscribers may use a durable subscription at the same time and share its messages. */
-  readonly sharesDurable: boolean;
+  readonly sharedSubscriptions: boolean;
 }
 
 /** The policy of destinations without any configuration. */
 export const defaultPolicy: DestinationPolicy = {
   maxDeliveries: 6,
-  countsLostConnections: true,
-  ackTimeoutMs: Infinity,
-  hasStrictGroups: false,
-  deliveriesPerPeriod: Infinity,
-  ratePeriodMs: 1000,
-  unacknowledgedMax: Infinity,
-  alarmAfterMs: null,
+  countLostConnections: true,
+  ackTimeout: Infinity,
+  strictGroupOrder: false,
+  rateLimit: Infinity,
+  rateLimitPeriod: 1000,
+  maxUnacknowledged: Infinity,
+  alarmAfter: null,
   deadLetterQueue: sharedDeadLetterQueue,
-  redeliveryDelayMs: 0,
+  redeliveryDelay: 0,
   redeliveryBackoff: 1,
-  redeliveryDelayMaxMs: 3_600_000,
-  timeToLiveMs: Infinity,
+  redeliveryDelayMax: 3_600_000,
+  timeToLive: Infinity,
   expired: 'asked',
-  messagesMax: Infinity,
-  bytesMax: Infinity,
+  maxMessages: Infinity,
+  maxBytes: Infinity,
   whenFull: 'wait',
-  countsUnacknowledged: true,
+  countUnacknowledged: true,
   rejectsTopics: false,
-  deleteIdleMs: Infinity,
-  deletesIdleQueue: false,
-  collectsVirtualTopic: false,
+  deleteIdle: Infinity,
+  deleteIdleQueues: false,
+  collectVirtualTopic: false,
   subscribedTopics: null,
-  isStream: false,
-  retained: 0,
-  retainedMs: 0,
-  retainedBytes: 0,
-  whenSlow: 'disconnect',
-  sharesDurable: false,
+  stream: false,
+  retain: 0,
+  retainFor: 0,
+  retainBytes: 0,
+  slowSubscriber: 'disconnect',
+  sharedSubscriptions: false,
 };
 
 /** `defaultPolicy` with the dead letter queue of the destination's virtual host. */
@@ -119,13 +119,13 @@ export function defaultPolicyOf(destination: string): DestinationPolicy {
 
 /** A forward queue takes only the limits from its policy. It has no dead letters, and the links have their own alarms. */
 export function forwardPolicyOf({
-  messagesMax,
-  bytesMax,
+  maxMessages,
+  maxBytes,
   whenFull,
   rejectsTopics,
 }: DestinationPolicy = defaultPolicy): DestinationPolicy {
-  const limits = { messagesMax, bytesMax, whenFull, rejectsTopics };
-  return { ...defaultPolicy, ...limits, deadLetterQueue: null, expired: 'discard', alarmAfterMs: Infinity };
+  const limits = { maxMessages, maxBytes, whenFull, rejectsTopics };
+  return { ...defaultPolicy, ...limits, deadLetterQueue: null, expired: 'discard', alarmAfter: Infinity };
 }
 
 /** Returns the destination whose policy applies to a queue: for a durable subscription, its `topic`. */
@@ -134,6 +134,6 @@ export function policyDestinationOf(queue: string, topic: string | null): string
 }
 
 /** True if a topic with this policy retains messages. */
-export function retainsMessages({ retained, retainedMs, retainedBytes }: DestinationPolicy): boolean {
-  return retained > 0 || retainedMs > 0 || retainedBytes > 0;
+export function retainsMessages({ retain, retainFor, retainBytes }: DestinationPolicy): boolean {
+  return retain > 0 || retainFor > 0 || retainBytes > 0;
 }

@@ -171,7 +171,7 @@ export interface SlowSubscriber {
   readonly subscription: number;
   /** The destination to which it has subscribed. */
   readonly destination: string;
-  readonly whenSlow: DestinationPolicy['whenSlow'];
+  readonly whenSlow: DestinationPolicy['slowSubscriber'];
   /** Size of the backlog before any message was dropped. */
   readonly waitingBytes: number;
   /** Number of messages dropped since the subscription began. */

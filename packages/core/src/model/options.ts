@@ -74,7 +74,7 @@ export interface BrokerOptions {
   readonly retainedUntilMs: (topic: string) => number | null;
   /** False while a starting node has yet to take its policies from the broker's settings. */
   readonly arePoliciesInForce: () => boolean;
-  /** True if any queue may have `deletesIdleQueue`. After a change, call `Mastership.updateCollectors`. */
+  /** True if any queue may have `deleteIdleQueues`. After a change, call `Mastership.updateCollectors`. */
   readonly deletesIdleQueues: () => boolean;
   /**
    * Builds the filter of a selector, which was validated before. The protocol side knows the encoding of message

@@ -84,7 +84,7 @@ export interface TopicStatus {
   readonly waitingMessages: number;
   readonly waitingBytes: number;
   /**
-   * Messages dropped because the backlog was too large (`DestinationPolicy.whenSlow`), during the current
+   * Messages dropped because the backlog was too large (`DestinationPolicy.slowSubscriber`), during the current
    * subscriptions.
    */
   readonly droppedMessages: number;
@@ -275,7 +275,7 @@ export interface SubscriptionDetails {
   readonly waitingMessages: number;
   readonly waitingBytes: number;
   /**
-   * Topics: messages dropped because the backlog was too large (`DestinationPolicy.whenSlow`), since the subscription
+   * Topics: messages dropped because the backlog was too large (`DestinationPolicy.slowSubscriber`), since the subscription
    * began.
    */
   readonly droppedMessages: number;

@@ -13,7 +13,7 @@ export const aliasSelector: string = `"${routeHeader}" IS NULL`;
  * queue's messages then, because a consumer would remove them.
  */
 export function isStreamByPolicy(options: BrokerOptions, queue: string): boolean {
-  return options.hasStreamPolicies() && isNamedQueue(queue) && options.policyOf(queue).isStream;
+  return options.hasStreamPolicies() && isNamedQueue(queue) && options.policyOf(queue).stream;
 }
 
 /**
@@ -40,14 +40,14 @@ export function findConflict(
   if (isSameAge && isSameSize) return null;
   // A differing limit is no conflict if the stream was declared without that limit and its policy sets one. The
   // policy's limit would take precedence over the client's anyway.
-  const { retainedMs, retainedBytes } = options.policyOf(existing.queue);
+  const { retainFor, retainBytes } = options.policyOf(existing.queue);
   const differs = (header: string, value: number, unit: string): Refusal =>
     streamRefusal(
       existing.queue,
       `${header} differs from the stream's (${value === 0 ? 'none' : value + unit}): omit it`,
     );
-  if (!isSameAge && (existing.ageMs > 0 || retainedMs === 0)) return differs('x-max-age', existing.ageMs / 1000, 's');
-  const isSizeFixed = existing.bytesMax > 0 || retainedBytes === 0;
+  if (!isSameAge && (existing.ageMs > 0 || retainFor === 0)) return differs('x-max-age', existing.ageMs / 1000, 's');
+  const isSizeFixed = existing.bytesMax > 0 || retainBytes === 0;
   return !isSameSize && isSizeFixed ? differs('x-max-length-bytes', existing.bytesMax, '') : null;
 }
 

@@ -22,7 +22,7 @@ class Node {
     this.broker = new Broker({
       ...options,
       hasQueueLimits: () => messagesMax !== Infinity,
-      policyOf: (destination) => ({ ...policyOf(destination), messagesMax }),
+      policyOf: (destination) => ({ ...policyOf(destination), maxMessages: messagesMax }),
     });
     this.broker.edge.attach(this.effects);
     this.#apply(1, openSequence('n', 'r'));

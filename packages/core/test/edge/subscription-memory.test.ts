@@ -116,7 +116,7 @@ t.test('a relief spares subscribers that wait for their turn, or that settle wit
 });
 
 t.test('a relief drops waiting topic messages if their policy allows that', async (t) => {
-  const [bench, node] = start({ policyOf: () => ({ ...defaultPolicy, whenSlow: 'drop-oldest' }) });
+  const [bench, node] = start({ policyOf: () => ({ ...defaultPolicy, slowSubscriber: 'drop-oldest' }) });
   bench.do(subscribe('c', 1, '/topic/t', 1), ...times(101, () => send('p', '/topic/t', 'x')));
   t.same(relieve(bench, node), []);
   t.equal(bench.broker.edge.topics()[0]!.waitingMessages, 50);

@@ -127,7 +127,7 @@ t.test('messages with a group wait for the lease, and keep their order', async (
 for (const [name, ofA, ofB, options] of [
   ['an exclusive consumer at the lost node', exclusive, {}, {}],
   ['an exclusive consumer at a healthy node', {}, exclusive, {}],
-  ['maxUnacknowledged', {}, {}, everywhere({ unacknowledgedMax: 50 })],
+  ['maxUnacknowledged', {}, {}, everywhere({ maxUnacknowledged: 50 })],
 ] as const) {
   t.test(`a queue with ${name} waits for the lease`, async (t) => {
     const team = new Team(10, options);

@@ -55,7 +55,7 @@ t.test('the acknowledgement timeout applies to each message separately', async (
 });
 
 t.test('an acknowledgement timeout makes room in the prefetch window', async (t) => {
-  const bench = new Bench(everywhere({ redeliveryDelayMs: 5000 }));
+  const bench = new Bench(everywhere({ redeliveryDelay: 5000 }));
   t.same(deliveries(bench.do(subscribeWithTimeout('c', 1, 1), send('p', q, 'a'), send('p', q, 'b'))), ['c/1 a']);
   t.same(deliveries(bench.pass(1000)), ['c/1 b']);
 });
@@ -70,7 +70,7 @@ t.test('a late ACK is confirmed, and settles the message unless another consumer
   t.same(replies(bench.do(settle('other', 1, 'ack', tags(delivered)))), ['other']);
   t.equal(bench.broker.status.describeQueue(q).depth, 0);
 
-  const waiting = new Bench(everywhere({ redeliveryDelayMs: 5000 }));
+  const waiting = new Bench(everywhere({ redeliveryDelay: 5000 }));
   const [b] = tags(waiting.do(subscribeWithTimeout('slow'), send('p', q, 'b')));
   waiting.pass(2000);
   t.same(replies(waiting.do(settle('slow', 1, 'ack', [b!]))), ['slow']);
@@ -78,7 +78,7 @@ t.test('a late ACK is confirmed, and settles the message unless another consumer
 });
 
 t.test('a late NACK counts no second failure', async (t) => {
-  const bench = new Bench(everywhere({ redeliveryDelayMs: 500 }));
+  const bench = new Bench(everywhere({ redeliveryDelay: 500 }));
   const [a] = tags(bench.do(subscribeWithTimeout('slow'), send('p', q, 'a')));
   t.same(deliveries(bench.pass(1000)), []);
   const effects = [...bench.do(settle('slow', 1, 'requeue', [a!])), ...bench.pass(500)];
@@ -273,7 +273,7 @@ t.test('a new master, which does not know the order among the queues, does not c
 });
 
 t.test('while the only consumer hangs on a message, no other one counts a delivery', async (t) => {
-  const bench = new Bench(everywhere({ maxDeliveries: 2, redeliveryDelayMs: 1500 }));
+  const bench = new Bench(everywhere({ maxDeliveries: 2, redeliveryDelay: 1500 }));
   bench.do(subscribeWithTimeout('c', 1, 1), ...sends('a', 'b'), subscribe('d', 1, '/queue/ActiveMQ.DLQ'));
   t.same(deliveries([1, 2, 3, 4].flatMap(() => bench.pass(1000))).sort(), [
     'c/1 a again #2',
@@ -358,7 +358,7 @@ t.test("the consumer's delay does not let a group overtake the message that it h
 });
 
 t.test("the policy caps the consumer's delays, also the first one", async (t) => {
-  const bench = new Bench(everywhere({ redeliveryDelayMaxMs: 1000 }));
+  const bench = new Bench(everywhere({ redeliveryDelayMax: 1000 }));
   const held = tags(bench.do(subscribe('c', 1, q, 10, 1e6, { redeliveryDelayMs: 3000 }), ...sends('a')));
   t.same(deliveries([...bench.do(settle('c', 1, 'requeue', held)), ...bench.pass(1000)]), ['c/1 a again #2']);
 });

@@ -89,7 +89,7 @@ function redeliveryDelays(
 }
 
 t.test('the policy sets the redelivery delay, its growth and its maximum', async (t) => {
-  const policy = { redeliveryDelayMs: 100, redeliveryBackoff: 3, redeliveryDelayMaxMs: 1000, maxDeliveries: 99 };
+  const policy = { redeliveryDelay: 100, redeliveryBackoff: 3, redeliveryDelayMax: 1000, maxDeliveries: 99 };
   const bench = new Bench(everywhere(policy));
   bench.do(subscribe('c', 1, q));
   t.same(
@@ -99,7 +99,7 @@ t.test('the policy sets the redelivery delay, its growth and its maximum', async
 });
 
 t.test('the redelivery delay of a consumer or NACK replaces that of the policy', async (t) => {
-  const bench = new Bench(everywhere({ redeliveryDelayMs: 100, maxDeliveries: 99 }));
+  const bench = new Bench(everywhere({ redeliveryDelay: 100, maxDeliveries: 99 }));
   bench.do(subscribe('c', 1, q, 10, 1e6, { redeliveryDelayMs: 20, redeliveryBackoff: 2 }));
   t.same(
     redeliveryDelays(bench, (tag) => settle('c', 1, 'requeue', [tag]), 3),
@@ -113,7 +113,7 @@ t.test('the redelivery delay of a consumer or NACK replaces that of the policy',
 });
 
 t.test('a message that is returned without a counted delivery is not delayed', async (t) => {
-  const bench = new Bench(everywhere({ redeliveryDelayMs: 100 }));
+  const bench = new Bench(everywhere({ redeliveryDelay: 100 }));
   bench.do(subscribe('c', 1, q), send('p', q, 'a'), send('p', q, 'b'));
   t.same(deliveries(bench.do(unsubscribe('c', 1), subscribe('d', 1, q))), ['d/1 a again', 'd/1 b again']);
   const lost = bench.do(end('d', 'lost'), subscribe('e', 1, q));
@@ -145,5 +145,5 @@ t.test('a transaction can contain a NACK with a delay', async (t) => {
   t.same(deliveries(bench.do({ type: 'commit', session: session('c'), sends: [], settlements })), []);
   t.same(deliveries(bench.pass(99)), []);
   t.same(deliveries(bench.pass(1)), ['c/1 a again #2']);
-  t.equal(defaultPolicy.redeliveryDelayMs, 0);
+  t.equal(defaultPolicy.redeliveryDelay, 0);
 });

@@ -122,7 +122,7 @@ t.test('a dead letter does not expire', async (t) => {
 });
 
 t.test('the policy’s time to live applies to messages without one, and limits longer ones', async (t) => {
-  const bench = new Bench(everywhere({ timeToLiveMs: 1000 }));
+  const bench = new Bench(everywhere({ timeToLive: 1000 }));
   const sends = [
     send('p', q, 'unsaid'),
     send('p', q, 'short', { ttlMs: 10 }),

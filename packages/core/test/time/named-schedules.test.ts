@@ -98,7 +98,7 @@ t.test('a full broker accepts the same definition, a smaller one and a removal',
 });
 
 t.test('a full queue accepts definitions, and a run that waits for it passes to the next definition', async (t) => {
-  const policy = { messagesMax: 1, whenFull: 'reject', countsUnacknowledged: false } as const;
+  const policy = { maxMessages: 1, whenFull: 'reject', countUnacknowledged: false } as const;
   const bench = new Bench({ ...everywhere(policy), hasQueueLimits: () => true });
   bench.do(send('p', q, 'filler'));
   t.same(replies(bench.do(defineSchedule({ periodMs: 2000 }))), ['p']);

@@ -11,7 +11,7 @@ function exists({ bench }: ClockBench): boolean {
 }
 
 t.test('an outage restarts the idle time of a queue, but a change of master does not', async (t) => {
-  const clocks = new ClockBench(0, everywhere({ deleteIdleMs: day }));
+  const clocks = new ClockBench(0, everywhere({ deleteIdle: day }));
   const { bench } = clocks;
   bench.do(subscribe('c', 1, virtual), end('c', 'clean'), send('p', '/topic/VirtualTopic.x', 'm'));
   clocks.restart(10 * day);
@@ -22,13 +22,13 @@ t.test('an outage restarts the idle time of a queue, but a change of master does
     bench.changeMaster();
     bench.pass(hours * hour);
   }
-  t.ok(exists(clocks), 'the idle time in the log may be a quarter of deleteIdleMs behind');
+  t.ok(exists(clocks), 'the idle time in the log may be a quarter of deleteIdle behind');
   bench.pass(3 * hour);
   t.notOk(exists(clocks));
 });
 
 t.test('short restarts do not extend the idle time of a queue', async (t) => {
-  const clocks = new ClockBench(0, everywhere({ deleteIdleMs: day }));
+  const clocks = new ClockBench(0, everywhere({ deleteIdle: day }));
   const { bench } = clocks;
   bench.do(subscribe('c', 1, virtual), end('c', 'clean'));
   for (let i = 0; i < 31; i++) {

@@ -104,7 +104,7 @@ t.test('only messages with the old time are corrected, also if they arrive after
 t.test('messages and jobs that are overdue stay due when the time is set back', async (t) => {
   for (const how of ['set', 'restart'] as const) {
     const clocks = new ClockBench(30 * day, {
-      ...everywhere({ messagesMax: 1, whenFull: 'reject' }),
+      ...everywhere({ maxMessages: 1, whenFull: 'reject' }),
       hasQueueLimits: () => true,
     });
     const { bench } = clocks;

@@ -65,7 +65,7 @@ t.test('the only worker gets its buffer again once, and then one message for eac
 t.test(
   'a delayed message that the only worker hangs on becomes a dead letter although the window is full',
   async (t) => {
-    const bench = new Bench(everywhere({ maxDeliveries: 3, redeliveryDelayMs: 500 }));
+    const bench = new Bench(everywhere({ maxDeliveries: 3, redeliveryDelay: 500 }));
     bench.do(consume('c', 1, q, { prefetch: 2 }), ...sends(q, 'a', 'b', 'c'), subscribe('d', 1, dead));
     t.same(passSeconds(bench, 3), ['c/1 b again', 'c/1 c', 'd/1 a again #4']);
   },

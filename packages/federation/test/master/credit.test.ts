@@ -100,7 +100,7 @@ t.test('consumers that share a prefetch window all get credit', (t) => {
 t.test('a link counts the messages that were accepted', (t) => {
   const net = new Net('a', 'b');
   net.link('a', 'b', { statics: [queue] });
-  net.at('b').policies.set(queue, { messagesMax: 5, whenFull: 'reject' });
+  net.at('b').policies.set(queue, { maxMessages: 5, whenFull: 'reject' });
   net.run();
   for (let i = 0; i < 30; i++) net.at('a').publish(queue, 'm');
   net.run(1000);

@@ -17,7 +17,7 @@ function sendJobs(net: Net): void {
 
 t.test('the rate of a queue also limits the workers of a linked broker', async (t) => {
   const net = startPair();
-  net.at('a').policies.set('/queue/q', { deliveriesPerPeriod: 4, unacknowledgedMax: 1 });
+  net.at('a').policies.set('/queue/q', { rateLimit: 4, maxUnacknowledged: 1 });
   sendJobs(net);
   t.equal(net.at('b').given.length, 4);
   net.run(2000);
@@ -26,7 +26,7 @@ t.test('the rate of a queue also limits the workers of a linked broker', async (
 
 t.test("messages from a link meet the limit of the workers' broker", async (t) => {
   const net = startPair();
-  net.at('b').policies.set('/queue/q', { unacknowledgedMax: 3 });
+  net.at('b').policies.set('/queue/q', { maxUnacknowledged: 3 });
   sendJobs(net);
   t.equal(net.at('b').given.splice(0).length, 3);
   net.at('b').end('hoarder');

@@ -220,7 +220,7 @@ t.test('large relayed messages that wait for the log have a limit of bytes', asy
 t.test('received messages behind one that the log does not accept have a limit of bytes', async (t) => {
   const [net, a, b, c] = createChain();
   // All that waited arrives at once, which is more than a subscriber may fall behind.
-  for (const site of [b, c]) site.policies.set(topic, { whenSlow: 'drop-oldest' });
+  for (const site of [b, c]) site.policies.set(topic, { slowSubscriber: 'drop-oldest' });
   for (const round of [1, 2]) {
     b.log.isRefusing = true;
     a.publish(topic, 'stored');

@@ -91,7 +91,7 @@ for (const [policy, arrive, missed] of [
           for (const name of 'bcd') one.link('a', name);
           one.at('d').subscribe('s', '/topic/t');
         });
-        a.policies.set(queue, { messagesMax: 2, ...policy });
+        a.policies.set(queue, { maxMessages: 2, ...policy });
         pause(a, true);
         for (const body of '1234') {
           net.at(sender).publish('/topic/t', body);
@@ -106,7 +106,7 @@ for (const [policy, arrive, missed] of [
 
 t.test('a full queue that refuses topics leaves the messages of another broker there, in order', async (t) => {
   const [net, a, b] = start('abc', (one) => ['b', 'c'].map((name) => one.link('a', name)));
-  a.policies.set(queue, { messagesMax: 2, whenFull: 'reject', rejectsTopics: true });
+  a.policies.set(queue, { maxMessages: 2, whenFull: 'reject', rejectsTopics: true });
   pause(a, true);
   for (const body of '123456') net.at('c').publish('/topic/t', body);
   net.run();

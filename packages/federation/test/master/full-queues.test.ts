@@ -14,7 +14,7 @@ t.test('a queue gets no more messages over a link than its limit admits, and the
     const net = new Net('a', 'b');
     net.link('a', 'b', { statics: ['/queue/q'] });
     const [a, b] = [net.at('a'), net.at('b')];
-    b.policies.set('/queue/q', { messagesMax: 5, whenFull });
+    b.policies.set('/queue/q', { maxMessages: 5, whenFull });
     net.run();
     for (const body of bodies) a.publish('/queue/q', body);
     net.run();
@@ -40,7 +40,7 @@ t.test(
     const net = new Net('a', 'b');
     net.link('a', 'b');
     const [a, b] = [net.at('a'), net.at('b')];
-    b.policies.set('/queue/q', { messagesMax: 5 });
+    b.policies.set('/queue/q', { maxMessages: 5 });
     b.subscribe('hoarder', '/queue/q', 1000);
     net.run();
     for (const body of bodies) a.publish('/queue/q', body);
@@ -59,7 +59,7 @@ t.test('a static link to a full queue follows the credit of the consumers there'
   const net = new Net('a', 'b');
   net.link('a', 'b', { statics: ['/queue/q'] });
   const [a, b] = [net.at('a'), net.at('b')];
-  b.policies.set('/queue/q', { messagesMax: 5 });
+  b.policies.set('/queue/q', { maxMessages: 5 });
   b.subscribe('c', '/queue/q');
   net.run();
   for (let i = 0; i < 500; i++) a.publish('/queue/q', `${i}`);
@@ -74,7 +74,7 @@ t.test('the messages of a topic wait at their sender, in order, while a queue of
   net.link('a', 'b');
   const [a, b] = [net.at('a'), net.at('b')];
   const [queue, topic] = ['/queue/Consumer.A.VirtualTopic.t', '/topic/VirtualTopic.t'];
-  b.policies.set(queue, { messagesMax: 5, whenFull: 'reject', rejectsTopics: true });
+  b.policies.set(queue, { maxMessages: 5, whenFull: 'reject', rejectsTopics: true });
   b.subscribe('first', queue);
   net.run();
   b.end('first');
@@ -96,7 +96,7 @@ t.test('a link fills a queue up to its limit of waiting messages, beside those t
   const net = new Net('a', 'b');
   net.link('a', 'b');
   const [a, b] = [net.at('a'), net.at('b')];
-  b.policies.set('/queue/q', { messagesMax: 5, whenFull: 'reject', countsUnacknowledged: false });
+  b.policies.set('/queue/q', { maxMessages: 5, whenFull: 'reject', countUnacknowledged: false });
   b.subscribe('hoarder', '/queue/q', 1000);
   net.run();
   for (const body of bodies) a.publish('/queue/q', body);
@@ -110,7 +110,7 @@ t.test('the queue of a virtual topic is bound as soon as a link has filled it', 
   const queue = '/queue/Consumer.A.VirtualTopic.t';
   net.link('a', 'b', { statics: [queue] });
   const [a, b] = [net.at('a'), net.at('b')];
-  b.policies.set(queue, { collectsVirtualTopic: true });
+  b.policies.set(queue, { collectVirtualTopic: true });
   net.run();
   a.publish(queue, '1');
   net.run();
@@ -123,7 +123,7 @@ t.test('the pause after a refusal does not grow while the queue of a topic accep
   net.link('a', 'b');
   const [a, b] = [net.at('a'), net.at('b')];
   const [queue, topic] = ['/queue/Consumer.A.VirtualTopic.t', '/topic/VirtualTopic.t'];
-  b.policies.set(queue, { messagesMax: 5, whenFull: 'reject', rejectsTopics: true });
+  b.policies.set(queue, { maxMessages: 5, whenFull: 'reject', rejectsTopics: true });
   b.subscribe('c', queue);
   net.run();
   for (const body of bodies) a.publish(topic, body);
@@ -142,7 +142,7 @@ t.test('refused messages of a topic keep their order on a line that is slower th
   net.lines.set('a-b', { delayMs: 30, bytesPerSecond: 1500 });
   const [a, b] = [net.at('a'), net.at('b')];
   const [queue, topic] = ['/queue/Consumer.A.VirtualTopic.t', '/topic/VirtualTopic.t'];
-  b.policies.set(queue, { messagesMax: 5, whenFull: 'reject', rejectsTopics: true });
+  b.policies.set(queue, { maxMessages: 5, whenFull: 'reject', rejectsTopics: true });
   b.subscribe('hoarder', queue);
   net.run(2000);
   for (const body of bodies) a.publish(topic, body);

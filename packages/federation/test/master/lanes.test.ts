@@ -37,8 +37,8 @@ function countTransfers(site: Site): () => number {
 }
 
 /** Gives the site a queue for these topics that has no consumer, and refuses more than that many messages. */
-function collect(site: Site, topic: string, messagesMax: number): void {
-  site.policies.set('/queue/full', { messagesMax, ...refusing });
+function collect(site: Site, topic: string, maxMessages: number): void {
+  site.policies.set('/queue/full', { maxMessages, ...refusing });
   site.collectors = [{ queue: '/queue/full', topic, selector: '' }];
   site.net.run();
   site.broker.master!.updateCollectors();
@@ -53,7 +53,7 @@ function withoutSharedLanes(net: Net): void {
 t.test('the topics of a full queue share one lane, and those of a wider queue with room pass', (t) => {
   const { net, hub, nice } = star();
   collect(hub, '/topic/order.>', 50);
-  hub.policies.set('/queue/all', { messagesMax: 1000, ...refusing });
+  hub.policies.set('/queue/all', { maxMessages: 1000, ...refusing });
   hub.collectors = [...hub.collectors, { queue: '/queue/all', topic: '/topic/>', selector: '' }];
   hub.broker.master!.updateCollectors();
   hub.subscribe('all', '/queue/all');
@@ -79,7 +79,7 @@ t.test('the topics of a full queue share one lane, and those of a wider queue wi
 t.test('a message that exceeds the limit of an empty queue holds up only its own topic', (t) => {
   const { net, hub, nice } = star();
   collect(hub, '/topic/order.>', 50);
-  hub.policies.set('/queue/full', { bytesMax: 100, ...refusing });
+  hub.policies.set('/queue/full', { maxBytes: 100, ...refusing });
   hub.subscribe('c', '/queue/full');
   nice.publish('/topic/order.large', 'x'.repeat(200));
   nice.publish('/topic/order.small', 'small');
@@ -93,7 +93,7 @@ for (const hubIs of ['new', 'older'])
     const { net, hub, nice, metz, lyon } = star();
     if (hubIs === 'older')
       net.tamper = (_, said) => [said.type === 'hello' ? { ...said, holdsLanes: false, sharesLanes: false } : said];
-    hub.policies.set('/forward/lyon', { messagesMax: 200, whenFull: 'drop-oldest' });
+    hub.policies.set('/forward/lyon', { maxMessages: 200, whenFull: 'drop-oldest' });
     for (const site of [hub, metz]) site.subscribeDurably('s', '/topic/alerts', 'd');
     lyon.subscribeDurably('s', '/topic/alerts,/topic/prices', 'd');
     net.run();
@@ -132,7 +132,7 @@ t.test('a full subscription at the hub does not keep its topic from a branch', (
 
 t.test('a full subscription at a branch holds up only its own topic', (t) => {
   const { net, hub, nice, lyon } = star();
-  hub.policies.set('/forward/lyon', { messagesMax: 20, whenFull: 'drop-oldest' });
+  hub.policies.set('/forward/lyon', { maxMessages: 20, whenFull: 'drop-oldest' });
   lyon.subscribeDurably('s', '/topic/other', 'd');
   collect(lyon, '/topic/t', 1);
   for (const body of numbered('m', 40)) nice.publish('/topic/t', body);
@@ -147,7 +147,7 @@ t.test('a full subscription at a branch holds up only its own topic', (t) => {
 for (const own of [0, 20])
   t.test(`topics that pass refused ones displace no message, beside ${own} of the hub's own`, (t) => {
     const { net, hub, nice, lyon } = star();
-    hub.policies.set('/forward/lyon', { messagesMax: 20, whenFull: 'drop-oldest' });
+    hub.policies.set('/forward/lyon', { maxMessages: 20, whenFull: 'drop-oldest' });
     withoutSharedLanes(net);
     collect(lyon, '/topic/>', 1);
     for (const body of numbered('h', own)) hub.publish('/topic/own', body);
@@ -251,7 +251,7 @@ t.test('topics that take another link cost a turn nothing', (t) => {
 t.test('a queue that misses messages of a link is reported for ten minutes', (t) => {
   const { net, hub, nice } = star();
   collect(hub, '/topic/t', 5);
-  hub.policies.set('/queue/full', { messagesMax: 5 });
+  hub.policies.set('/queue/full', { maxMessages: 5 });
   for (const [i, body] of numbered('m', 10).entries()) {
     (i < 8 ? nice : hub).publish('/topic/t', body);
     net.run(20);

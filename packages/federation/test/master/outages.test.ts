@@ -112,7 +112,7 @@ t.test('a waiting message costs little heap for each further broker', (t) => {
 t.test('a queue that replaces its oldest message is not refused at the share', (t) => {
   const net = network('ha hb', smallLimits.storeBytes);
   const hub = net.at('h');
-  hub.policies.set('/forward/a', { messagesMax: 2, whenFull: 'drop-oldest' });
+  hub.policies.set('/forward/a', { maxMessages: 2, whenFull: 'drop-oldest' });
   for (const name of 'ab') net.at(name).subscribeDurably('s', `/topic/${name}`, 'd');
   net.run();
   cut(net, 'h-a', 'h-b');
@@ -185,7 +185,7 @@ for (const pairs of ['ag gh hb', 'ab bc cd de ef fa'])
 /** Three senders have 40 messages each for `b`, which is behind the hub `h` and a slow line. */
 function backlogsBehindHub(whenFull: 'drop-oldest' | 'dead-letter' | 'wait' | 'reject'): Net {
   const net = network('xh yh zh hb ho');
-  for (const site of net.sites.values()) site.policies.set('/forward/b', { messagesMax: 40, whenFull });
+  for (const site of net.sites.values()) site.policies.set('/forward/b', { maxMessages: 40, whenFull });
   net.at('b').subscribeDurably('s', '/topic/t', 'd');
   net.run();
   cut(net, 'h-b');
@@ -220,7 +220,7 @@ for (const whenFull of ['drop-oldest', 'dead-letter', 'wait', 'reject'] as const
 t.test('refused messages keep their order if a slow disk makes the sender repeat their transfers', (t) => {
   const net = network('xh hb');
   const hub = net.at('h');
-  hub.policies.set('/forward/b', { messagesMax: 20, whenFull: 'drop-oldest' });
+  hub.policies.set('/forward/b', { maxMessages: 20, whenFull: 'drop-oldest' });
   net.at('b').subscribeDurably('s', '/topic/t', 'd');
   net.run();
   net.lines.set('x-h', { delayMs: 20, bytesPerSecond: 2000 });
@@ -244,7 +244,7 @@ for (const cause of ['paused', 'full'])
   t.test(`a branch that takes nothing does not stop the topic for others: ${cause}`, (t) => {
     const net = network('xh hb ho');
     const hub = net.at('h');
-    hub.policies.set('/forward/b', { messagesMax: 10, whenFull: 'drop-oldest' });
+    hub.policies.set('/forward/b', { maxMessages: 10, whenFull: 'drop-oldest' });
     for (const name of 'bo') net.at(name).subscribeDurably('s', '/topic/t', 'd');
     net.run();
     if (cause === 'full') net.at('b').full = 'the disk is full';
@@ -259,7 +259,7 @@ for (const cause of ['paused', 'full'])
 
 t.test('an ordinary queue with drop-oldest destroys no message in transit', (t) => {
   const net = network('xh hb');
-  net.at('h').policies.set('/queue/q', { messagesMax: 10, whenFull: 'drop-oldest' });
+  net.at('h').policies.set('/queue/q', { maxMessages: 10, whenFull: 'drop-oldest' });
   net.lines.set('h-b', { delayMs: 20, bytesPerSecond: 200_000 });
   net.at('b').subscribe('c', '/queue/q');
   net.run();
@@ -269,13 +269,13 @@ t.test('an ordinary queue with drop-oldest destroys no message in transit', (t) 
   t.end();
 });
 
-for (const limit of [{ messagesMax: 3 }, { bytesMax: 350 }])
+for (const limit of [{ maxMessages: 3 }, { maxBytes: 350 }])
   t.test(`a backlog passes a queue with drop-oldest and ${JSON.stringify(limit)} without growing pauses`, async (t) => {
     const net = network('xh hb');
     net.at('h').policies.set('/queue/q', { ...limit, whenFull: 'drop-oldest' });
     for (const body of numbered('m', 100)) net.at('x').publish('/queue/q', body.padEnd(100));
     net.at('b').subscribe('c', '/queue/q');
-    net.run('messagesMax' in limit ? 900 : 100_000);
+    net.run('maxMessages' in limit ? 900 : 100_000);
     t.same(bodiesOf(net.at('b')), numbered('m', 100));
   });
 

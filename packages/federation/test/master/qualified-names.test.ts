@@ -52,7 +52,7 @@ t.test('the messages of A::A', async (t) => {
 
   t.test('wait for room in A', async (t) => {
     const net = linked();
-    net.at('a').policies.set('/queue/pay', { messagesMax: 2 });
+    net.at('a').policies.set('/queue/pay', { maxMessages: 2 });
     net.at('b').subscribe('c', '/queue/pay', 1);
     net.run(3000);
     net.at('b').isStopped = true;

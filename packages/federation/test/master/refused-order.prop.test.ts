@@ -35,8 +35,8 @@ function startNetwork(inFlightMax: number, isOlder: boolean): Net {
   net.link('hub', 'branch');
   net.link('hub', 'other');
   for (const one of net.sites.values()) one.featureLevel = 8;
-  net.at('hub').policies.set('/forward/branch', { messagesMax: 4, whenFull: 'reject', rejectsTopics: true });
-  net.at('hub').policies.set('/queue/q', { messagesMax: 4, whenFull: 'reject' });
+  net.at('hub').policies.set('/forward/branch', { maxMessages: 4, whenFull: 'reject', rejectsTopics: true });
+  net.at('hub').policies.set('/queue/q', { maxMessages: 4, whenFull: 'reject' });
   for (const name of ['branch', 'other']) net.at(name).subscribeDurably('s', '/topic/t,/topic/u', 'd');
   net.at('branch').subscribe('c', '/queue/q');
   net.run();
@@ -99,10 +99,10 @@ function startSmallQueues(inFlightMax: number, rival: 'none' | 'broker' | 'queue
   net.link('sender', 'hub', { inFlightMax, refusalPause: { ms: 50, msMax: 100 }, statics: ['/queue/strict'] });
   net.link('hub', 'other');
   for (const one of net.sites.values()) one.featureLevel = 8;
-  const small = { messagesMax: 4, whenFull: 'reject', rejectsTopics: true } as const;
-  hub.policies.set('/queue/orders', small).set('/queue/all', { ...small, messagesMax: 6 });
-  hub.policies.set('/queue/strict', { bytesMax: 30, whenFull: 'reject', hasStrictGroups: true });
-  net.at('sender').policies.set('/queue/strict', { hasStrictGroups: true });
+  const small = { maxMessages: 4, whenFull: 'reject', rejectsTopics: true } as const;
+  hub.policies.set('/queue/orders', small).set('/queue/all', { ...small, maxMessages: 6 });
+  hub.policies.set('/queue/strict', { maxBytes: 30, whenFull: 'reject', strictGroupOrder: true });
+  net.at('sender').policies.set('/queue/strict', { strictGroupOrder: true });
   hub.collectors = [
     { queue: '/queue/orders', topic: '/topic/order.>', selector: '' },
     { queue: '/queue/all', topic: rival === 'queue' ? '/topic/>' : '/topic/news', selector: '' },

@@ -19,7 +19,7 @@ function link(
   net.link('a', 'b', options);
   net.run();
   const b = net.at('b');
-  b.policies.set('/topic/x.y', { retained });
+  b.policies.set('/topic/x.y', { retain: retained });
   b.retainedTopics = isAnnounced ? ['/topic/x.>'] : [];
   b.broker.master!.updateCollectors();
   net.run();

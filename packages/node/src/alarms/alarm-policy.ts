@@ -8,7 +8,7 @@ const advisedTimesMs = [hourMs, 24 * hourMs, 30 * 24 * hourMs];
 
 /** The policy `alarmAfter` of destinations. A durable subscription has the policy of its topic. */
 export interface AlarmPolicies {
-  /** See `DestinationPolicy.alarmAfterMs`. */
+  /** See `DestinationPolicy.alarmAfter`. */
   readonly alarmAfterMs: (destination: string) => number | null;
   /** Tells an operator how to set `alarmAfter` to `alarmAfterMs`; null: no policy can name the destination. */
   readonly adviseAlarmAfter: (destination: string, alarmAfterMs: number) => string | null;

@@ -44,7 +44,7 @@ export function createDestinationDirectory(
     topicOf,
     ownerOf: (queue) => replica.durableOwnerOf(queue),
     exclusiveTo: (queue) => replica.exclusiveOwnerOf(queue),
-    collectsVirtualTopic: (queue) => policyOf(queue).collectsVirtualTopic,
+    collectsVirtualTopic: (queue) => policyOf(queue).collectVirtualTopic,
     isSubscribedByName: (queue) => policyOf(queue).subscribedTopics !== null,
   };
 }

@@ -163,8 +163,8 @@ export class Explainer {
   examineSubscriber(subscriber: SubscriptionDetails): readonly Reason[] {
     const { node, topicBacklogBytes, policyOf } = this.#ports;
     const input = { nodes: [{ node, subscriptions: [this.#withClient(subscriber)] }] };
-    const { whenSlow } = policyOf(splitComposite(subscriber.destination)[0]!);
-    return [...subscriberReasons(input, topicBacklogBytes, whenSlow), ...readerReasons(input)];
+    const { slowSubscriber } = policyOf(splitComposite(subscriber.destination)[0]!);
+    return [...subscriberReasons(input, topicBacklogBytes, slowSubscriber), ...readerReasons(input)];
   }
 
   /** For alarms: why this node's clients wait. `committed`: the position up to which it should have applied the log. */
@@ -240,11 +240,15 @@ export class Explainer {
       const hasReceivers = queues.length > 0 || broker.replica.hasRemoteDemand(name);
       const isStored = isRetained || (hasReceivers && !hasWildcard(name));
       const retained = isRetained ? broker.status.describeQueue(retainedQueueName(name)) : null;
-      const { whenSlow } = policyOf(name);
+      const { slowSubscriber } = policyOf(name);
       const ofLinks = refusalReasons(input, (refusal) => holdsUpTopic(refusal, name));
       const refusals = refusingQueueReasons(queues, broker.status, policyOf);
       const isRefused = refusals.length > 0;
-      const ofSubscribers = topicReasons(name, input, topicBacklogBytes, whenSlow, { isRetained, queues, isRefused });
+      const ofSubscribers = topicReasons(name, input, topicBacklogBytes, slowSubscriber, {
+        isRetained,
+        queues,
+        isRefused,
+      });
       const reasons = [
         ...nodeProblems,
         ...ofLinks,

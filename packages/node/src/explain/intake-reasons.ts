@@ -82,25 +82,25 @@ export function intakeReasons(intake: IntakeUsage, destination: string, messageB
 /** Why SENDs to this queue wait or are refused: it has reached the limit of its policy. */
 export function queueLimitReasons(
   queue: Pick<QueueDetails, 'depth' | 'bytes' | 'topic'> & Partial<Pick<QueueDetails, 'name' | 'dispatch'>>,
-  { messagesMax, bytesMax, whenFull, countsUnacknowledged, rejectsTopics }: DestinationPolicy,
+  { maxMessages, maxBytes, whenFull, countUnacknowledged, rejectsTopics }: DestinationPolicy,
 ): readonly Reason[] {
   const { name = 'the queue', topic, dispatch } = queue;
   // A slave does not know which messages consumers hold.
-  const uncounted = countsUnacknowledged ? [] : dispatch?.consumers;
+  const uncounted = countUnacknowledged ? [] : dispatch?.consumers;
   if (uncounted === undefined) return [];
   const depth = uncounted.reduce((rest, one) => rest - one.messages, queue.depth);
   const bytes = uncounted.reduce((rest, one) => rest - one.bytes, queue.bytes);
   if (whenFull !== 'wait' && whenFull !== 'reject') return [];
-  if (depth < messagesMax && bytes < bytesMax) return [];
+  if (depth < maxMessages && bytes < maxBytes) return [];
   const held =
-    depth >= messagesMax
-      ? `${depth} of ${messagesMax} messages (maxMessages)`
-      : `${formatByteCount(bytes)} of ${formatByteCount(bytesMax)} (maxBytes)`;
+    depth >= maxMessages
+      ? `${depth} of ${maxMessages} messages (maxMessages)`
+      : `${formatByteCount(bytes)} of ${formatByteCount(maxBytes)} (maxBytes)`;
   const ofTopic = rejectsTopics
     ? `SENDs to ${topic} are refused if ${name} would get them`
     : `it misses the messages of ${topic}`;
   const effect = topic === null ? `SENDs to it ${whenFull === 'wait' ? 'wait' : 'are refused'}` : ofTopic;
-  const besides = countsUnacknowledged ? '' : ', besides those that consumers hold';
+  const besides = countUnacknowledged ? '' : ', besides those that consumers hold';
   const later =
     whenFull === 'wait' && topic === null
       ? ' Without on-refusal:continue, a waiting SEND holds up the later frames of its connection.'

@@ -29,7 +29,7 @@ export function summarizeTopic(input: ExplainInput, where: string): string {
   return `${formatQuantity(total, 'subscriber')}${where}, ${formatQuantity(waiting, 'message')} waiting`;
 }
 
-type WhenSlow = DestinationPolicy['whenSlow'];
+type WhenSlow = DestinationPolicy['slowSubscriber'];
 
 const overflowConsequences: Readonly<Record<WhenSlow, string>> = {
   disconnect: 'it is disconnected',

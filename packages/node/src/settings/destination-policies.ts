@@ -55,7 +55,7 @@ export interface DestinationRule {
   readonly retain: number;
   readonly retainFor?: number;
   readonly retainBytes?: number;
-  readonly slowSubscriber: DestinationPolicy['whenSlow'];
+  readonly slowSubscriber: DestinationPolicy['slowSubscriber'];
   readonly sharedSubscriptions: boolean;
   /** Topics or patterns whose messages the queue in `match` collects, if `selector` selects them. */
   readonly topics?: readonly string[] | undefined;
@@ -245,34 +245,34 @@ function createPolicy(
   };
   return {
     maxDeliveries: orUnlimited(rule.maxDeliveries),
-    countsLostConnections: rule.countLostConnections,
-    ackTimeoutMs: orUnlimited(rule.ackTimeout ?? 0),
-    hasStrictGroups: rule.strictGroupOrder === true,
-    deliveriesPerPeriod: orUnlimited(rule.rateLimit ?? 0),
-    ratePeriodMs: rule.rateLimitPeriod ?? defaultPolicy.ratePeriodMs,
-    unacknowledgedMax: orUnlimited(rule.maxUnacknowledged ?? 0),
-    alarmAfterMs: rule.alarmAfter === undefined ? null : orUnlimited(rule.alarmAfter),
+    countLostConnections: rule.countLostConnections,
+    ackTimeout: orUnlimited(rule.ackTimeout ?? 0),
+    strictGroupOrder: rule.strictGroupOrder === true,
+    rateLimit: orUnlimited(rule.rateLimit ?? 0),
+    rateLimitPeriod: rule.rateLimitPeriod ?? defaultPolicy.rateLimitPeriod,
+    maxUnacknowledged: orUnlimited(rule.maxUnacknowledged ?? 0),
+    alarmAfter: rule.alarmAfter === undefined ? null : orUnlimited(rule.alarmAfter),
     deadLetterQueue: deadLetterQueues[rule.deadLetter],
-    redeliveryDelayMs: rule.redeliveryDelay,
+    redeliveryDelay: rule.redeliveryDelay,
     redeliveryBackoff: rule.redeliveryBackoff,
-    redeliveryDelayMaxMs: orUnlimited(rule.redeliveryDelayMax),
-    timeToLiveMs: orUnlimited(rule.timeToLive),
+    redeliveryDelayMax: orUnlimited(rule.redeliveryDelayMax),
+    timeToLive: orUnlimited(rule.timeToLive),
     expired: rule.expired,
-    messagesMax: orUnlimited(rule.maxMessages),
-    bytesMax: orUnlimited(rule.maxBytes),
+    maxMessages: orUnlimited(rule.maxMessages),
+    maxBytes: orUnlimited(rule.maxBytes),
     whenFull: rule.whenFull === 'reject-publish' ? 'reject' : rule.whenFull,
-    countsUnacknowledged: rule.countUnacknowledged ?? true,
+    countUnacknowledged: rule.countUnacknowledged ?? true,
     rejectsTopics: rule.whenFull === 'reject-publish',
-    deleteIdleMs: orUnlimited(rule.deleteIdle),
-    deletesIdleQueue: rule.deleteIdleQueues ?? false,
-    collectsVirtualTopic: rule.collectVirtualTopic ?? false,
+    deleteIdle: orUnlimited(rule.deleteIdle),
+    deleteIdleQueues: rule.deleteIdleQueues ?? false,
+    collectVirtualTopic: rule.collectVirtualTopic ?? false,
     subscribedTopics,
-    isStream: rule.stream ?? false,
-    retained: rule.retain,
-    retainedMs: rule.retainFor ?? 0,
-    retainedBytes: rule.retainBytes ?? 0,
-    whenSlow: rule.slowSubscriber,
-    sharesDurable: rule.sharedSubscriptions,
+    stream: rule.stream ?? false,
+    retain: rule.retain,
+    retainFor: rule.retainFor ?? 0,
+    retainBytes: rule.retainBytes ?? 0,
+    slowSubscriber: rule.slowSubscriber,
+    sharedSubscriptions: rule.sharedSubscriptions,
   };
 }
 

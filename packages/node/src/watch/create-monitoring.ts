@@ -194,7 +194,7 @@ function createStallChecks(
 ): readonly AlarmCheck[] {
   const { node, clock } = options;
   const policies: AlarmPolicies = {
-    alarmAfterMs: (destination) => broker.edge.policyOf(destination).alarmAfterMs,
+    alarmAfterMs: (destination) => broker.edge.policyOf(destination).alarmAfter,
     adviseAlarmAfter(name, alarmAfterMs) {
       const destination = policyDestinationOf(name, topicOfRetained(name) ?? broker.replica.topicOf(name));
       if (!isNamedDestination(destination)) return null;

@@ -232,14 +232,14 @@ t.test('delayed messages are reported with the time at which they are due', asyn
 t.test('a full queue is reported if SENDs to it wait or are refused', async (t) => {
   const queue = { depth: 10, bytes: 5000, topic: null };
   t.same(queueLimitReasons(queue, defaultPolicy), []);
-  t.same(queueLimitReasons(queue, { ...defaultPolicy, messagesMax: 11 }), []);
+  t.same(queueLimitReasons(queue, { ...defaultPolicy, maxMessages: 11 }), []);
   const waits = {
     code: 'queue-full',
     text: /^SENDs to it wait: it holds 10 of 10 messages \(maxMessages\)/,
     whenFull: 'wait',
   };
-  t.match(queueLimitReasons(queue, { ...defaultPolicy, messagesMax: 10 }), [waits]);
+  t.match(queueLimitReasons(queue, { ...defaultPolicy, maxMessages: 10 }), [waits]);
   const refused = { text: /^SENDs to it are refused: .*maxBytes/, bytes: 5000 };
-  t.match(queueLimitReasons(queue, { ...defaultPolicy, bytesMax: 4000, whenFull: 'reject' }), [refused]);
-  t.same(queueLimitReasons(queue, { ...defaultPolicy, messagesMax: 10, whenFull: 'drop-oldest' }), []);
+  t.match(queueLimitReasons(queue, { ...defaultPolicy, maxBytes: 4000, whenFull: 'reject' }), [refused]);
+  t.same(queueLimitReasons(queue, { ...defaultPolicy, maxMessages: 10, whenFull: 'drop-oldest' }), []);
 });

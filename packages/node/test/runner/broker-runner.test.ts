@@ -55,7 +55,7 @@ t.test('blocked producers take turns when there is capacity for one at a time', 
 });
 
 t.test('a producer that waits for a full queue resumes only when the queue has capacity again', async (t) => {
-  const policy = { ...defaultPolicy, messagesMax: 1 };
+  const policy = { ...defaultPolicy, maxMessages: 1 };
   const bench = await RunnerBench.start(1000, {}, { hasQueueLimits: () => true, policyOf: () => policy });
   const endpoint = bench.attach('s');
   bench.send('s', 1);

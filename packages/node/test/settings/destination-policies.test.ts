@@ -63,7 +63,7 @@ t.test('a pattern without :: makes A::A a stream only together with A', async (t
   const policies = new DestinationPolicies(rules, [{ name: 'shop' }]);
   const names = ['user.ann::user.ann', 'user.bob::user.bob', 'user.bob::other', 'a.b::a.b', 'named::named'];
   for (const host of ['/', 'shop']) {
-    const found = names.filter((name) => policies.policyOf(inHost(host, `/queue/${name}`)).isStream);
+    const found = names.filter((name) => policies.policyOf(inHost(host, `/queue/${name}`)).stream);
     t.same(found, ['user.ann::user.ann', 'user.bob::other', 'named::named']);
   }
 });
@@ -91,13 +91,13 @@ t.test('a pattern without :: removes no messages from A::A that the rule of A ke
   const removing = { timeToLive: 100, whenFull: 'drop-oldest', maxMessages: 5, deleteIdleQueues: true } as const;
   const policies = new DestinationPolicies([rule('/queue/a.kept'), rule('/queue/a.>', removing)]);
   t.has(policies.policyOf('/queue/a.kept::a.kept'), {
-    timeToLiveMs: Infinity,
+    timeToLive: Infinity,
     whenFull: 'wait',
-    messagesMax: 5,
-    deletesIdleQueue: false,
+    maxMessages: 5,
+    deleteIdleQueues: false,
   });
   for (const name of ['a.other::a.other', 'a.kept::other'])
-    t.has(policies.policyOf(`/queue/${name}`), { timeToLiveMs: 100, whenFull: 'drop-oldest', deletesIdleQueue: true });
+    t.has(policies.policyOf(`/queue/${name}`), { timeToLive: 100, whenFull: 'drop-oldest', deleteIdleQueues: true });
 });
 
 t.test('if both rules remove messages, A::A has the larger of their limits', async (t) => {
@@ -118,10 +118,10 @@ t.test('if both rules remove messages, A::A has the larger of their limits', asy
       rule('/queue/a.>', removing(ofPattern)),
     ]);
     t.has(policies.policyOf('/queue/a.b::a.b'), {
-      timeToLiveMs: 900,
-      deleteIdleMs: 900,
-      messagesMax: 900,
-      bytesMax: 900,
+      timeToLive: 900,
+      deleteIdle: 900,
+      maxMessages: 900,
+      maxBytes: 900,
     });
   }
 });

@@ -40,12 +40,12 @@ function dropHead(others: Arguments): string {
   return `whenFull=${hasDeadLetters ? 'dead-letter' : 'drop-oldest'}`;
 }
 
-function limit(key: string, field: 'timeToLiveMs' | 'messagesMax' | 'bytesMax'): QueueArgument {
+function limit(key: 'timeToLive' | 'maxMessages' | 'maxBytes'): QueueArgument {
   const demand = (value: string, others: Arguments): Demand | null => {
     const wanted = positiveNumber(value);
     if (wanted === null) return null;
-    const whenFull = field === 'timeToLiveMs' || others('x-overflow') !== undefined ? [] : [dropHead(others)];
-    return { isMetBy: (policy) => policy[field] === wanted, settings: [`${key}=${wanted}`, ...whenFull] };
+    const whenFull = key === 'timeToLive' || others('x-overflow') !== undefined ? [] : [dropHead(others)];
+    return { isMetBy: (policy) => policy[key] === wanted, settings: [`${key}=${wanted}`, ...whenFull] };
   };
   return { hint: `The policy must have this number, above 0, as ${key}.`, demand };
 }
@@ -54,17 +54,17 @@ function limit(key: string, field: 'timeToLiveMs' | 'messagesMax' | 'bytesMax'):
  * The demand for a limit of a stream. If a policy makes the stream and sets this limit, any value is accepted: the
  * policy takes precedence over the argument, as it does over a declaration.
  */
-function streamLimit(field: 'retainedMs' | 'retainedBytes', wanted: number | null, setting: string): Demand | null {
+function streamLimit(key: 'retainFor' | 'retainBytes', wanted: number | null, setting: string): Demand | null {
   if (wanted === null) return null;
   return {
-    isMetBy: (policy) => policy[field] === wanted || (policy.isStream && policy[field] > 0),
+    isMetBy: (policy) => policy[key] === wanted || (policy.stream && policy[key] > 0),
     settings: [setting],
   };
 }
 
 function streamAge(value: string): Demand | null {
   const ageMs = ageType.parse(value) ?? null;
-  return streamLimit('retainedMs', ageMs, `retainFor=${(ageMs ?? 0) / 1000}s`);
+  return streamLimit('retainFor', ageMs, `retainFor=${(ageMs ?? 0) / 1000}s`);
 }
 
 function overflow(value: string, others: Arguments): Demand | null {
@@ -113,12 +113,12 @@ export type EffectiveArgumentName =
   | 'x-expires';
 
 export const effectiveArguments: Readonly<Record<EffectiveArgumentName, QueueArgument>> = {
-  'x-message-ttl': limit('timeToLive', 'timeToLiveMs'),
-  'x-max-length': limit('maxMessages', 'messagesMax'),
+  'x-message-ttl': limit('timeToLive'),
+  'x-max-length': limit('maxMessages'),
   'x-max-length-bytes': {
-    ...limit('maxBytes', 'bytesMax'),
+    ...limit('maxBytes'),
     hint: 'The policy must have this number, above 0, as maxBytes. A stream must have it as its limit, or retainBytes in a policy with `stream: true`.',
-    streamDemand: (value) => streamLimit('retainedBytes', positiveNumber(value), `retainBytes=${value}`),
+    streamDemand: (value) => streamLimit('retainBytes', positiveNumber(value), `retainBytes=${value}`),
   },
   'x-overflow': {
     hint: 'For drop-head, whenFull must be drop-oldest or dead-letter. For reject-publish, it must be reject or reject-publish.',

@@ -8,8 +8,8 @@ const scarceFrom = 0.9;
 
 /** True if the policy limits the queue's messages or bytes. */
 export function isLimited({ options }: EdgeContext, queue: string): boolean {
-  const { messagesMax, bytesMax } = options.policyOf(queue);
-  return messagesMax !== Infinity || bytesMax !== Infinity;
+  const { maxMessages, maxBytes } = options.policyOf(queue);
+  return maxMessages !== Infinity || maxBytes !== Infinity;
 }
 
 /**
@@ -22,19 +22,19 @@ export function sendStatusOf(
   destination: string,
   inFlight: MessageAmount | undefined,
 ): DestinationSendStatus | null {
-  const { messagesMax, bytesMax, whenFull, countsUnacknowledged } = options.policyOf(destination);
-  if ((messagesMax === Infinity && bytesMax === Infinity) || isTopic(destination)) return null;
+  const { maxMessages, maxBytes, whenFull, countUnacknowledged } = options.policyOf(destination);
+  if ((maxMessages === Infinity && maxBytes === Infinity) || isTopic(destination)) return null;
   if (whenFull === 'drop-oldest' || whenFull === 'dead-letter') return null;
   // This limit counts only the messages that no consumer holds, and only the master knows which those are.
-  if (!countsUnacknowledged) return null;
+  if (!countUnacknowledged) return null;
   const queue = state.queues.get(destination);
   const messages = (queue?.list.length ?? 0) + (inFlight?.messages ?? 0);
   const bytes = (queue?.bytes ?? 0) + (inFlight?.bytes ?? 0);
-  if (messages < messagesMax * scarceFrom && bytes < bytesMax * scarceFrom) return null;
-  const full = messages >= messagesMax || bytes >= bytesMax;
+  if (messages < maxMessages * scarceFrom && bytes < maxBytes * scarceFrom) return null;
+  const full = messages >= maxMessages || bytes >= maxBytes;
   const text =
-    messages >= messagesMax * scarceFrom
-      ? `${messages} of ${messagesMax} messages (maxMessages)`
-      : `${bytes} of ${bytesMax} bytes (maxBytes)`;
+    messages >= maxMessages * scarceFrom
+      ? `${messages} of ${maxMessages} messages (maxMessages)`
+      : `${bytes} of ${maxBytes} bytes (maxBytes)`;
   return { isFull: full && whenFull === 'wait', reason: `the queue is ${full ? '' : 'nearly '}full: ${text}` };
 }

@@ -330,8 +330,8 @@ export class ProposalSequence {
    */
   #timeToLiveOf(destination: string): number {
     const { policyOf } = this.#context.options;
-    if (!isComposite(destination)) return policyOf(destination).timeToLiveMs;
-    return Math.min(...splitComposite(destination).map((part) => policyOf(part).timeToLiveMs));
+    if (!isComposite(destination)) return policyOf(destination).timeToLive;
+    return Math.min(...splitComposite(destination).map((part) => policyOf(part).timeToLive));
   }
 
   #runOf(session: EdgeSession, destination: string): MessageRun {

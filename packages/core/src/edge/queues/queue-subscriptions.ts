@@ -74,9 +74,9 @@ export class QueueSubscriptions {
   #withAckTimeout(request: NewConsumer): NewConsumer {
     const { destination, attributes, topic } = request;
     // The binding of a new durable subscription is not in the state yet.
-    const { ackTimeoutMs } = this.#context.options.policyOf(policyDestinationOf(destination, topic ?? null));
-    if (ackTimeoutMs >= (attributes?.ackTimeoutMs || Infinity)) return request;
-    return { ...request, attributes: { ...(attributes ?? noConsumerAttributes), ackTimeoutMs } };
+    const { ackTimeout } = this.#context.options.policyOf(policyDestinationOf(destination, topic ?? null));
+    if (ackTimeout >= (attributes?.ackTimeoutMs || Infinity)) return request;
+    return { ...request, attributes: { ...(attributes ?? noConsumerAttributes), ackTimeoutMs: ackTimeout } };
   }
 
   confirmClient({ key: consumer }: QueueSubscription): void {

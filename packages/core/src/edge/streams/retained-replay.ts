@@ -97,7 +97,7 @@ export class RetainedReplay implements CopySource {
   #isSurplus({ destination, position }: CopiedMessage): boolean {
     const { state, options } = this.#context;
     const { list } = state.queues.get(destination)!;
-    const kept = options.policyOf(destination).retained || Infinity;
+    const kept = options.policyOf(destination).retain || Infinity;
     if (this.#isExtended || list.length <= kept) return false;
     return list.countFrom(position + 1) - list.countFrom(this.#through + 1) >= kept;
   }

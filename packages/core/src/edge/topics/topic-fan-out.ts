@@ -217,7 +217,7 @@ export class TopicFanOut {
     if (consumer.countedBytes <= bytesMax && consumer.backlogMessages <= messagesMax) return false;
     const { session, subscription, destination, droppedMessages: before } = consumer;
     // A subscriber that has set `pendingMessagesMax` wants the newest messages, whatever the policy says.
-    const whenSlow = messagesMax === Infinity ? policyOf(destination).whenSlow : 'drop-oldest';
+    const whenSlow = messagesMax === Infinity ? policyOf(destination).slowSubscriber : 'drop-oldest';
     if (whenSlow !== 'disconnect') consumer.drop(whenSlow === 'drop-oldest' ? 'oldest' : 'newest', bytesMax);
     const { droppedMessages } = consumer;
     // Reports the first drop, and then each doubling of the number of dropped messages.

@@ -247,7 +247,7 @@ export class BoundConsumers {
       wanted.kind !== 'binding' ||
       !isTopicBacklog(queue) ||
       isSharedSubscription(queue) ||
-      options.policyOf(splitComposite(wanted.topic)[0]!).sharesDurable;
+      options.policyOf(splitComposite(wanted.topic)[0]!).sharedSubscriptions;
     const isShared = isSame && canBeShared;
     const { node } = pending.connection;
     const mayBeOwn = !canBeShared && ![...dispatcher.consumersOf(queue)].some(({ receiver }) => receiver.node === node);

@@ -179,8 +179,8 @@ export class IdleBindingExpiry {
     const { queue, usedMs } = binding;
     const { options, changes, attachments, now } = this.#context;
     if (isRetainedQueue(queue)) return Infinity;
-    const { deleteIdleMs } = options.policyOf(queue);
-    if (deleteIdleMs === Infinity) return Infinity;
+    const { deleteIdle } = options.policyOf(queue);
+    if (deleteIdle === Infinity) return Infinity;
     if (changes.isInFlight(queue)) return nextPass;
     const nowMs = now();
     // The logged time of the last use is not reliable: it is from before the broker's time was set, or lies in the
@@ -193,7 +193,7 @@ export class IdleBindingExpiry {
     }
     const isUsed = attachments.isUsed(queue);
     if (isUsed) this.#seen.set(queue, nowMs);
-    const [seenMs, loggedUntilMs] = [this.#seen.get(queue), usedMs + deleteIdleMs * loggedFraction];
+    const [seenMs, loggedUntilMs] = [this.#seen.get(queue), usedMs + deleteIdle * loggedFraction];
     if (seenMs !== undefined && seenMs >= loggedUntilMs) {
       changes.declare(binding);
       return nextPass;
@@ -201,7 +201,7 @@ export class IdleBindingExpiry {
     if (isUsed) return Math.min(loggedUntilMs, this.#dueWhileUsedMs(queue));
     // A use is logged only now and then, so the real last use under an earlier master may be as late as
     // `loggedUntilMs`.
-    const deletionMs = (seenMs ?? loggedUntilMs) + deleteIdleMs;
+    const deletionMs = (seenMs ?? loggedUntilMs) + deleteIdle;
     if (nowMs < deletionMs) return deletionMs;
     this.#seen.delete(queue);
     changes.remove(binding);

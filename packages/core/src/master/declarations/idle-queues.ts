@@ -11,8 +11,8 @@ const proposalCost = 50;
 
 /** Returns the time after which a queue that no declaration keeps is deleted if it is unused; Infinity: never. */
 export function idleLimitMs({ name, paused }: Queue, policy: DestinationPolicy): number {
-  const applies = policy.deletesIdleQueue && !policy.isStream && isNamedQueue(name) && !paused;
-  return applies ? policy.deleteIdleMs : Infinity;
+  const applies = policy.deleteIdleQueues && !policy.stream && isNamedQueue(name) && !paused;
+  return applies ? policy.deleteIdle : Infinity;
 }
 
 /**

@@ -31,20 +31,20 @@ export class DeliveryLimit {
 
   /** The time until the present period of `rateLimit` ends; 0: no period is running. */
   get periodLeftMs(): number {
-    return Math.max(0, this.#periodStartMs + this.policy.ratePeriodMs - this.#ports.monotonicMs());
+    return Math.max(0, this.#periodStartMs + this.policy.rateLimitPeriod - this.#ports.monotonicMs());
   }
 
   get #leftInPeriod(): number {
-    return this.policy.deliveriesPerPeriod - (this.periodLeftMs === 0 ? 0 : this.#deliveredInPeriod);
+    return this.policy.rateLimit - (this.periodLeftMs === 0 ? 0 : this.#deliveredInPeriod);
   }
 
   /** Returns how many messages may be delivered now, while the consumers hold `unacknowledged` ones. */
   countAllowed(unacknowledged: number): number {
-    return Math.max(0, Math.min(this.#leftInPeriod, this.policy.unacknowledgedMax - unacknowledged));
+    return Math.max(0, Math.min(this.#leftInPeriod, this.policy.maxUnacknowledged - unacknowledged));
   }
 
   noteDeliveries(count: number): void {
-    if (count === 0 || this.policy.deliveriesPerPeriod === Infinity) return;
+    if (count === 0 || this.policy.rateLimit === Infinity) return;
     if (this.periodLeftMs === 0) {
       this.#periodStartMs = this.#ports.monotonicMs();
       this.#deliveredInPeriod = 0;
@@ -54,7 +54,7 @@ export class DeliveryLimit {
 
   /** Calls `wake` when the rate allows the next delivery, unless the consumers hold too many messages anyway. */
   awaitNextPeriod(unacknowledged: number, wake: () => void): void {
-    if (this.#cancelWait !== null || unacknowledged >= this.policy.unacknowledgedMax) return;
+    if (this.#cancelWait !== null || unacknowledged >= this.policy.maxUnacknowledged) return;
     // The period may have ended since the caller asked `countAllowed`. There is then nothing to wait for.
     const waitMs = this.#leftInPeriod > 0 ? 0 : this.periodLeftMs;
     this.#cancelWait = this.#ports.timers.after(waitMs, () => {
@@ -70,11 +70,11 @@ export class DeliveryLimit {
 
   /** Returns the limit that allows no delivery now; null: neither is reached. */
   findReached(unacknowledged: number): ReachedDeliveryLimit | null {
-    const { unacknowledgedMax, deliveriesPerPeriod, ratePeriodMs } = this.policy;
-    if (unacknowledged >= unacknowledgedMax) return { policy: 'maxUnacknowledged', limit: unacknowledgedMax };
+    const { maxUnacknowledged, rateLimit, rateLimitPeriod } = this.policy;
+    if (unacknowledged >= maxUnacknowledged) return { policy: 'maxUnacknowledged', limit: maxUnacknowledged };
     if (this.#leftInPeriod > 0) return null;
     const forMs = Math.ceil(this.periodLeftMs);
-    return { policy: 'rateLimit', limit: deliveriesPerPeriod, periodMs: ratePeriodMs, forMs };
+    return { policy: 'rateLimit', limit: rateLimit, periodMs: rateLimitPeriod, forMs };
   }
 }
 
@@ -94,7 +94,7 @@ export class DeliveryLimits {
   /** Returns the limit for that policy, which continues the period of the `former` one; null: the policy has none. */
   renew(queue: string, former: DeliveryLimit | null, policy: DestinationPolicy): DeliveryLimit | null {
     former?.stopWaiting();
-    if (policy.deliveriesPerPeriod === Infinity && policy.unacknowledgedMax === Infinity) return null;
+    if (policy.rateLimit === Infinity && policy.maxUnacknowledged === Infinity) return null;
     const limit = former ?? this.#idle.get(queue) ?? new DeliveryLimit(policy, this.#ports);
     this.#idle.delete(queue);
     limit.policy = policy;

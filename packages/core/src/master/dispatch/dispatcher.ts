@@ -135,7 +135,7 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
 
   hasStrictGroups(queue: string): boolean {
     // The queue of schedules is exempt. A repeating schedule stays there between its runs, and would block its group.
-    return !isScheduleQueue(queue) && this.#options.policyOf(queue).hasStrictGroups;
+    return !isScheduleQueue(queue) && this.#options.policyOf(queue).strictGroupOrder;
   }
 
   handlePolicyChange(): void {
@@ -341,10 +341,10 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
   /** Returns the messages that count for the limits of the queue: all, or those that are not in flight. */
   countForLimits(
     destination: string,
-    { countsUnacknowledged }: Pick<DestinationPolicy, 'countsUnacknowledged'>,
+    { countUnacknowledged }: Pick<DestinationPolicy, 'countUnacknowledged'>,
   ): MessageTotals {
     const queue = this.#state.queues.get(destination);
-    const dispatch = countsUnacknowledged ? undefined : this.#queues.get(destination);
+    const dispatch = countUnacknowledged ? undefined : this.#queues.get(destination);
     return {
       messages: (queue?.list.length ?? 0) - (dispatch?.inFlight ?? 0),
       bytes: (queue?.bytes ?? 0) - (dispatch?.inFlightBytes ?? 0),

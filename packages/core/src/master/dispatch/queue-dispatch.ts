@@ -178,7 +178,7 @@ export class QueueDispatch implements QueueListener {
    * messages that those nodes cannot hold (ADR 0058).
    */
   get deliversEarly(): boolean {
-    const countsHolders = this.limit !== null && this.limit.policy.unacknowledgedMax !== Infinity;
+    const countsHolders = this.limit !== null && this.limit.policy.maxUnacknowledged !== Infinity;
     if (countsHolders || this.exclusive.hasCandidates) return false;
     return this.#context.awaited.allowsEarlyDeliveries(this.queue.name);
   }

@@ -12,14 +12,14 @@ export type StreamLimit = 'retainFor' | 'retain' | 'retainBytes';
 export function findFirstNewer(
   { times, adopted }: StreamStore,
   { name, list, isStream }: Queue,
-  { retainedMs }: DestinationPolicy,
+  { retainFor }: DestinationPolicy,
   nowMs: number,
 ): number {
   // If an ordinary queue becomes a stream, the messages that it has count as sent at that moment (`adopted`).
-  if (retainedMs === 0 || !isStream || !list.findFrom(0)) return 0;
+  if (retainFor === 0 || !isStream || !list.findFrom(0)) return 0;
   const { through = 0, timeMs = 0 } = adopted.get(name) ?? {};
-  if (list.position > through) return times.firstNewer(list.position, nowMs - retainedMs, nowMs);
-  return timeMs <= nowMs - retainedMs ? through + 1 : 0;
+  if (list.position > through) return times.firstNewer(list.position, nowMs - retainFor, nowMs);
+  return timeMs <= nowMs - retainFor ? through + 1 : 0;
 }
 
 /**
@@ -28,15 +28,15 @@ export function findFirstNewer(
  */
 export function* findStreamExcess(
   { list }: Queue,
-  { retained, retainedBytes }: DestinationPolicy,
+  { retain, retainBytes }: DestinationPolicy,
   firstNewer: number,
   { messages, bytes }: Readonly<MessageAmount>,
 ): Generator<StreamLimit, void> {
   for (let from = 0; list.findFrom(from); messages--) {
     const { position, size } = list;
     if (position < firstNewer) yield 'retainFor';
-    else if (messages > (retained || Infinity)) yield 'retain';
-    else if (bytes > (retainedBytes || Infinity) && messages > 1) yield 'retainBytes';
+    else if (messages > (retain || Infinity)) yield 'retain';
+    else if (bytes > (retainBytes || Infinity) && messages > 1) yield 'retainBytes';
     else return;
     from = position + 1;
     bytes -= size;
@@ -52,16 +52,16 @@ export function measureOverflow(
   policy: DestinationPolicy,
   dispatcher: Dispatcher | null,
 ): MessageAmount | null {
-  const { messagesMax, bytesMax, whenFull, countsUnacknowledged } = policy;
+  const { maxMessages, maxBytes, whenFull, countUnacknowledged } = policy;
   if (whenFull !== 'drop-oldest' && whenFull !== 'dead-letter') return null;
   const counted = dispatcher?.countForLimits(queue.name, policy) ?? { messages: queue.list.length, bytes: queue.bytes };
-  const settling = countsUnacknowledged ? (dispatcher?.countSettling(queue.name) ?? 0) : 0;
+  const settling = countUnacknowledged ? (dispatcher?.countSettling(queue.name) ?? 0) : 0;
   // Outdated messages do not count. Otherwise a SEND that only replaces the message of its key would push the queue
   // over its limit, and displace the message of another key.
-  const keys = countsUnacknowledged ? queue.keys : null;
+  const keys = countUnacknowledged ? queue.keys : null;
   const leaving = Math.max(settling, keys?.outdated.size ?? 0);
   const leavingBytes = keys?.outdatedBytes ?? 0;
-  return { messages: counted.messages - leaving - messagesMax, bytes: counted.bytes - leavingBytes - bytesMax };
+  return { messages: counted.messages - leaving - maxMessages, bytes: counted.bytes - leavingBytes - maxBytes };
 }
 
 /**

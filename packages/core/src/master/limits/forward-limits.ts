@@ -116,7 +116,7 @@ export class ForwardLimits {
   refusesTransit(queue: string, topic: string, size: number): boolean {
     if (!this.#options.hasQueueLimits()) return false;
     const policy = this.#options.policyOf(queue);
-    if (policy.rejectsTopics || (policy.messagesMax === Infinity && policy.bytesMax === Infinity)) return false;
+    if (policy.rejectsTopics || (policy.maxMessages === Infinity && policy.maxBytes === Infinity)) return false;
     const held = this.countHeld(queue);
     if (held.messages > 0 && exceeds(held, size, policy, transitShare)) {
       const passes = !exceeds(held, size, policy, passingShare) && this.#passesRefused(queue, topic);
@@ -147,7 +147,7 @@ export class ForwardLimits {
     if (!this.#options.hasQueueLimits()) return Infinity;
     const policy = this.#options.policyOf(queue);
     if (!removesOldest(policy)) return Infinity;
-    const space = policy.messagesMax - this.#consumers().countForLimits(queue, policy).messages;
+    const space = policy.maxMessages - this.#consumers().countForLimits(queue, policy).messages;
     if (space > 0) return space;
     return this.refusesQueued(queue, 0) ? 0 : 1;
   }
@@ -233,5 +233,5 @@ function sumOf(one: MessageTotals, other: MessageTotals = nothing): MessageTotal
 
 /** Whether one more message of that size would exceed that part of the policy's limits. */
 function exceeds(held: MessageTotals, size: number, policy: DestinationPolicy, part: number): boolean {
-  return held.messages + 1 > part * policy.messagesMax || held.bytes + size > part * policy.bytesMax;
+  return held.messages + 1 > part * policy.maxMessages || held.bytes + size > part * policy.maxBytes;
 }

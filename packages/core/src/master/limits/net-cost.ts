@@ -186,7 +186,7 @@ export class NetCost {
     this.#hostOf(name)?.addMessages(-messages, -bytes, queue.overheadBytes, 0);
     if (keyBytes > 0) for (const cost of [this.all, this.#hostOf(name)]) if (cost !== null) cost.heapBytes -= keyBytes;
     if (queue.isOfSchedules) for (const cost of [this.all, this.#hostOf(name)]) cost?.addSchedules(-messages);
-    if (this.queues?.has(name) === true && options.policyOf(name).countsUnacknowledged)
+    if (this.queues?.has(name) === true && options.policyOf(name).countUnacknowledged)
       addAmount(this.queues, name, -messages, -bytes);
     return this;
   }
@@ -271,7 +271,7 @@ export class NetCost {
     const queue = options.hasQueueLimits() ? state.queues.get(name) : undefined;
     if (queue === undefined) return fullGrowth;
     const policy = options.policyOf(name);
-    return removesOldest(policy) ? growthOf(queue, policy.messagesMax, policy.bytesMax, size) : fullGrowth;
+    return removesOldest(policy) ? growthOf(queue, policy.maxMessages, policy.maxBytes, size) : fullGrowth;
   }
 
   /** Whether the queue is empty, and no other message in flight has been charged with the cost of the queue itself. */
@@ -335,13 +335,13 @@ export class NetCost {
     const topic = virtualTopicOf(queue);
     if ((!isStream && topic === null) || isRetainedQueue(queue) || state.declarations.keeps(queue)) return;
     if (isStream) this.addDeclaration(policyStream(queue));
-    if (topic !== null && options.policyOf(queue).collectsVirtualTopic)
+    if (topic !== null && options.policyOf(queue).collectVirtualTopic)
       this.addDeclaration({ kind: 'binding', queue, topic, selector: '', notFrom: '' });
   }
 
   #shareOf(stream: string): number {
-    const { retainedMs, retainedBytes } = this.#ports.options.policyOf(stream);
-    return isRetainedQueue(stream) && retainedMs + retainedBytes === 0 ? retainShare : streamShare;
+    const { retainFor, retainBytes } = this.#ports.options.policyOf(stream);
+    return isRetainedQueue(stream) && retainFor + retainBytes === 0 ? retainShare : streamShare;
   }
 
   /**

@@ -50,7 +50,7 @@ export class QueueLimits {
     const policy = this.#options.policyOf(queue);
     if (!keepsOut(policy)) return Infinity;
     const { messages, bytes } = this.#consumers().countForLimits(queue, policy);
-    return bytes >= policy.bytesMax ? 0 : Math.max(0, policy.messagesMax - messages);
+    return bytes >= policy.maxBytes ? 0 : Math.max(0, policy.maxMessages - messages);
   }
 
   /**
@@ -64,45 +64,45 @@ export class QueueLimits {
     const policy = this.#options.policyOf(queue);
     if (!keepsOut(policy)) return false;
     if (policy.rejectsTopics && mayRefuse) return false;
-    if (policy.rejectsTopics || !policy.countsUnacknowledged)
+    if (policy.rejectsTopics || !policy.countUnacknowledged)
       return this.#excess(queue, { messages: 1, bytes: size }) !== null;
     const found = this.#state.queues.get(queue);
-    return found !== undefined && (found.list.length >= policy.messagesMax || found.bytes >= policy.bytesMax);
+    return found !== undefined && (found.list.length >= policy.maxMessages || found.bytes >= policy.maxBytes);
   }
 
   /** Returns the limit of the queue that the added messages would exceed. */
   #excess(queue: string, added: MessageTotals): Refusal | null {
     const policy = this.#options.policyOf(queue);
-    const { messagesMax, bytesMax } = policy;
+    const { maxMessages, maxBytes } = policy;
     const consumers = this.#consumers();
     const stored = consumers.countForLimits(queue, policy);
     const inFlight = this.#inFlight.get(queue) ?? nothing;
     let messages = stored.messages + inFlight.messages + added.messages;
     let bytes = stored.bytes + inFlight.bytes + added.bytes;
-    if (!policy.countsUnacknowledged && (messages > messagesMax || bytes > bytesMax)) {
+    if (!policy.countUnacknowledged && (messages > maxMessages || bytes > maxBytes)) {
       // With this policy, messages that consumers hold do not count. After a fail-over, the clients of a node that has
       // yet to attach may hold all of the queue's messages, so nothing is refused.
       if (!consumers.canDispatch(queue)) return null;
       // Consumers may have capacity and still leave messages in the queue, because of selectors, groups or delays.
-      const isFull = stored.messages >= messagesMax || stored.bytes >= bytesMax;
+      const isFull = stored.messages >= maxMessages || stored.bytes >= maxBytes;
       const size = added.bytes / added.messages;
       const taken = isFull && !consumers.isDispatching(queue) ? 0 : consumers.countTakenAtOnce(queue, size);
       messages -= taken;
       bytes -= taken * size;
     }
-    if (added.messages > 0 && messages > messagesMax)
-      return queueFull(queue, `${messagesMax} messages are allowed (maxMessages)`);
-    if (added.bytes > 0 && bytes > bytesMax) return queueFull(queue, `${bytesMax} bytes are allowed (maxBytes)`);
+    if (added.messages > 0 && messages > maxMessages)
+      return queueFull(queue, `${maxMessages} messages are allowed (maxMessages)`);
+    if (added.bytes > 0 && bytes > maxBytes) return queueFull(queue, `${maxBytes} bytes are allowed (maxBytes)`);
     return null;
   }
 }
 
 /** Whether the policy keeps new messages out of a full queue. Other policies have no limit, or remove old messages. */
-export function keepsOut({ messagesMax, bytesMax, whenFull }: DestinationPolicy): boolean {
-  return (messagesMax !== Infinity || bytesMax !== Infinity) && (whenFull === 'wait' || whenFull === 'reject');
+export function keepsOut({ maxMessages, maxBytes, whenFull }: DestinationPolicy): boolean {
+  return (maxMessages !== Infinity || maxBytes !== Infinity) && (whenFull === 'wait' || whenFull === 'reject');
 }
 
 /** Whether the policy has a limit at which a queue removes old messages. */
 export function removesOldest(policy: DestinationPolicy): boolean {
-  return (policy.messagesMax !== Infinity || policy.bytesMax !== Infinity) && !keepsOut(policy);
+  return (policy.maxMessages !== Infinity || policy.maxBytes !== Infinity) && !keepsOut(policy);
 }

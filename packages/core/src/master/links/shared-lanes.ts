@@ -22,7 +22,7 @@ export function findSharedLanes(
     return keepsOut(policy) && policy.rejectsTopics;
   });
   // No consumer can make room for this message, so it would stop the queue's other topics for good.
-  if (limited.some((queue) => size > options.policyOf(queue).bytesMax)) return [topic];
+  if (limited.some((queue) => size > options.policyOf(queue).maxBytes)) return [topic];
   const added = { messages: 1, bytes: size };
   const full = limited.filter((queue) => limits.queues.refusalOf(new Map([[queue, added]]), true) !== null);
   const queues = full.length > 0 ? full : limited;

@@ -10,7 +10,7 @@ const deferredBytesMax = 64 * 1024 * 1024;
 /**
  * Removes the oldest messages from queues that exceed their policy's limits, where the policy demands it. This happens
  * soon after newer messages have arrived. Unacknowledged messages stay with their consumers, so a queue may exceed its
- * limit by that many. With `countsUnacknowledged` false, unacknowledged messages do not count towards the limit.
+ * limit by that many. With `countUnacknowledged` false, unacknowledged messages do not count towards the limit.
  */
 export class QueueOverflow {
   readonly #context: MasterContext;
@@ -55,15 +55,15 @@ export class QueueOverflow {
   #advise(queue: Queue): void {
     const destination = queue.name;
     const policy = this.#context.options.policyOf(destination);
-    const { messagesMax, bytesMax, whenFull } = policy;
+    const { maxMessages, maxBytes, whenFull } = policy;
     const { messages, bytes } = this.#context.dispatcher.countForLimits(destination, policy);
-    const isFullOfMessages = messages >= messagesMax;
-    if (!isFullOfMessages && bytes < bytesMax) this.#full.delete(queue);
+    const isFullOfMessages = messages >= maxMessages;
+    if (!isFullOfMessages && bytes < maxBytes) this.#full.delete(queue);
     else if (!this.#full.has(queue)) {
       this.#full.add(queue);
       const usage = isFullOfMessages
-        ? { usageName: 'messages', usageCount: messages, usageMax: messagesMax }
-        : { usageName: 'bytes', usageCount: bytes, usageMax: bytesMax };
+        ? { usageName: 'messages', usageCount: messages, usageMax: maxMessages }
+        : { usageName: 'bytes', usageCount: bytes, usageMax: maxBytes };
       this.#context.advisories.publishEvent({ kind: 'FULL', destination, details: { ...usage, whenFull } });
     }
   }

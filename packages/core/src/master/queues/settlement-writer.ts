@@ -68,9 +68,9 @@ export class SettlementWriter {
       return this.writeRemovals(out, destination, 'purged', this.#selectWaiting(destination, positions));
     const policy = this.#ports.options.policyOf(destination);
     if (outcome === 'lost') {
-      const code = policy.countsLostConnections ? outcomeCode.lose : outcomeCode.return;
+      const code = policy.countLostConnections ? outcomeCode.lose : outcomeCode.return;
       writeSettlementGroup(out, queue, code, positions, 0, positions.length);
-      if (!policy.countsLostConnections) return;
+      if (!policy.countLostConnections) return;
     }
     const isRejected = outcome === 'dead-letter';
     const decisions: GroupDecisions = { requeued: [], delayed: new Map(), dead: [], discarded: [] };
@@ -79,7 +79,7 @@ export class SettlementWriter {
     // After a lost connection or a timeout, the next consumer must get the messages of groups and of an exclusive
     // consumer in order. A delay would break that order, so they are delayed only if the queue's policy has a delay.
     const hasFailed = outcome === 'lost' || outcome === 'timeout';
-    const orderedTerms = hasFailed && policy.redeliveryDelayMs === 0 ? { ...terms, delayMs: 0 } : terms;
+    const orderedTerms = hasFailed && policy.redeliveryDelay === 0 ? { ...terms, delayMs: 0 } : terms;
     const { list, traffic } = this.#ports.state.queues.get(destination) ?? {};
     const nowMs = this.#ports.now();
     for (const position of positions) {
@@ -104,7 +104,7 @@ export class SettlementWriter {
   countFailures({ destination, outcome }: WrittenGroup, deliveries: number): void {
     if (outcome === 'ack' || outcome === 'auto-ack' || outcome === 'return' || outcome === 'cancel') return;
     const { state, options } = this.#ports;
-    if (deliveries === 0 || (outcome === 'lost' && !options.policyOf(destination).countsLostConnections)) return;
+    if (deliveries === 0 || (outcome === 'lost' && !options.policyOf(destination).countLostConnections)) return;
     state.queues.get(destination)?.traffic.countFailed(deliveries, this.#ports.now());
   }
 
@@ -195,14 +195,14 @@ function redeliveryPolicyOf(
     return { policy, maxDeliveries: deliveriesMax, delayMs, backoff: 1, delayMaxMs: Infinity };
   // A maximum that the policy sets itself also caps the delay that a consumer asks for. The default maximum does not:
   // it only stops the backoff from growing further.
-  const hasOwnMax = policy.redeliveryDelayMaxMs !== defaultPolicy.redeliveryDelayMaxMs;
-  const askedMs = redeliveryDelayMs && Math.min(redeliveryDelayMs, hasOwnMax ? policy.redeliveryDelayMaxMs : Infinity);
+  const hasOwnMax = policy.redeliveryDelayMax !== defaultPolicy.redeliveryDelayMax;
+  const askedMs = redeliveryDelayMs && Math.min(redeliveryDelayMs, hasOwnMax ? policy.redeliveryDelayMax : Infinity);
   return {
     policy,
     maxDeliveries: deliveriesMax,
-    delayMs: Math.max(askedMs ?? policy.redeliveryDelayMs, rejected ? rejectedDelayMs : 0),
+    delayMs: Math.max(askedMs ?? policy.redeliveryDelay, rejected ? rejectedDelayMs : 0),
     backoff: redeliveryBackoff ?? policy.redeliveryBackoff,
-    delayMaxMs: policy.redeliveryDelayMaxMs,
+    delayMaxMs: policy.redeliveryDelayMax,
   };
 }
 

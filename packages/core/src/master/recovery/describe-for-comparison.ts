@@ -112,14 +112,14 @@ export function describeQueue(context: QueueContext, name: string, shared: numbe
   const drops = destroysOldest(name, policy) && !isNamedTopic(name) && (bound !== undefined || !isTopicBacklog(name));
   const limitOf = (max: number): number => (drops && max !== Infinity ? max : 0);
   const [retained, retainedBytes] = isStream
-    ? [policy.retained, policy.retainedBytes]
-    : [limitOf(policy.messagesMax), limitOf(policy.bytesMax)];
+    ? [policy.retain, policy.retainBytes]
+    : [limitOf(policy.maxMessages), limitOf(policy.maxBytes)];
   const length = queue?.list.length ?? 0;
   // With some policies, unacknowledged messages do not count for the limit. Consumers hold the oldest messages, so
   // those that count are the newest. `newer`, the number of counted messages after the shared entry, is therefore the
   // lower of the two numbers.
-  const countsUnacknowledged = isStream || policy.countsUnacknowledged;
-  const counted = dispatcher?.countForLimits(name, { countsUnacknowledged }) ?? { messages: length, bytes: Infinity };
+  const countUnacknowledged = isStream || policy.countUnacknowledged;
+  const counted = dispatcher?.countForLimits(name, { countUnacknowledged }) ?? { messages: length, bytes: Infinity };
   const newer = retained === 0 || length === 0 ? 0 : Math.min(counted.messages, queue!.list.countFrom(shared + 1));
   const newerBytes = retainedBytes === 0 || length === 0 ? 0 : Math.min(counted.bytes, bytesAfter(queue!, shared));
   return {

@@ -215,7 +215,7 @@ export class Schedules implements ConsumerNode {
     const { expiresAtMs, schedule } = attributes ?? persistentAttributes;
     const ttlMs = expiresAtMs === 0 ? 0 : Math.max(1, expiresAtMs - timestampMs - (schedule?.delayMs ?? 0));
     const sent = { ...(attributes ?? persistentAttributes), schedule: null, duplicateId: '', expiresAtMs: 0, ttlMs };
-    const lifetimes = splitComposite(destination).map((part) => this.#context.options.policyOf(part).timeToLiveMs);
+    const lifetimes = splitComposite(destination).map((part) => this.#context.options.policyOf(part).timeToLive);
     return withTimestamp(sent, nowMs, Math.min(...lifetimes));
   }
 

@@ -89,8 +89,8 @@ export class JobStateStreams {
     const { state, options } = this.#ports;
     const queue = state.queues.get(name);
     if (queue?.isStream !== true || queue.list.length === 0 || isStreamByPolicy(options, name)) return null;
-    const { retained, retainedMs, retainedBytes } = options.policyOf(name);
-    return retained === 0 && retainedMs === declared.ageMs && retainedBytes === declared.bytes ? queue : null;
+    const { retain, retainFor, retainBytes } = options.policyOf(name);
+    return retain === 0 && retainFor === declared.ageMs && retainBytes === declared.bytes ? queue : null;
   }
 
   /**
@@ -146,7 +146,7 @@ export class JobStateStreams {
     const { queue } = stream;
     const { state, options, now } = this.#ports;
     const { name, list } = queue;
-    const policy = { ...options.policyOf(name), retainedMs: keptMs };
+    const policy = { ...options.policyOf(name), retainFor: keptMs };
     const firstKept = findFirstNewer(state.messages.streams, queue, policy, now());
     const taken = new Cost();
     const overheadBytes = overheadBytesOf(name);

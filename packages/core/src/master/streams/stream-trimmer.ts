@@ -194,11 +194,11 @@ export class StreamTrimmer {
       return Math.max(soonestMs, now() + emptyMs);
     }
     const { position } = queue.list;
-    const { retainedMs } = options.policyOf(name);
-    if (retainedMs === 0) return Infinity;
+    const { retainFor } = options.policyOf(name);
+    if (retainFor === 0) return Infinity;
     const { times, adopted } = state.messages.streams;
     const { through = 0, timeMs = 0 } = adopted.get(name) ?? {};
-    return Math.max(soonestMs, position > through ? times.agesAtMs(position, retainedMs, now()) : timeMs + retainedMs);
+    return Math.max(soonestMs, position > through ? times.agesAtMs(position, retainFor, now()) : timeMs + retainFor);
   }
 
   /**

@@ -15,7 +15,7 @@ const levelCheckMs = 1000;
  * A *collector* is a declaration that a queue gets the messages of a topic because the queue's policy lists that topic
  * in `topics`. This class makes the collectors in the log equal to those of the policies. A queue keeps its messages
  * when it stops collecting a topic. The class also binds the queue of a virtual topic when that queue has messages and
- * its policy has `collectsVirtualTopic`.
+ * its policy has `collectVirtualTopic`.
  */
 export class TopicCollectors {
   readonly #ports: MasterPorts;
@@ -64,7 +64,7 @@ export class TopicCollectors {
 
   #noteFilled({ name }: Queue): void {
     const { state, options, turns } = this.#ports;
-    if (state.declarations.keeps(name) || !options.policyOf(name).collectsVirtualTopic) return;
+    if (state.declarations.keeps(name) || !options.policyOf(name).collectVirtualTopic) return;
     this.#unbound.add(name);
     turns.add(this);
   }
@@ -93,10 +93,10 @@ export class TopicCollectors {
    */
   #declarationOf({ queue, topic, selector }: Collector): Declaration {
     const { options } = this.#ports;
-    const { timeToLiveMs } = options.policyOf(queue);
+    const { timeToLive } = options.policyOf(queue);
     const expires =
-      timeToLiveMs !== Infinity && virtualTopicOf(queue) === null && hasFeature(options, 'collectorLifetimes');
-    return { kind: 'collector', queue, topic, selector, ...(expires && { timeToLiveMs }) };
+      timeToLive !== Infinity && virtualTopicOf(queue) === null && hasFeature(options, 'collectorLifetimes');
+    return { kind: 'collector', queue, topic, selector, ...(expires && { timeToLiveMs: timeToLive }) };
   }
 
   #updateCollectors(): boolean {

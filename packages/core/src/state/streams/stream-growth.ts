@@ -31,8 +31,8 @@ export function receiversOf(state: ReplicatedState, options: Policies, destinati
 export function streamGrowthOf(state: ReplicatedState, options: Policies, name: string, size: number): Growth {
   const queue = state.queues.get(name);
   if (queue?.isStream !== true) return fullGrowth;
-  const { retained, retainedBytes } = options.policyOf(name);
-  return growthOf(queue, retained || Infinity, retainedBytes || Infinity, size);
+  const { retain, retainBytes } = options.policyOf(name);
+  return growthOf(queue, retain || Infinity, retainBytes || Infinity, size);
 }
 
 interface Growth {

@@ -18,7 +18,7 @@ function withTwoWorkers(policy: Partial<DestinationPolicy>): Bench {
 }
 
 t.test('all workers together get the deliveries of one period, and unused ones do not add up', async (t) => {
-  const bench = withTwoWorkers({ deliveriesPerPeriod: 2, ratePeriodMs: 1000 });
+  const bench = withTwoWorkers({ rateLimit: 2, rateLimitPeriod: 1000 });
   bench.pass(10_000);
   t.same(deliveries(bench.do(...sends('abcde'))), ['x/1 a', 'y/1 b']);
   t.equal(bodiesOf(bench.pass(999)), '');
@@ -29,7 +29,7 @@ t.test('all workers together get the deliveries of one period, and unused ones d
 });
 
 t.test('a worker that connects for each job does not escape the rate', async (t) => {
-  const bench = new Bench(everywhere({ deliveriesPerPeriod: 1, ratePeriodMs: 1000 }));
+  const bench = new Bench(everywhere({ rateLimit: 1, rateLimitPeriod: 1000 }));
   const first = bench.do(subscribe('x', 1, queue), ...sends('a'));
   bench.do(settle('x', 1, 'ack', tags(first)), end('x', 'clean'));
   t.equal(bodiesOf(bench.do(subscribe('y', 1, queue), ...sends('b'))), '');
@@ -37,7 +37,7 @@ t.test('a worker that connects for each job does not escape the rate', async (t)
 });
 
 t.test('all workers together hold at most the limit, also under the next master', async (t) => {
-  const bench = withTwoWorkers({ unacknowledgedMax: 3 });
+  const bench = withTwoWorkers({ maxUnacknowledged: 3 });
   const first = bench.do(...sends('abcdef'));
   t.equal(bodiesOf(first), 'abc');
   t.equal(bodiesOf([...bench.changeMaster(), ...bench.rest()]), '');
@@ -47,7 +47,7 @@ t.test('all workers together hold at most the limit, also under the next master'
 });
 
 t.test('a change of the policy applies at once', async (t) => {
-  let policy: Partial<DestinationPolicy> = { deliveriesPerPeriod: 1, ratePeriodMs: 3_600_000 };
+  let policy: Partial<DestinationPolicy> = { rateLimit: 1, rateLimitPeriod: 3_600_000 };
   const bench = new Bench({ policyOf: () => ({ ...defaultPolicy, ...policy }) });
   const change = (next: Partial<DestinationPolicy>): Effect[] => {
     policy = next;
@@ -55,8 +55,8 @@ t.test('a change of the policy applies at once', async (t) => {
     return bench.rest();
   };
   t.equal(bodiesOf(bench.do(subscribe('x', 1, queue), ...sends('abcde'))), 'a');
-  t.equal(bodiesOf(change({ deliveriesPerPeriod: 1, ratePeriodMs: 1000 })), '');
+  t.equal(bodiesOf(change({ rateLimit: 1, rateLimitPeriod: 1000 })), '');
   t.equal(bodiesOf(bench.pass(1000)), 'b');
-  t.equal(bodiesOf(change({ unacknowledgedMax: 3 })), 'c');
+  t.equal(bodiesOf(change({ maxUnacknowledged: 3 })), 'c');
   t.equal(bodiesOf(change({})), 'de');
 });

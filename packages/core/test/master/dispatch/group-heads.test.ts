@@ -13,7 +13,7 @@ function sends(...bodies: string[]): UnsentRequest[] {
 }
 
 function strictBench(policy: Partial<DestinationPolicy> = {}): Bench {
-  const bench = new Bench(everywhere({ hasStrictGroups: true, ...policy }));
+  const bench = new Bench(everywhere({ strictGroupOrder: true, ...policy }));
   bench.do(subscribe('x', 1, queue));
   return bench;
 }
@@ -39,7 +39,7 @@ t.test('a redelivery delay holds the group, also for the next master and the nex
     (bench) => [...bench.do(end('x', 'clean')), ...bench.do(subscribe('y', 1, queue))],
   ];
   for (const event of events) {
-    const bench = strictBench({ redeliveryDelayMs: 1000 });
+    const bench = strictBench({ redeliveryDelay: 1000 });
     t.same(deliveries(settleFirst(bench, 'requeue', bench.do(...sends('a1', 'a2')))), []);
     t.match(deliveries([...event(bench), ...bench.do(...sends('a3', 'b1'))]).join(), /^.\/1 b1$/);
     t.match(deliveries(bench.pass(1000)).join(), /^.\/1 a1 again #2$/);
@@ -54,7 +54,7 @@ t.test('the next master waits for the open message of a group', async (t) => {
 });
 
 t.test('a message that expires during its delay frees its group, and a first delay holds nothing', async (t) => {
-  const bench = strictBench({ redeliveryDelayMs: 60_000 });
+  const bench = strictBench({ redeliveryDelay: 60_000 });
   settleFirst(bench, 'requeue', bench.do(send('p', queue, 'a1', { group: 'a', ttlMs: 1000 }), ...sends('a2')));
   t.same(deliveries(bench.pass(3000)), ['x/1 a2']);
   const schedule = { delayMs: 1000, periodMs: 0, repeat: 0, cron: '' };
@@ -64,10 +64,10 @@ t.test('a message that expires during its delay frees its group, and a first del
 });
 
 t.test('a change of the policy applies to the messages that wait', async (t) => {
-  let hasStrictGroups = false;
-  const bench = new Bench({ policyOf: () => ({ ...defaultPolicy, hasStrictGroups }) });
+  let strictGroupOrder = false;
+  const bench = new Bench({ policyOf: () => ({ ...defaultPolicy, strictGroupOrder }) });
   const change = (): Effect[] => {
-    hasStrictGroups = !hasStrictGroups;
+    strictGroupOrder = !strictGroupOrder;
     bench.broker.master!.updateCollectors();
     return bench.rest();
   };
@@ -78,7 +78,7 @@ t.test('a change of the policy applies to the messages that wait', async (t) => 
 });
 
 t.test('beyond the limit of groups, further ones wait and keep their order', async (t) => {
-  const bench = new Bench(everywhere({ hasStrictGroups: true }));
+  const bench = new Bench(everywhere({ strictGroupOrder: true }));
   const others = Array.from({ length: groupsMax }, (_, i) => send('p', queue, '', { group: `${i}` }));
   for (let from = 0; from < groupsMax; from += 1024) bench.do(...others.slice(from, from + 1024));
   const open = tags(bench.do(...sends('a1'), subscribe('x', 1, queue, 2 * groupsMax)));

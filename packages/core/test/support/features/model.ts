@@ -301,9 +301,9 @@ export class Model {
       : copy.count >= policy.maxDeliveries;
     if ((outcome === 'dead-letter' || isTooMuch) && !copy.isDead && copy.queue !== dead)
       return this.#moveToDeadLetters(copy);
-    const delay = policy.redeliveryDelayMs * policy.redeliveryBackoff ** (copy.count - 1);
+    const delay = policy.redeliveryDelay * policy.redeliveryBackoff ** (copy.count - 1);
     const leastMs = outcome === 'dead-letter' ? 1000 : 0;
-    const usualMs = Math.max(leastMs, Math.min(delay, policy.redeliveryDelayMaxMs));
+    const usualMs = Math.max(leastMs, Math.min(delay, policy.redeliveryDelayMax));
     copy.notBefore = this.now + (outcome === 'delay' ? delayMs : usualMs);
   }
 

@@ -5,9 +5,9 @@ export const dead = '/queue/ActiveMQ.DLQ';
 
 /** Policies by destination. Others have the defaults, with 3 deliveries. */
 const policies: Readonly<Record<string, Partial<DestinationPolicy>>> = {
-  '/queue/b': { redeliveryDelayMs: 100, redeliveryBackoff: 2, redeliveryDelayMaxMs: 300, expired: 'dead-letter' },
-  '/queue/short': { messagesMax: 3, whenFull: 'reject', deadLetterQueue: null },
-  '/queue/last': { messagesMax: 3, whenFull: 'drop-oldest', maxDeliveries: Infinity },
+  '/queue/b': { redeliveryDelay: 100, redeliveryBackoff: 2, redeliveryDelayMax: 300, expired: 'dead-letter' },
+  '/queue/short': { maxMessages: 3, whenFull: 'reject', deadLetterQueue: null },
+  '/queue/last': { maxMessages: 3, whenFull: 'drop-oldest', maxDeliveries: Infinity },
 };
 
 export function policyOf(destination: string): DestinationPolicy {

@@ -230,7 +230,7 @@ export class Deliveries {
   /** The acknowledgement timeout that a MESSAGE names; Infinity: none. Only workers learn it. */
   #ackTimeoutOf({ worker, mode }: Subscription, { message, offset }: Delivery): number {
     if (worker === null || mode === 'auto' || offset !== undefined) return Infinity;
-    return Math.min(worker.ackTimeoutMs, this.#broker.policyOf(plainName(message.destination)).ackTimeoutMs);
+    return Math.min(worker.ackTimeoutMs, this.#broker.policyOf(plainName(message.destination)).ackTimeout);
   }
 
   /** Whether the message leaves its queue if this delivery fails. A dead letter and a stream's message never do. */

@@ -84,7 +84,7 @@ export class StatisticsHandler {
     }
     const found = await this.#source().destinations(broker.toCanonical(destination), isVisible);
     if (found.length > repliesMax) return null;
-    const replies = found.map((one) => destinationEntries(this.#broker, one, broker.policyOf(one.name).bytesMax));
+    const replies = found.map((one) => destinationEntries(this.#broker, one, broker.policyOf(one.name).maxBytes));
     return hasEndMarker ? [...replies, []] : replies;
   }
 

@@ -34,7 +34,7 @@ export class TransactionHandler {
     if (transaction instanceof FrameError) return [];
     const { broker } = this.#context;
     return Array.from(transaction.growthByDestination()).flatMap(([destination, { messages, bytes }]) =>
-      messages > 0 || (bytes > 0 && broker.policyOf(destination).bytesMax !== Infinity) ? [destination] : [],
+      messages > 0 || (bytes > 0 && broker.policyOf(destination).maxBytes !== Infinity) ? [destination] : [],
     );
   }
 
