@@ -1,6 +1,5 @@
 import { destinationKey } from '@lockstep/config';
 import { BrokerNode, DestinationPolicies } from '@lockstep/node';
-import type { DestinationRule } from '@lockstep/node';
 import { decodeText, encodeText, silentLogger } from '@lockstep/kernel';
 import type { Connection, NodeId } from '@lockstep/kernel';
 import { SimWorld } from '@lockstep/testkit';
@@ -81,9 +80,7 @@ export class TurnStage {
       if (past !== null) await writePast(past, { disk, clock, broker: 'sim', node: name, addresses });
       const options = nodeOptions(name, names, process, process.disk, silentLogger, nodes === 1, { ...cluster, sizes });
       const limits = { ...options.limits, connections: 20_000, subscriptions: 20_000 };
-      const destinations = new DestinationPolicies(
-        policies.map((entry) => destinationKey.parse(entry) as unknown as DestinationRule),
-      );
+      const destinations = new DestinationPolicies(policies.map((entry) => destinationKey.parse(entry)));
       const journal = { ...options.journal, cacheBytes: 64 * mebibyte };
       const monitoring = policies.length > 0 && { alarms: { finders: [], lookups: () => [] } };
       return BrokerNode.start({ ...options, limits, journal, destinations, ...monitoring });

@@ -1,12 +1,13 @@
 import {
   defaultBrokerOptions,
-  defaultPolicy,
   DestinationPattern,
   explainSelectorError,
   hasInnerMultiLevelWildcard,
+  mapPolicyKeys,
   parseSelector,
   Selector,
 } from '@lockstep/core';
+import type { PolicyKey, PolicyKeyName, PolicyValue, PolicyValues } from '@lockstep/core';
 import type { z } from 'zod';
 import {
   bareName,
@@ -96,100 +97,38 @@ const selector = textKey(selectorAllowed)
     allowed: selectorAllowed,
   });
 
+function valueSchema(key: PolicyKey): z.ZodType<PolicyValue> {
+  switch (key.type) {
+    case 'flag':
+      return flagKey(key.description);
+    case 'choice':
+      return choiceKey(key.choices, key.description);
+    case 'count':
+      return wholeNumberKey(key.zero, key.description);
+    case 'time':
+      return timeKey(key.zero, key.description);
+    case 'period':
+      return durationKey('1ms', key.description);
+    case 'size':
+      return size(key.zero, key.description);
+    case 'factor':
+      return factor(key.description);
+    case 'queue':
+      return queue(key.description);
+  }
+}
+
+function policyKeySchema(key: PolicyKey): z.ZodType<PolicyValue> {
+  const schema = valueSchema(key);
+  return key.default === undefined ? schema.optional() : schema.prefault(key.default);
+}
+
+type PolicyShape = { readonly [Name in PolicyKeyName]: z.ZodType<PolicyValues[Name]> };
+
 export const destinationKey = sectionKey('', {
   host: entryHostKey,
   match: patternKey('The destinations to which this entry applies.'),
-  glob: flagKey(
-    'Whether `match` can match within a level: `*` then stands for any characters, also dots, and `?` for one, as in `/queue/*-user*`.',
-  ).prefault(false),
-  maxDeliveries: wholeNumberKey(
-    'no limit',
-    'Number of failed deliveries after which a message becomes a dead letter. A SUBSCRIBE can set another limit with `max-deliveries`.',
-  ).prefault(defaultPolicy.maxDeliveries),
-  countLostConnections: flagKey(
-    'Whether a lost connection counts as a failed delivery of its oldest unacknowledged message, which may have crashed the consumer. This never destroys a message: one that cannot become a dead letter stays in its queue.',
-  ).prefault(defaultPolicy.countLostConnections),
-  ackTimeout: timeKey(
-    'no limit',
-    'The oldest unacknowledged message of a consumer goes to another one after this time. It applies to later SUBSCRIBE frames without `ack:auto`, which can set a shorter time with `ack-timeout`.',
-  ).prefault(0),
-  strictGroupOrder: flagKey(
-    'Whether a message with `JMSXGroupID` waits until the one before it in its group has left the queue, also during a redelivery delay. Other groups go on: see docs/clients/groups.md#strict-order-in-groups.',
-  ).prefault(defaultPolicy.strictGroupOrder),
-  rateLimit: wholeNumberKey(
-    'no limit',
-    'Maximum number of deliveries in each `rateLimitPeriod`, to all consumers of a queue together: see docs/clients/queues.md#limit-the-deliveries-of-a-queue.',
-  ).prefault(0),
-  rateLimitPeriod: durationKey('1ms', 'The period of `rateLimit`.').prefault(defaultPolicy.rateLimitPeriod),
-  maxUnacknowledged: wholeNumberKey(
-    'no limit',
-    'Maximum number of messages that all consumers of a queue together hold without an acknowledgement.',
-  ).prefault(0),
-  alarmAfter: timeKey(
-    'never',
-    'How long a message can wait, or stay unacknowledged, before an alarm names the reason. Without it, only faults raise alarms: see docs/operate/monitoring.md#messages-that-do-not-move.',
-  ).optional(),
-  deadLetter: choiceKey(
-    ['shared', 'individual', 'none'],
-    '`shared`: all dead letters go to `deadLetterQueue`. `individual`: those of the queue NAME go to `/queue/DLQ.NAME`. `none`: they are dropped. A dead letter is never moved again automatically.',
-  ).prefault('shared'),
-  deadLetterQueue: queue('The dead letter queue for `deadLetter: shared`.').prefault(defaultPolicy.deadLetterQueue),
-  redeliveryDelay: timeKey(
-    'no delay',
-    'Delay before a returned message is delivered again. A NACK or SUBSCRIBE can set another delay.',
-  ).prefault(defaultPolicy.redeliveryDelay),
-  redeliveryBackoff: factor('Factor by which `redeliveryDelay` grows with each redelivery.').prefault(
-    defaultPolicy.redeliveryBackoff,
-  ),
-  redeliveryDelayMax: timeKey('no limit', 'Maximum delay before a redelivery, unless its NACK has a `delay`.').prefault(
-    defaultPolicy.redeliveryDelayMax,
-  ),
-  timeToLive: timeKey(
-    'no limit',
-    'Maximum time to live of messages. A SEND can set a shorter one with `ttl` or `expires`.',
-  ).prefault(0),
-  expired: choiceKey(
-    ['asked', 'dead-letter', 'discard'],
-    'Whether expired messages become dead letters or are dropped. With `asked`, only those sent with `persistent:true` become dead letters.',
-  ).prefault(defaultPolicy.expired),
-  maxMessages: wholeNumberKey('no limit', 'Maximum number of messages in a queue.').prefault(0),
-  maxBytes: size('no limit', 'Maximum size of the messages in a queue, headers and bodies.').prefault(0),
-  countUnacknowledged: flagKey(
-    'Whether `maxMessages` and `maxBytes` include the messages that consumers hold. With `false`, only waiting messages count, as in RabbitMQ, and `whenFull` cannot be `wait`.',
-  ).prefault(defaultPolicy.countUnacknowledged),
-  whenFull: choiceKey(
-    ['wait', 'reject', 'reject-publish', 'drop-oldest', 'dead-letter'],
-    'What happens when a SEND exceeds `maxMessages` or `maxBytes`. `wait`: it waits for up to `limits.sendWait`. `reject`: it gets an ERROR at once. `reject-publish`: the same, also for a SEND to a topic that fills the queue. `drop-oldest`, `dead-letter`: the oldest messages leave the queue. See docs/clients/flow-control.md.',
-  ).prefault(defaultPolicy.whenFull),
-  deleteIdle: timeKey(
-    'never',
-    'How long a durable subscription or a queue of a virtual topic can be unused before it is deleted with its messages. After an outage of a minute or more, the time starts again.',
-  ).prefault(0),
-  deleteIdleQueues: flagKey(
-    'Whether `deleteIdle` also deletes plain queues, including dead letter queues, that have had no consumer for that time. Their time starts again with each new master. Paused queues and queues with `topics` stay.',
-  ).prefault(defaultPolicy.deleteIdleQueues),
-  collectVirtualTopic: flagKey(
-    'Whether the queue of a virtual topic collects before its first SUBSCRIBE, as in ActiveMQ: at once if an entry names it, and otherwise as soon as it holds a message. Its consumers then need no permission for the topic.',
-  ).prefault(defaultPolicy.collectVirtualTopic),
-  subscribeByName: flagKey(
-    'Whether `x-queue-name:NAME` in a SUBSCRIBE to a topic names the queue NAME, as in RabbitMQ: the client then needs the permissions for this queue, and consumes the queue if the queue has `topics`. If the queue has no `topics`, the client gets a separate subscription, which takes the messages of the queue.',
-  ).prefault(false),
-  stream: flagKey('The queue is a stream, whose readers remove nothing: see docs/clients/streams.md.').prefault(
-    defaultPolicy.stream,
-  ),
-  retain: wholeNumberKey(
-    'no such limit',
-    'How many of the last messages a topic or a stream keeps. A topic with `retain`, `retainFor` or `retainBytes` retains messages for subscribers with `x-stream-offset` or `activemq.retroactive:true`.',
-  ).prefault(defaultPolicy.retain),
-  retainFor: timeKey('no such limit', 'How long a topic or a stream keeps a message.').prefault(0),
-  retainBytes: size('no such limit', 'How many bytes of headers and bodies each topic or stream keeps.').prefault(0),
-  slowSubscriber: choiceKey(
-    ['disconnect', 'drop-oldest', 'drop-newest'],
-    'For topics: what happens to a subscriber whose backlog exceeds `limits.topicBacklogBytes`.',
-  ).prefault(defaultPolicy.slowSubscriber),
-  sharedSubscriptions: flagKey(
-    'For topics: whether several subscribers can share the messages of a durable subscription. With `false`, a second one gets an ERROR.',
-  ).prefault(defaultPolicy.sharedSubscriptions),
+  ...mapPolicyKeys<PolicyShape>(policyKeySchema),
   topics: listKey(
     topic,
     `[${topicNamed('orders.>')}]`,
@@ -210,6 +149,3 @@ export const duplicatesKey = sectionKey(
     ),
   },
 );
-
-/** The only keys that apply to a queue `/forward/BROKER`. */
-export const forwardKeys: ReadonlySet<string> = new Set(['maxMessages', 'maxBytes', 'whenFull']);

@@ -1,4 +1,11 @@
-import { DestinationIndex, DestinationPattern, hasWildcard, parsePolicyPattern } from '@lockstep/core';
+import {
+  DestinationIndex,
+  DestinationPattern,
+  hasWildcard,
+  parsePolicyPattern,
+  policyKeyNames,
+  policyKeys,
+} from '@lockstep/core';
 import { LinkFilter } from '@lockstep/federation';
 import {
   aliasTargetOf,
@@ -23,7 +30,6 @@ import { isSubscribableName } from '@lockstep/stomp-server';
 
 import { formatProblem, placeFindings } from './config-error.ts';
 import type { ConfigPath, Finding } from './config-error.ts';
-import { forwardKeys } from './destination-schema.ts';
 import { explainUnmatched } from './entry-names.ts';
 import { wronglyEncoded } from './odd-characters.ts';
 import type { LinkValues } from './link-schema.ts';
@@ -108,6 +114,8 @@ function findUnusedIdleTimes({ destinations = [] }: ConfigValues): Finding[] {
   });
 }
 
+const forwardKeys: readonly string[] = policyKeyNames.filter((name) => policyKeys[name].scope === 'all');
+
 /** Finds patterns and keys that have no effect on the queues `/forward/BROKER`. */
 function findUnusedForwardKeys({ destinations = [] }: ConfigValues, merged: MergedSources): Finding[] {
   return destinations.flatMap(({ match }, index) => {
@@ -117,9 +125,9 @@ function findUnusedForwardKeys({ destinations = [] }: ConfigValues, merged: Merg
       const allowed = 'matches nothing: write one entry for each broker, with its id in place of the wildcard';
       return [{ path: [...path, 'match'], given: `'${match}'`, allowed }];
     }
-    const allowed = `has no effect on ${match}, which has only ${[...forwardKeys].join(', ')}`;
+    const allowed = `has no effect on ${match}, which has only ${forwardKeys.join(', ')}`;
     return Object.keys(getIn(merged.values, path) ?? {})
-      .filter((key) => !forwardKeys.has(key) && key !== 'host' && key !== 'match')
+      .filter((key) => !forwardKeys.includes(key) && key !== 'host' && key !== 'match')
       .map((key) => ({ path: [...path, key], given: '', allowed }));
   });
 }

@@ -107,8 +107,23 @@ export { defaultBrokerOptions } from './model/options.ts';
 export type { BrokerOptions } from './model/options.ts';
 export { localAttachment } from './edge/queues/local-copy-subscription.ts';
 export { Fifo } from './model/fifo.ts';
-export { defaultPolicy, defaultPolicyOf, policyDestinationOf, retainsMessages } from './model/destination-policy.ts';
-export type { DestinationPolicy } from './model/destination-policy.ts';
+export {
+  createPolicy,
+  defaultPolicy,
+  defaultPolicyOf,
+  policyDestinationOf,
+  retainsMessages,
+} from './model/destination-policy.ts';
+export type { ConfiguredValues, DestinationPolicy } from './model/destination-policy.ts';
+export { defaultPolicyValues, mapPolicyKeys, policyKeyNames, policyKeys } from './model/policy-keys.ts';
+export type {
+  MeaningOfZero,
+  PolicyKey,
+  PolicyKeyName,
+  PolicyKeysWith,
+  PolicyValue,
+  PolicyValues,
+} from './model/policy-keys.ts';
 export {
   DestinationPattern,
   hasInnerMultiLevelWildcard,

@@ -1,13 +1,12 @@
 // The policies that select the behaviour of other brokers, at slaves and through a fail-over.
 import { destinationKey } from '@lockstep/config';
 import { DestinationPolicies } from '@lockstep/node';
-import type { DestinationRule } from '@lockstep/node';
 import t from 'tap';
 
 import { ScriptedCluster } from './scripted-cluster.ts';
 
 async function start(entry: object): Promise<ScriptedCluster> {
-  const rule = destinationKey.parse(entry) as unknown as DestinationRule;
+  const rule = destinationKey.parse(entry);
   return ScriptedCluster.start((options) => ({ ...options, destinations: new DestinationPolicies([rule]) }));
 }
 

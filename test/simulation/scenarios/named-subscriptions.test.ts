@@ -1,13 +1,12 @@
 // Messages for the queue whose name a subscription has taken with `x-queue-name`.
 import { destinationKey } from '@lockstep/config';
 import { DestinationPolicies } from '@lockstep/node';
-import type { DestinationRule } from '@lockstep/node';
 import t from 'tap';
 
 import { hostAccess } from '../features/virtual-hosts.ts';
 import { ScriptedCluster } from './scripted-cluster.ts';
 
-const rule = destinationKey.parse({ match: '/queue/same.>', subscribeByName: true }) as unknown as DestinationRule;
+const rule = destinationKey.parse({ match: '/queue/same.>', subscribeByName: true });
 const barred = new Set(['/queue/barred']);
 const sim = await ScriptedCluster.start((options) => ({
   ...options,

@@ -21,7 +21,6 @@ import type { ImportedMessage, ImportTarget, SettingsRevision } from '@lockstep/
 import { defaultHost, plainName, silentLogger } from '@lockstep/kernel';
 import type { Clock, Disk, LogPosition, Network, NodeId, Random } from '@lockstep/kernel';
 import { DestinationPolicies, entryBytesMax, explainMissingHost, ImportService } from '@lockstep/node';
-import type { DestinationRule } from '@lockstep/node';
 import { NodeClock, NodeNetwork, NodeRandom } from '@lockstep/platform';
 import { CommandError, exitCodes, programVersion } from '@lockstep/platform/program';
 import { ReplicatedLog } from '@lockstep/raft-log';
@@ -166,7 +165,7 @@ export class SingleMemberLog {
       return (this.#proposed - commands.length + 1) as LogPosition;
     };
     const policies = new DestinationPolicies(
-      entriesOf(settings, 'destinations').map((entry) => destinationKey.parse(entry) as unknown as DestinationRule),
+      entriesOf(settings, 'destinations').map((entry) => destinationKey.parse(entry)),
     );
     const options = {
       ...defaultBrokerOptions,

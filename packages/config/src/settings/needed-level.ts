@@ -1,4 +1,4 @@
-import { featureLevels } from '@lockstep/core';
+import { featureLevels, policyKeyNames, policyKeys } from '@lockstep/core';
 import { isArtemisHash, USER_PLACEHOLDER } from '@lockstep/security';
 
 import { isTrustedUrl } from '../oidc-schema.ts';
@@ -11,8 +11,32 @@ type Feature = keyof typeof featureLevels;
 
 type NewerValue = readonly [Feature, name: string, isUsed: (document: SettingsDocument) => boolean];
 
-function policyKey(feature: Feature, key: string): NewerValue {
-  return [feature, `\`${key}\``, (document) => entriesOf(document, 'destinations').some((entry) => key in entry)];
+function hasPolicyEntry(
+  document: SettingsDocument,
+  isWanted: (entry: Readonly<Record<string, unknown>>) => boolean,
+): boolean {
+  return entriesOf(document, 'destinations').some(isWanted);
+}
+
+/** Returns the keys of policies that need the feature, and then the choices that need it. */
+function listPolicyValues(feature: Feature): NewerValue[] {
+  const keys: NewerValue[] = [];
+  const choices: NewerValue[] = [];
+  for (const name of policyKeyNames) {
+    const key = policyKeys[name];
+    if (key.feature === feature)
+      keys.push([feature, `\`${name}\``, (document) => hasPolicyEntry(document, (entry) => name in entry)]);
+    if (key.type !== 'choice') continue;
+    for (const choice of key.choices) {
+      if (key.choiceFeatures?.[choice] !== feature) continue;
+      choices.push([
+        feature,
+        `\`${name}: ${choice}\``,
+        (document) => hasPolicyEntry(document, (entry) => entry[name] === choice),
+      ]);
+    }
+  }
+  return [...keys, ...choices];
 }
 
 /** The values in the broker's settings that a node of an earlier version would refuse or misread. */
@@ -28,19 +52,7 @@ const newerValues: readonly NewerValue[] = [
     'a hash of Artemis',
     (document) => entriesOf(document, 'users').some(({ password }) => isArtemisHash(String(password))),
   ],
-  policyKey('accounts', 'countLostConnections'),
-  ...['stream', 'retainFor', 'retainBytes'].map((key) => policyKey('streams', key)),
-  ...['glob', 'countUnacknowledged', 'deleteIdleQueues', 'collectVirtualTopic', 'subscribeByName'].map((key) =>
-    policyKey('foreignPolicies', key),
-  ),
-  [
-    'foreignPolicies',
-    '`whenFull: reject-publish`',
-    (document) => entriesOf(document, 'destinations').some(({ whenFull }) => whenFull === 'reject-publish'),
-  ],
-  ...['ackTimeout', 'alarmAfter'].map((key) => policyKey('stallAlarms', key)),
-  policyKey('strictGroups', 'strictGroupOrder'),
-  ...['rateLimit', 'rateLimitPeriod', 'maxUnacknowledged'].map((key) => policyKey('deliveryLimits', key)),
+  ...(Object.keys(featureLevels) as Feature[]).flatMap(listPolicyValues),
   ['exchanges', '`exchanges`', ({ exchanges }) => exchanges !== undefined],
   ['virtualHosts', '`virtualHosts`', ({ virtualHosts }) => virtualHosts !== undefined],
   [

@@ -1,14 +1,13 @@
 import { allQueues, defaultHost, everyHost, inHost, isForwardQueue } from '@lockstep/kernel';
 import { isDeepStrictEqual } from 'node:util';
 
-import { hasWildcard, policyDestinationOf } from '@lockstep/core';
+import { hasWildcard, policyDestinationOf, policyKeyNames, policyKeys } from '@lockstep/core';
 import type { QueueStatus } from '@lockstep/core';
 import type { Steps } from '@lockstep/kernel';
 import { DestinationPolicies } from '@lockstep/node';
 import type { DestinationRule } from '@lockstep/node';
 
-import { forwardKeys } from '../destination-schema.ts';
-import { defaultRule, formatWithUnit, policyKeys } from './policy-in-force.ts';
+import { defaultRule, formatWithUnit } from './policy-in-force.ts';
 import type { PolicyChange } from './answers.ts';
 import { formatKey, formatQueues } from './effect-text.ts';
 
@@ -90,14 +89,14 @@ function compareKeys(oldRule: Rule, freshRule: Rule): PolicyChange['keys'] {
     { ...defaultRule, ...freshRule },
   ];
   const isOtherEntry = oldRule !== undefined && freshRule !== undefined && old.match !== fresh.match;
-  return policyKeys
-    .filter((key) => forwardKeys.has(key) || ![old, fresh].some(({ match }) => isForwardQueue(match)))
+  return policyKeyNames
+    .filter((key) => policyKeys[key].scope === 'all' || ![old, fresh].some(({ match }) => isForwardQueue(match)))
     .filter((key) => !isDeepStrictEqual(old[key], fresh[key]))
     .map((key) => ({
       key,
       old: formatWithUnit(key, old[key]),
       new: formatWithUnit(key, fresh[key]),
-      isNotInherited: isOtherEntry && key !== 'glob' && fresh[key] === defaultRule[key],
+      isNotInherited: isOtherEntry && policyKeys[key].scope !== 'entry' && fresh[key] === defaultRule[key],
     }))
     .map((change) => ({ ...change, text: formatKey(change, old.match) }));
 }

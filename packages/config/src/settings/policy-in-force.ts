@@ -1,4 +1,5 @@
-import { policyDestinationOf } from '@lockstep/core';
+import { defaultPolicyValues, policyDestinationOf, policyKeyNames, policyKeys } from '@lockstep/core';
+import type { MeaningOfZero, PolicyKeyName, PolicyValue } from '@lockstep/core';
 import {
   defaultHost,
   hostOf,
@@ -11,8 +12,6 @@ import {
 import { faultAlarmMs, formatByteCount, formatQuantity } from '@lockstep/node';
 import type { DestinationPolicies, DestinationRule } from '@lockstep/node';
 import { z } from 'zod';
-
-import { destinationKey, forwardKeys } from '../destination-schema.ts';
 
 /** An entry of `destinations`. */
 interface PolicyEntry {
@@ -53,30 +52,16 @@ export const policySchema: z.ZodType<PolicyInForce> = z
   })
   .meta({ id: 'Policy', description: 'The policy in force on this node' });
 
-type Key = Exclude<keyof DestinationRule, 'host' | 'match' | 'topics' | 'selector'>;
+/** The rule that applies if no entry matches. */
+export const defaultRule: DestinationRule = { match: '>', ...defaultPolicyValues };
 
-export const defaultRule = destinationKey.parse({ match: '>' }) as unknown as DestinationRule;
-export const policyKeys = Object.keys(destinationKey.shape).filter(
-  (key) => !['host', 'match', 'topics', 'selector'].includes(key),
-) as readonly Key[];
-const topicKeys: ReadonlySet<Key> = new Set(['slowSubscriber', 'sharedSubscriptions'] as const);
-const streamKeys: ReadonlySet<Key> = new Set(['retain', 'retainFor', 'retainBytes'] as const);
-const queueKeys: ReadonlySet<Key> = new Set([
-  'deleteIdleQueues',
-  'collectVirtualTopic',
-  'subscribeByName',
-  'stream',
-] as const);
-const timeKeys: ReadonlySet<Key> = new Set([
-  'ackTimeout',
-  'rateLimitPeriod',
-  'alarmAfter',
-  'redeliveryDelay',
-  'redeliveryDelayMax',
-  'timeToLive',
-  'deleteIdle',
-  'retainFor',
-] as const);
+const zeroTexts: Readonly<Record<MeaningOfZero, string>> = {
+  'no limit': 'no limit',
+  never: 'never',
+  'no delay': 'none',
+  'no such limit': 'none',
+};
+
 const timeUnits = [
   ['d', 86_400_000],
   ['h', 3_600_000],
@@ -85,12 +70,18 @@ const timeUnits = [
   ['ms', 1],
 ] as const;
 
-function formatValue(key: Key, value: DestinationRule[Key]): string {
+function isTime(name: PolicyKeyName): boolean {
+  const { type } = policyKeys[name];
+  return type === 'time' || type === 'period';
+}
+
+function formatValue(name: PolicyKeyName, value: PolicyValue): string {
+  const key = policyKeys[name];
   if (value === undefined) return 'not set';
   if (typeof value !== 'number') return String(value);
-  if (value === 0 && (key === 'deleteIdle' || key === 'alarmAfter')) return 'never';
-  if (value === 0) return key === 'redeliveryDelay' || streamKeys.has(key) ? 'none' : 'no limit';
-  if (!timeKeys.has(key)) return key === 'maxBytes' || key === 'retainBytes' ? formatByteCount(value) : String(value);
+  if (value === 0 && 'zero' in key) return zeroTexts[key.zero];
+  if (key.type === 'size') return formatByteCount(value);
+  if (!isTime(name)) return String(value);
   const [unit, ms] = timeUnits.find(([, length]) => value % length === 0)!;
   return `${value / ms}${unit}`;
 }
@@ -101,14 +92,36 @@ const byteUnits = [
   ['KiB', 1024],
 ] as const;
 
+const plurals = { message: 'messages', delivery: 'deliveries' } as const;
+
 /** Formats a value without rounding, so that different values have different texts. */
-export function formatWithUnit(key: Key, value: DestinationRule[Key]): string {
-  if (typeof value !== 'number' || value === 0) return formatValue(key, value);
-  if (key === 'maxMessages' || key === 'retain') return formatQuantity(value, 'message');
-  if (key === 'maxDeliveries') return formatQuantity(value, 'delivery', 'deliveries');
-  if (key !== 'maxBytes' && key !== 'retainBytes') return formatValue(key, value);
+export function formatWithUnit(name: PolicyKeyName, value: PolicyValue): string {
+  const key = policyKeys[name];
+  if (typeof value !== 'number' || value === 0) return formatValue(name, value);
+  if (key.type === 'count' && key.unit !== null) return formatQuantity(value, key.unit, plurals[key.unit]);
+  if (key.type !== 'size') return formatValue(name, value);
   const unit = byteUnits.find(([, bytes]) => value % bytes === 0);
   return unit === undefined ? formatQuantity(value, 'byte') : `${value / unit[1]} ${unit[0]}`;
+}
+
+/** Whether the description of a destination's policy has the key. `rule`: the entry that matches the destination. */
+function isListed(name: PolicyKeyName, destination: string, rule: DestinationRule | undefined): boolean {
+  const { scope } = policyKeys[name];
+  if (isForwardQueue(destination)) return scope === 'all';
+  switch (scope) {
+    case 'all':
+    case 'queues-and-topics':
+      return true;
+    case 'queues':
+      return !isNamedTopic(destination);
+    case 'topics':
+      return isNamedTopic(destination);
+    case 'topics-and-streams':
+      // A client can make any queue a stream, so a queue has the key whenever its entry sets it.
+      return isNamedTopic(destination) || (rule?.[name] ?? 0) !== 0;
+    case 'entry':
+      return false;
+  }
 }
 
 /** Describes the policy of a destination. A durable subscription has that of the `topic` to which it is bound. */
@@ -118,10 +131,8 @@ export function describePolicy(policies: DestinationPolicies, name: string, topi
   const entryOf = (rule: DestinationRule): PolicyEntry => ({ number: rules.indexOf(rule) + 1, match: rule.match });
   const rule = policies.ruleOf(destination);
   const entry = rule === undefined ? null : entryOf(rule);
-  const keys = policyKeys
-    .filter((key) => key !== 'glob' && !(isNamedTopic(destination) ? queueKeys : topicKeys).has(key))
-    .filter((key) => !streamKeys.has(key) || isNamedTopic(destination) || (rule?.[key] ?? 0) !== 0)
-    .filter((key) => forwardKeys.has(key) || !isForwardQueue(destination))
+  const keys = policyKeyNames
+    .filter((key) => isListed(key, destination, rule))
     .map((key) => {
       const value = rule?.[key] ?? defaultRule[key];
       const text = formatValue(key, value);
@@ -155,8 +166,8 @@ export function adviseAlarmAfter(
   // `lockstep policies` changes the entry that names exactly this destination, even if an earlier entry hides it.
   const own = policies.rulesNaming(destination).find((one) => (one.host ?? defaultHost) === host);
   const base = (isInFile ? undefined : own) ?? defaultRule;
-  const values = policyKeys
-    .filter((key) => key !== 'glob' && wanted[key] !== base[key])
+  const values = policyKeyNames
+    .filter((key) => policyKeys[key].scope !== 'entry' && wanted[key] !== base[key])
     .map((key) => [key, formatForInput(key, wanted[key])] as const);
   if (isInFile) {
     const entry = [...(host === defaultHost ? [] : [['host', host] as const]), ['match', match] as const, ...values];
@@ -171,6 +182,6 @@ export function adviseAlarmAfter(
   return `run \`lockstep policies set ${words.join(' ')}${position}${hostOption(host)}\``;
 }
 
-function formatForInput(key: Key, value: DestinationRule[Key]): string {
-  return timeKeys.has(key) && value !== 0 ? formatValue(key, value) : String(value);
+function formatForInput(name: PolicyKeyName, value: PolicyValue): string {
+  return isTime(name) && value !== 0 ? formatValue(name, value) : String(value);
 }

@@ -1,12 +1,11 @@
 import { DestinationPolicies } from '@lockstep/node';
-import type { DestinationRule } from '@lockstep/node';
 import t from 'tap';
 
 import { destinationKey } from '../../src/destination-schema.ts';
 import { adviseAlarmAfter } from '../../src/settings/policy-in-force.ts';
 
 function advise(entries: readonly object[], destination: string, isInFile = false): string {
-  const rules = entries.map((entry) => destinationKey.parse(entry) as unknown as DestinationRule);
+  const rules = entries.map((entry) => destinationKey.parse(entry));
   return adviseAlarmAfter(new DestinationPolicies(rules, [{ name: 'shop' }]), destination, 3_600_000, isInFile);
 }
 

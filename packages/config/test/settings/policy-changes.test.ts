@@ -8,8 +8,7 @@ import { effectLines } from '../../src/settings/effect-text.ts';
 import { PolicyChanges } from '../../src/settings/policy-changes.ts';
 
 async function preview(before: object[], after: object[], queues: Record<string, string | null>): Promise<string[]> {
-  const parse = (entries: object[]): DestinationRule[] =>
-    entries.map((entry) => destinationKey.parse(entry) as unknown as DestinationRule);
+  const parse = (entries: object[]): DestinationRule[] => entries.map((entry) => destinationKey.parse(entry));
   const changes = new PolicyChanges(parse(before), parse(after));
   const list = Object.entries(queues).map(([name, topic]) => ({ name, topic }));
   const items = await runInTurns(new NodeClock(), changes.find(list));

@@ -1,5 +1,13 @@
-import { defaultPolicy, defaultPolicyOf, hasWildcard, parsePolicyPattern } from '@lockstep/core';
-import type { Collector, DestinationPattern, DestinationPolicy, RetentionRule } from '@lockstep/core';
+import { createPolicy, defaultPolicyOf, hasWildcard, parsePolicyPattern } from '@lockstep/core';
+import type {
+  Collector,
+  ConfiguredValues,
+  DestinationPattern,
+  DestinationPolicy,
+  PolicyKeysWith,
+  PolicyValues,
+  RetentionRule,
+} from '@lockstep/core';
 import {
   aliasTargetOf,
   allTopics,
@@ -18,45 +26,17 @@ import {
   virtualTopicOf,
 } from '@lockstep/kernel';
 
-/** The configured policy for all destinations that match a pattern. Older nodes send none of the optional flags. */
-export interface DestinationRule {
+/** The keys that all versions know. */
+type OriginalKey = PolicyKeysWith<{ feature: null }>;
+
+/**
+ * An entry of `destinations`: the configured policy for all destinations that match a pattern. Nodes send rules to each
+ * other, and an older node sends none of the keys that need a feature which it lacks.
+ */
+export interface DestinationRule extends Omit<ConfiguredValues, OriginalKey>, Pick<PolicyValues, OriginalKey> {
   /** A virtual host, or `*` for all; absent: the default one. The names in the rule are plain. */
   readonly host?: string | undefined;
   readonly match: string;
-  readonly glob?: boolean;
-  /** 0 means no limit, here and below. */
-  readonly maxDeliveries: number;
-  readonly countLostConnections: boolean;
-  /** Milliseconds. */
-  readonly ackTimeout?: number;
-  readonly strictGroupOrder?: boolean;
-  readonly rateLimit?: number;
-  readonly rateLimitPeriod?: number;
-  readonly maxUnacknowledged?: number;
-  readonly alarmAfter?: number | undefined;
-  readonly deadLetter: 'shared' | 'individual' | 'none';
-  /** Used when `deadLetter` is `shared`: `/queue/…`. */
-  readonly deadLetterQueue: string;
-  /** Milliseconds, here and below. */
-  readonly redeliveryDelay: number;
-  readonly redeliveryBackoff: number;
-  readonly redeliveryDelayMax: number;
-  readonly timeToLive: number;
-  readonly expired: DestinationPolicy['expired'];
-  readonly maxMessages: number;
-  readonly maxBytes: number;
-  readonly countUnacknowledged?: boolean;
-  readonly whenFull: DestinationPolicy['whenFull'] | 'reject-publish';
-  readonly deleteIdle: number;
-  readonly deleteIdleQueues?: boolean;
-  readonly collectVirtualTopic?: boolean;
-  readonly subscribeByName?: boolean;
-  readonly stream?: boolean;
-  readonly retain: number;
-  readonly retainFor?: number;
-  readonly retainBytes?: number;
-  readonly slowSubscriber: DestinationPolicy['slowSubscriber'];
-  readonly sharedSubscriptions: boolean;
   /** Topics or patterns whose messages the queue in `match` collects, if `selector` selects them. */
   readonly topics?: readonly string[] | undefined;
   readonly selector?: string | undefined;
@@ -71,7 +51,7 @@ interface CompiledRule {
 }
 
 /** Memory for a policy, besides the name of its dead letter queue. */
-const policyBytes = 320;
+const policyBytes = 344;
 
 /** Finds the policy of each destination: that of the first matching rule. */
 export class DestinationPolicies {
@@ -86,6 +66,8 @@ export class DestinationPolicies {
   /** Called after each `reload`. */
   onReload: (() => void) | null = null;
   readonly #cache = new BoundedCache<DestinationPolicy>();
+  /** What the destinations of a rule have in common, so that a miss in `#cache` costs only a copy. */
+  readonly #policyByRule = new WeakMap<DestinationRule, DestinationPolicy>();
 
   /** @throws Error for an invalid pattern; the configuration has been validated before. */
   constructor(rules: readonly DestinationRule[], virtualHosts: readonly { readonly name: string }[] = []) {
@@ -192,14 +174,30 @@ export class DestinationPolicies {
     const cached = this.#cache.get(destination);
     if (cached !== undefined) return cached;
     const rule = this.ruleOf(destination);
-    const named = rule?.subscribeByName === true ? this.rulesNaming(destination) : null;
-    const topics = named?.flatMap((one) => one.topics ?? []).map((topic) => inHostOf(destination, topic)) ?? null;
     const policy =
       rule === undefined
         ? defaultPolicyOf(destination)
-        : createPolicy(this.#adaptToAlias(rule, destination), destination, topics);
+        : this.#applyRule(this.#adaptToAlias(rule, destination), destination);
     this.#cache.set(destination, policy, policyBytes + 2 * destination.length);
     return policy;
+  }
+
+  #applyRule(rule: DestinationRule, destination: string): DestinationPolicy {
+    let common = this.#policyByRule.get(rule);
+    if (common === undefined) {
+      common = createPolicy(rule);
+      this.#policyByRule.set(rule, common);
+    }
+    return {
+      ...common,
+      deadLetterQueue: deadLetterQueueOf(rule, destination),
+      subscribedTopics: rule.subscribeByName === true ? this.#topicsCollectedBy(destination) : null,
+    };
+  }
+
+  #topicsCollectedBy(queue: string): readonly string[] {
+    const topics = this.rulesNaming(queue).flatMap((rule) => rule.topics ?? []);
+    return topics.map((topic) => inHostOf(queue, topic));
   }
 
   /**
@@ -233,49 +231,13 @@ function parsePattern({ match, glob = false }: DestinationRule): Pattern {
   return pattern;
 }
 
-function createPolicy(
-  rule: DestinationRule,
-  destination: string,
-  subscribedTopics: readonly string[] | null,
-): DestinationPolicy {
-  const deadLetterQueues = {
-    shared: inHostOf(destination, rule.deadLetterQueue),
-    individual: individualDeadLetterQueue(destination),
-    none: null,
-  };
-  return {
-    maxDeliveries: orUnlimited(rule.maxDeliveries),
-    countLostConnections: rule.countLostConnections,
-    ackTimeout: orUnlimited(rule.ackTimeout ?? 0),
-    strictGroupOrder: rule.strictGroupOrder === true,
-    rateLimit: orUnlimited(rule.rateLimit ?? 0),
-    rateLimitPeriod: rule.rateLimitPeriod ?? defaultPolicy.rateLimitPeriod,
-    maxUnacknowledged: orUnlimited(rule.maxUnacknowledged ?? 0),
-    alarmAfter: rule.alarmAfter === undefined ? null : orUnlimited(rule.alarmAfter),
-    deadLetterQueue: deadLetterQueues[rule.deadLetter],
-    redeliveryDelay: rule.redeliveryDelay,
-    redeliveryBackoff: rule.redeliveryBackoff,
-    redeliveryDelayMax: orUnlimited(rule.redeliveryDelayMax),
-    timeToLive: orUnlimited(rule.timeToLive),
-    expired: rule.expired,
-    maxMessages: orUnlimited(rule.maxMessages),
-    maxBytes: orUnlimited(rule.maxBytes),
-    whenFull: rule.whenFull === 'reject-publish' ? 'reject' : rule.whenFull,
-    countUnacknowledged: rule.countUnacknowledged ?? true,
-    rejectsTopics: rule.whenFull === 'reject-publish',
-    deleteIdle: orUnlimited(rule.deleteIdle),
-    deleteIdleQueues: rule.deleteIdleQueues ?? false,
-    collectVirtualTopic: rule.collectVirtualTopic ?? false,
-    subscribedTopics,
-    stream: rule.stream ?? false,
-    retain: rule.retain,
-    retainFor: rule.retainFor ?? 0,
-    retainBytes: rule.retainBytes ?? 0,
-    slowSubscriber: rule.slowSubscriber,
-    sharedSubscriptions: rule.sharedSubscriptions,
-  };
-}
-
-function orUnlimited(limit: number): number {
-  return limit === 0 ? Infinity : limit;
+function deadLetterQueueOf(rule: DestinationRule, destination: string): string | null {
+  switch (rule.deadLetter) {
+    case 'shared':
+      return inHostOf(destination, rule.deadLetterQueue);
+    case 'individual':
+      return individualDeadLetterQueue(destination);
+    case 'none':
+      return null;
+  }
 }
