@@ -2,7 +2,7 @@ import { isShortRun } from '@lockstep/testkit';
 import t from 'tap';
 
 import { runSeeds } from '../../harness/seed-pool.ts';
-import { troubleKinds } from './troubles.ts';
+import { troubleKinds } from './faults.ts';
 
 /** Regression seeds, in which a bug let the trouble slow its neighbours, and seeds that need an `Exception`. */
 const chosenSeeds = {

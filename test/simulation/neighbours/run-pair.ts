@@ -7,8 +7,8 @@ import { TeamBuilder } from './team-builder.ts';
 import { TeamRun } from './team-run.ts';
 import { describeTeam, nameRoute, routesOf } from './team.ts';
 import type { Route, Team } from './team.ts';
-import { periodMs, troubleKinds } from './troubles.ts';
-import type { Trouble, TroubleKind } from './troubles.ts';
+import { periodMs, troubleKinds } from './faults.ts';
+import type { Trouble, TroubleKind } from './faults.ts';
 
 const periods = 2;
 /** After the trouble, the neighbours' messages must arrive within this time. It allows for the longest back-off of a job. */

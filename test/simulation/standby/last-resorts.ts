@@ -4,7 +4,7 @@ import { importIntoRunning, recoverDisk } from '@lockstep/cli/offline';
 import { InvariantViolation } from '../invariants.ts';
 import { dataDirectory } from './operator.ts';
 import type { StandbyRun } from './standby-run.ts';
-import { WayBack } from './way-back.ts';
+import { WayBack } from './failback.ts';
 
 /** A majority seems lost, so one node is recovered. The disks of the others may turn up later. */
 export async function recoverOneNode(run: StandbyRun): Promise<void> {

@@ -8,7 +8,7 @@ import { giveUpTakeover, interruptCatchingUp, returnWithoutDisks } from './site-
 import { StandbyRun } from './standby-run.ts';
 import { loseSite, switchPlanned } from './takeovers.ts';
 import type { SitesOptions } from './two-sites.ts';
-import { WayBack } from './way-back.ts';
+import { WayBack } from './failback.ts';
 
 /** What happens to the broker in a run, and what its operator does about it. */
 interface Story {

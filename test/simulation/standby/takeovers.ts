@@ -6,7 +6,7 @@ import { checkLacking } from './site-faults.ts';
 import type { StandbyRun } from './standby-run.ts';
 import { roleOf } from './two-sites.ts';
 import type { SiteNode } from './two-sites.ts';
-import type { WayBack } from './way-back.ts';
+import type { WayBack } from './failback.ts';
 
 /** The entries that a takeover skips. */
 const skipped = 1_000_000_000;

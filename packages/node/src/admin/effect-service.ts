@@ -3,7 +3,7 @@ import type { Access, LossForecast } from '@lockstep/core';
 import { runInTurns } from '@lockstep/kernel';
 import type { NodeId, SessionId, Steps } from '@lockstep/kernel';
 
-import { createDestinationDirectory } from '../clients/destination-directory.ts';
+import { createDestinationDirectory } from '../clients/destination-catalog.ts';
 import { DestinationPolicies } from '../settings/destination-policies.ts';
 import { formatByteCount, formatQuantity } from '../explain/wording.ts';
 import { findLinkRefusal } from '../links/link-listener.ts';

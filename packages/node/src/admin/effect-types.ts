@@ -1,7 +1,7 @@
 import type { Access, LossForecast } from '@lockstep/core';
 import type { Steps } from '@lockstep/kernel';
 
-import type { DestinationDirectory } from '../clients/destination-directory.ts';
+import type { DestinationDirectory } from '../clients/destination-catalog.ts';
 import type { DestinationRule } from '../settings/destination-policies.ts';
 import type { LinkSettings } from '../links/link-settings.ts';
 

@@ -6,7 +6,7 @@ import { SessionIds } from '@lockstep/stomp-server';
 
 import { withConnectionAlarms } from '../alarms/connection-alarms.ts';
 import { ClientServer } from '../clients/client-server.ts';
-import { createDestinationDirectory } from '../clients/destination-directory.ts';
+import { createDestinationDirectory } from '../clients/destination-catalog.ts';
 import type { Explanation } from '../explain/types.ts';
 import { HostLimits } from '../limits/host-limits.ts';
 import { nodeLimits } from '../limits/node-limits.ts';

@@ -20,7 +20,7 @@ import type { Dial } from '@lockstep/client/connection';
 import type { RaftNode, ReplicatedLogSettings } from '@lockstep/raft-log';
 
 import type { AlarmCheck } from '../alarms/types.ts';
-import type { DestinationDirectory } from '../clients/destination-directory.ts';
+import type { DestinationDirectory } from '../clients/destination-catalog.ts';
 import type { DestinationPolicies } from '../settings/destination-policies.ts';
 import type { LinkSettings } from '../links/link-settings.ts';
 import type { ProcessDetails } from '../status/status-types.ts';

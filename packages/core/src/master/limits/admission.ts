@@ -24,7 +24,7 @@ import {
 } from './bounds.ts';
 import type { HostOwner, Owner, Resource } from './bounds.ts';
 import { ClosedHosts } from './closed-hosts.ts';
-import { Credit } from './credit.ts';
+import { Credit } from './overdraft.ts';
 import { ForwardLimits } from './forward-limits.ts';
 import { NetCost } from './net-cost.ts';
 import type { PricedMessage, PricingPorts } from './net-cost.ts';
