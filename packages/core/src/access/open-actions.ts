@@ -15,7 +15,7 @@ import { isComposite } from '../model/destinations/composite.ts';
 /** `readOwn`, `readSource` and `inherit` ask whether a reader may get a message, and `see` whether an ERROR may name a destination. */
 const openActions: ReadonlySet<Action> = new Set(['read', 'write', 'readOwn', 'readSource', 'inherit', 'see']);
 
-/** Whether the permissions may grant this line of a plan to a restricted user. See `Access.denies`. */
+/** Whether the permissions may let a restricted user pass this check of a plan. See `Access.denies`. */
 export function isOpenToRestricted(action: Action, destination: string | null, temporaryOwner: string | null): boolean {
   if (destination === null || !openActions.has(action) || isComposite(destination)) return false;
   // A restricted user may read only its own temporary destinations, and write only to those of others. No permission

@@ -1,13 +1,14 @@
 // All checks of permissions go through this file (ADR 0034). A frame, or a request to the admin API, first becomes a
-// plan: what it would do to which destinations, after every translation of names. It takes effect only if `findDenied`
-// accepts each line.
+// plan: what it would do to which destinations, after every translation of names. It takes effect only if it passes each
+// check of the plan (`findDenied`).
 import { bareName, isNamedTopic, unqualifiedQueueOf, virtualTopicOf } from '@lockstep/kernel';
 import { explainDenial } from './access.ts';
 import type { Access, Action, Denial } from './access.ts';
 import { splitComposite } from '../model/destinations/composite.ts';
 import { hasWildcard } from '../model/destinations/destination-pattern.ts';
 
-export interface PlanLine {
+/** One action on a destination, for which the client needs a permission. */
+export interface PermissionCheck {
   readonly action: Action;
   /** A canonical name, a pattern, or a composite of both. Null: the whole broker. */
   readonly destination: string | null;
@@ -17,28 +18,28 @@ export interface PlanLine {
   readonly role?: string;
 }
 
-export type Plan = readonly PlanLine[];
+export type Plan = readonly PermissionCheck[];
 
 /** Where the messages of a SEND go. A producer can keep it as long as its destination and the permissions stay. */
 export interface SendPlan {
   readonly destination: string;
-  readonly lines: Plan;
+  readonly checks: Plan;
   /** The sender may not write to `Q`, so the message is only for the subscribers of `A::Q`. */
   readonly isWithheld: boolean;
   /** True if the plan must be checked at each use, because a subscriber can bind `A::Q` to a topic at any time. */
   readonly dependsOnBinding: boolean;
 }
 
-/** Returns the first line that the client may not carry out, with the reason as text; null: there is none. */
+/** Returns the first check that the client fails, with the reason as text; null: there is none. */
 export function findDenied(
   access: Access,
   plan: Plan,
   temporaryOwner?: string,
-): { readonly line: PlanLine; readonly denial: Denial; readonly reason: string } | null {
-  for (const line of plan) {
-    const denial = access.denies(line.action, line.destination, temporaryOwner);
-    if (denial === null || (denial.permission === 'create' && line.createsNothing === true)) continue;
-    return { line, denial, reason: explainDenial(access, line.destination, denial) };
+): { readonly check: PermissionCheck; readonly denial: Denial; readonly reason: string } | null {
+  for (const check of plan) {
+    const denial = access.denies(check.action, check.destination, temporaryOwner);
+    if (denial === null || (denial.permission === 'create' && check.createsNothing === true)) continue;
+    return { check, denial, reason: explainDenial(access, check.destination, denial) };
   }
   return null;
 }
@@ -49,11 +50,11 @@ export function findDenied(
  */
 export function withExistingQueues(plan: Plan, queues: readonly string[]): Plan {
   if (queues.length === 0) return plan;
-  return plan.flatMap((line) =>
-    line.destination === null || line.action === 'declare'
-      ? [line]
-      : splitComposite(line.destination).map((part) => ({
-          ...line,
+  return plan.flatMap((check) =>
+    check.destination === null || check.action === 'declare'
+      ? [check]
+      : splitComposite(check.destination).map((part) => ({
+          ...check,
           destination: part,
           ...(queues.includes(part) && { createsNothing: true }),
         })),
@@ -83,7 +84,7 @@ export function isHiddenTopic(access: Access, destination: string, topic: string
   return access.denies('readSource', queueOfTopic) !== null;
 }
 
-/** The lines for each `/queue/Q` whose subscribers get a message that enters `/queue/A::Q`. */
+/** The checks for each `/queue/Q` whose subscribers get a message that enters `/queue/A::Q`. */
 export function planUnqualified(action: 'write' | 'moveTo', destination: string): Plan {
   return splitComposite(destination).flatMap((part) => {
     const queue = unqualifiedQueueOf(part);

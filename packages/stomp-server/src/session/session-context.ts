@@ -158,12 +158,12 @@ export class SessionContext {
     return null;
   }
 
-  /** Returns the error if the client may not carry out each line of the plan; otherwise null. */
+  /** Returns the error if the client fails a check of the plan; otherwise null. */
   check(command: string, plan: Plan, access: Access = this.access): FrameError | null {
     const denied = findDenied(access, withExistingQueues(plan, this.queuesAtMaster), this.temporaryOwner);
     if (denied === null) return null;
     const {
-      line: { role, action },
+      check: { role, action },
       denial,
     } = denied;
     const needsQueue = denial.permission === 'create' && (action === 'read' || action === 'write');

@@ -69,11 +69,11 @@ t.test('only plain reading and writing are open', (t) => {
 t.test('no qualified name takes a message to the consumers of a queue past its policy', (t) => {
   const isOpen = (destination: string, writable: readonly string[]): boolean => {
     const denies = (_: string, name: string) => (writable.includes(name) ? null : { permission: 'write', destination });
-    const { lines } = planSend(destination, {
+    const { checks } = planSend(destination, {
       access: { ...fullAccess, denies },
       restricted: {},
     } as unknown as SessionContext);
-    return lines.every((line) => isOpenToRestricted(line.action, line.destination, 'me'));
+    return checks.every((check) => isOpenToRestricted(check.action, check.destination, 'me'));
   };
   for (const name of ['/queue/q::q', '/topic/q::q', '/queue/own::q', '/queue/::q'])
     t.notOk(isOpen(name, [name, '/queue/q']), name);

@@ -19,7 +19,7 @@ const handleInitial = jobQueueHeader.charCodeAt(0);
 const NO_BYTES = new Uint8Array(0);
 
 /** The last result of `planHandle` for a single queue. It depends on nothing but the queue's name. */
-let lastHandle: { readonly queue: string; readonly lines: Plan } = { queue: '', lines: [] };
+let lastHandle: { readonly queue: string; readonly checks: Plan } = { queue: '', checks: [] };
 
 const statesSuffix = '.job-states';
 const statesOf = (queue: string): string => queue + statesSuffix;
@@ -54,11 +54,11 @@ export function asksOrRemoves(frame: Frame): boolean {
  */
 export function planKeyRequest(frame: Frame, plan: SendPlan, context: SessionContext): SendPlan | null {
   if (!asksOrRemoves(frame)) return null;
-  const asWriter: Plan = plan.lines.map((line) => ({ ...line, createsNothing: true }));
+  const asWriter: Plan = plan.checks.map((check) => ({ ...check, createsNothing: true }));
   const asReader: Plan = [{ action: 'read', destination: plan.destination, createsNothing: true }];
   const choices = actionOf(frame) === 'ask' ? [asWriter, asReader] : [asWriter];
-  const lines = choices.find((one) => context.check('SEND', one) === null);
-  return lines === undefined ? null : { ...plan, lines };
+  const checks = choices.find((one) => context.check('SEND', one) === null);
+  return checks === undefined ? null : { ...plan, checks };
 }
 
 /** Each job with a handle has a key, and `readHeaders` takes several times as long to fill an object. */
@@ -87,7 +87,7 @@ export function readKey(frame: Frame, destination: string, { broker }: SessionCo
   return key;
 }
 
-/** The lines of the plan that a key or a handle needs, besides those for the frame's destination. */
+/** The checks of the plan that a key or a handle needs, besides those for the frame's destination. */
 export function planKey(frame: Frame, destination: string, key: KeyHeaders | null, context: SessionContext): Plan {
   const named = frame.header(jobQueueHeader, destination);
   let ofHandle = planHandle(named, context);
@@ -105,16 +105,16 @@ export function planKey(frame: Frame, destination: string, key: KeyHeaders | nul
  * write there.
  */
 function planHandle(queue: string | undefined, { exchanges }: SessionContext): Plan {
-  if (queue === lastHandle.queue) return lastHandle.lines;
+  if (queue === lastHandle.queue) return lastHandle.checks;
   if (queue === undefined || !isNamedQueue(queue)) return [];
   const states = resolveDestinations('SEND', statesOf(queue), { temporary: unresolvedTemporaryNames, exchanges });
   // The name of the states' queue is invalid, so no worker can write there either.
   if (states instanceof FrameError) return [];
   const role = 'job-handle';
-  const lines: Plan = states.map((destination) => ({ action: 'write', destination, createsNothing: true, role }));
+  const checks: Plan = states.map((destination) => ({ action: 'write', destination, createsNothing: true, role }));
   // A list can name an exchange, whose topic depends on the settings of the session's virtual host.
-  if (!isComposite(queue)) lastHandle = { queue, lines };
-  return lines;
+  if (!isComposite(queue)) lastHandle = { queue, checks };
+  return checks;
 }
 
 /** Returns the message with the key. Of a removal, only the duplicate id goes into the log. */

@@ -16,7 +16,7 @@ export interface NamedQueue {
    * The permissions to check. With `subscribeByName`, every client that uses the name gets the queue's messages, and so
    * needs the permission to read the queue.
    */
-  readonly lines: Plan;
+  readonly checks: Plan;
 }
 
 /** Null: the frame names no queue. */
@@ -30,14 +30,14 @@ export function findNamedQueue(
   const collected = context.broker.policyOf(queue).subscribedTopics?.map((topic) => DestinationPattern.parse(topic));
   // The queue's policy lacks `subscribeByName`. An operator may add it while the subscription lasts, so even borrowing
   // the name needs a permission.
-  if (collected === undefined) return { queue: null, lines: [{ action: 'borrowName', destination: queue }] };
-  const lines: Plan = [{ action: 'read', destination: queue }];
-  if (collected.length === 0) return { queue: null, lines };
+  if (collected === undefined) return { queue: null, checks: [{ action: 'borrowName', destination: queue }] };
+  const checks: Plan = [{ action: 'read', destination: queue }];
+  if (collected.length === 0) return { queue: null, checks };
   const missing = destinations.find((topic) => !collected.some((pattern) => pattern?.covers(topic) === true));
-  if (missing === undefined) return { queue, lines };
+  if (missing === undefined) return { queue, checks };
   // Only the queue's readers may learn what it collects.
   return (
-    context.check('SUBSCRIBE', lines) ??
+    context.check('SUBSCRIBE', checks) ??
     new FrameError({
       message: `SUBSCRIBE: x-queue-name names ${quoteForError(queue)}, which does not collect ${quoteForError(missing)}`,
       hint: 'Use another name, or ask an administrator to add the topic to `topics` in the policy of the queue.',

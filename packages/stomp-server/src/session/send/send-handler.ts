@@ -130,7 +130,7 @@ export class SendHandler {
     const stream = headers.kind === 'stream' ? unlimitedStream : readStreamDeclaration(frame);
     if (stream instanceof FrameError) return stream;
     const declared = planDeclarations(frame, destination, stream, context);
-    const denial = context.check('SEND', declared.lines);
+    const denial = context.check('SEND', declared.checks);
     if (denial !== null) return denial;
     if (headers.kind === 'stream') return { attributes: headers.attributes, declared, mayHaveKey: false };
 
@@ -156,8 +156,8 @@ export class SendHandler {
     if (key instanceof FrameError) return key;
     const action = key?.action ?? 'keep';
     if (action === 'ask') return this.#ask(frame, destination, key!.name);
-    const lines = planKey(frame, destination, key, context);
-    const refusal = context.check('SEND', lines);
+    const checks = planKey(frame, destination, key, context);
+    const refusal = context.check('SEND', checks);
     if (refusal !== null) return refusal;
 
     let message = key === null ? read : withKey(read, { action, name: key.name, alias: key.alias });
@@ -165,10 +165,10 @@ export class SendHandler {
       message = completeNamedSchedule(message, destination, context.broker);
     if (message instanceof FrameError) return message;
     const declarations = action === 'remove' ? null : declared;
-    if (lines.length === 0 || frame.header('transaction') === undefined)
+    if (checks.length === 0 || frame.header('transaction') === undefined)
       return this.#submit(frame, target, message, declarations);
-    // The lines for the key join the plan, because the COMMIT checks the plans of its SENDs again.
-    const plan = { ...target.plan, lines: [...target.plan.lines, ...lines] };
+    // The checks for the key join the plan, because the COMMIT checks the plans of its SENDs again.
+    const plan = { ...target.plan, checks: [...target.plan.checks, ...checks] };
     return this.#submit(frame, { plan, isScheduleCommand: target.isScheduleCommand }, message, declarations);
   }
 
@@ -192,7 +192,7 @@ export class SendHandler {
     if (asCanonical !== null && isRequested(asCanonical, frame)) return asCanonical;
 
     const plan = planSend(destination, context);
-    const refusal = context.check('SEND', plan.lines);
+    const refusal = context.check('SEND', plan.checks);
     if (refusal !== null) {
       const lesser = planKeyRequest(frame, plan, context);
       return lesser === null ? refusal : new SendTarget(frame, written, destinations, lesser, true, context);

@@ -13,17 +13,17 @@ export function planSend(destination: string, { access, restricted }: SessionCon
   // The subscribers of `Q` also get the messages of `A::Q`. If the sender may not write to `Q`, its message is
   // *withheld* from them. The queues of a composite share one message, which is withheld for all or for none. So if the
   // sender lacks the permission for only some `Q`, the SEND is refused.
-  const isWithheld = unqualified.length > 0 && unqualified.every((line) => findDenied(access, [line]) !== null);
+  const isWithheld = unqualified.length > 0 && unqualified.every((check) => findDenied(access, [check]) !== null);
   // Through `A::Q`, the consumers of `Q` would get a message that the policy of `Q` has not limited. A restricted user
   // must not do that, so its plan gets the action `moveTo`, which is closed to such users.
   const onward: Plan = restricted === null ? unqualified : unqualified.map(() => ({ action: 'moveTo', destination }));
-  const lines: Plan = [{ action: 'write', destination }, ...(isWithheld ? [] : onward)];
-  return { destination, lines, isWithheld, dependsOnBinding: access.owner !== null && destination.includes('::') };
+  const checks: Plan = [{ action: 'write', destination }, ...(isWithheld ? [] : onward)];
+  return { destination, checks, isWithheld, dependsOnBinding: access.owner !== null && destination.includes('::') };
 }
 
 /** What the headers of a SEND declare about its queues. */
 export interface DeclarationPlan {
-  readonly lines: Plan;
+  readonly checks: Plan;
   readonly stream: (StreamLimits & { readonly scope: DeclaringScope }) | null;
   readonly expiries: readonly Expiry[];
 }
@@ -36,14 +36,14 @@ export function planDeclarations(
   context: SessionContext,
 ): DeclarationPlan {
   const expiries = planExpiries(frame, destination, 'define', context);
-  if (limits === null) return { lines: [], stream: null, expiries };
+  if (limits === null) return { checks: [], stream: null, expiries };
   const queues = splitComposite(destination).filter(isNamedQueue);
   const permitsAll = (action: 'define' | 'redefine'): boolean => queues.every((one) => context.permits(action, one));
   // A user may be allowed to declare only new queues. Only the master knows whether a queue exists, so the request
   // carries the scope of the user's permission.
   const scope = permitsAll('redefine') ? 'any' : permitsAll('define') ? 'new' : 'none';
-  const lines = queues.map((queue) => ({ action: 'declare' as const, destination: queue }));
-  return { lines, stream: { ...limits, scope }, expiries };
+  const checks = queues.map((queue) => ({ action: 'declare' as const, destination: queue }));
+  return { checks, stream: { ...limits, scope }, expiries };
 }
 
 /** The requests for the frame's `x-expires`: one for each single queue for which the client may do the action. */

@@ -190,7 +190,7 @@ export class SubscribeHandler {
         ackTimeoutMs: attributes?.ackTimeoutMs || Infinity,
       };
     added.hasUnnamedTopics = splitComposite(destination).some((one) => hasWildcard(one) || isDurableQueue(one));
-    added.lines = parsed.lines;
+    added.checks = parsed.checks;
     this.submitUnsubscribes('all');
     this.#context.deliveries.add(added);
     if (options !== null && options.durableName !== null) this.#durableNames.set(added, options.durableName);

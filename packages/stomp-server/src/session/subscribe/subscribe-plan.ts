@@ -8,12 +8,12 @@ import type { ParsedSubscribe } from './subscribe.ts';
 
 /** What a SUBSCRIBE would do, as far as this node knows. */
 export function planSubscribe(request: ParsedSubscribe, context: SessionContext): Plan {
-  const { destination, options, stream, lines = [] } = request;
+  const { destination, options, stream, checks = [] } = request;
   const name = options?.durableName ?? null;
   const change = name === null ? 'new' : changeOf(request, context);
   const queue = name === null || change === 'new' ? destination : durableQueueName(name);
   return [
-    ...lines,
+    ...checks,
     { action: 'read', destination },
     ...(change === 'new' ? [] : [{ action: change === 'none' ? 'share' : 'end', destination: queue } as const]),
     ...(stream === undefined ? [] : [{ action: 'declare', destination: queue } as const]),
@@ -32,8 +32,8 @@ export function findSessionRefusal(context: SessionContext, access: Access): Fra
 }
 
 /** What must hold as long as a subscription lasts. */
-function planContinuation({ destination, lines = [] }: Pick<ParsedSubscribe, 'destination' | 'lines'>): Plan {
-  return [...lines, { action: 'read', destination } as const].map((line) => ({ ...line, createsNothing: true }));
+function planContinuation({ destination, checks = [] }: Pick<ParsedSubscribe, 'destination' | 'checks'>): Plan {
+  return [...checks, { action: 'read', destination } as const].map((check) => ({ ...check, createsNothing: true }));
 }
 
 /**

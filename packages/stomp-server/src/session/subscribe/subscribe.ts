@@ -57,7 +57,7 @@ export interface ParsedSubscribe {
   /** See `SubscriptionShape`. */
   readonly hasQueueName?: boolean;
   /** What the frame needs besides the permissions for its destination. */
-  readonly lines?: Plan | undefined;
+  readonly checks?: Plan | undefined;
   /** The limits of the stream that it declares. */
   readonly stream?: StreamLimits;
 }
@@ -120,7 +120,7 @@ export function readSubscribe(frame: Frame, context: SessionContext): ParsedSubs
     hasRouting,
     isWorker: asked.isWorker,
     hasQueueName: asked.queueName !== null && asked.subscriptionName === null,
-    lines: named?.lines,
+    checks: named?.checks,
   };
   return withStreamHeaders(parsed, source);
 }

@@ -100,8 +100,8 @@ export class Subscription {
    * does not get that message, so the next message reports the gap.
    */
   owesGap = false;
-  /** See `ParsedSubscribe.lines`. */
-  lines: Plan | undefined = undefined;
+  /** See `ParsedSubscribe.checks`. */
+  checks: Plan | undefined = undefined;
   /** The unacknowledged messages of the whole session. */
   readonly #byAckId: TransitMap<string, UnacknowledgedMessage>;
   /**

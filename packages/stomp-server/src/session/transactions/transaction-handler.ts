@@ -131,7 +131,7 @@ export class TransactionHandler {
     const isCurrent = generation === this.#context.access.generation;
     const refusal = this.#context.check(
       'COMMIT: SEND',
-      plans.flatMap(({ lines, dependsOnBinding }) => (isCurrent && !dependsOnBinding ? [] : lines)),
+      plans.flatMap(({ checks, dependsOnBinding }) => (isCurrent && !dependsOnBinding ? [] : checks)),
     );
     return refusal && refusal.with({ hint: 'The transaction had no effect.' });
   }
