@@ -29,7 +29,10 @@ function limited(policy: Partial<DestinationPolicy>, options: Partial<BrokerOpti
   return new Bench({ filterOf, hasQueueLimits: () => true, policyOf, ...options });
 }
 
-/** Each SEND has a session of its own, because a refusal ends one. */
+/**
+ * Returns one SEND for each character of `bodies`. Each has a session of its own, because a refusal ends a session. The
+ * session is named after the body.
+ */
 function sends(destination: string, bodies: string): UnsentRequest[] {
   return bodies.split('').map((body) => send(body, destination, body));
 }
@@ -46,8 +49,10 @@ function depths(bench: Bench): string[] {
     .toSorted();
 }
 
-const refused = (lines: readonly string[]): string =>
-  lines.flatMap((line) => /^(\w+) queue-full/.exec(line)?.[1] ?? []).join('');
+/** Returns the sessions whose requests were refused because a queue is full. */
+function refusedSessions(effects: Parameters<typeof replies>[0]): string[] {
+  return replies(effects).flatMap((reply) => /^(\w+) queue-full/.exec(reply)?.[1] ?? []);
+}
 
 t.test('a limit of waiting messages drops none that a consumer has room for', async (t) => {
   for (const limit of [{ maxMessages: 3 }, { maxMessages: Infinity, maxBytes: 15 }]) {
@@ -65,21 +70,22 @@ t.test('a limit of waiting messages refuses none that a consumer has room for, a
   for (const limit of [{ maxMessages: 3 }, { maxMessages: Infinity, maxBytes: 15 }]) {
     const bench = limited({ ...limit, whenFull: 'reject', countUnacknowledged: false });
     bench.do(subscribe('c', 1, queue, 4));
-    t.equal(refused(replies(bench.do(...sends(queue, '12345678')))), '8');
+    t.same(refusedSessions(bench.do(...sends(queue, '12345678'))), ['8']);
     bench.do(subscribe('d', 1, queue, 4));
     bench.changeMaster();
-    const [five, four] = [commit('t', ...Array<string>(5).fill(queue)), commit('u', ...Array<string>(4).fill(queue))];
-    t.equal(refused(replies(bench.do(five, four))), 't');
+    const five = commit('five', ...Array<string>(5).fill(queue));
+    const four = commit('four', ...Array<string>(4).fill(queue));
+    t.same(refusedSessions(bench.do(five, four)), ['five']);
     bench.do(end('c', 'lost'), end('d', 'lost'));
     t.same(depths(bench), ['q 11'], 'returned messages stay');
-    t.equal(refused(replies(bench.do(...sends(queue, '9')))), '9');
+    t.same(refusedSessions(bench.do(...sends(queue, '9'))), ['9']);
   }
 });
 
 t.test('a consumer that takes no message does not keep the queue open', async (t) => {
   const bench = limited({ whenFull: 'reject', countUnacknowledged: false });
   bench.do(subscribe('c', 1, queue, 100, 1 << 20, { selector: 'x' }));
-  t.equal(refused(sends(queue, '12345').flatMap((one) => replies(bench.do(one)))), '45');
+  t.same(refusedSessions(sends(queue, '12345').flatMap((one) => bench.do(one))), ['4', '5']);
 });
 
 function rejecting(selector = '', options: Partial<BrokerOptions> = {}): Bench {
@@ -94,20 +100,23 @@ t.test('a message that a full queue refuses for its topic reaches nobody', async
   const bench = rejecting();
   bench.do(subscribe('s', 1, topic));
   const effects = bench.do(...sends(topic, '1234'), send('5', topic, '5', { persistence: 'no' }));
-  t.equal(refused(replies(effects)), '45');
+  t.same(refusedSessions(effects), ['4', '5']);
   t.same(deliveries(effects), ['s/1 1', 's/1 2', 's/1 3']);
   bench.changeMaster();
-  const later = bench.do(commit('t', '/queue/other', topic), send('u', `/queue/other,${topic}`, 'u'));
-  t.same([refused(replies(later)), deliveries(later)], ['tu', []]);
+  const later = bench.do(commit('transaction', '/queue/other', topic), send('composite', `/queue/other,${topic}`, 'u'));
+  t.same(refusedSessions(later), ['transaction', 'composite']);
+  t.same(deliveries(later), []);
   t.same(depths(bench), ['other 3', 'q 3']);
   bench.do(settle('c', 1, 'ack', tags(bench.do(subscribe('c', 1, queue)))));
-  t.equal(refused(replies(bench.do(commit('v', topic, topic, queue, topic), commit('w', topic, topic, queue)))), 'v');
+  const four = commit('four', topic, topic, queue, topic);
+  const three = commit('three', topic, topic, queue);
+  t.same(refusedSessions(bench.do(four, three)), ['four']);
 });
 
 t.test('a full queue refuses only the messages that it selects', async (t) => {
   const bench = rejecting('x');
   bench.do(...sends(queue, '123'));
-  t.equal(refused(replies(bench.do(...sends(topic, 'xy')))), 'x');
+  t.same(refusedSessions(bench.do(...sends(topic, 'xy'))), ['x']);
   t.same(depths(bench), ['other 1', 'q 3']);
 });
 
@@ -130,8 +139,10 @@ t.test('no queue misses the messages of a refused transaction', async (t) => {
   const collectors = (): Collector[] => [{ queue, topic, selector: '' }];
   const bench = limited({ whenFull: 'reject' }, { collectors, onTopicDrop: () => void drops++ });
   bench.do(...sends(queue, '123'));
-  t.same([refused(replies(bench.do(commit('t', topic, queue)))), drops], ['t', 0]);
-  t.same([refused(replies(bench.do(commit('u', topic)))), drops], ['', 1]);
+  t.same(refusedSessions(bench.do(commit('both', topic, queue))), ['both']);
+  t.equal(drops, 0);
+  t.same(refusedSessions(bench.do(commit('topic', topic))), []);
+  t.equal(drops, 1);
 });
 
 const [virtualQueue, virtualTopic] = ['/queue/Consumer.A.VirtualTopic.x', '/topic/VirtualTopic.x'];

@@ -34,7 +34,7 @@ export class EdgeParts implements EdgeContext {
   readonly outbox: NodeOutbox = new NodeOutbox();
   readonly turns: TurnList<BrokerEffect[]>;
   readonly turnBudget: TurnBudget = new TurnBudget(deliveriesPerTurn);
-  readonly mergeRoom: MergeRoom = new MergeRoom(() => this.state.messages.streams.filled.size);
+  readonly mergeRoom: MergeRoom = new MergeRoom(() => this.state.messages.streams.nonEmpty.size);
   readonly freeze: WindowFreeze = { isOn: false };
   /** See `NodePressure`. */
   refusesConsumers = false;

@@ -101,7 +101,7 @@ function checkStreamStore({ queues, messages: { streams }, copies }: ReplicatedS
   for (const queue of queues.values()) {
     assert(queue.isStream === streams.isStream(queue.name), 'a queue does not know whether it is a stream');
     if (!queue.isStream || queue.list.length === 0) continue;
-    assert(streams.filled.has(queue), 'a stream with messages is not listed');
+    assert(streams.nonEmpty.has(queue), 'a stream with messages is not listed');
     assert(!streams.isEnabled || queue.list.lastPosition <= streams.end, 'a stream has a message beyond the end');
   }
   assert(streams.ordered.size <= copies.size, 'messages wait behind a copy that is done');

@@ -96,8 +96,7 @@ export class SelectorScan<T extends InspectionClient> {
     const record = this.#port.payload(position) ?? this.#cache.get(position);
     if (record === undefined) {
       this.#waiting.add(requester);
-      this.#request(queue, position);
-      list.find(position);
+      this.#readAhead(queue);
       return cursorDecision.wait;
     }
     if (!this.mayStep(requester)) return cursorDecision.wait;
@@ -129,8 +128,17 @@ export class SelectorScan<T extends InspectionClient> {
     for (const queue of waiting) this.#wake(queue);
   }
 
-  /** Requests the record of the message that the list has found, and those of the free messages behind it. */
-  #request({ list }: Queue, first: LogPosition): void {
+  /**
+   * Requests the record of the message that the list has found, and those of the free messages behind it. The search
+   * for these messages moves the list's cursor, which the dispatcher shares, so the cursor is moved back afterwards.
+   */
+  #readAhead(queue: Queue): void {
+    const cursorPosition = queue.list.position;
+    this.#requestBatch(queue, cursorPosition);
+    queue.list.find(cursorPosition);
+  }
+
+  #requestBatch({ list }: Queue, first: LogPosition): void {
     if (this.#requested.has(first) || this.#requestedBytes >= requestedBytesMax) return;
     const { priority } = list;
     const positions: LogPosition[] = [];

@@ -10,7 +10,7 @@ const examinedPerTurn = 1000;
 interface Subscribed {
   readonly pattern: DestinationPattern | undefined;
   /** The matching queues that may still hold messages from other brokers for the subscribers. */
-  readonly filled: Set<string>;
+  readonly nonEmpty: Set<string>;
   /** See `LocalDemand.except`. */
   readonly except: Set<string>;
   /** The names that may still have to be added to `except`; null: `except` is complete. */
@@ -54,7 +54,8 @@ export class PatternDemand {
 
   /** A message from another broker has been proposed for the queue. */
   noteArrival(queue: string): void {
-    for (const { pattern, filled } of this.#subscribed.values()) if (pattern?.covers(queue) === true) filled.add(queue);
+    for (const { pattern, nonEmpty } of this.#subscribed.values())
+      if (pattern?.covers(queue) === true) nonEmpty.add(queue);
   }
 
   demandFor(text: string): LocalDemand | null {
@@ -77,11 +78,11 @@ export class PatternDemand {
 
   /** `isArriving`: whether messages for the queue are in flight in the log. */
   freeCapacityOf(text: string, isArriving: (queue: string) => boolean): number {
-    const filled = this.#subscribed.get(text)?.filled;
+    const nonEmpty = this.#subscribed.get(text)?.nonEmpty;
     let free = this.totalCapacityOf(text);
-    for (const queue of filled ?? []) {
+    for (const queue of nonEmpty ?? []) {
       const messages = this.#countDeliverable(queue);
-      if (messages === 0 && !isArriving(queue)) filled!.delete(queue);
+      if (messages === 0 && !isArriving(queue)) nonEmpty!.delete(queue);
       free -= messages;
       if (free <= 0) return 0;
     }
@@ -120,7 +121,7 @@ export class PatternDemand {
 
   #add(text: string): Subscribed {
     const pattern = DestinationPattern.parse(text);
-    const one: Subscribed = { pattern, filled: new Set(), except: new Set(), search: this.#candidates(text) };
+    const one: Subscribed = { pattern, nonEmpty: new Set(), except: new Set(), search: this.#candidates(text) };
     const mayStart = !this.isSearching;
     this.#subscribed.set(text, one);
     if (mayStart) this.#search(one);

@@ -25,14 +25,24 @@ export class AccountStart {
     const { options, proposer, state, now } = this.#ports;
     const { streams } = state.messages;
     if (!this.hasWork || !hasFeature(options, 'accounts')) return;
-    const hasOrigin = hasFeature(options, 'streamRecords');
-    if (!hasOrigin && (this.#proposed === 'accounts' || (state.accounts.isEnabled && streams.isEnabled))) return;
-    const [begin, time] = [new ByteWriter(0), new ByteWriter(0)];
-    writeBeginAccounts(begin);
-    writeStreamTime(time, now());
-    const commands = [hasOrigin ? beginRecordsCommand(originOfRun(options.run)) : begin.view(0, begin.length)];
+    const supportsOrigin = hasFeature(options, 'streamRecords');
+    const hasBegunAccounts = this.#proposed === 'accounts' || (state.accounts.isEnabled && streams.isEnabled);
+    if (hasBegunAccounts && !supportsOrigin) return;
+    const commands = [supportsOrigin ? beginRecordsCommand(originOfRun(options.run)) : beginAccountsCommand()];
     // After an upgrade, topics may have retained messages for which the log has no time. Their age counts from now.
-    if (streams.filled.size > 0 && !streams.isEnabled) commands.push(time.view(0, time.length));
-    if (proposer.propose(commands) !== null) this.#proposed = hasOrigin ? 'origin' : 'accounts';
+    if (streams.nonEmpty.size > 0 && !streams.isEnabled) commands.push(streamTimeCommand(now()));
+    if (proposer.propose(commands) !== null) this.#proposed = supportsOrigin ? 'origin' : 'accounts';
   }
+}
+
+function beginAccountsCommand(): Uint8Array {
+  const writer = new ByteWriter(0);
+  writeBeginAccounts(writer);
+  return writer.view(0, writer.length);
+}
+
+function streamTimeCommand(nowMs: number): Uint8Array {
+  const writer = new ByteWriter(0);
+  writeStreamTime(writer, nowMs);
+  return writer.view(0, writer.length);
 }

@@ -47,7 +47,7 @@ export function* liveMessages(state: ReplicatedState): Iterable<LiveMessage> {
 function* streamMessages({ queues, links, copies, messages: { streams } }: ReplicatedState): Iterable<LiveMessage> {
   const merge = new QueueMerge();
   const next = new Map<string, number>();
-  for (const name of Array.from(streams.filled, (queue) => queue.name).toSorted()) merge.add(name, 0);
+  for (const name of Array.from(streams.nonEmpty, (queue) => queue.name).toSorted()) merge.add(name, 0);
   // Several streams can share a record, so each continues behind its own last message.
   const fromOf = (name: string): number => next.get(name) ?? 0;
   for (let queue = merge.step(queues, fromOf); queue !== null; queue = merge.step(queues, fromOf)) {

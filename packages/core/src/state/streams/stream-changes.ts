@@ -14,7 +14,7 @@ export function beginStreams({ messages, copies, applied }: ReplicatedState): vo
   streams.end = applied;
   // Topics have retained messages before streams were enabled, and nothing shows which of those they have removed. So
   // everything before a topic's oldest message counts as removed.
-  for (const { name, list } of [...streams.filled].toSorted((one, other) => (one.name < other.name ? -1 : 1)))
+  for (const { name, list } of [...streams.nonEmpty].toSorted((one, other) => (one.name < other.name ? -1 : 1)))
     if (list.findFrom(0)) streams.noteRemoved(name, list.position - 1);
 }
 

@@ -48,8 +48,7 @@ export class StreamStore {
 
   // The rest follows from the declarations and the queues, or is not replicated.
   readonly declared: ReadonlySet<string> = this.records.declared;
-  /** The streams that have messages. */
-  readonly filled: Set<Queue> = new Set();
+  readonly nonEmpty: Set<Queue> = new Set();
   watcher: StreamWatcher | null = null;
   /** Called on the master when a stream begins, ends, gets a message (`isAdded`) or loses its last one. */
   onActivity: ((queue: string, isAdded: boolean) => void) | null = null;
@@ -102,11 +101,11 @@ export class StreamStore {
   count(queue: Queue, messages: number): void {
     if (messages < 0) {
       if (queue.list.length > 0 && queue.isStream) return;
-      this.filled.delete(queue);
+      this.nonEmpty.delete(queue);
       this.onActivity?.(queue.name, false);
       return;
     }
-    if (queue.list.length === messages && messages > 0) this.filled.add(queue);
+    if (queue.list.length === messages && messages > 0) this.nonEmpty.add(queue);
     this.watcher?.onGrown(queue.name);
     this.onActivity?.(queue.name, true);
   }
