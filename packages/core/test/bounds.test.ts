@@ -47,7 +47,7 @@ const after = (delayMs: number, repeat = 0) => ({ schedule: { delayMs, periodMs:
 const countReceipts = (effects: readonly Effect[]): number =>
   replies(effects).filter((one) => !one.includes(' ')).length;
 
-function exchange(of: string, tag: number, ...sends: (readonly [destination: string, bytes: number])[]): UnsentRequest {
+function swap(of: string, tag: number, ...sends: (readonly [destination: string, bytes: number])[]): UnsentRequest {
   return {
     type: 'commit',
     session: session(of),
@@ -160,10 +160,10 @@ t.test('a transaction that frees as much as it adds passes every limit', async (
     isDiskFull = true;
     t.ok(refusalOf(bench.do(sendBytes('p', from, 1))), `${name}: it is full`);
     const [held] = tags(bench.do(subscribe('greedy', 1, from, 1)));
-    t.ok(refusalOf(bench.do(exchange('greedy', held!, [from, kibibyte], [from, 1]))), `${name}: growth is refused`);
+    t.ok(refusalOf(bench.do(swap('greedy', held!, [from, kibibyte], [from, 1]))), `${name}: growth is refused`);
     const [first, ...rest] = tags(bench.do(end('greedy', 'clean'), subscribe('w', 1, from)));
-    const effects = bench.do(exchange('w', first!, [from, kibibyte]));
-    effects.push(...bench.do(...[...rest, ...tags(effects)].map((tag) => exchange('w', tag, [to, 300]))));
+    const effects = bench.do(swap('w', first!, [from, kibibyte]));
+    effects.push(...bench.do(...[...rest, ...tags(effects)].map((tag) => swap('w', tag, [to, 300]))));
     t.same([countReceipts(effects), depthOf(bench, from), depthOf(bench, to)], [11, 0, 10], name);
   }
 });
@@ -173,14 +173,14 @@ t.test(
   async (t) => {
     const bench = new Bench({ indexBytesMax: indexBytesOf(100, 1) });
     const held = tags(bench.do(...times(100, () => sendBytes('p', '/queue/q', 1)), subscribe('w', 1, '/queue/q')));
-    t.equal(countReceipts(bench.do(...held.map((tag) => exchange('w', tag, [`/queue/${tag}`, 1])))), 64);
+    t.equal(countReceipts(bench.do(...held.map((tag) => swap('w', tag, [`/queue/${tag}`, 1])))), 64);
 
     let [reason, room] = [null as string | null, { capacityBytes: Infinity, spareBytes: 2500 }];
     const full = new Bench({ sendsRefused: () => reason, diskRoom: () => room });
     const work = (worker: string): number =>
       countReceipts(
         full.do(
-          ...tags(full.do(subscribe(worker, 1, '/queue/q'))).map((tag) => exchange(worker, tag, ['/queue/to', 1000])),
+          ...tags(full.do(subscribe(worker, 1, '/queue/q'))).map((tag) => swap(worker, tag, ['/queue/to', 1000])),
         ),
       );
     full.do(...times(10, () => sendBytes('p', '/queue/q', 1000)));

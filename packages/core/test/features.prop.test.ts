@@ -15,7 +15,7 @@ const ack = { do: 'settle', by: 0, which: 0, first: 0, count: 1, outcome: 'ack' 
 /**
  * A transaction that sends to a full queue and acknowledges one of its messages. Random steps seldom reach this case.
  */
-const exchangeInFullQueue: Step[] = [
+const swapInFullQueue: Step[] = [
   { do: 'subscribe', to: '/queue/short', ...base, disturbed: null },
   send,
   send,
@@ -55,7 +55,7 @@ function jobsAfterLosses(losses: number): Step[] {
   return [toA, toA, ...Array.from({ length: losses }, () => loss).flat(), { ...timed, prefetch: 2 }];
 }
 const examples = [
-  exchangeInFullQueue,
+  swapInFullQueue,
   nackOfTopicInRefusedCommit,
   ackForNextMaster,
   returnBeforeGroupOfStalled,

@@ -68,7 +68,7 @@ t.test('a repeated job that fills its host runs, and its dead letters take no fu
   t.equal(run('ack'), 1);
 });
 
-t.test('dead letters do not renew the credit of transactions', async (t) => {
+t.test('dead letters do not renew the overdraft of transactions', async (t) => {
   const bench = new Bench({ indexBytesMax: indexBytesOf(100, 1) });
   bench.do(...times(100, () => send('p', '/queue/q', 'x')));
   const queues = times(20, (i) => `/queue/to.${i}`);

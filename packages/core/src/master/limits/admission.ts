@@ -24,7 +24,7 @@ import {
 } from './bounds.ts';
 import type { HostOwner, Owner, Resource } from './bounds.ts';
 import { ClosedHosts } from './closed-hosts.ts';
-import { Credit } from './overdraft.ts';
+import { Overdraft } from './overdraft.ts';
 import { ForwardLimits } from './forward-limits.ts';
 import { NetCost } from './net-cost.ts';
 import type { PricedMessage, PricingPorts } from './net-cost.ts';
@@ -34,8 +34,8 @@ import { ReachedBounds } from './reached-bounds.ts';
 import type { ReachedBound } from './reached-bounds.ts';
 import { Reservations } from './reservations.ts';
 
-/** The number of empty queues in each virtual host that may get messages beyond the limits: see `#passesOnCredit`. */
-const openedOnCreditMax = 64;
+/** The number of empty queues in each virtual host that may get messages beyond the limits: see `#passesAsOverdraft`. */
+const overdrawnQueuesMax = 64;
 
 const broker: Owner = { kind: 'broker' };
 const declarations: Owner = { kind: 'declarations' };
@@ -65,8 +65,8 @@ export interface Fullness {
  * Decides whether commands may enter the log (ADR 0035). Commands in flight count as applied.
  *
  * An *owner* is a part of the broker with bounds of its own, such as a virtual host or all streams together. Only a
- * request that would make an owner grow beyond a bound is refused. An *exchange* is a request that also removes
- * something (`NetCost.isExchange`), such as a transaction with an ACK and a SEND. If an exchange frees as much as it
+ * request that would make an owner grow beyond a bound is refused. A *swap* is a request that also removes
+ * something (`NetCost.isSwap`), such as a transaction with an ACK and a SEND. If a swap frees as much as it
  * adds, it passes in a full broker.
  */
 export class CostAdmission {
@@ -78,10 +78,10 @@ export class CostAdmission {
   readonly #options: BrokerOptions;
   readonly #pricing: PricingPorts;
   readonly #reader: SequencedMessageReader;
-  readonly #ofExchanges: Credit;
-  readonly #ofSchedules: Credit;
+  readonly #swapOverdraft: Overdraft;
+  readonly #scheduleOverdraft: Overdraft;
   readonly #refused: ReachedBounds;
-  /** The bytes that exchanges and links have written to a full disk since the measurement `room`. */
+  /** The bytes that swaps and links have written to a full disk since the measurement `room`. */
   #spent: { readonly room: DiskRoom | null; readonly bytes: number } = { room: null, bytes: 0 };
 
   constructor(
@@ -95,8 +95,8 @@ export class CostAdmission {
     this.#options = options;
     this.closedHosts = new ClosedHosts(state);
     this.#pricing = { state, options, opening: this.reservations.opening, isDeclaring, closedHosts: this.closedHosts };
-    this.#ofExchanges = new Credit(this.#pricing);
-    this.#ofSchedules = new Credit(this.#pricing);
+    this.#swapOverdraft = new Overdraft(this.#pricing);
+    this.#scheduleOverdraft = new Overdraft(this.#pricing);
     this.#refused = new ReachedBounds(options.monotonicMs);
     this.#reader = new SequencedMessageReader(names);
     this.queues = new QueueLimits(state, options, consumers, this.reservations.queues);
@@ -139,7 +139,7 @@ export class CostAdmission {
     if (!(cost instanceof NetCost)) return cost;
     const refusal = this.#refusalOf(cost, 'request');
     if (refusal === null) this.#noteRoom(cost);
-    else if (!cost.isExchange || !this.#passesOnCredit(cost)) return refusal;
+    else if (!cost.isSwap || !this.#passesAsOverdraft(cost)) return refusal;
     return this.#accept(cost, index);
   }
 
@@ -160,28 +160,28 @@ export class CostAdmission {
       this.#noteRoom(cost);
       return this.#accept(cost, Infinity);
     }
-    if (this.#ofSchedules.exceeds(host, 0))
-      return cost.isExchange && this.#passesOnCredit(cost) ? this.#accept(cost, Infinity) : refusal;
+    if (this.#scheduleOverdraft.exceeds(host, 0))
+      return cost.isSwap && this.#passesAsOverdraft(cost) ? this.#accept(cost, Infinity) : refusal;
     const [opened, { size = 0 }] = [this.#openedQueuesOf(cost), this.#reader.read(command) ?? {}];
     for (const queue of opened) cost.waiveOpening(queue, size);
     if (this.#refusalOf(cost, 'request') !== null) return refusal;
-    this.#ofSchedules.add(host, opened);
+    this.#scheduleOverdraft.add(host, opened);
     return this.#accept(cost, Infinity);
   }
 
   /**
    * Whether the declaration is admitted even beyond the limits. A worker must be able to drain a queue with messages,
    * also if it sends `x-expires`, or binds the queue of a virtual topic by subscribing. Such a declaration costs less
-   * than the queue, for which the limits had room. A queue that was filled beyond the limits (`Credit`) does not
+   * than the queue, for which the limits had room. A queue that was filled beyond the limits (`Overdraft`) does not
    * qualify.
    */
   isPaidFor({ kind, queue }: Declaration): boolean {
     const isOfWorker = kind === 'expiry' || (kind === 'binding' && isNamedQueue(queue));
     if (!isOfWorker || (this.#state.queues.get(queue)?.list.length ?? 0) === 0) return false;
-    return !this.#ofExchanges.has(queue) && !this.#ofSchedules.has(queue);
+    return !this.#swapOverdraft.has(queue) && !this.#scheduleOverdraft.has(queue);
   }
 
-  /** Like `admit`, but it reserves nothing, and lets nothing pass on credit (`#passesOnCredit`). */
+  /** Like `admit`, but it reserves nothing, and allows no overdraft (`#passesAsOverdraft`). */
   check(cost: NetCost): Refusal | null {
     return this.#refusalOf(cost, 'request');
   }
@@ -394,15 +394,15 @@ export class CostAdmission {
   }
 
   /**
-   * Whether a request that leads to more room may be written although the disk is full: an exchange that frees as much
+   * Whether a request that leads to more room may be written although the disk is full: a swap that frees as much
    * as it adds, or a message from a link while this broker is itself full of messages for other brokers
    * (`ForwardLimits.allowanceOf`). The disk gets the freed bytes back only after a compaction, so such writes are
    * limited to `spareBytes`.
    */
-  #fitsOnFullDisk({ isExchange, all, writtenBytes }: NetCost, kind: CostKind): boolean {
+  #fitsOnFullDisk({ isSwap, all, writtenBytes }: NetCost, kind: CostKind): boolean {
     if (this.#options.isWitnessFull()) return false;
     const makesRoom =
-      kind === 'received' ? this.forwards.allowanceOf(broker, 'storeBytes') > 0 : isExchange && all.storeBytes <= 0;
+      kind === 'received' ? this.forwards.allowanceOf(broker, 'storeBytes') > 0 : isSwap && all.storeBytes <= 0;
     return makesRoom && this.#spentBytes + writtenBytes <= this.#options.diskRoom().spareBytes;
   }
 
@@ -411,23 +411,23 @@ export class CostAdmission {
   }
 
   /**
-   * Whether an exchange that the limits have refused passes *on credit*. A worker may acknowledge one message and send
+   * Whether a swap that the limits have refused passes as an *overdraft*. A worker may acknowledge one message and send
    * its result to an empty queue. That first message costs more than the worker frees, because it pays for the queue
-   * too, and no consumer can make room in an empty queue. So exchanges may fill a few empty queues beyond the limits.
+   * too, and no consumer can make room in an empty queue. So swaps may fill a few empty queues beyond the limits.
    */
-  #passesOnCredit(cost: NetCost): boolean {
+  #passesAsOverdraft(cost: NetCost): boolean {
     const opened = this.#openedQueuesOf(cost);
-    if (opened.length === 0 || opened.length > openedOnCreditMax) return false;
+    if (opened.length === 0 || opened.length > overdrawnQueuesMax) return false;
     const host = hostOf(opened[0]!);
-    if (this.#ofExchanges.exceeds(host, openedOnCreditMax - opened.length)) return false;
+    if (this.#swapOverdraft.exceeds(host, overdrawnQueuesMax - opened.length)) return false;
     for (const queue of opened) cost.waiveOpening(queue, 0);
     if (this.#refusalOf(cost, 'request') !== null) return false;
-    this.#ofExchanges.add(host, opened);
+    this.#swapOverdraft.add(host, opened);
     return true;
   }
 
   /**
-   * Returns the empty queues that get messages, without streams. A stream gets no credit, because its readers never
+   * Returns the empty queues that get messages, without streams. A stream gets no overdraft, because its readers never
    * free the room again.
    */
   #openedQueuesOf({ opened }: NetCost): readonly string[] {
@@ -437,7 +437,7 @@ export class CostAdmission {
   }
 
   #accept(cost: NetCost, index: number): null {
-    if (cost.isExchange) this.#noteWritten(cost);
+    if (cost.isSwap) this.#noteWritten(cost);
     this.reservations.add(cost, index);
     return null;
   }
@@ -448,13 +448,13 @@ export class CostAdmission {
   }
 
   /**
-   * Clears the credit of a host when a request has put bytes into an empty queue there, without credit and without
+   * Clears the overdraft of a host when a request has put bytes into an empty queue there, without an overdraft and without
    * removing anything. That shows that the host has room again.
    */
-  #noteRoom({ all, opened, isExchange }: NetCost): void {
-    if (opened === null || isExchange || all.bytes === 0) return;
+  #noteRoom({ all, opened, isSwap }: NetCost): void {
+    if (opened === null || isSwap || all.bytes === 0) return;
     for (const queue of opened)
-      for (const credit of [this.#ofExchanges, this.#ofSchedules]) credit.forget(hostOf(queue));
+      for (const overdraft of [this.#swapOverdraft, this.#scheduleOverdraft]) overdraft.forget(hostOf(queue));
   }
 }
 

@@ -92,7 +92,7 @@ export class NetCost {
   /** The bytes that the log must write, whatever the commands free. */
   writtenBytes = 0;
   /** The commands also remove messages or a schedule. */
-  isExchange = false;
+  isSwap = false;
   readonly #ports: PricingPorts;
 
   constructor(ports: PricingPorts) {
@@ -126,14 +126,14 @@ export class NetCost {
     this.destination ||= destination;
     this.writtenBytes += size + count * recordOverheadBytes;
     if (attributes?.key?.action === 'remove') {
-      this.isExchange ||= known?.keys?.positionOf(attributes.key.name) !== undefined;
+      this.isSwap ||= known?.keys?.positionOf(attributes.key.name) !== undefined;
       return this;
     }
     if (attributes?.key !== undefined && !waits) this.#addKey(destination, attributes.key, host);
     if (attributes?.schedule?.named !== undefined) {
       const old = findNamesake(state.messages, destination, attributes);
       const isRemoval = isScheduleRemoval(attributes.schedule);
-      this.isExchange ||= old !== undefined;
+      this.isSwap ||= old !== undefined;
       // A schedule that replaces another pays only for its growth. If the new schedule is smaller, the difference is
       // not subtracted, because several commands in flight can replace the same schedule, and each would subtract it.
       const addedBytes =
@@ -181,7 +181,7 @@ export class NetCost {
       // to free the record.
       recordBytes += isShared ? Math.floor(size / state.messages.countHolders(position)) : size;
     }
-    this.isExchange ||= messages > 0;
+    this.isSwap ||= messages > 0;
     this.all.addMessages(-messages, -recordBytes, queue.overheadBytes, 0);
     this.#hostOf(name)?.addMessages(-messages, -bytes, queue.overheadBytes, 0);
     if (keyBytes > 0) for (const cost of [this.all, this.#hostOf(name)]) if (cost !== null) cost.heapBytes -= keyBytes;
@@ -211,12 +211,12 @@ export class NetCost {
   }
 
   /**
-   * Lowers the cost of a request that may fill an empty queue beyond the limits (`Credit`). It subtracts what the queue
+   * Lowers the cost of a request that may fill an empty queue beyond the limits (`Overdraft`). It subtracts what the queue
    * itself costs, and the index entry and overhead of the queue's first message. The broker still pays for the
    * message's record.
    *
    * A virtual host pays for a message's bytes once for each queue, and `bytes` is subtracted from that cost. The run of
-   * a schedule passes the size of its message here, and an exchange passes 0.
+   * a schedule passes the size of its message here, and a swap passes 0.
    */
   waiveOpening(queue: string, bytes: number): void {
     this.all.addMessages(-1, 0, overheadBytesOf(queue), -1, queue);

@@ -3,7 +3,7 @@ import { hostOf } from '@lockstep/kernel';
 import { countLeft } from '../../model/queue-account.ts';
 import type { PricingPorts } from './net-cost.ts';
 
-interface Loan {
+interface OverdrawnQueue {
   readonly queue: string;
   /** The number of dead letters in the queue's account when the queue was filled. */
   readonly deadLettered: number;
@@ -16,9 +16,9 @@ interface Loan {
  * Each queue counts until consumers have emptied it. If one of its messages becomes a dead letter, that
  * frees no room, so the queue then counts until its dead letter queue is empty as well.
  */
-export class Credit {
+export class Overdraft {
   readonly #ports: PricingPorts;
-  readonly #loans = new Map<string, Loan[]>();
+  readonly #queuesByHost = new Map<string, OverdrawnQueue[]>();
 
   constructor(ports: PricingPorts) {
     this.#ports = ports;
@@ -26,37 +26,39 @@ export class Credit {
 
   /** Whether more than `max` queues of the host still take room. */
   exceeds(host: string, max: number): boolean {
-    const loans = this.#loans.get(host) ?? [];
+    const overdrawn = this.#queuesByHost.get(host) ?? [];
     // One run of a schedule can fill thousands of queues, so the loop ends as soon as the answer is known.
-    for (let i = loans.length - 1, open = 0; i >= 0 && open <= max; i--) {
-      if (this.#isOpen(loans[i]!)) open++;
-      else loans.splice(i, 1);
+    for (let i = overdrawn.length - 1, open = 0; i >= 0 && open <= max; i--) {
+      if (this.#takesRoom(overdrawn[i]!)) open++;
+      else overdrawn.splice(i, 1);
     }
-    return loans.length > max;
+    return overdrawn.length > max;
   }
 
   has(queue: string): boolean {
-    return this.#loans.get(hostOf(queue))?.some((loan) => loan.queue === queue) === true;
+    return this.#queuesByHost.get(hostOf(queue))?.some((one) => one.queue === queue) === true;
   }
 
   add(host: string, queues: readonly string[]): void {
     const added = queues.map((queue) => ({ queue, deadLettered: this.#deadLetteredOf(queue) }));
-    this.#loans.set(host, [...(this.#loans.get(host) ?? []), ...added]);
+    this.#queuesByHost.set(host, [...(this.#queuesByHost.get(host) ?? []), ...added]);
   }
 
   /** Call it when the host is within its limits again, even with the queues that were filled beyond them. */
   forget(host: string): void {
-    this.#loans.delete(host);
+    this.#queuesByHost.delete(host);
   }
 
-  #isOpen({ queue, deadLettered }: Loan): boolean {
-    if (this.#ports.opening.has(queue) || this.#isFilled(queue)) return true;
+  #takesRoom({ queue, deadLettered }: OverdrawnQueue): boolean {
+    if (this.#ports.opening.has(queue) || this.#hasMessages(queue)) return true;
     const { deadLetterQueue } = this.#ports.options.policyOf(queue);
-    return deadLetterQueue !== null && this.#deadLetteredOf(queue) !== deadLettered && this.#isFilled(deadLetterQueue);
+    return (
+      deadLetterQueue !== null && this.#deadLetteredOf(queue) !== deadLettered && this.#hasMessages(deadLetterQueue)
+    );
   }
 
   /** The queue's account also counts the messages that are on their way into the queue (`PendingCopies`). */
-  #isFilled(queue: string): boolean {
+  #hasMessages(queue: string): boolean {
     const { queues, accounts } = this.#ports.state;
     const account = accounts.all.get(queue);
     return (queues.get(queue)?.list.length ?? 0) > 0 || (account !== undefined && account.entered > countLeft(account));
