@@ -5,7 +5,7 @@ import { connect } from 'node:net';
 import { fullAccess } from '@lockstep/core';
 import type { Access, AccessControl, ConnectionOrigin } from '@lockstep/core';
 import { NodeClock } from '@lockstep/platform';
-import type { NodeSituation } from '@lockstep/security';
+import type { AdmissionFacts } from '@lockstep/security';
 import { SimWorld } from '@lockstep/testkit';
 import t from 'tap';
 
@@ -20,10 +20,10 @@ const authorization = `Basic ${Buffer.from('ann:secret').toString('base64')}`;
 /** Security settings with this access control for every listener. */
 function security(
   access: AccessControl,
-  contact: () => NodeSituation['contact'] = () => 'caught-up',
+  contact: () => AdmissionFacts['contact'] = () => 'caught-up',
 ): ConstructorParameters<typeof AdminAuthenticator>[0]['security'] {
   return {
-    get situation(): NodeSituation {
+    get admissionFacts(): AdmissionFacts {
       return {
         isWitness: false,
         contact: contact(),
@@ -34,7 +34,7 @@ function security(
       };
     },
     forListener: () => access,
-    settled: () => Promise.resolve(),
+    askMembersAboutUsers: () => Promise.resolve(),
     hosts: null,
     virtualHosts: new Map(),
     permissions: null,

@@ -1,7 +1,7 @@
 /** The admin port of a node that cannot know yet whether the broker requires logins. */
 import { openAccess } from '@lockstep/core';
 import { NodeClock, NodeRandom } from '@lockstep/platform';
-import type { NodeSituation } from '@lockstep/security';
+import type { AdmissionFacts } from '@lockstep/security';
 import t from 'tap';
 
 import { adminServer } from '../src/admin-server.ts';
@@ -10,11 +10,11 @@ import { kindOfRequest } from '../src/login/rights.ts';
 import { FakeNode } from './fake-node.ts';
 
 /** A node without users of its own, whose admin port is on loopback. */
-function createNode(contact: NodeSituation['contact'], isWitness = false) {
-  const settings: NodeSituation['settings'] = contact === 'caught-up' || isWitness ? 'known' : 'unknown';
+function createNode(contact: AdmissionFacts['contact'], isWitness = false) {
+  const settings: AdmissionFacts['settings'] = contact === 'caught-up' || isWitness ? 'known' : 'unknown';
   const state = { isWitness, contact, settings, hasLogins: false, needsLogins: false, membersWithLogins: null };
   const security = {
-    situation: state,
+    admissionFacts: state,
     hosts: null,
     virtualHosts: new Map(),
     permissions: null,
@@ -24,7 +24,7 @@ function createNode(contact: NodeSituation['contact'], isWitness = false) {
     failedLogins: 0,
     acceptsTokens: false,
     forListener: () => openAccess,
-    settled: async () => {},
+    askMembersAboutUsers: async () => {},
   };
   const [clock, random] = [new NodeClock(), new NodeRandom()];
   const gate = new AdminAuthenticator({ security, port: 'admin', cookie: 'session', clock, random });

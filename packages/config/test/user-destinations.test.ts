@@ -1,6 +1,6 @@
 import { DestinationPattern, explainDenial, fullAccess, hasWildcard, isHiddenTopic } from '@lockstep/core';
 import type { Access, Action } from '@lockstep/core';
-import type { DestinationDirectory } from '@lockstep/node';
+import type { DestinationCatalog } from '@lockstep/node';
 import { decideAccess, levelOfUser, PermissionRules } from '@lockstep/security';
 import type { PermissionRule } from '@lockstep/security';
 import { fc } from '@lockstep/testkit';
@@ -25,7 +25,7 @@ const rules = new PermissionRules([
   rule('/dsub/>', { read: ['*'] }),
   rule('/retained/>', { read: ['*'] }),
 ]);
-const directory: DestinationDirectory = {
+const catalog: DestinationCatalog = {
   exists: () => true,
   topicOf: (queue) => (queue === '/dsub/web.main' ? '/topic/user.ann.x' : null),
   ownerOf: (queue) => (queue === '/dsub/web.main' ? 'ann' : null),
@@ -35,7 +35,7 @@ const directory: DestinationDirectory = {
 
 function refusal(user: string | null, action: Action, destination: string): string | null {
   const who = { user, groups: user === 'backend' ? [user] : [], temporaryOwner: 'own' };
-  const denial = decideAccess(who, action, destination, { rules, directory });
+  const denial = decideAccess(who, action, destination, { rules, catalog });
   return denial && explainDenial(who, destination, denial);
 }
 
@@ -117,7 +117,7 @@ t.test('rules with {user} decide like the same rules with the name written out',
 t.test("a pattern for all users leaves out the reader's own topics if their entry closes them", async (t) => {
   const closing = new PermissionRules([rule('/topic/user.{user}.>'), rule('/topic/user.>', { read: ['*'] })]);
   const who = { user: 'o_p', groups: [], temporaryOwner: null };
-  const denies: Access['denies'] = (action, name) => decideAccess(who, action, name, { rules: closing, directory });
+  const denies: Access['denies'] = (action, name) => decideAccess(who, action, name, { rules: closing, catalog });
   const access = { ...fullAccess, ...who, owner: who.user, denies };
   t.equal(denies('read', '/topic/user.>'), null);
   t.same(

@@ -28,8 +28,8 @@ export { parseSettingsFile, settingsFileName, writeSettingsFile } from './settin
 export type { SettingsCheck, SettingsFollower } from './settings/applied-settings.ts';
 export { unknownSettings } from './status/node-status.ts';
 export { BrokerNode } from './assembly/broker-node.ts';
-export { noDirectory } from './clients/destination-catalog.ts';
-export type { DestinationDirectory } from './clients/destination-catalog.ts';
+export { noCatalog } from './clients/destination-catalog.ts';
+export type { DestinationCatalog } from './clients/destination-catalog.ts';
 export { DestinationPolicies } from './settings/destination-policies.ts';
 export type { DestinationRule } from './settings/destination-policies.ts';
 export { parseDestination, parseSubject, subjectForms } from './explain/subject.ts';

@@ -1,7 +1,7 @@
 import type { Access, Action, Denial, RestrictedLimits } from '@lockstep/core';
 
 import type { Requester } from './decide-access.ts';
-import type { Entrance, EntranceRefusal } from './decide-admission.ts';
+import type { EntryPoint, EntryPointRefusal } from './decide-admission.ts';
 import type { Grantee } from './permission-rules.ts';
 import type { UserSettings } from './security-settings.ts';
 
@@ -12,7 +12,7 @@ export interface CurrentSecurity {
   readonly refusesGuests: string | null;
   user(name: string): UserSettings | undefined;
   groupsOf(user: string | null): readonly string[];
-  findRefusal(entrance: Entrance): EntranceRefusal | null;
+  findRefusal(entryPoint: EntryPoint): EntryPointRefusal | null;
   denies(who: Requester, action: Action, destination: string | null): Denial | null;
   grantedPrefixes(who: Grantee, host?: string): readonly string[] | null;
   roleIn(who: Grantee | null, host: string): 'none' | 'user' | 'administrator';
@@ -31,12 +31,12 @@ export type AdmissionBasis =
 export class ClientAccess implements Access {
   readonly user: string | null;
   readonly #security: CurrentSecurity;
-  readonly #entrance: Entrance;
+  readonly #entryPoint: EntryPoint;
   readonly #entry: AdmissionBasis;
 
-  constructor(security: CurrentSecurity, entrance: Entrance, user: string | null, entry: AdmissionBasis) {
+  constructor(security: CurrentSecurity, entryPoint: EntryPoint, user: string | null, entry: AdmissionBasis) {
     this.#security = security;
-    this.#entrance = entrance;
+    this.#entryPoint = entryPoint;
     this.user = user;
     this.#entry = entry;
   }
@@ -64,7 +64,7 @@ export class ClientAccess implements Access {
   }
 
   get revoked(): string | null {
-    return this.#findChangeOfLogin() ?? this.#security.findRefusal(this.#entrance)?.reason ?? null;
+    return this.#findChangeOfLogin() ?? this.#security.findRefusal(this.#entryPoint)?.reason ?? null;
   }
 
   /**
@@ -72,7 +72,12 @@ export class ClientAccess implements Access {
    * to reconnect with the same CONNECT, instead of keeping its connection.
    */
   under(security: CurrentSecurity, isRepeated: boolean): ClientAccess {
-    return new ClientAccess(security, this.#entrance, this.user, isRepeated ? this.#nextEntry(security) : this.#entry);
+    return new ClientAccess(
+      security,
+      this.#entryPoint,
+      this.user,
+      isRepeated ? this.#nextEntry(security) : this.#entry,
+    );
   }
 
   /**
@@ -83,7 +88,7 @@ export class ClientAccess implements Access {
     const entry = this.#entry;
     if (!security.hasUsers) return entry.by === 'default' ? entry : { by: 'default', isLocal: false };
     if (entry.by !== 'default') return entry;
-    if (this.user === null) return this.#entrance.port === 'anonymous-stomp' ? { by: 'anonymous' } : entry;
+    if (this.user === null) return this.#entryPoint.port === 'anonymous-stomp' ? { by: 'anonymous' } : entry;
     return security.user(this.user) === undefined ? entry : { by: 'certificate' };
   }
 

@@ -16,7 +16,7 @@ import {
   unqualifiedQueueOf,
 } from '@lockstep/kernel';
 
-import type { DestinationDirectory } from '@lockstep/node';
+import type { DestinationCatalog } from '@lockstep/node';
 import { describeDestination } from './describe-destination.ts';
 import type { DestinationDescription } from './describe-destination.ts';
 import { PermissionRules } from './permission-rules.ts';
@@ -33,7 +33,7 @@ export interface Requester extends Grantee {
 export interface AccessBasis {
   /** Null if every user may do everything. */
   readonly rules: PermissionRules | null;
-  readonly directory: DestinationDirectory;
+  readonly catalog: DestinationCatalog;
 }
 
 const everybody = ['*'];
@@ -47,7 +47,7 @@ export function decideHostAccess(
   requester: Requester,
   action: Action,
   destination: string | null,
-  { hosts, directory }: { readonly hosts: HostPermissions; readonly directory: DestinationDirectory },
+  { hosts, catalog }: { readonly hosts: HostPermissions; readonly catalog: DestinationCatalog },
 ): Denial | null {
   const isRestricted = hosts.restrictionOf(requester) !== null;
   if (isRestricted && !isOpenToRestricted(action, destination && plainName(destination), requester.temporaryOwner))
@@ -62,15 +62,15 @@ export function decideHostAccess(
     const unread = [allQueues, allTopics].find((all) => rules?.grants(requester, 'read', all) === false);
     if (unread !== undefined) return { permission: 'read', destination: unread };
   }
-  if (host === defaultHost) return decideAccess(requester, action, destination, { rules, directory });
+  if (host === defaultHost) return decideAccess(requester, action, destination, { rules, catalog });
   if (!hosts.admits(requester, host)) return { permission: action === 'write' ? 'write' : 'read', destination };
   return decideAccess(requester, action, plainName(destination), {
     rules,
-    directory: directoryOfHost(directory, host),
+    catalog: catalogOfHost(catalog, host),
   });
 }
 
-function directoryOfHost(all: DestinationDirectory, host: string): DestinationDirectory {
+function catalogOfHost(all: DestinationCatalog, host: string): DestinationCatalog {
   return {
     exists: (queue) => all.exists(inHost(host, queue)),
     topicOf: (queue) => plainName(all.topicOf(inHost(host, queue)) ?? '') || null,
@@ -96,11 +96,9 @@ export function decideAccess(
   if (action === 'see' && (rules.isWatcher(requester, null) || rules.isAdmin(requester, null))) return null;
   if (destination === null) return rules.isAdmin(requester, null) ? null : { permission: 'admin', destination };
   if (action === 'borrowName')
-    return basis.directory.isSubscribedByName?.(destination)
-      ? decideAccess(requester, 'read', destination, basis)
-      : null;
+    return basis.catalog.isSubscribedByName?.(destination) ? decideAccess(requester, 'read', destination, basis) : null;
   const members = splitDestination(destination);
-  const denial = gravestOf(members.map((one) => new Decision(requester, rules, basis.directory, one).about(action)));
+  const denial = gravestOf(members.map((one) => new Decision(requester, rules, basis.catalog, one).about(action)));
   return denial && addUserLevel(denial, requester, rules);
 }
 
@@ -135,16 +133,16 @@ function splitDestination(destination: string): readonly string[] {
 class Decision {
   readonly #who: Requester;
   readonly #rules: PermissionRules;
-  readonly #directory: DestinationDirectory;
+  readonly #catalog: DestinationCatalog;
   readonly #name: string;
   readonly #description: DestinationDescription;
 
-  constructor(who: Requester, rules: PermissionRules, directory: DestinationDirectory, name: string) {
+  constructor(who: Requester, rules: PermissionRules, catalog: DestinationCatalog, name: string) {
     this.#who = who;
     this.#rules = rules;
-    this.#directory = directory;
+    this.#catalog = catalog;
     this.#name = name;
-    this.#description = describeDestination(name, directory);
+    this.#description = describeDestination(name, catalog);
   }
 
   about(action: Exclude<Action, 'borrowName'>): Denial | null {
@@ -172,7 +170,7 @@ class Decision {
       case 'end':
         return kind === 'durable' ? this.#aboutEndOfDurable() : this.about('manage');
       case 'declare':
-        if (this.#directory.isStream?.(name) === true) return null;
+        if (this.#catalog.isStream?.(name) === true) return null;
         return this.#needs('create', origins) ?? (kind === 'durable' ? this.about('end') : null);
       case 'redefine':
         return this.#rules.grants(who, 'read', name) ? this.#needs('read', sources) : this.about('manage');
@@ -211,7 +209,7 @@ class Decision {
       case 'read':
       case 'write':
       case 'moveTo':
-        return rules.missingPermission(who, need, destination, this.#directory.exists);
+        return rules.missingPermission(who, need, destination, this.#catalog.exists);
     }
   }
 
@@ -225,7 +223,7 @@ class Decision {
   }
 
   get #isOwner(): boolean {
-    return this.#directory.ownerOf(this.#name) === (this.#who.user ?? '');
+    return this.#catalog.ownerOf(this.#name) === (this.#who.user ?? '');
   }
 
   #ownedByOther(): Denial {
@@ -237,18 +235,18 @@ class Decision {
     const [{ user, temporaryOwner }, name] = [this.#who, this.#name];
     // Only a request without a client's connection, as at the admin port, is denied here. A client instead gets the
     // broker's error that the queue is exclusive.
-    if (temporaryOwner === null && this.#rules !== noRules && this.#directory.exclusiveTo(name) !== null)
+    if (temporaryOwner === null && this.#rules !== noRules && this.#catalog.exclusiveTo(name) !== null)
       return { permission: 'read', destination: name };
-    const belongsToUser = (this.#directory.ownerOf(name) ?? '') !== '' && !isSharedSubscription(name);
+    const belongsToUser = (this.#catalog.ownerOf(name) ?? '') !== '' && !isSharedSubscription(name);
     return user === null && belongsToUser ? this.#ownedByOther() : null;
   }
 
   #aboutEndOfDurable(): Denial | null {
-    const [{ user }, name, directory] = [this.#who, this.#name, this.#directory];
-    if (this.#isOwner || (directory.topicOf(name) === null && !directory.exists(name))) return null;
+    const [{ user }, name, catalog] = [this.#who, this.#name, this.#catalog];
+    if (this.#isOwner || (catalog.topicOf(name) === null && !catalog.exists(name))) return null;
     // A subscription without an owner may be ended by a user who may read it, because a SUBSCRIBE frame could make that
     // user its owner anyway.
-    const hasNoOwner = endsWithConsumers(name) || (user !== null && directory.ownerOf(name) === null);
+    const hasNoOwner = endsWithConsumers(name) || (user !== null && catalog.ownerOf(name) === null);
     if (hasNoOwner && this.#needs('read', this.#description.sources) === null) return null;
     return user !== null && this.about('manage') === null ? null : this.#ownedByOther();
   }

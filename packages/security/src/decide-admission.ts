@@ -1,7 +1,7 @@
 import { formatList, unknownSettings } from '@lockstep/node';
 
 /** All facts about a node that decide whom it admits. */
-export interface NodeSituation {
+export interface AdmissionFacts {
   /** A witness does not learn the broker's settings, only whether other members have users. */
   readonly isWitness: boolean;
   /**
@@ -38,45 +38,47 @@ export type AdminPort = 'admin' | 'exposed-admin' | 'anonymous-admin';
 export const requestKinds = ['status', 'alarms', 'watch', 'diagnosis', 'local', 'private', 'change'] as const;
 export type RequestKind = (typeof requestKinds)[number];
 
-export interface EntranceRefusal {
+export interface EntryPointRefusal {
   /** `not-ready` ends when the node has caught up. The others need an operator. */
   readonly cause: 'not-ready' | 'no-logins' | 'logins-elsewhere' | 'unusable-settings';
   readonly reason: string;
 }
 
-/** `anybody` needs no login, and no permissions apply. */
-export type Admitted = 'anybody' | 'users' | EntranceRefusal;
+/** Whom an entry point admits, or why it admits nobody. `anybody` needs no login, and no permissions apply. */
+export type AdmissionDecision = 'anybody' | 'users' | EntryPointRefusal;
 
 /** Remedy for `logins-elsewhere`. */
 export const usersRemedy = 'start it with their `users` and `permissions` (--config FILE)';
 
-const withoutSettings: EntranceRefusal = { cause: 'not-ready', reason: unknownSettings };
-const notCaughtUp: EntranceRefusal = {
+const withoutSettings: EntryPointRefusal = { cause: 'not-ready', reason: unknownSettings };
+const notCaughtUp: EntryPointRefusal = {
   cause: 'not-ready',
   reason:
     'there is no master, or this node has not caught up with it since its start: check the broker with `lockstep status`',
 };
-const noLogins: EntranceRefusal = {
+const noLogins: EntryPointRefusal = {
   cause: 'no-logins',
   reason:
     'the broker has no users, and this node needs some, because it listens beyond loopback or has permissions: add one with `lockstep users add` at an admin port on loopback, or in `users` of its file',
 };
-const unusableSettings: EntranceRefusal = {
+const unusableSettings: EntryPointRefusal = {
   cause: 'unusable-settings',
   reason:
     "this node cannot use the broker's settings, so it does not know the users and permissions: use another node, and see the alarm `settings-incomplete`",
 };
 
 /** What a connection or request arrives at. */
-export type Entrance = { readonly port: ClientPort } | { readonly port: AdminPort; readonly request: RequestKind };
+export type EntryPoint = { readonly port: ClientPort } | { readonly port: AdminPort; readonly request: RequestKind };
 
 /** Decides whom a node admits. The table in docs/internals/admission.md shows the results. */
-export function decideAdmission(node: NodeSituation, entrance: Entrance): Admitted {
-  if (entrance.port === 'anonymous-admin') return 'anybody';
-  return 'request' in entrance ? admitRequest(node, entrance.port, entrance.request) : admitClient(node, entrance.port);
+export function decideAdmission(node: AdmissionFacts, entryPoint: EntryPoint): AdmissionDecision {
+  if (entryPoint.port === 'anonymous-admin') return 'anybody';
+  return 'request' in entryPoint
+    ? admitRequest(node, entryPoint.port, entryPoint.request)
+    : admitClient(node, entryPoint.port);
 }
 
-function admitClient(node: NodeSituation, port: ClientPort): Admitted {
+function admitClient(node: AdmissionFacts, port: ClientPort): AdmissionDecision {
   if (node.settings === 'unusable') return unusableSettings;
   if (node.settings === 'unknown') return withoutSettings;
   const refusal = port === 'anonymous-stomp' ? null : findMissingLogins(node, node.needsLogins);
@@ -85,7 +87,7 @@ function admitClient(node: NodeSituation, port: ClientPort): Admitted {
   return node.hasLogins ? 'users' : 'anybody';
 }
 
-function admitRequest(node: NodeSituation, port: AdminPort, request: RequestKind): Admitted {
+function admitRequest(node: AdmissionFacts, port: AdminPort, request: RequestKind): AdmissionDecision {
   const isExposed = port === 'exposed-admin';
   const isInformed = knowsLogins(node);
   if (!isInformed && !node.hasLogins && isExposed) return withoutSettings;
@@ -99,11 +101,11 @@ function admitRequest(node: NodeSituation, port: AdminPort, request: RequestKind
 }
 
 /** Whether the node can tell if the broker requires logins. */
-function knowsLogins({ isWitness, settings, hasLogins, membersWithLogins }: NodeSituation): boolean {
+function knowsLogins({ isWitness, settings, hasLogins, membersWithLogins }: AdmissionFacts): boolean {
   return isWitness ? hasLogins || membersWithLogins !== null : settings !== 'unknown';
 }
 
-function findLastServed(node: NodeSituation): RequestKind {
+function findLastServed(node: AdmissionFacts): RequestKind {
   const { contact, hasLogins } = node;
   const hasMaster = contact === 'catching-up' || contact === 'caught-up';
   if (knowsLogins(node)) return contact === 'caught-up' ? 'change' : hasMaster ? 'local' : 'private';
@@ -118,7 +120,10 @@ function findLastServed(node: NodeSituation): RequestKind {
  * Returns the refusal of a node without logins; null: it needs none. If other members have logins, this node refuses
  * too, because it would open queues that are protected everywhere else.
  */
-function findMissingLogins({ hasLogins, membersWithLogins }: NodeSituation, isNeeded: boolean): EntranceRefusal | null {
+function findMissingLogins(
+  { hasLogins, membersWithLogins }: AdmissionFacts,
+  isNeeded: boolean,
+): EntryPointRefusal | null {
   if (hasLogins) return null;
   const members = membersWithLogins ?? [];
   if (members.length === 0) return isNeeded ? noLogins : null;

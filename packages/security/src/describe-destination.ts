@@ -10,7 +10,7 @@ import {
   topicOfRetained,
   virtualTopicOf,
 } from '@lockstep/kernel';
-import type { DestinationDirectory } from '@lockstep/node';
+import type { DestinationCatalog } from '@lockstep/node';
 
 /** What the permissions need to know of a destination, so that no decision has to look at the form of its name. */
 export interface DestinationDescription {
@@ -35,23 +35,23 @@ export interface DestinationDescription {
   readonly isAlias?: boolean;
 }
 
-export function describeDestination(name: string, directory: DestinationDirectory): DestinationDescription {
+export function describeDestination(name: string, catalog: DestinationCatalog): DestinationDescription {
   const itself = { kind: 'ordinary', sources: [], origins: [name], isAlias: aliasTargetOf(name) !== null } as const;
   if (isTemporary(name)) return { ...itself, kind: 'temporary' };
   if (isDurableQueue(name)) {
     // A client can subscribe to `/dsub/NAME` before that durable subscription exists. The subscription may later be
     // bound to any topic, so all topics count as its sources until then.
-    const bound = directory.topicOf(name) ?? allTopics;
+    const bound = catalog.topicOf(name) ?? allTopics;
     const [topics, queue] = [splitComposite(bound), queueOfNamedSubscription(name, bound)];
-    const takesQueue = queue !== null && directory.isSubscribedByName?.(queue) === true;
+    const takesQueue = queue !== null && catalog.isSubscribedByName?.(queue) === true;
     return { kind: 'durable', sources: takesQueue ? [...topics, queue] : topics, origins: topics };
   }
   const retained = topicOfRetained(name);
   if (retained !== null) return { ...itself, sources: [retained], origins: [retained] };
   if (!isNamedDestination(name)) return { ...itself, kind: 'internal' };
   const virtual = virtualTopicOf(name);
-  if (virtual !== null && !directory.collectsVirtualTopic(name)) return { ...itself, sources: [virtual] };
+  if (virtual !== null && !catalog.collectsVirtualTopic(name)) return { ...itself, sources: [virtual] };
   const address = qualifiedTopicOf(name);
-  const isBound = address !== null && splitComposite(directory.topicOf(name) ?? '').includes(address);
+  const isBound = address !== null && splitComposite(catalog.topicOf(name) ?? '').includes(address);
   return isBound ? { ...itself, sources: [address], address } : itself;
 }

@@ -2,7 +2,13 @@
 export type { AuditEvent } from './audit-event.ts';
 export { decideAccess } from './decide-access.ts';
 export { decideAdmission, usersRemedy } from './decide-admission.ts';
-export type { AdminPort, Admitted, EntranceRefusal, NodeSituation, RequestKind } from './decide-admission.ts';
+export type {
+  AdminPort,
+  AdmissionDecision,
+  EntryPointRefusal,
+  AdmissionFacts,
+  RequestKind,
+} from './decide-admission.ts';
 export type { ExternalIdentity } from './external-access.ts';
 export { foldName } from './external-logins.ts';
 export type { LoginRefusal, LoginService, LoginServices, LoginVerdict } from './external-logins.ts';
@@ -12,7 +18,7 @@ export type { BerElement } from './ldap-filter.ts';
 export { forgetOldest } from './login-cache.ts';
 export type { LoginTrace } from './login-step.ts';
 export { NodeSecurity } from './node-security.ts';
-export type { NodeProgress, RefusedLogin } from './node-security.ts';
+export type { LogProgress, RefusedLogin } from './node-security.ts';
 export { ARTEMIS_HASH_PREFIX, isArtemisHash, isRabbitMqHash, parsePasswordHash } from './password-hash.ts';
 export { EVERY_GROUP, PermissionRules } from './permission-rules.ts';
 export type { PermissionRule, UserView } from './permission-rules.ts';

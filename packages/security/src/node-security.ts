@@ -15,12 +15,12 @@ import type { AdmissionBasis } from './client-access.ts';
 import { decideHostAccess } from './decide-access.ts';
 import type { Requester } from './decide-access.ts';
 import { decideAdmission } from './decide-admission.ts';
-import type { Admitted, Entrance, NodeSituation, EntranceRefusal } from './decide-admission.ts';
+import type { AdmissionDecision, EntryPoint, AdmissionFacts, EntryPointRefusal } from './decide-admission.ts';
 import { digestUsers } from './digest-users.ts';
 import { ExternalLogins, noLoginServices } from './external-logins.ts';
 import type { LoginServices } from './external-logins.ts';
-import { noDirectory } from '@lockstep/node';
-import type { AccessPreview, DestinationDirectory, NodeAccess, OtherMembers } from '@lockstep/node';
+import { noCatalog } from '@lockstep/node';
+import type { AccessPreview, DestinationCatalog, NodeAccess, OtherMembers } from '@lockstep/node';
 import { LoginCache } from './login-cache.ts';
 import { isRabbitMqHash, parsePasswordHash, PASSWORD_COST } from './password-hash.ts';
 import type { PasswordHash } from './password-hash.ts';
@@ -44,10 +44,10 @@ export interface AccessPolicy {
   /** Whether clients without a login are admitted even though users are configured. */
   readonly anonymous: boolean;
   /** Absent: a listener for STOMP clients. */
-  readonly entrance?: Entrance;
+  readonly entryPoint?: EntryPoint;
   /** Name of the listener in reports of refused logins: `stomps`, `admin`. */
   readonly listener?: string;
-  /** Lifetime of the sessions of a directory's users; absent: unlimited. */
+  /** Lifetime of the sessions of LDAP users; absent: unlimited. */
   readonly directorySessionMs?: number;
 }
 
@@ -59,15 +59,15 @@ export interface RefusedLogin {
   readonly reason: string;
 }
 
-/** The part of a node's situation that its log determines. */
-export interface NodeProgress extends Pick<NodeSituation, 'isWitness' | 'contact'> {
+/** The part of the `AdmissionFacts` that the node's log determines. */
+export interface LogProgress extends Pick<AdmissionFacts, 'isWitness' | 'contact'> {
   readonly knowsSettings: boolean;
 }
 
 type Answer = (admission: Admission) => void;
 
 const noOthers: OtherMembers = { withUsers: null, isKnown: true, ask: () => Promise.resolve() };
-const caughtUp: NodeProgress = { isWitness: false, contact: 'caught-up', knowsSettings: true };
+const caughtUp: LogProgress = { isWitness: false, contact: 'caught-up', knowsSettings: true };
 /**
  * How often a STOMP login that arrives before the node is ready checks again. The wait is short: a node reads no
  * CONNECT before it has caught up, so only the last steps of its start remain.
@@ -83,13 +83,13 @@ const hostsAdvice =
 
 /** Users and permissions of a node. They can change while it runs. */
 export class NodeSecurity implements NodeAccess {
-  /** Users of the directory, and tokens. */
+  /** Users of the LDAP directory, and tokens. */
   readonly external: ExternalLogins;
   readonly recent: RecentAccess = new RecentAccess();
   readonly #hasher: PasswordHasher;
   readonly #clock: Clock;
   readonly #queue: PasswordQueue;
-  readonly #memory = new LoginCache();
+  readonly #loginCache = new LoginCache();
   readonly #listeners: (() => void)[] = [];
   readonly #refusalListeners: ((refused: RefusedLogin) => void)[] = [];
   #users: ReadonlyMap<string, UserSettings> = new Map();
@@ -99,9 +99,9 @@ export class NodeSecurity implements NodeAccess {
   #settings: SecuritySettings;
   #usersDigest: string | null = null;
   #generation = 0;
-  #directory: DestinationDirectory = noDirectory;
+  #catalog: DestinationCatalog = noCatalog;
   #members: OtherMembers = noOthers;
-  #progress: () => NodeProgress = () => caughtUp;
+  #progress: () => LogProgress = () => caughtUp;
 
   constructor(
     settings: SecuritySettings,
@@ -132,14 +132,14 @@ export class NodeSecurity implements NodeAccess {
     this.#rules = permissions === null ? null : new PermissionRules(permissions);
     this.#hosts = new HostPermissions(settings);
     this.#usersDigest = settings.isReplicated === true ? null : digestUsers(settings);
-    this.#memory.passwordsChanged();
+    this.#loginCache.passwordsChanged();
     this.recheckSessions();
   }
 
-  /** Returns what `reload` would do. `directory`: the destinations under the same settings. */
-  preview(settings: SecuritySettings, directory: DestinationDirectory): AccessPreview {
+  /** Returns what `reload` would do. `catalog`: the destinations under the same settings. */
+  preview(settings: SecuritySettings, catalog: DestinationCatalog): AccessPreview {
     const next = new NodeSecurity(settings, this.#hasher, this.#clock, noLoginServices);
-    [next.#directory, next.#members, next.#progress] = [directory, this.#members, this.#progress];
+    [next.#catalog, next.#members, next.#progress] = [catalog, this.#members, this.#progress];
     return new SettingsPreview(this, next);
   }
 
@@ -147,8 +147,8 @@ export class NodeSecurity implements NodeAccess {
     this.#members = members;
   }
 
-  /** Call it before a port opens. */
-  follow(progress: () => NodeProgress): void {
+  /** Call it before a port opens: until then, the node counts as caught up. */
+  useLogProgress(progress: () => LogProgress): void {
     this.#progress = progress;
   }
 
@@ -161,7 +161,7 @@ export class NodeSecurity implements NodeAccess {
     for (const listener of this.#listeners) listener();
   }
 
-  get situation(): NodeSituation {
+  get admissionFacts(): AdmissionFacts {
     const { isWitness, contact, knowsSettings } = this.#progress();
     const { needsUsers, isUnusable } = this.#settings;
     return {
@@ -174,18 +174,18 @@ export class NodeSecurity implements NodeAccess {
     };
   }
 
-  /** Why the entrance stays closed until an operator acts; null: it is open, or will be. */
-  findRefusal(entrance: Entrance): EntranceRefusal | null {
-    const admitted = decideAdmission(this.situation, entrance);
-    return typeof admitted === 'string' || admitted.cause === 'not-ready' ? null : admitted;
+  /** Why the entry point stays closed until an operator acts; null: it is open, or will be. */
+  findRefusal(entryPoint: EntryPoint): EntryPointRefusal | null {
+    const decision = decideAdmission(this.admissionFacts, entryPoint);
+    return typeof decision === 'string' || decision.cause === 'not-ready' ? null : decision;
   }
 
   refusesClients(anonymous: boolean): string | null {
-    return this.findRefusal(entranceOf({ anonymous }))?.reason ?? null;
+    return this.findRefusal(entryPointOf({ anonymous }))?.reason ?? null;
   }
 
   /** Resolves when the node knows whether other members have users, as far as they are reachable. */
-  async settled(asksAgain = false): Promise<void> {
+  async askMembersAboutUsers(asksAgain = false): Promise<void> {
     if (!this.hasUsers && (asksAgain || !this.#members.isKnown)) await this.#members.ask();
   }
 
@@ -193,9 +193,8 @@ export class NodeSecurity implements NodeAccess {
     this.#listeners.push(listener);
   }
 
-  /** Sets the directory with the state of destinations. */
-  useDirectory(directory: DestinationDirectory): void {
-    this.#directory = directory;
+  useCatalog(catalog: DestinationCatalog): void {
+    this.#catalog = catalog;
   }
 
   mayJoin(queue: string, topics: string): boolean {
@@ -242,7 +241,7 @@ export class NodeSecurity implements NodeAccess {
     return user === null ? [ANONYMOUS_GROUP] : (this.#users.get(user)?.groups ?? []);
   }
 
-  /** Whether there are configured users, a directory or an issuer. */
+  /** Whether there are configured users, an LDAP directory or an issuer. */
   get hasUsers(): boolean {
     return hasLogins(this.#settings);
   }
@@ -263,7 +262,7 @@ export class NodeSecurity implements NodeAccess {
 
   /** Checks a permission of an admitted client. `user` is null if it did not have to log in. See `Access.denies`. */
   denies(who: Requester, action: Action, destination: string | null): Denial | null {
-    return decideHostAccess(who, action, destination, { hosts: this.#hosts, directory: this.#directory });
+    return decideHostAccess(who, action, destination, { hosts: this.#hosts, catalog: this.#catalog });
   }
 
   /** See `Access.grantedPrefixes`. */
@@ -314,7 +313,7 @@ export class NodeSecurity implements NodeAccess {
       if (!isPending) return;
       isPending = false;
       // Only a STOMP login enters a virtual host here. At the admin port, each request names its own host.
-      const admission = policy.entrance === undefined ? this.#enterHost(ofLogin, claim) : ofLogin;
+      const admission = policy.entryPoint === undefined ? this.#enterHost(ofLogin, claim) : ofLogin;
       if (admission.outcome === 'refused') {
         const login = claim.login === undefined ? null : withoutToken(claim.login);
         const advice = admission === ofLogin || findHost(this, claim.host ?? null) !== null ? '' : hostsAdvice;
@@ -326,11 +325,11 @@ export class NodeSecurity implements NodeAccess {
     };
     const decide = (): void => {
       if (!isPending) return;
-      const admitted = decideAdmission(this.situation, entranceOf(policy));
-      if (typeof admitted !== 'string' && admitted.cause === 'not-ready' && policy.entrance === undefined) {
+      const decision = decideAdmission(this.admissionFacts, entryPointOf(policy));
+      if (typeof decision !== 'string' && decision.cause === 'not-ready' && policy.entryPoint === undefined) {
         const timer = this.#clock.setTimer(readyPollMs, begin);
         withdraw = () => timer.cancel();
-      } else withdraw = this.#decide(policy, claim, from, answerOnce, admitted);
+      } else withdraw = this.#decide(policy, claim, from, answerOnce, decision);
     };
     const begin = (): void => {
       if (this.hasUsers || policy.anonymous || this.#members.isKnown) decide();
@@ -356,17 +355,17 @@ export class NodeSecurity implements NodeAccess {
     claim: ConnectCredentials,
     from: ConnectionOrigin,
     answer: Answer,
-    admitted: Admitted,
+    decision: AdmissionDecision,
   ): (() => void) | null {
     const { login, passcode } = claim;
-    const inPlace = this.#admitInPlace(policy, claim, from, admitted);
-    if (inPlace !== null) answer(inPlace);
+    const admission = this.#admitWithoutPassword(policy, claim, from, decision);
+    if (admission !== null) answer(admission);
     else if (this.#isTokenLogin(claim)) this.external.admitToken(passcode!, answer);
     else if (login === undefined || passcode === undefined) answer(missingLogin(from.certifiedNames !== undefined));
     else if (this.external.hasDirectory && !this.#users.has(login)) {
       const sessionMs = policy.directorySessionMs ?? Infinity;
       return this.external.admitByDirectory({ login, passcode, sessionMs }, from, answer);
-    } else return this.#compare(policy, login, passcode, from, answer);
+    } else return this.#checkPassword(policy, login, passcode, from, answer);
     return null;
   }
 
@@ -379,18 +378,18 @@ export class NodeSecurity implements NodeAccess {
   }
 
   /** Decides admissions that need no password check; otherwise returns null. */
-  #admitInPlace(
+  #admitWithoutPassword(
     policy: AccessPolicy,
     claim: ConnectCredentials,
     from: ConnectionOrigin,
-    admitted: Admitted,
+    decision: AdmissionDecision,
   ): Admission | null {
     const { login, passcode, host } = claim;
     const ofHost = refuseUnknownAlias(this, host ?? null);
     if (ofHost !== null) return ofHost;
     const certified = commonNames(from);
-    if (typeof admitted !== 'string') return refused(admitted.reason);
-    if (admitted === 'anybody')
+    if (typeof decision !== 'string') return refused(decision.reason);
+    if (decision === 'anybody')
       return this.#enter(policy, login ?? certified[0] ?? null, {
         by: 'default',
         isLocal: isLoopback(from.remote.host),
@@ -403,7 +402,7 @@ export class NodeSecurity implements NodeAccess {
     return isGuest ? this.#enter(policy, null, { by: 'anonymous' }) : null;
   }
 
-  #compare(
+  #checkPassword(
     policy: AccessPolicy,
     login: string,
     passcode: string,
@@ -418,7 +417,7 @@ export class NodeSecurity implements NodeAccess {
       answer(isValid ? this.#enter(policy, login, { by: 'password', password }) : wrongLogin(login));
     };
     const decideFromCache = (): boolean => {
-      const known = this.#memory.find(fingerprint, password);
+      const known = this.#loginCache.find(fingerprint, password);
       if (known !== undefined) decide(known);
       return known !== undefined;
     };
@@ -433,7 +432,7 @@ export class NodeSecurity implements NodeAccess {
       check: (done) =>
         this.#hasher.matches(passcode, hash, (matched) => {
           const matches = matched && password !== null;
-          this.#memory.remember(fingerprint, password, matches);
+          this.#loginCache.remember(fingerprint, password, matches);
           decide(matches);
           done(matches);
         }),
@@ -443,12 +442,12 @@ export class NodeSecurity implements NodeAccess {
   }
 
   #enter(policy: AccessPolicy, user: string | null, entry: AdmissionBasis): Admission {
-    return { outcome: 'admitted', access: new ClientAccess(this, entranceOf(policy), user, entry) };
+    return { outcome: 'admitted', access: new ClientAccess(this, entryPointOf(policy), user, entry) };
   }
 }
 
-function entranceOf({ anonymous, entrance }: AccessPolicy): Entrance {
-  return entrance ?? { port: anonymous ? 'anonymous-stomp' : 'stomp' };
+function entryPointOf({ anonymous, entryPoint }: AccessPolicy): EntryPoint {
+  return entryPoint ?? { port: anonymous ? 'anonymous-stomp' : 'stomp' };
 }
 
 function commonNames({ certifiedNames }: ConnectionOrigin): readonly string[] {

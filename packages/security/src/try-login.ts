@@ -161,8 +161,8 @@ async function tryConfiguredUser(
     return fail(`${name} has no password, and can log in with a certificate only`);
   // The test enters as a request to the admin port, because it must also work at a witness. A witness is never ready
   // for STOMP clients, so a STOMP login would wait there for ever.
-  const entrance = { port: 'exposed-admin', request: 'local' } as const;
-  const listener = security.forListener({ anonymous: false, listener: 'admin', entrance });
+  const entryPoint = { port: 'exposed-admin', request: 'local' } as const;
+  const listener = security.forListener({ anonymous: false, listener: 'admin', entryPoint });
   const admission = await new Promise<Admission>((resolve) => {
     listener.admit({ login: name, passcode, host: undefined }, from, resolve);
   });

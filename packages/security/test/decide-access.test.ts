@@ -2,7 +2,7 @@ import t from 'tap';
 
 import { decideAccess } from '../src/decide-access.ts';
 import type { Action } from '@lockstep/core';
-import type { DestinationDirectory } from '@lockstep/node';
+import type { DestinationCatalog } from '@lockstep/node';
 import { PermissionRules } from '../src/permission-rules.ts';
 import type { PermissionRule } from '../src/permission-rules.ts';
 
@@ -38,7 +38,7 @@ const owners: Readonly<Record<string, string>> = {
   '/dsub/~.shared.news': 'owner',
   '/dsub/guest.main': '',
 };
-const directory: DestinationDirectory = {
+const catalog: DestinationCatalog = {
   exists: (queue) => !/^\/queue\/new\.|not/.test(queue),
   topicOf: (queue) => topics[queue] ?? null,
   ownerOf: (queue) => owners[queue] ?? null,
@@ -118,19 +118,19 @@ t.test('each role can perform only the permitted actions on each kind of destina
   for (const [destination, row] of Object.entries(matrix)) {
     for (const [action, may] of Object.entries(row)) {
       const allowed = roles.filter(
-        (role) => decideAccess(identityOf(role), action as Action, destination, { rules, directory }) === null,
+        (role) => decideAccess(identityOf(role), action as Action, destination, { rules, catalog }) === null,
       );
       t.same(allowed, may, `${action} ${destination}`);
     }
   }
   t.same(
-    roles.filter((role) => decideAccess(identityOf(role), 'manage', null, { rules, directory }) === null),
+    roles.filter((role) => decideAccess(identityOf(role), 'manage', null, { rules, catalog }) === null),
     ['root'],
   );
 });
 
 t.test('a refusal names the missing permission and its destination', async (t) => {
-  const basis = { rules, directory };
+  const basis = { rules, catalog };
   const denial = (action: Action, destination: string): unknown =>
     decideAccess(identityOf('user'), action, destination, basis);
   t.same(
@@ -145,7 +145,7 @@ t.test('a refusal names the missing permission and its destination', async (t) =
 });
 
 t.test('without permissions, users can do everything, but guests cannot use subscriptions of users', async (t) => {
-  const basis = { rules: null, directory };
+  const basis = { rules: null, catalog };
   for (const destination of Object.keys(matrix)) {
     for (const action of ['see', 'read', 'write', 'share', 'end', 'manage', 'moveTo'] as const)
       t.equal(decideAccess(identityOf('user'), action, destination, basis), null, `${action} ${destination}`);
@@ -163,7 +163,7 @@ t.test('an entry for the queue of a durable subscription applies in addition to 
     rule('>', { read: ['*'], admin: ['root'] }),
   ]);
   const may = (action: Action): readonly Role[] =>
-    roles.filter((role) => decideAccess(identityOf(role), action, '/dsub/news.main', { rules, directory }) === null);
+    roles.filter((role) => decideAccess(identityOf(role), action, '/dsub/news.main', { rules, catalog }) === null);
   t.same(may('read'), ['boss']);
   t.same(may('manage'), ['ops', 'root']);
 });
@@ -176,7 +176,7 @@ t.test('a user whose name has `::` keeps the destinations of `{user}`', async (t
     rule('/queue/{user}', own),
   ]);
   const mayRead = (user: string, queue: string): boolean =>
-    decideAccess({ user, groups: [], temporaryOwner: null }, 'read', queue, { rules: perUser, directory }) === null;
+    decideAccess({ user, groups: [], temporaryOwner: null }, 'read', queue, { rules: perUser, catalog }) === null;
   t.ok(mayRead('arn:aws:iam::7:user/ann', '/queue/user.arn:aws:iam::7:user/ann.x'));
   t.notOk(mayRead('arn:aws:iam', '/queue/user.arn:aws:iam::7:user/ann.x'));
   t.notOk(mayRead('pay::pay', '/queue/pay::pay'));

@@ -1,12 +1,12 @@
-/** Tries every situation of a node at every entrance, against the rules and against the tables of the manual. */
+/** Tries every situation of a node at every entry point, against the rules and against the tables of the manual. */
 import { readFileSync } from 'node:fs';
 
 import t from 'tap';
 
 import { decideAdmission, requestKinds } from '../src/decide-admission.ts';
-import type { AdminPort, Entrance, NodeSituation, RequestKind } from '../src/decide-admission.ts';
+import type { AdminPort, EntryPoint, AdmissionFacts, RequestKind } from '../src/decide-admission.ts';
 
-const values: { readonly [Key in keyof NodeSituation]: readonly NodeSituation[Key][] } = {
+const values: { readonly [Key in keyof AdmissionFacts]: readonly AdmissionFacts[Key][] } = {
   isWitness: [false, true],
   contact: ['no-broker', 'no-master', 'catching-up', 'caught-up'],
   settings: ['unknown', 'known', 'unusable'],
@@ -17,9 +17,9 @@ const values: { readonly [Key in keyof NodeSituation]: readonly NodeSituation[Ke
 const situations = Object.entries(values).reduce<object[]>(
   (partial, [key, all]) => partial.flatMap((one) => all.map((value) => ({ ...one, [key]: value }))),
   [{}],
-) as NodeSituation[];
+) as AdmissionFacts[];
 const adminPorts: readonly AdminPort[] = ['admin', 'exposed-admin', 'anonymous-admin'];
-const entrances: readonly Entrance[] = [
+const entryPoints: readonly EntryPoint[] = [
   { port: 'stomp' },
   { port: 'anonymous-stomp' },
   ...adminPorts.flatMap((port) => requestKinds.map((request) => ({ port, request }))),
@@ -27,17 +27,17 @@ const entrances: readonly Entrance[] = [
 
 type Outcome = 'anybody' | 'users' | 'nobody' | 'later';
 
-function outcomeOf(node: NodeSituation, entrance: Entrance): Outcome {
-  const admitted = decideAdmission(node, entrance);
-  if (typeof admitted === 'string') return admitted;
-  return admitted.cause === 'not-ready' ? 'later' : 'nobody';
+function outcomeOf(node: AdmissionFacts, entryPoint: EntryPoint): Outcome {
+  const decision = decideAdmission(node, entryPoint);
+  if (typeof decision === 'string') return decision;
+  return decision.cause === 'not-ready' ? 'later' : 'nobody';
 }
 
-const othersHaveLogins = ({ membersWithLogins }: NodeSituation): boolean => (membersWithLogins ?? []).length > 0;
-const isNew = (node: NodeSituation): boolean =>
+const othersHaveLogins = ({ membersWithLogins }: AdmissionFacts): boolean => (membersWithLogins ?? []).length > 0;
+const isNew = (node: AdmissionFacts): boolean =>
   node.isWitness ? !node.hasLogins && node.membersWithLogins === null : node.settings === 'unknown';
 
-type Case = NodeSituation & { port: Entrance['port']; request?: RequestKind; outcome: Outcome; isIn: boolean };
+type Case = AdmissionFacts & { port: EntryPoint['port']; request?: RequestKind; outcome: Outcome; isIn: boolean };
 
 /** Each function finds the cases that break its rule. */
 const rules: Readonly<Record<string, (one: Case) => boolean>> = {
@@ -62,9 +62,9 @@ const rules: Readonly<Record<string, (one: Case) => boolean>> = {
 
 t.test('every combination keeps the rules', (t) => {
   const cases = situations.flatMap((node) =>
-    entrances.map((entrance): Case => {
-      const outcome = outcomeOf(node, entrance);
-      return { ...node, ...entrance, outcome, isIn: outcome === 'anybody' || outcome === 'users' };
+    entryPoints.map((entryPoint): Case => {
+      const outcome = outcomeOf(node, entryPoint);
+      return { ...node, ...entryPoint, outcome, isIn: outcome === 'anybody' || outcome === 'users' };
     }),
   );
   t.equal(cases.length, 384 * 23);
@@ -83,7 +83,7 @@ function readTable(heading: string): string[][] {
   return rows.map((row) => row.slice(2, -2).split(' | '));
 }
 
-type Rows = Readonly<Record<string, (node: NodeSituation) => boolean>>;
+type Rows = Readonly<Record<string, (node: AdmissionFacts) => boolean>>;
 
 t.test('the manual says whom a node admits', (t) => {
   const rows: Rows = {
@@ -111,15 +111,15 @@ t.test('the manual says whom a node admits', (t) => {
         'exposed-admin': exposed,
         'anonymous-admin': 'anybody',
       };
-      const served = entrances.filter((entrance) => 'request' in entrance || !node.isWitness);
-      return served.some((entrance) => outcomeOf(node, entrance) !== expected[entrance.port]);
+      const served = entryPoints.filter((entryPoint) => 'request' in entryPoint || !node.isWitness);
+      return served.some((entryPoint) => outcomeOf(node, entryPoint) !== expected[entryPoint.port]);
     });
   t.same(differing, []);
   t.end();
 });
 
 t.test('the manual says what the admin port serves until the node has caught up', (t) => {
-  const hasMaster = ({ contact }: NodeSituation): boolean => contact === 'catching-up' || contact === 'caught-up';
+  const hasMaster = ({ contact }: AdmissionFacts): boolean => contact === 'catching-up' || contact === 'caught-up';
   const rows: Rows = {
     'has caught up': (node) => !isNew(node) && node.contact === 'caught-up',
     'restarted, no master': (node) => !isNew(node) && !hasMaster(node),

@@ -7,7 +7,7 @@ import { SimWorld } from '@lockstep/testkit';
 import t from 'tap';
 
 import { NodeSecurity } from '../src/node-security.ts';
-import type { NodeProgress } from '../src/node-security.ts';
+import type { LogProgress } from '../src/node-security.ts';
 import { formatPasswordHash, parsePasswordHash, PASSWORD_COST } from '../src/password-hash.ts';
 import type { PasswordHash, ScryptHash } from '../src/password-hash.ts';
 import type { PasswordHasher, PasswordQueueLimits } from '../src/password-queue.ts';
@@ -299,8 +299,8 @@ t.test('a node without users refuses logins if other members have users, except 
 
 t.test('a login waits until the node follows the settings, and is checked against them', async (t) => {
   const bench = new Bench({ users: [] });
-  let contact: NodeProgress['contact'] = 'catching-up';
-  bench.security.follow(() => ({ isWitness: false, contact, knowsSettings: true }));
+  let contact: LogProgress['contact'] = 'catching-up';
+  bench.security.useLogProgress(() => ({ isWitness: false, contact, knowsSettings: true }));
   const early = bench.startLogin({});
   t.equal(early.answer, null);
   bench.security.reload(settings);

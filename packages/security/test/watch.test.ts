@@ -1,5 +1,5 @@
 import type { Action } from '@lockstep/core';
-import { noDirectory } from '@lockstep/node';
+import { noCatalog } from '@lockstep/node';
 import t from 'tap';
 
 import { decideAccess } from '../src/decide-access.ts';
@@ -14,7 +14,7 @@ const actions: readonly Action[] = ['see', 'read', 'write', 'share', 'end', 'man
 
 function allowed(group: string, destination: string | null): readonly Action[] {
   const who = { user: group, groups: [group], temporaryOwner: null };
-  return actions.filter((action) => decideAccess(who, action, destination, { rules, directory: noDirectory }) === null);
+  return actions.filter((action) => decideAccess(who, action, destination, { rules, catalog: noCatalog }) === null);
 }
 
 t.test('watch shows destinations and allows nothing else; for the whole broker, it shows all', async (t) => {

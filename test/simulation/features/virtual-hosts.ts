@@ -21,7 +21,7 @@ export const hostAccess: NonNullable<BrokerNodeOptions['access']> = {
   hasUsers: false,
   usersDigest: null,
   refusesClients: () => null,
-  useDirectory() {},
+  useCatalog() {},
   onChange() {},
   compareWith() {},
   membersChanged() {},

@@ -70,7 +70,7 @@ export class LawNode {
       fingerprint: (login: string, given: string) => `${login}:${given}`,
     };
     this.security = new NodeSecurity(this.file.security, hasher, clock, { ldap: noService, oidc: noService });
-    this.security.follow(() => progressOf(this.node, false, false));
+    this.security.useLogProgress(() => progressOf(this.node, false, false));
     this.policies = new DestinationPolicies(this.file.destinations);
     const port = { port: 'admin', cookie: 'session', isForOperators: this.file.adminIsForOperators } as const;
     this.gate = new AdminAuthenticator({ ...port, security: this.security, clock, random });

@@ -3,7 +3,7 @@ import type { Access, Action, Admission, Plan } from '@lockstep/core';
 import { aliasTargetOf, sleep } from '@lockstep/kernel';
 import type { Address, Clock, Random } from '@lockstep/kernel';
 import { decideAdmission, isToken } from '@lockstep/security';
-import type { AdminPort, Admitted, EntranceRefusal, NodeSecurity, RequestKind } from '@lockstep/security';
+import type { AdminPort, AdmissionDecision, EntryPointRefusal, NodeSecurity, RequestKind } from '@lockstep/security';
 
 import { viewOfTarget } from '../hosts/scopes.ts';
 import type { ScopeTarget } from '../hosts/scopes.ts';
@@ -28,7 +28,7 @@ const pollMs = 10;
 /** As the `temporaryOwner` of `Access.denies`: a client of the user that has no temporary destinations. */
 const anyConnection = '';
 
-const withoutPermissions: EntranceRefusal = {
+const withoutPermissions: EntryPointRefusal = {
   cause: 'not-ready',
   reason: 'no master has told this witness the permissions: check the broker with `lockstep status`',
 };
@@ -42,8 +42,8 @@ export interface AdminAuthenticatorOptions {
   readonly security: Pick<
     NodeSecurity,
     | 'forListener'
-    | 'situation'
-    | 'settled'
+    | 'admissionFacts'
+    | 'askMembersAboutUsers'
     | 'failedLogins'
     | 'users'
     | 'acceptsTokens'
@@ -108,20 +108,20 @@ export class AdminAuthenticator {
    * Resolves with the reason why the port serves nobody a request of this kind, or with null. A node may first have to
    * catch up, or to ask the other members.
    */
-  async findRefusal(request: RequestKind): Promise<EntranceRefusal | null> {
+  async findRefusal(request: RequestKind): Promise<EntryPointRefusal | null> {
     const { clock, port, security } = this.#options;
     if (port === 'anonymous-admin') return null;
     const endMs = clock.monotonicMs() + waitMs[request];
     for (;;) {
-      const { isWitness, membersWithLogins } = security.situation;
+      const { isWitness, membersWithLogins } = security.admissionFacts;
       // A witness gets no settings with the log, so it is not told when the broker gets its first users. It therefore
       // asks the other members again, except for a watching request after a member has answered.
-      await security.settled(isWitness && (membersWithLogins === null || !isWatching(request)));
+      await security.askMembersAboutUsers(isWitness && (membersWithLogins === null || !isWatching(request)));
       if (!this.#shouldWait(request) || clock.monotonicMs() >= endMs) break;
       await sleep(clock, pollMs);
     }
-    const admitted = this.#decide(request);
-    return typeof admitted === 'string' ? null : admitted;
+    const decision = this.#decide(request);
+    return typeof decision === 'string' ? null : decision;
   }
 
   /**
@@ -129,9 +129,9 @@ export class AdminAuthenticator {
    * for the permissions. If no master answers, a request with `needsMaster` is refused, and any other request is
    * checked with the permissions that the witness last knew.
    */
-  async learnPermissions(request: RequestKind, needsMaster: boolean): Promise<EntranceRefusal | null> {
+  async learnPermissions(request: RequestKind, needsMaster: boolean): Promise<EntryPointRefusal | null> {
     const { clock, fetchPermissions, security } = this.#options;
-    if (fetchPermissions === undefined || !security.situation.hasLogins || this.isOpen) return null;
+    if (fetchPermissions === undefined || !security.admissionFacts.hasLogins || this.isOpen) return null;
     const endMs = clock.monotonicMs() + waitMs[request];
     for (;;) {
       const isKnown = await new Promise<boolean>((resolve, reject) => {
@@ -151,14 +151,14 @@ export class AdminAuthenticator {
    * new users, so even a request that it could serve now waits.
    */
   #shouldWait(request: RequestKind): boolean {
-    const { contact, settings } = this.security.situation;
+    const { contact, settings } = this.security.admissionFacts;
     if (contact === 'catching-up' && (settings === 'unknown' || !isWatching(request))) return true;
-    const admitted = this.#decide(request);
-    return typeof admitted !== 'string' && admitted.cause === 'not-ready';
+    const decision = this.#decide(request);
+    return typeof decision !== 'string' && decision.cause === 'not-ready';
   }
 
-  #decide(request: RequestKind): Admitted {
-    return decideAdmission(this.security.situation, { port: this.#options.port, request });
+  #decide(request: RequestKind): AdmissionDecision {
+    return decideAdmission(this.security.admissionFacts, { port: this.#options.port, request });
   }
 
   /** Resolves with a text if the login is refused: the reason. */
@@ -234,7 +234,7 @@ export class AdminAuthenticator {
 
   /** The right to read a queue depends on its topics and its owner, which a witness does not know. */
   #explainUnknownSource(access: Access): string | null {
-    if (!this.security.situation.isWitness || access.denies('manage', null) === null) return null;
+    if (!this.security.admissionFacts.isWitness || access.denies('manage', null) === null) return null;
     return 'a witness shows messages only to administrators of the broker: use another node';
   }
 
@@ -278,8 +278,8 @@ export class AdminAuthenticator {
   /** Checks a passcode. A text is the reason to refuse it. The check is cancelled when the client disconnects. */
   authenticate(login: string, passcode: string, { remote, onClosed }: AdminClient): Promise<Access | string> {
     const { security, port } = this.#options;
-    const entrance = { port, request: 'status' } as const;
-    const policy = security.forListener({ anonymous: false, entrance, listener: 'admin', directorySessionMs });
+    const entryPoint = { port, request: 'status' } as const;
+    const policy = security.forListener({ anonymous: false, entryPoint, listener: 'admin', directorySessionMs });
     return new Promise((resolve) => {
       const claim = { login: login || undefined, passcode, host: undefined };
       let cancel = (): void => {};

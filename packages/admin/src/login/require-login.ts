@@ -4,7 +4,7 @@ import { matchingKey } from '@lockstep/config';
 import { fullAccess } from '@lockstep/core';
 import type { Access } from '@lockstep/core';
 import type { Address } from '@lockstep/kernel';
-import type { EntranceRefusal, RequestKind } from '@lockstep/security';
+import type { EntryPointRefusal, RequestKind } from '@lockstep/security';
 import { remoteOf as socketRemote } from '@lockstep/platform';
 import { isUnchecked } from '@lockstep/security';
 
@@ -129,7 +129,11 @@ export function requireLogin(server: TypedServer, gate: AdminAuthenticator | nul
   addSessionRoutes(server, gate);
 }
 
-async function findRefusal(gate: AdminAuthenticator, kind: RequestKind, url: string): Promise<EntranceRefusal | null> {
+async function findRefusal(
+  gate: AdminAuthenticator,
+  kind: RequestKind,
+  url: string,
+): Promise<EntryPointRefusal | null> {
   return (await gate.findRefusal(kind)) ?? gate.learnPermissions(kind, kind === 'change' || readsPrivateData(url));
 }
 

@@ -90,7 +90,7 @@ function findWidenedLinks(before: SecuritySettings, after: SecuritySettings): re
   ];
 }
 
-/** Warns of durable subscriptions whose owners become restricted. `ownerOf`: see `DestinationDirectory`. */
+/** Warns of durable subscriptions whose owners become restricted. `ownerOf`: see `DestinationCatalog`. */
 export function* findStrandedSubscriptions(
   queues: readonly string[],
   ownerOf: (queue: string) => string | null,

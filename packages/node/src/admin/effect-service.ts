@@ -3,7 +3,7 @@ import type { Access, LossForecast } from '@lockstep/core';
 import { runInTurns } from '@lockstep/kernel';
 import type { NodeId, SessionId, Steps } from '@lockstep/kernel';
 
-import { createDestinationDirectory } from '../clients/destination-catalog.ts';
+import { createDestinationCatalog } from '../clients/destination-catalog.ts';
 import { DestinationPolicies } from '../settings/destination-policies.ts';
 import { formatByteCount, formatQuantity } from '../explain/wording.ts';
 import { findLinkRefusal } from '../links/link-listener.ts';
@@ -83,7 +83,7 @@ export class EffectService {
     };
   }
 
-  /** See `DestinationDirectory.ownerOf`. */
+  /** See `DestinationCatalog.ownerOf`. */
   ownerOf(queue: string): string | null {
     return this.#parts.broker.replica.durableOwnerOf(queue);
   }
@@ -110,8 +110,8 @@ export class EffectService {
     const { broker, options } = this.#parts;
     const policies = new DestinationPolicies([]);
     const policyOf = (destination: string) => policies.policyOf(destination);
-    const directory = createDestinationDirectory(broker.replica, (queue) => broker.policyUnder({ policyOf }, queue));
-    const preview = proposed.access(directory);
+    const catalog = createDestinationCatalog(broker.replica, (queue) => broker.policyUnder({ policyOf }, queue));
+    const preview = proposed.access(catalog);
     policies.reload(
       proposed.destinations,
       [...preview.virtualHosts.keys()].map((name) => ({ name })),

@@ -1,7 +1,7 @@
 import type { Access, LossForecast } from '@lockstep/core';
 import type { Steps } from '@lockstep/kernel';
 
-import type { DestinationDirectory } from '../clients/destination-catalog.ts';
+import type { DestinationCatalog } from '../clients/destination-catalog.ts';
 import type { DestinationRule } from '../settings/destination-policies.ts';
 import type { LinkSettings } from '../links/link-settings.ts';
 
@@ -61,5 +61,5 @@ export interface AccessPreview {
 export interface ProposedSettings {
   readonly destinations: readonly DestinationRule[];
   readonly links: readonly LinkSettings[];
-  readonly access: (directory: DestinationDirectory) => AccessPreview;
+  readonly access: (catalog: DestinationCatalog) => AccessPreview;
 }

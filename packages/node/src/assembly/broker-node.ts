@@ -6,7 +6,7 @@ import { SessionIds } from '@lockstep/stomp-server';
 
 import { withConnectionAlarms } from '../alarms/connection-alarms.ts';
 import { ClientServer } from '../clients/client-server.ts';
-import { createDestinationDirectory } from '../clients/destination-catalog.ts';
+import { createDestinationCatalog } from '../clients/destination-catalog.ts';
 import type { Explanation } from '../explain/types.ts';
 import { HostLimits } from '../limits/host-limits.ts';
 import { nodeLimits } from '../limits/node-limits.ts';
@@ -105,7 +105,7 @@ export class BrokerNode implements RunningNode {
       checksInvariants: options.checksInvariants ?? false,
     });
 
-    access?.useDirectory(createDestinationDirectory(this.#broker.replica, (name) => this.#broker.edge.policyOf(name)));
+    access?.useCatalog(createDestinationCatalog(this.#broker.replica, (name) => this.#broker.edge.policyOf(name)));
     this.#hostLimits = new HostLimits({
       access,
       usageOf: (name) => this.#broker.replica.usageOf(name),

@@ -20,7 +20,7 @@ import type { Dial } from '@lockstep/client/connection';
 import type { RaftNode, ReplicatedLogSettings } from '@lockstep/raft-log';
 
 import type { AlarmCheck } from '../alarms/types.ts';
-import type { DestinationDirectory } from '../clients/destination-catalog.ts';
+import type { DestinationCatalog } from '../clients/destination-catalog.ts';
 import type { DestinationPolicies } from '../settings/destination-policies.ts';
 import type { LinkSettings } from '../links/link-settings.ts';
 import type { ProcessDetails } from '../status/status-types.ts';
@@ -123,7 +123,7 @@ export interface NodeAccess {
     readonly listener?: string;
   }): AccessControl;
   /** Passes the node's knowledge of destinations. Called before the first client connects. */
-  useDirectory(directory: DestinationDirectory): void;
+  useCatalog(catalog: DestinationCatalog): void;
   /** See `BrokerOptions.mayJoin`. Absent: there are no permissions. */
   mayJoin?(queue: string, topics: string): boolean;
   /** The virtual hosts besides the default one, by name. A limit of 0 is none. Absent: there are none. */

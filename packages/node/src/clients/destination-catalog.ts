@@ -2,7 +2,7 @@ import type { DestinationPolicy, Replica } from '@lockstep/core';
 import { isNamedQueue } from '@lockstep/kernel';
 
 /** The state of destinations that access decisions depend on. */
-export interface DestinationDirectory {
+export interface DestinationCatalog {
   /** Returns whether the queue exists. */
   readonly exists: (queue: string) => boolean;
   /**
@@ -23,7 +23,7 @@ export interface DestinationDirectory {
 }
 
 /** Used before the node has started: all queues exist, and none is bound to a topic. */
-export const noDirectory: DestinationDirectory = {
+export const noCatalog: DestinationCatalog = {
   exists: () => true,
   topicOf: () => null,
   ownerOf: () => null,
@@ -32,10 +32,10 @@ export const noDirectory: DestinationDirectory = {
 };
 
 /** Provides access control with this node's replicated knowledge of destinations. */
-export function createDestinationDirectory(
+export function createDestinationCatalog(
   replica: Pick<Replica, 'hasQueue' | 'isStream' | 'topicOf' | 'durableOwnerOf' | 'exclusiveOwnerOf'>,
   policyOf: (queue: string) => DestinationPolicy,
-): DestinationDirectory {
+): DestinationCatalog {
   const topicOf = (queue: string): string | null => replica.topicOf(queue);
   return {
     exists: (queue) =>

@@ -23,7 +23,7 @@ import {
 } from '@lockstep/platform';
 import type { DataLock, HttpPort, HttpPortOptions } from '@lockstep/platform';
 import { CommandError, exitCodes, programVersion } from '@lockstep/platform/program';
-import type { AuditEvent, NodeProgress, RefusedLogin } from '@lockstep/security';
+import type { AuditEvent, LogProgress, RefusedLogin } from '@lockstep/security';
 
 import { programLog } from '../logging/program-log.ts';
 import type { ProgramLog } from '../logging/program-log.ts';
@@ -167,7 +167,7 @@ export class NodeInstance {
     const clientTransports = new ClientTransports(atStart, certificates, sockets, log, clock);
     this.#clientTransports = clientTransports;
     const { security } = clientTransports;
-    security.follow(() => progressOf(this.#node, stored !== null, settings.cluster.witness === true));
+    security.useLogProgress(() => progressOf(this.#node, stored !== null, settings.cluster.witness === true));
     security.onRefusedLogin((refused) => this.logs.audit.record(refusedLoginEvent(refused)));
     const peerKeepAlive = new KeepAlive(settings.keepAliveMs, { isOneMachinePerAddress: true });
     const peers = new NodeNetwork(peerKeepAlive, slots.peers, lookups);
@@ -309,7 +309,7 @@ function withStored(settings: NodeSettings, stored: SettingsDocument | null): No
 }
 
 /** `node` is null until it has started. */
-export function progressOf(node: RunningNode | null, hasStored: boolean, isWitness: boolean): NodeProgress {
+export function progressOf(node: RunningNode | null, hasStored: boolean, isWitness: boolean): LogProgress {
   if (node === null) return { isWitness, contact: 'no-master', knowsSettings: hasStored };
   const { isKnown: knowsSettings, isCaughtUp } = node.appliedSettings;
   if (isCaughtUp && !isWitness) return { isWitness, contact: 'caught-up', knowsSettings };

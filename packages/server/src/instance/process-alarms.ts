@@ -3,13 +3,13 @@ import type { Clock } from '@lockstep/kernel';
 import type { AlarmCheck, AlarmCondition } from '@lockstep/node';
 import type { EventLoopDelay } from '@lockstep/platform';
 import { usersRemedy } from '@lockstep/security';
-import type { EntranceRefusal, NodeSecurity } from '@lockstep/security';
+import type { EntryPointRefusal, NodeSecurity } from '@lockstep/security';
 
 import { certificateAlarms, peerCertificateAlarms } from './certificate-alarms.ts';
 import type { CertificateFile } from './certificate-alarms.ts';
 import type { ConnectionSlots } from './connection-slots.ts';
 
-function usersMissing(refusal: EntranceRefusal | null): readonly AlarmCondition[] {
+function usersMissing(refusal: EntryPointRefusal | null): readonly AlarmCondition[] {
   const alarm = { code: 'users-missing', severity: 'critical', about: null } as const;
   if (refusal === null) return [];
   if (refusal.cause === 'logins-elsewhere') {
