@@ -20,7 +20,7 @@ const program = commandOf(
   .option('--steady', 'constant load and machines without any variation instead of faults', false)
   .option('--standby', 'clusters with a standby site, takeovers and returns', false)
   .option('--laws', 'all features combined at random, with users and settings, against the laws', false)
-  .option('--neighbours', 'small teams, each calm and with one trouble, whose neighbours must keep their pace', false)
+  .option('--neighbours', 'small teams, each calm and with one fault, whose neighbours must keep their pace', false)
   .option('--with-links', 'with --neighbours: only the seeds whose team has linked brokers', false)
   .option('--without-links', 'with --neighbours: only the seeds whose team has one broker', false)
   .option('--log', 'with --seed: print the logs of all nodes', false)

@@ -53,7 +53,7 @@ const smallCaches: readonly SourceEdit[] = [
   { file: 'logging/program-log.js', from: 'linesMax = 2000', to: 'linesMax = 50' },
   { file: 'sessions/edge-sessions.js', from: 'closedMax = 1000', to: 'closedMax = 100' },
   { file: 'dispatch/delivery-limit.js', from: 'idleLimitsMax = 10_000', to: 'idleLimitsMax = 100' },
-  // The states of jobs give way when they are about 400 messages, and at any age.
+  // The states of jobs are evicted when they are about 400 messages, and at any age.
   { file: 'streams/job-state-streams.js', from: 'roomShare = 0.75', to: 'roomShare = 0.0001' },
   { file: 'streams/job-state-streams.js', from: 'keptMs = hourMs', to: 'keptMs = 1' },
 ];

@@ -1,4 +1,4 @@
-/** The pairs of `pnpm measure memory`: a flow of messages runs calm, and again beside a trouble that takes memory. */
+/** The pairs of `pnpm measure memory`: a flow of messages runs calm, and again beside a fault that takes memory. */
 import { frame, range } from '../growth/load-client.ts';
 import { acknowledgeAll, pause, received, send, subscribe } from './loads.ts';
 import type { Outcome } from './loads.ts';
@@ -11,8 +11,8 @@ interface PairOutcome extends Outcome {
   readonly pace: number;
 }
 
-/** Runs the flow on a new node with that budget, with or without its trouble. */
-type Pair = (stage: Stage, isTroubled: boolean, mebibytes: number) => Promise<PairOutcome>;
+/** Runs the flow on a new node with that budget, with or without its fault. */
+type Pair = (stage: Stage, hasFault: boolean, mebibytes: number) => Promise<PairOutcome>;
 
 /** The law of progress: a neighbour keeps at least this part of its calm pace. */
 const paceShareMin = 0.5;
@@ -41,15 +41,15 @@ async function startSlowWorkers(stage: Stage, count: number): Promise<readonly S
   return workers;
 }
 
-/** A quick worker takes jobs of 200 KB. The trouble: workers of another queue do not read during jobs of 2 MB. */
-const quickWorker: Pair = async (stage, isTroubled, mebibytes) => {
+/** A quick worker takes jobs of 200 KB. The fault: workers of another queue do not read during jobs of 2 MB. */
+const quickWorker: Pair = async (stage, hasFault, mebibytes) => {
   const [quick] = await stage.subscribe(1, subscribe('/queue/quick', 'ack:client-individual', 'prefetch-count:4'));
   const producer = await stage.connect();
   if (quick === undefined || producer === null) return { pace: 0, note: 'refused', isFault: true };
   acknowledgeAll(quick);
   // With a budget of 512 MiB, 40 slow workers empty the node's output pool, but only if the kernel takes little of
   // their output.
-  const slowCount = isTroubled ? Math.ceil(mebibytes / 8) : 0;
+  const slowCount = hasFault ? Math.ceil(mebibytes / 8) : 0;
   await stage.produce(5 * slowCount, 4, () => send('/queue/slow', 2_000_000));
   const slow = await startSlowWorkers(stage, slowCount);
   const [job, endMs] = [send('/queue/quick', 200_000), performance.now() + quickRunMs];
@@ -59,7 +59,7 @@ const quickWorker: Pair = async (stage, isTroubled, mebibytes) => {
     await pause(quickPauseMs);
   }
   const closed = slow.filter(({ socket }) => !socket.isHeard).length;
-  const note = `${quick.messages} of ${sent} jobs${isTroubled ? `, ${closed} of ${slow.length} slow workers closed` : ''}`;
+  const note = `${quick.messages} of ${sent} jobs${hasFault ? `, ${closed} of ${slow.length} slow workers closed` : ''}`;
   return { pace: (1000 * quick.messages) / quickRunMs, note, isFault: closed > 0 };
 };
 
@@ -75,16 +75,16 @@ async function fillSocket(stage: Stage, producer: StageClient, topic: string): P
 }
 
 /**
- * Sixteen subscribers read a busy topic, and get 56 KB together between two messages of 100 bytes for quiet topics. The trouble:
+ * Sixteen subscribers read a busy topic, and get 56 KB together between two messages of 100 bytes for quiet topics. The fault:
  * their 40 subscribers have stopped reading, and their sockets are full.
  */
-const quietTopics: Pair = async (stage, isTroubled) => {
+const quietTopics: Pair = async (stage, hasFault) => {
   const readers = await stage.subscribe(16, subscribe('/topic/busy'));
   const producer = await stage.connect();
   if (readers.length < 16 || producer === null) return { pace: 0, note: 'refused', isFault: true };
   for (let i = 0; i < quietTopicCount; i++) {
     const [subscriber] = await stage.subscribe(1, subscribe(`/topic/quiet.${i}`));
-    if (!isTroubled || subscriber === undefined) continue;
+    if (!hasFault || subscriber === undefined) continue;
     subscriber.socket.pause();
     await fillSocket(stage, producer, `/topic/quiet.${i}`);
   }
@@ -102,12 +102,12 @@ const quietTopics: Pair = async (stage, isTroubled) => {
 
 export const pairs: Readonly<Record<string, Pair>> = { 'quick-worker': quickWorker, 'quiet-topics': quietTopics };
 
-/** Returns the result of the run with the trouble, with the faults of both runs. */
+/** Returns the result of the run with the fault, with the failed checks of both runs. */
 export async function runPair(pair: Pair, trial: Omit<Trial, 'loads'>): Promise<TrialResult> {
-  const runOnce = async (isTroubled: boolean): Promise<TrialResult & { readonly pace: number }> => {
+  const runOnce = async (hasFault: boolean): Promise<TrialResult & { readonly pace: number }> => {
     let pace = 0;
     const run = async (stage: Stage): Promise<Outcome> => {
-      const outcome = await pair(stage, isTroubled, trial.mebibytes);
+      const outcome = await pair(stage, hasFault, trial.mebibytes);
       pace = outcome.pace;
       return outcome;
     };
@@ -115,9 +115,9 @@ export async function runPair(pair: Pair, trial: Omit<Trial, 'loads'>): Promise<
     return { ...result, pace };
   };
   const calm = await runOnce(false);
-  const troubled = await runOnce(true);
-  const faults = [...calm.faults.map((fault) => `calm: ${fault}`), ...troubled.faults];
-  if (troubled.pace < paceShareMin * calm.pace) faults.push('the neighbour has lost its pace');
-  const paces = `${troubled.pace.toFixed(1)} messages a second, calm ${calm.pace.toFixed(1)}`;
-  return { ...troubled, notes: [paces, ...troubled.notes], faults };
+  const faulty = await runOnce(true);
+  const faults = [...calm.faults.map((fault) => `calm: ${fault}`), ...faulty.faults];
+  if (faulty.pace < paceShareMin * calm.pace) faults.push('the neighbour has lost its pace');
+  const paces = `${faulty.pace.toFixed(1)} messages a second, calm ${calm.pace.toFixed(1)}`;
+  return { ...faulty, notes: [paces, ...faulty.notes], faults };
 }

@@ -69,7 +69,7 @@ t.test('of three restored nodes, one serves, and the others join it in either wa
   broker.revive([emptied]);
   await broker.whole(cluster.nodes.filter((node) => node !== added));
   const adding = broker.at(master, 'members', 'add', `${added.id}=${cluster.hostOf(added.id)}:${added.peerPort}`);
-  await until('the added node to give way', () => added.process === null);
+  await until('the added node to yield', () => added.process === null);
   broker.revive([added]);
   await adding;
   await broker.whole();

@@ -243,7 +243,7 @@ t.test('links join one host at each end, also through a slave and after a change
     await from.send('/queue/q', body, { 'reply-to': '/temp-queue/r' });
     const { headers } = await to.message(body);
     t.equal(headers['destination'], '/queue/q');
-    await until('the demand for the topic, and the way back', async () => {
+    await until('the demand for the topic, and the route for replies', async () => {
       await from.send('/topic/t', `${body} for all`);
       await to.send(headers['reply-to']!, `${body} answered`);
       return to.bodies.includes(`${body} for all`) && from.bodies.includes(`${body} answered`);

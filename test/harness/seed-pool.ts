@@ -19,7 +19,7 @@ export interface SeedJob {
   readonly federation?: boolean;
   /** Wild clients and the checks of the laws instead of faults. The report is a `LawReport`. */
   readonly laws?: boolean;
-  /** A team's messages in a calm run and in one with a trouble, instead of faults. */
+  /** A team's messages in a calm run and in one with a single fault, instead of random faults. */
   readonly neighbours?: boolean;
 }
 

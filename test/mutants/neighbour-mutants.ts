@@ -4,11 +4,11 @@ const consumer = 'core/build/src/master/dispatch/consumer.js';
 
 /** The trial is imported when it runs, after the edits apply. */
 const trial: NonNullable<Mutant['trial']> = {
-  of: 'a team with a trouble',
+  of: 'a team with a fault',
   run: async (seed) => (await (await import('../simulation/neighbours/run-pair.ts')).runPair({ seed })).violation,
 };
 
-/** Bugs that make the neighbours of a trouble pay for it. This module must not load the edited code. */
+/** Bugs that make the neighbours of a fault pay for it. This module must not load the edited code. */
 export const neighbourMutants: readonly Mutant[] = [
   {
     name: 'a job runs alone after one lost connection',

@@ -21,7 +21,7 @@ function work(bench: Bench): Effect[] {
   return Array.from({ length: 20 }, () => bench.do()).flat();
 }
 
-t.test('replays give way while others send, keep ahead of their stream, and speed up afterwards', async (t) => {
+t.test('replays yield while others send, keep ahead of their stream, and speed up afterwards', async (t) => {
   const bench = withHistory();
   bench.do(read('/queue/s', 'first', 50_000, 'a'), read('/queue/s', 'first', 50_000, 'b'));
   work(bench);

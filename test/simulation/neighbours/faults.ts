@@ -4,10 +4,10 @@ import type { SimLink } from '@lockstep/testkit';
 import { storingRecipes } from './team-builder.ts';
 import type { TeamBuilder } from './team-builder.ts';
 import type { TeamRun } from './team-run.ts';
-import { hub, isLocal, needsBroker, otherBranches, troubledBranch } from './team.ts';
+import { hub, isLocal, needsBroker, otherBranches, faultyBranch } from './team.ts';
 import type { Flow, Program, Receiver, Route } from './team.ts';
 
-/** A trouble lasts for two periods, in each of which the check compares the paces. */
+/** A fault lasts for two periods, in each of which the check compares the paces. */
 export const periodMs = 15_000;
 
 /** Released, intended behaviour that slows a neighbour. `explain` must give its reason. */
@@ -21,25 +21,25 @@ export interface Exception {
   readonly reasons: readonly ReasonCode[];
 }
 
-export interface Trouble {
-  /** The trouble's drawn details, for the report of a failure. */
+export interface Fault {
+  /** The fault's drawn details, for the report of a failure. */
   readonly details?: Readonly<Record<string, unknown>>;
-  /** Starts the trouble, and returns the function that ends it. */
+  /** Starts the fault, and returns the function that ends it. */
   begin(run: TeamRun): () => void;
-  /** Whether the trouble hits this route directly. Such a route need not keep any pace. */
+  /** Whether the fault hits this route directly. Such a route need not keep any pace. */
   isOwn(route: Route): boolean;
   /** Whether the route needs the same line or consumer as the team's first route, and so can only ask for its share. */
   competes?(route: Route): boolean;
-  /** Whether the manual lets the route lose confirmed messages in this trouble. */
+  /** Whether the manual lets the route lose confirmed messages in this fault. */
   mayLose?(route: Route): boolean;
   readonly exceptions?: readonly Exception[];
 }
 
-export interface TroubleKind {
+export interface FaultKind {
   readonly name: string;
   readonly needs?: 'network' | 'cluster';
-  /** Adds the flow that the trouble hits to an empty team, with the neighbours that it needs. */
-  draw(team: TeamBuilder): Trouble;
+  /** Adds the flow that the fault hits to an empty team, with the neighbours that it needs. */
+  draw(team: TeamBuilder): Fault;
 }
 
 /** The rate of a slow line. It is enough for about a third of the large messages. */
@@ -50,7 +50,7 @@ const nothingToEnd = (): void => {};
 /** Whether the route loses messages while its programs are not connected. A temporary queue ends with its connection. */
 const needsConnection = ({ flow, receiver }: Route): boolean => flow.wantsReplies || !receiver.isDurable;
 
-const needsLine = (route: Route): boolean => needsBroker(route, troubledBranch) && !isLocal(route);
+const needsLine = (route: Route): boolean => needsBroker(route, faultyBranch) && !isLocal(route);
 
 function limitLines(lines: readonly SimLink[], bytesPerSecond: number): () => void {
   for (const line of lines) line.bytesPerSecond = bytesPerSecond;
@@ -69,7 +69,7 @@ function slowDown(run: TeamRun, slow: Receiver, workMs: number): () => void {
 }
 
 /** A deploy kills the workers of a queue once or twice. Each has had a job that outlasts the run. */
-function drawDeploys(team: TeamBuilder, deploys: number): Trouble {
+function drawDeploys(team: TeamBuilder, deploys: number): Fault {
   const broker = team.anyBroker();
   const workers = team.workers({ count: 1 + team.random.below(2), broker, isLockstep: true });
   const long = workers.programs.map(() => team.addJobs(workers, { intervalMs: Infinity, workMs: Infinity }));
@@ -99,7 +99,7 @@ function drawDeploys(team: TeamBuilder, deploys: number): Trouble {
 }
 
 /** Some jobs kill the worker, while slower jobs of the same queue run beside them. */
-function drawDeadlyJobs(team: TeamBuilder): Trouble {
+function drawDeadlyJobs(team: TeamBuilder): Fault {
   const workers = team.workers({ count: 1 + team.random.below(2), broker: team.anyBroker(), isLockstep: true });
   const deadly = team.addJobs(workers, { intervalMs: 12_000 + team.random.below(1000), workMs: 5 });
   team.addJobs(workers, { workMs: team.random.pick([50, 1500, 1500]) });
@@ -119,7 +119,7 @@ function drawDeadlyJobs(team: TeamBuilder): Trouble {
 }
 
 /** One of several workers of a queue becomes slow, or hangs. The others could do all the work. */
-function drawBadWorker(team: TeamBuilder, workMs: number): Trouble {
+function drawBadWorker(team: TeamBuilder, workMs: number): Fault {
   const { random } = team;
   const hasGroups = random.chance(0.3);
   // The manual asks to keep the consumers of a group at one broker.
@@ -146,7 +146,7 @@ function drawBadWorker(team: TeamBuilder, workMs: number): Trouble {
 }
 
 /** The jobs of one flow become so slow that they would take all places of the workers that another flow needs too. */
-function drawSlowJobs(team: TeamBuilder): Trouble {
+function drawSlowJobs(team: TeamBuilder): Fault {
   const workers = team.workers({ count: 1, isPattern: team.random.chance(0.6) });
   const slow = team.addJobs(workers);
   team.addJobs(workers);
@@ -176,7 +176,7 @@ function addSharedTopic(team: TeamBuilder, choices: Partial<Flow>, isStored: boo
   return team.addTopic(brokers, choices, isStored ? team.random.pick(storingRecipes) : undefined);
 }
 
-function drawHungSubscriber(team: TeamBuilder): Trouble {
+function drawHungSubscriber(team: TeamBuilder): Fault {
   const hung = addSharedTopic(team, { intervalMs: 500 }, false).receivers[0]!;
   return {
     begin: (run) => slowDown(run, hung, Infinity),
@@ -186,7 +186,7 @@ function drawHungSubscriber(team: TeamBuilder): Trouble {
 }
 
 /** A sender or a subscriber of large messages gets a slow line. */
-function drawSlowClient(team: TeamBuilder, role: 'sender' | 'subscriber'): Trouble {
+function drawSlowClient(team: TeamBuilder, role: 'sender' | 'subscriber'): Fault {
   const remote = team.program(team.anyBroker(), 'laptop');
   const large = { bytes: team.random.pick([8000, 40_000]), intervalMs: 2000 };
   const flow =
@@ -214,7 +214,7 @@ function blockedConnection(program: Program, isRefused: boolean, broker: string,
 }
 
 /** The only worker of a queue with a limit hangs. */
-function drawFullQueue(team: TeamBuilder): Trouble {
+function drawFullQueue(team: TeamBuilder): Fault {
   const broker = team.anyBroker();
   const workers = team.workers({ count: 1, broker });
   const full = team.addJobs(workers, { intervalMs: 500 });
@@ -232,7 +232,7 @@ function drawFullQueue(team: TeamBuilder): Trouble {
 }
 
 /** The consumer of a durable subscription or of a collecting queue with a limit hangs. */
-function drawFullSubscription(team: TeamBuilder): Trouble {
+function drawFullSubscription(team: TeamBuilder): Fault {
   const flow = addSharedTopic(team, { intervalMs: 500 }, true);
   const full = flow.receivers[0]!;
   const broker = full.collectedAt!;
@@ -258,16 +258,16 @@ function drawFullSubscription(team: TeamBuilder): Trouble {
   };
 }
 
-/** Adds the hub's prices, which the troubled branch collects, and a topic of another branch that all brokers want. */
+/** Adds the hub's prices, which the faulty branch collects, and a topic of another branch that all brokers want. */
 function addPrices(team: TeamBuilder): { readonly prices: Flow; readonly limit: string | null } {
   const { random } = team;
   const sender = team.program(hub);
-  const others = team.brokerNames.filter((name) => name !== troubledBranch);
-  const brokers = [troubledBranch, ...others.filter(() => random.chance(0.3))];
+  const others = team.brokerNames.filter((name) => name !== faultyBranch);
+  const brokers = [faultyBranch, ...others.filter(() => random.chance(0.3))];
   const prices = team.addTopic(brokers, { sender, intervalMs: 250, bytes: 4000 }, random.pick(storingRecipes));
-  team.addTopic([troubledBranch, ...others], { sender: team.program('nice') }, random.pick(storingRecipes));
+  team.addTopic([faultyBranch, ...others], { sender: team.program('nice') }, random.pick(storingRecipes));
   const limit = random.pick([null, 'drop-oldest', 'drop-oldest', 'wait']);
-  if (limit !== null) team.addPolicy(hub, { match: `/forward/${troubledBranch}`, maxMessages: 40, whenFull: limit });
+  if (limit !== null) team.addPolicy(hub, { match: `/forward/${faultyBranch}`, maxMessages: 40, whenFull: limit });
   return { prices, limit };
 }
 
@@ -279,15 +279,15 @@ const transitWaits: readonly Exception[] = [
     appliesTo: ({ flow, receiver }) =>
       flow.destination.startsWith('/topic/') &&
       otherBranches.includes(flow.sender.broker) &&
-      receiver.programs[0]!.broker === troubledBranch,
+      receiver.programs[0]!.broker === faultyBranch,
     reasons: ['link-refused'],
   },
   ...otherBranches.map((broker): Exception => ({
     name: transitRule,
     appliesTo: ({ flow, receiver }) =>
-      flow.wantsReplies && flow.sender.broker === troubledBranch && receiver.programs[0]!.broker === broker,
+      flow.wantsReplies && flow.sender.broker === faultyBranch && receiver.programs[0]!.broker === broker,
     broker,
-    subject: `/forward/${troubledBranch}`,
+    subject: `/forward/${faultyBranch}`,
     reasons: ['link-refused'],
   })),
 ];
@@ -300,28 +300,28 @@ const dropsOldest: Exception = {
   appliesTo: ({ flow, receiver }) =>
     flow.destination.startsWith('/topic/') &&
     flow.sender.broker === hub &&
-    receiver.programs[0]!.broker === troubledBranch,
-  subject: `/forward/${troubledBranch}`,
+    receiver.programs[0]!.broker === faultyBranch,
+  subject: `/forward/${faultyBranch}`,
   reasons: ['destroyed'],
 };
 
 /** The branch is away for that time, and then has a line with that bandwidth. */
-function drawBranchTrouble(team: TeamBuilder, awayMs: number, bytesPerSecond: number): Trouble {
+function drawBranchFault(team: TeamBuilder, awayMs: number, bytesPerSecond: number): Fault {
   const { prices, limit } = addPrices(team);
   const absence = team.random.pick(['killed', 'cut off']);
   const isKilled = awayMs > 0 && absence === 'killed';
   return {
     details: { absence: awayMs > 0 ? absence : null },
     begin(run) {
-      const lines = run.linesOfBroker(troubledBranch);
-      if (isKilled) run.killNode(troubledBranch, 'master', awayMs);
+      const lines = run.linesOfBroker(faultyBranch);
+      if (isKilled) run.killNode(faultyBranch, 'master', awayMs);
       else if (awayMs > 0) {
         for (const line of lines) line.isCut = true;
         run.after(awayMs, () => run.world.wires.healAll());
       }
       return limitLines(lines, bytesPerSecond);
     },
-    isOwn: (route) => route.receiver === prices.receivers[0] || (isKilled && needsBroker(route, troubledBranch)),
+    isOwn: (route) => route.receiver === prices.receivers[0] || (isKilled && needsBroker(route, faultyBranch)),
     competes: needsLine,
     exceptions: limit === null ? [] : [...transitWaits, ...(limit === 'drop-oldest' ? [dropsOldest] : [])],
     mayLose: (route) => needsLine(route) && (limit !== null || (awayMs > 0 && needsConnection(route))),
@@ -329,8 +329,8 @@ function drawBranchTrouble(team: TeamBuilder, awayMs: number, bytesPerSecond: nu
 }
 
 /** Large jobs for the branch's workers exceed its line, which other flows need too. */
-function drawJobsOverSlowLine(team: TeamBuilder): Trouble {
-  const workers = team.workers({ count: 1, broker: troubledBranch });
+function drawJobsOverSlowLine(team: TeamBuilder): Fault {
+  const workers = team.workers({ count: 1, broker: faultyBranch });
   const large = team.addJobs(workers, {
     sender: team.program(team.random.pick([hub, 'nice'])),
     intervalMs: 250,
@@ -338,13 +338,13 @@ function drawJobsOverSlowLine(team: TeamBuilder): Trouble {
   });
   team.addTopic(team.brokerNames, { sender: team.program('nice') });
   return {
-    begin: (run) => limitLines(run.linesOfBroker(troubledBranch), slowLineBytesPerSecond),
+    begin: (run) => limitLines(run.linesOfBroker(faultyBranch), slowLineBytesPerSecond),
     isOwn: ({ flow }) => flow === large,
     competes: needsLine,
   };
 }
 
-function drawKilledNode(team: TeamBuilder): Trouble {
+function drawKilledNode(team: TeamBuilder): Fault {
   team.addJobs(team.workers({ count: 2, broker: hub }));
   const role = team.random.pick(['master', 'slave'] as const);
   return {
@@ -359,7 +359,7 @@ function drawKilledNode(team: TeamBuilder): Trouble {
 }
 
 /** Consecutive seeds take these kinds in turn. */
-export const troubleKinds: readonly TroubleKind[] = [
+export const faultKinds: readonly FaultKind[] = [
   { name: 'a deploy during long jobs', draw: (team) => drawDeploys(team, 1) },
   { name: 'two deploys during long jobs', draw: (team) => drawDeploys(team, 2) },
   { name: 'jobs that kill their worker', draw: drawDeadlyJobs },
@@ -375,13 +375,13 @@ export const troubleKinds: readonly TroubleKind[] = [
   {
     name: 'topics over a slow line',
     needs: 'network',
-    draw: (team) => drawBranchTrouble(team, 0, slowLineBytesPerSecond),
+    draw: (team) => drawBranchFault(team, 0, slowLineBytesPerSecond),
   },
-  { name: 'an absent broker', needs: 'network', draw: (team) => drawBranchTrouble(team, 2 * periodMs, Infinity) },
+  { name: 'an absent broker', needs: 'network', draw: (team) => drawBranchFault(team, 2 * periodMs, Infinity) },
   {
     name: 'a return over a slow line',
     needs: 'network',
-    draw: (team) => drawBranchTrouble(team, periodMs - 3000, slowLineBytesPerSecond),
+    draw: (team) => drawBranchFault(team, periodMs - 3000, slowLineBytesPerSecond),
   },
   { name: 'jobs over a slow line', needs: 'network', draw: drawJobsOverSlowLine },
 ];

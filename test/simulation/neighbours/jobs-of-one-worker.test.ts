@@ -1,4 +1,4 @@
-/** Jobs that share a worker, its connection and its transactions do not share their troubles. */
+/** Jobs that share a worker, its connection and its transactions do not share their faults. */
 import type { Job } from '@lockstep/client';
 import t from 'tap';
 

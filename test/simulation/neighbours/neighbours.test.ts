@@ -2,9 +2,9 @@ import { isShortRun } from '@lockstep/testkit';
 import t from 'tap';
 
 import { runSeeds } from '../../harness/seed-pool.ts';
-import { troubleKinds } from './faults.ts';
+import { faultKinds } from './faults.ts';
 
-/** Regression seeds, in which a bug let the trouble slow its neighbours, and seeds that need an `Exception`. */
+/** Regression seeds, in which a bug let the fault slow its neighbours, and seeds that need an `Exception`. */
 const chosenSeeds = {
   'a deploy during a long job': 32,
   'a job that runs alone': 33,
@@ -21,10 +21,10 @@ const chosenSeeds = {
   'jobs from a branch for a worker that has a backlog at the hub': 301_669,
 };
 
-/** A full run adds three seeds of every trouble. */
-const furtherSeeds = Array.from({ length: isShortRun ? 0 : 3 * troubleKinds.length }, (_, i) => 200 + i);
+/** A full run adds three seeds of every fault. */
+const furtherSeeds = Array.from({ length: isShortRun ? 0 : 3 * faultKinds.length }, (_, i) => 200 + i);
 
-t.test('the neighbours of a trouble keep their pace, and explain names each exception', async (t) => {
+t.test('the neighbours of a fault keep their pace, and explain names each exception', async (t) => {
   const seeds = [...Object.values(chosenSeeds), ...furtherSeeds];
   const exceptions = new Set<string>();
   await runSeeds(

@@ -7,11 +7,11 @@ import { TeamBuilder } from './team-builder.ts';
 import { TeamRun } from './team-run.ts';
 import { describeTeam, nameRoute, routesOf } from './team.ts';
 import type { Route, Team } from './team.ts';
-import { periodMs, troubleKinds } from './faults.ts';
-import type { Trouble, TroubleKind } from './faults.ts';
+import { periodMs, faultKinds } from './faults.ts';
+import type { Fault, FaultKind } from './faults.ts';
 
 const periods = 2;
-/** After the trouble, the neighbours' messages must arrive within this time. It allows for the longest back-off of a job. */
+/** After the fault, the neighbours' messages must arrive within this time. It allows for the longest back-off of a job. */
 const catchUpMs = 90_000;
 
 /** The messages that each route has handled in one period, in the order of `routesOf`. */
@@ -28,11 +28,11 @@ class Comparison {
   /** How often each exception has excused a route. */
   readonly excused: Record<string, number> = {};
   readonly #routes: readonly Route[];
-  readonly #trouble: Trouble;
+  readonly #fault: Fault;
 
-  constructor(team: Team, trouble: Trouble) {
+  constructor(team: Team, fault: Fault) {
     this.#routes = routesOf(team);
-    this.#trouble = trouble;
+    this.#fault = fault;
   }
 
   /** The calm run is uniform, so one period stands for all. */
@@ -47,31 +47,31 @@ class Comparison {
     return paces;
   }
 
-  async playTroubled(run: TeamRun, calm: Paces): Promise<void> {
+  async playFaulty(run: TeamRun, calm: Paces): Promise<void> {
     await run.start();
-    const endTrouble = this.#trouble.begin(run);
+    const endFault = this.#fault.begin(run);
     for (let period = 1; period <= periods; period++)
       await this.#checkPaces(run, period, calm, await measurePeriod(run, this.#routes));
     run.stopSending();
-    endTrouble();
+    endFault();
     await this.#checkArrivals(run);
   }
 
-  async #checkPaces(run: TeamRun, period: number, calm: Paces, troubled: Paces): Promise<void> {
-    const trouble = this.#trouble;
-    // Each neighbour must keep half of its calm pace. If it competes with the troubled route, that amount shrinks by
-    // the same factor as the troubled route's own pace.
-    const share = Math.min(1, troubled[0]! / calm[0]!);
+  async #checkPaces(run: TeamRun, period: number, calm: Paces, faulty: Paces): Promise<void> {
+    const fault = this.#fault;
+    // Each neighbour must keep half of its calm pace. If it competes with the faulty route, that amount shrinks by
+    // the same factor as the faulty route's own pace.
+    const share = Math.min(1, faulty[0]! / calm[0]!);
     for (const [i, route] of this.#routes.entries()) {
-      const due = Math.floor((calm[i]! * (trouble.competes?.(route) === true ? share : 1)) / 2);
-      if (trouble.isOwn(route) || troubled[i]! >= due) continue;
-      const finding = `${nameRoute(route)} handled ${troubled[i]} messages in period ${period}, ${calm[i]} when calm, and ${due} were due`;
+      const due = Math.floor((calm[i]! * (fault.competes?.(route) === true ? share : 1)) / 2);
+      if (fault.isOwn(route) || faulty[i]! >= due) continue;
+      const finding = `${nameRoute(route)} handled ${faulty[i]} messages in period ${period}, ${calm[i]} when calm, and ${due} were due`;
       await this.#excuse(run, route, finding);
     }
   }
 
   async #excuse(run: TeamRun, route: Route, finding: string): Promise<void> {
-    const exception = this.#trouble.exceptions?.find(({ appliesTo }) => appliesTo(route));
+    const exception = this.#fault.exceptions?.find(({ appliesTo }) => appliesTo(route));
     const { broker = route.flow.sender.broker, subject = route.flow.destination } = exception ?? {};
     const { reasons } = await run.explain(broker, subject);
     const answer = `explain ${subject} at ${broker}: ${reasons.map(({ code, text }) => `[${code}] ${text}`).join(' ')}`;
@@ -88,22 +88,22 @@ class Comparison {
    * Checks that the neighbours' messages arrive. A message that has become a dead letter, or was dropped, fails here.
    */
   async #checkArrivals(run: TeamRun): Promise<void> {
-    const trouble = this.#trouble;
-    const neighbours = this.#routes.filter((route) => !trouble.isOwn(route) && trouble.mayLose?.(route) !== true);
+    const fault = this.#fault;
+    const neighbours = this.#routes.filter((route) => !fault.isOwn(route) && fault.mayLose?.(route) !== true);
     const findIncomplete = (): Route | undefined => neighbours.find((route) => run.findMissing(route).length > 0);
     for (let waitedMs = 0; waitedMs < catchUpMs && findIncomplete() !== undefined; waitedMs += 500) await run.pass(500);
     const route = findIncomplete();
     if (route === undefined) return;
     const detail = `${nameRoute(route)} lacks the messages ${run.findMissing(route).join(', ')}`;
-    throw new InvariantViolation("a neighbour's confirmed messages arrive after the trouble", detail);
+    throw new InvariantViolation("a neighbour's confirmed messages arrive after the fault", detail);
   }
 }
 
-function drawTeam(seed: number): { readonly kind: TroubleKind; readonly trouble: Trouble; readonly team: Team } {
-  const kind = troubleKinds[seed % troubleKinds.length]!;
+function drawTeam(seed: number): { readonly kind: FaultKind; readonly fault: Fault; readonly team: Team } {
+  const kind = faultKinds[seed % faultKinds.length]!;
   const builder = new TeamBuilder(new SimRandom(`team ${seed}`), kind.needs ?? null);
-  const trouble = kind.draw(builder);
-  return { kind, trouble, team: builder.finish() };
+  const fault = kind.draw(builder);
+  return { kind, fault, team: builder.finish() };
 }
 
 /** Whether the seed's team has linked brokers. It runs nothing. */
@@ -111,25 +111,25 @@ export function hasLinks(seed: number): boolean {
   return drawTeam(seed).team.brokers.length > 1;
 }
 
-/** Draws a team with one trouble, runs it calm and troubled, and checks that the trouble does not slow its neighbours. */
+/** Draws a team with one fault, runs it calm and faulty, and checks that the fault does not slow its neighbours. */
 export async function runPair({ seed, log }: SeedOptions): Promise<SeedReport> {
-  const { kind, trouble, team } = drawTeam(seed);
-  const comparison = new Comparison(team, trouble);
+  const { kind, fault, team } = drawTeam(seed);
+  const comparison = new Comparison(team, fault);
   const calm = new TeamRun(team, { seed });
-  const troubled = new TeamRun(team, { seed, ...(log !== undefined && { log }) });
+  const faulty = new TeamRun(team, { seed, ...(log !== undefined && { log }) });
   let violation: SeedReport['violation'] = null;
   try {
-    await comparison.playTroubled(troubled, await comparison.playCalm(calm));
+    await comparison.playFaulty(faulty, await comparison.playCalm(calm));
   } catch (error) {
     const { invariant, detail } = violationOf(error)!;
     const lines = [
       detail.replace(`${invariant}: `, ''),
-      `trouble: ${kind.name} ${JSON.stringify(trouble.details ?? {})}`,
+      `fault: ${kind.name} ${JSON.stringify(fault.details ?? {})}`,
       ...describeTeam(team),
     ];
     violation = { invariant, detail: lines.join('\n  ') };
   }
-  const [first, second] = [calm.world.simulation, troubled.world.simulation];
+  const [first, second] = [calm.world.simulation, faulty.world.simulation];
   return {
     seed,
     nodes: team.hubNodes + team.brokers.length - 1,
@@ -137,8 +137,8 @@ export async function runPair({ seed, log }: SeedOptions): Promise<SeedReport> {
     trace: second.traceHash,
     simulatedMs: Math.round(first.nowMs + second.nowMs),
     events: first.eventCount + second.eventCount,
-    receipts: troubled.receipts,
-    deliveries: routesOf(team).reduce((sum, route) => sum + troubled.countDone(route), 0),
+    receipts: faulty.receipts,
+    deliveries: routesOf(team).reduce((sum, route) => sum + faulty.countDone(route), 0),
     faults: { [kind.name]: 1 },
     seen: comparison.excused,
   };

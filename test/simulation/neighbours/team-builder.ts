@@ -1,7 +1,7 @@
 import type { SimRandom } from '@lockstep/testkit';
 
 import type { Entry } from '../laws/run.ts';
-import { hub, otherBranches, troubledBranch } from './team.ts';
+import { hub, otherBranches, faultyBranch } from './team.ts';
 import type { Flow, Program, Receiver, Team, TeamBroker } from './team.ts';
 
 export type TopicRecipe = 'subscriber' | 'durable subscription' | 'collecting queue' | 'virtual topic';
@@ -11,7 +11,7 @@ const flowNames = ['orders', 'alerts', 'mails', 'stock', 'invoices', 'reviews', 
 /** Few programs at each broker, so that flows often share a connection. */
 const roles = ['shop', 'office', 'depot'];
 
-/** Draws a team from the recipes of the manual. A trouble first adds the flow that it hits. */
+/** Draws a team from the recipes of the manual. A fault first adds the flow that it hits. */
 export class TeamBuilder {
   readonly random: SimRandom;
   readonly #brokers: readonly TeamBroker[];
@@ -25,8 +25,8 @@ export class TeamBuilder {
     this.#hubNodes = needs === 'cluster' || random.chance(0.1) ? 3 : 1;
     const branchCount = random.pick(needs === 'network' ? [2, 2, 3] : [0, 0, 1, 2]);
     const hasDetour = random.chance(0.2);
-    const branches = [troubledBranch, ...otherBranches].slice(0, branchCount).map((name) => {
-      const linksTo = name === 'nice' && hasDetour ? [hub, troubledBranch] : [hub];
+    const branches = [faultyBranch, ...otherBranches].slice(0, branchCount).map((name) => {
+      const linksTo = name === 'nice' && hasDetour ? [hub, faultyBranch] : [hub];
       return { name, linksTo, policies: [] };
     });
     this.#brokers = [{ name: hub, linksTo: [], policies: [] }, ...branches];

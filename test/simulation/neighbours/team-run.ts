@@ -18,10 +18,10 @@ import type { Flow, Program, Route, Team, TeamBroker } from './team.ts';
 const restartMs = 500;
 const waitMsMax = 120_000;
 
-/** One run of a team on simulated machines, whose brokers have the real configuration. A trouble acts through it. */
+/** One run of a team on simulated machines, whose brokers have the real configuration. A fault acts through it. */
 export class TeamRun implements ProgramPorts {
   readonly world: SimWorld;
-  /** Returns the time that the program needs for a message of the route. A trouble can replace it. */
+  /** Returns the time that the program needs for a message of the route. A fault can replace it. */
   startWork: ProgramPorts['startWork'] = (_program, { flow }) => flow.workMs;
   readonly #team: Team;
   readonly #brokers: ReadonlyMap<string, LawBroker>;

@@ -3,8 +3,8 @@ import type { Entry, Headers } from '../laws/run.ts';
 
 /** The only broker of a team without a network, and otherwise the one to which the branches link. */
 export const hub = 'paris';
-/** The branch that the troubles of networks hit. */
-export const troubledBranch = 'lyon';
+/** The branch that the faults of networks hit. */
+export const faultyBranch = 'lyon';
 export const otherBranches: readonly string[] = ['nice', 'metz'];
 
 export interface TeamBroker {
@@ -60,13 +60,13 @@ export interface Team {
   /** The size of the hub. Each branch has one node. */
   readonly hubNodes: number;
   readonly brokers: readonly TeamBroker[];
-  /** The first one is the flow that the trouble hits. */
+  /** The first one is the flow that the fault hits. */
   readonly flows: readonly Flow[];
 }
 
 /**
  * The way of a flow to one of its receivers. The check compares the pace of each such route with and without the
- * trouble.
+ * fault.
  */
 export interface Route {
   readonly flow: Flow;

@@ -168,7 +168,7 @@ class OutageRun {
       return missing.find((one) => one !== null) ?? findMissing(worker, this.#jobs.confirmed, 'the worker');
     });
     const brokers = this.#sites.map(({ broker }) => broker);
-    await this.#reach('no message is stranded', () => findStranded(brokers) ?? this.#findTrouble());
+    await this.#reach('no message is stranded', () => findStranded(brokers) ?? this.#findAlarmCause());
     for (const { cluster, invariants } of brokers) invariants.checkDeeply(cluster.views);
     // A job that was in transfer returns as redelivered, because the branch lacks it while it runs without its disk.
     // The branch's former disk may have the job too, and deliver it later without that mark. That is no duplicate here.
@@ -313,7 +313,7 @@ class OutageRun {
   }
 
   /** Describes something that would still raise an alarm; null if there is none. */
-  #findTrouble(): string | null {
+  #findAlarmCause(): string | null {
     for (const { broker } of this.#sites) {
       const { services, broker: core } = broker.master!;
       const found = [...services.backlogs.local, ...services.links.refusals, ...core.master!.admission.reachedBounds];

@@ -148,7 +148,7 @@ t.test('a node that returns after a recovery names `restore`, and sets its data 
   await sites.until('the alarm', () => remedyOf(master, 'two-takeovers').includes('lockstep restore DATA'), 10_000);
   await sites.until('the former majority to serve', () => others.some((one) => roleOf(one) === 'master'));
   await sites.pass(3000);
-  t.same(foldersOf(survivor), [], 'the former cluster cannot make the recovered node give way');
+  t.same(foldersOf(survivor), [], 'the former cluster cannot make the recovered node yield');
   for (const one of others) if (one !== master) sites.kill(one);
   await sites.addStandby();
   t.match(await restoreFolder(drill, master), /^1 message imported/);

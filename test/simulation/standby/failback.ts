@@ -34,7 +34,7 @@ function requireTrue(claim: string, printed: number | null, truth: number): void
  * The operator brings the nodes of a lost site back, and does what the commands print. Most know only `restore`, and leave
  * it to the nodes to set their data aside. The others use `members rejoin`, `reconcile` and `import`.
  */
-export class WayBack {
+export class Failback {
   readonly #run: StandbyRun;
   /** The files on the operator's desk, and the folders that the nodes have set aside, oldest first. */
   readonly #files: string[] = [];

@@ -4,7 +4,7 @@ import { importIntoRunning, recoverDisk } from '@lockstep/cli/offline';
 import { InvariantViolation } from '../invariants.ts';
 import { dataDirectory } from './operator.ts';
 import type { StandbyRun } from './standby-run.ts';
-import { WayBack } from './failback.ts';
+import { Failback } from './failback.ts';
 
 /** A majority seems lost, so one node is recovered. The disks of the others may turn up later. */
 export async function recoverOneNode(run: StandbyRun): Promise<void> {
@@ -28,9 +28,9 @@ export async function recoverOneNode(run: StandbyRun): Promise<void> {
   clients.ledger.survive({ isKept: (fact) => isOnDisk(fact, [survivor]), isSaved: (fact) => isOnDisk(fact, disks) });
   await clients.act();
   await sites.pass(random.between(0, 400));
-  const wayBack = new WayBack(run);
-  for (const one of disks) await wayBack.save(one, lastIndex + 1);
-  await wayBack.bringBack();
+  const failback = new Failback(run);
+  for (const one of disks) await failback.save(one, lastIndex + 1);
+  await failback.bringBack();
 }
 
 /** All disks are lost some time after a backup, and a new broker imports it. */

@@ -8,7 +8,7 @@ import { giveUpTakeover, interruptCatchingUp, returnWithoutDisks } from './site-
 import { StandbyRun } from './standby-run.ts';
 import { loseSite, switchPlanned } from './takeovers.ts';
 import type { SitesOptions } from './two-sites.ts';
-import { WayBack } from './failback.ts';
+import { Failback } from './failback.ts';
 
 /** What happens to the broker in a run, and what its operator does about it. */
 interface Story {
@@ -117,18 +117,18 @@ const stories: Readonly<Record<string, Story>> = {
 
 async function changeSites(run: StandbyRun, rounds: number, isAtOnce = false): Promise<void> {
   const { sites, random, isThorough } = run;
-  const wayBack = new WayBack(run);
+  const failback = new Failback(run);
   // A witness alone cannot take over.
   for (let round = 1; round <= rounds && sites.standby.some(({ witness }) => !witness); round++) {
     if (!isAtOnce) await run.disturb();
     // A planned switch makes all standby members voters, of which the witnesses must be fewer than half.
     const maySwitch = 2 * sites.standby.filter(({ witness }) => witness).length < sites.standby.length;
     if (isThorough && random.chance(0.3) && maySwitch) await switchPlanned(run);
-    else await loseSite(run, wayBack, round === rounds && !isThorough);
+    else await loseSite(run, failback, round === rounds && !isThorough);
     // Otherwise the files wait until the next disaster is over.
-    if (round < rounds && random.chance(0.6)) await wayBack.bringBack();
+    if (round < rounds && random.chance(0.6)) await failback.bringBack();
   }
-  await wayBack.bringBack();
+  await failback.bringBack();
 }
 
 async function play(run: StandbyRun, story: Story): Promise<void> {

@@ -6,7 +6,7 @@ import { checkLacking } from './site-faults.ts';
 import type { StandbyRun } from './standby-run.ts';
 import { roleOf } from './two-sites.ts';
 import type { SiteNode } from './two-sites.ts';
-import type { WayBack } from './failback.ts';
+import type { Failback } from './failback.ts';
 
 /** The entries that a takeover skips. */
 const skipped = 1_000_000_000;
@@ -74,7 +74,7 @@ export async function switchPlanned(run: StandbyRun): Promise<void> {
 }
 
 /** The active site is stopped or cut off, and the other one takes over. `isLast`: the lost nodes need not return. */
-export async function loseSite(run: StandbyRun, wayBack: WayBack, isLast: boolean): Promise<void> {
+export async function loseSite(run: StandbyRun, failback: Failback, isLast: boolean): Promise<void> {
   const { sites, clients, random } = run;
   const { wires } = sites.world;
   const isCutOff = random.chance(run.isThorough ? 0.3 : 0.1);
@@ -123,7 +123,7 @@ export async function loseSite(run: StandbyRun, wayBack: WayBack, isLast: boolea
   wires.healAll();
   for (const one of returning) {
     sites.kill(one);
-    await wayBack.save(one, isHeard ? null : position + 1);
+    await failback.save(one, isHeard ? null : position + 1);
   }
   run.returned = [];
   if (isLast) {

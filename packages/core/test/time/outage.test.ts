@@ -52,13 +52,13 @@ t.test('a duplicate is detected after an outage of three hours', async (t) => {
   t.equal(bench.broker.status.describeQueue(q).depth, 2, 'the id is forgotten later');
 });
 
-const secondTroubles: Readonly<Record<string, (clocks: ClockBench) => void>> = {
+const secondFaults: Readonly<Record<string, (clocks: ClockBench) => void>> = {
   'a change of master': ({ bench }) => void bench.changeMaster(),
   'a short restart': (clocks) => clocks.restart(5000),
   'a second outage': (clocks) => clocks.restart(hour),
 };
 
-for (const [name, trouble] of Object.entries(secondTroubles)) {
+for (const [name, fault] of Object.entries(secondFaults)) {
   t.test(`a duplicate is detected after an outage that ${name} follows`, async (t) => {
     const clocks = new ClockBench();
     const { bench } = clocks;
@@ -66,7 +66,7 @@ for (const [name, trouble] of Object.entries(secondTroubles)) {
     bench.do(message);
     clocks.restart(3 * hour);
     bench.pass(60_000);
-    trouble(clocks);
+    fault(clocks);
     bench.do(message);
     t.equal(bench.broker.status.describeQueue(q).depth, 1);
     bench.pass(hour);

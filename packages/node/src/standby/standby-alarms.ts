@@ -54,7 +54,7 @@ function secondBroker({ by, cause }: NonNullable<SiteStatus['rival']>, isStandby
   const what = {
     takeover: `two takeovers have replaced the same site, as node ${by} reports`,
     removed: `a member that this broker has removed has taken over, as node ${by} reports`,
-    unreplaced: `node ${by} does not give way to the takeover, because its site has removed the member that took over`,
+    unreplaced: `node ${by} does not yield to the takeover, because its site has removed the member that took over`,
     founded: `node ${by} belongs to another broker, because one of the two was restored or founded anew without the other`,
   }[cause];
   const reason = `${what}: two brokers with this name may accept messages, and each may have the only copies of some`;

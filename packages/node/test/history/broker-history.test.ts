@@ -108,7 +108,7 @@ t.test('the history outlives its master and a restart, and a node that returns f
   t.same(alone.ofQueue('busy', dayMs), whole, 'without a master, a node has what is on its disk');
 });
 
-t.test('samples of a clock that was ahead give way to those of the corrected clock', async (t) => {
+t.test('samples of a clock that was ahead are replaced by those of the corrected clock', async (t) => {
   const nodes = new Nodes();
   nodes.queues = (seconds) => [busy(seconds)];
   const [a, b] = [nodes.start('a'), nodes.start('b')];

@@ -152,7 +152,7 @@ function isReplaced({ takeover, clusterId }: LocalIdentity): boolean {
 
 /**
  * Judges a hello with `replaces`. Its sender leads a cluster that has replaced this node's cluster, lists this node as
- * a member, and tells this node to *give way*: to set its data aside and join the sender's cluster.
+ * a member, and tells this node to *yield*: to set its data aside and join the sender's cluster.
  */
 function judgeOrder({ local, identity }: OwnSide, { node, replaces, clusterId }: PeerHello): readonly MeetingEffect[] {
   const { clusterId: formerClusterId, address } = replaces!;
@@ -160,7 +160,7 @@ function judgeOrder({ local, identity }: OwnSide, { node, replaces, clusterId }:
   // A member that has agreed to a takeover may be able to keep its data. It waits for the takeover's notice, which
   // decides that.
   if (identity.joins !== undefined && !isReplaced(local)) return [];
-  return [{ type: 'giveWay', order: { formerClusterId, addresses: { [node]: address }, successorId: clusterId! } }];
+  return [{ type: 'yield', order: { formerClusterId, addresses: { [node]: address }, successorId: clusterId! } }];
 }
 
 function judgeAsEmptyNode({ type, hello, isPeer }: HelloMeeting): readonly MeetingEffect[] {
@@ -188,7 +188,7 @@ function judgeAsEmptyNode({ type, hello, isPeer }: HelloMeeting): readonly Meeti
 function judgeClusters(own: OwnSide, { type, hello }: HelloMeeting): readonly MeetingEffect[] {
   const kept = keptPosition(hello.takeover, own.local.clusterId);
   if (kept !== null && !isFromRemovedMember(own, hello, kept)) return [judgeTakeover(own, hello.takeover!, kept)];
-  if (type === 'answer' && mustGiveWay(own, hello)) return [{ type: 'tellToGiveWay', clusterId: hello.clusterId! }];
+  if (type === 'answer' && mustYield(own, hello)) return [{ type: 'tellToYield', clusterId: hello.clusterId! }];
   const rival: Rival | null =
     kept === null ? findRival(own, hello) : { by: hello.node, cause: 'removed', position: kept };
   // A caller of another cluster may be a copy that was restored as a rehearsal, under the id of a standby member. Its
@@ -221,7 +221,7 @@ function isFromRemovedMember(own: OwnSide, { node, kind, takeover }: PeerHello, 
  * Whether the other node is a member of this cluster, but still has the data of a cluster that this cluster has
  * replaced.
  */
-function mustGiveWay(own: OwnSide, hello: PeerHello): boolean {
+function mustYield(own: OwnSide, hello: PeerHello): boolean {
   const { local, identity } = own;
   if (!own.members.includes(hello.node) || !areOfTwoClusters(local, hello)) return false;
   if (hello.condition?.restore === 'closed') return local.condition?.restore === 'open';

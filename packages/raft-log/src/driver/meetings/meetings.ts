@@ -86,10 +86,10 @@ export class Meetings {
         return void site.join(effect.takeover);
       case 'beReplaced':
         return void site.beReplaced(effect.takeover, node, effect.position);
-      case 'tellToGiveWay':
-        return site.tellToGiveWay(node, effect.clusterId);
-      case 'giveWay':
-        return void site.giveWay(node, effect.order);
+      case 'tellToYield':
+        return site.tellToYield(node, effect.clusterId);
+      case 'yield':
+        return void site.yieldTo(node, effect.order);
       case 'noteRival':
         return site.noteRival(node, effect.rival);
       case 'stayClosed':

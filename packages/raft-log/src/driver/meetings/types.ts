@@ -71,8 +71,8 @@ export type MeetingEffect =
   | { readonly type: 'noteNoTakeover' }
   | { readonly type: 'followTakeover'; readonly takeover: TakeoverNotice }
   | { readonly type: 'beReplaced'; readonly takeover: TakeoverNotice; readonly position: number }
-  | { readonly type: 'tellToGiveWay'; readonly clusterId: string }
-  | { readonly type: 'giveWay'; readonly order: Partial<AsideOrder> }
+  | { readonly type: 'tellToYield'; readonly clusterId: string }
+  | { readonly type: 'yield'; readonly order: Partial<AsideOrder> }
   | { readonly type: 'noteRival'; readonly rival: Rival | null }
   | { readonly type: 'stayClosed' }
   | { readonly type: 'askAgain' };

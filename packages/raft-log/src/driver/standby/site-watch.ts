@@ -205,7 +205,7 @@ export class SiteWatch {
    * Tells a member that still has the data of the cluster `clusterId` to set that data aside. Only the leader does so: a
    * follower's configuration may be outdated, and list a node that is no member any more.
    */
-  tellToGiveWay(node: NodeId, clusterId: string): void {
+  tellToYield(node: NodeId, clusterId: string): void {
     const { clock, members, options, transport, leading } = this.#context;
     const address = members.addressOf(node);
     if (!leading || address === null || clock.monotonicMs() - (this.#toldAtMs.get(node) ?? -Infinity) < tellMs) return;
@@ -220,7 +220,7 @@ export class SiteWatch {
    * The leader `node` has told this node to set its data aside. The state in memory stems from that data, so the process
    * stores the order and ends. Its next start moves the data.
    */
-  async giveWay(node: NodeId, order: Partial<AsideOrder>): Promise<void> {
+  async yieldTo(node: NodeId, order: Partial<AsideOrder>): Promise<void> {
     const context = this.#context;
     await orderSetAside(context, order).catch(context.fail);
     context.fail(new OutdatedDataError(node));

@@ -199,9 +199,9 @@ async function keepOne(
     await fleet.pause();
   }
   for (const name of added) {
-    fleet.mayGiveWay.add(name);
+    fleet.mayYield.add(name);
     await fleet.retry(`${name} is added`, () => fleet.add(name));
-    await fleet.restartAfterGivingWay(name);
+    await fleet.restartAfterYielding(name);
     reach(fleet, 'a closed node is added');
   }
 }

@@ -38,10 +38,10 @@ export class Fleet {
   /** The clusters that have had a leader. */
   readonly served: Set<string> = new Set();
   /**
-   * The machines whose nodes may exit because a leader tells them to set their outdated data aside ("give way"). Any
+   * The machines whose nodes may exit because a leader tells them to set their outdated data aside ("yield"). Any
    * other exit fails the run.
    */
-  readonly mayGiveWay: Set<string> = new Set();
+  readonly mayYield: Set<string> = new Set();
   /** The rare states that the run has reached. */
   readonly seen: Set<string> = new Set();
   readonly steps: string[] = [];
@@ -127,10 +127,10 @@ export class Fleet {
   }
 
   /** Waits until the node exits to set its data aside, and starts it again. */
-  async restartAfterGivingWay(name: string): Promise<void> {
-    await this.until(`${name} gives way`, () => this.cluster.member(name).failure !== null);
+  async restartAfterYielding(name: string): Promise<void> {
+    await this.until(`${name} yields`, () => this.cluster.member(name).failure !== null);
     await this.offline(name, ({ disk, log }) => finishSetAside(disk, log));
-    this.mayGiveWay.delete(name);
+    this.mayYield.delete(name);
     this.start(name);
   }
 
@@ -232,8 +232,8 @@ export class Fleet {
   #check(): void {
     for (const name of this.cluster.names.filter((one) => this.isRunning(one))) {
       const { failure } = this.cluster.member(name);
-      const givesWay = failure instanceof OutdatedDataError && this.mayGiveWay.has(name);
-      if (failure !== null) this.require(`only an addition ends a node (${name}: ${failure.stack})`, givesWay);
+      const yields = failure instanceof OutdatedDataError && this.mayYield.has(name);
+      if (failure !== null) this.require(`only an addition ends a node (${name}: ${failure.stack})`, yields);
       const { clusterId = null, leading, removed, gate, site } = this.status(name) ?? {};
       if (clusterId === null) continue;
       if (leading === true) this.served.add(clusterId);
