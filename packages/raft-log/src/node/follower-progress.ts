@@ -9,58 +9,109 @@ interface InFlightAppend {
   readonly sentAt: number;
 }
 
-/**
- * What a leader knows about one follower. `probe`: the last matching entry is unknown, so the leader sends one append
- * at a time and waits for the reply. `replicate`: appends follow each other without waiting, within a window.
- * `snapshot`: the log no longer has the entries, so the follower receives a snapshot.
- */
-export class FollowerProgress {
-  readonly id: NodeId;
-  state: PeerProgress['state'] = 'probe';
-  standing: Standing = 'voter';
-  /** See `Configuration.standby`. */
-  isStandby = false;
-  /** The log on the follower's disk matches the leader's up to here. */
-  matchIndex = 0;
-  /** Next entry to send; an estimate while probing. */
-  nextIndex: number;
-  /** When the follower last replied, in ticks; null: not in this leadership. */
-  heardAt: number | null = null;
-  /** The follower has replied on its current connection, so the data about its disk belongs to the running process. */
-  isKnown = false;
-  /** When the latest round with a reply began; null: there is none. */
-  confirmedAt: number | null = null;
-  /** The latest round with a reply. */
-  ackedRound = 0;
-  /** The latest commit index that was sent. */
-  commitSent = 0;
-  /** When the outstanding probe was sent; null: the next one may be sent. */
-  probedAt: number | null = null;
+/** The follower's replies in this leadership. */
+interface Contact {
+  /** When the follower last replied; null: it has not replied yet. */
+  heardAt: number | null;
+  /** The follower has replied since the last `reset`, so the data about its disk belongs to its running process. */
+  isCurrent: boolean;
+  /** The latest heartbeat round with a reply. It never falls, and never exceeds the leader's round. */
+  ackedRound: number;
+  /** When that round began; null: there is none. It never falls. */
+  confirmedAt: number | null;
+}
+
+/** Read only in the state `probe`, and cleared whenever that state begins. */
+interface Probe {
+  /** When the outstanding probe was sent. No further probe is sent until this is null. */
+  sentAt: number | null;
   /**
    * A probe had no reply. Further probes carry no entries, so that a slow follower does not receive the same ones
    * repeatedly.
    */
-  probeWithoutEntries = false;
-  /** The heartbeat round in progress when the follower was first heard to abstain. */
-  abstainingSince: number | null = null;
-  admitIndex: number | null = null;
-  /** First index of the read in progress. */
-  readingFrom: number | null = null;
-  /** Entries from the journal that wait to be sent. Useless unless they begin at `nextIndex`. */
-  loadedEntries: readonly Entry[] = [];
-  /** Entries and record bytes sent in this turn. */
-  turnEntries = 0;
-  turnBytes = 0;
-  /** More entries are due, and wait for the next turn. */
-  isHeldBack = false;
-  /** The driver is sending a snapshot and has not reported the end. */
-  isSendingSnapshot = false;
-  /** For a witness: when it was sent the shape of a snapshot, which it has not acknowledged yet. */
-  shapeSentAt: number | null = null;
+  omitsEntries: boolean;
+}
+
+interface SnapshotTransfer {
+  /**
+   * The driver is sending a snapshot and has not reported the end. This can outlast the state `snapshot`, and no second
+   * transfer begins meanwhile.
+   */
+  isSending: boolean;
+  /** When a witness was sent the shape of a snapshot. Read only in the state `snapshot`. */
+  shapeSentAt: number | null;
   /** The follower needs a snapshot of the state, which this leader, a witness, does not have. */
-  needsState = false;
-  /** The entry that removes the follower from the configuration, and when it was appended. */
+  needsState: boolean;
+}
+
+/** The steps by which an abstaining follower gets its vote back. Both fields are null unless it abstains. */
+interface Abstention {
+  /** The heartbeat round in progress when the follower was first heard to abstain. */
+  sinceRound: number | null;
+  /**
+   * The follower may vote again when its log reaches this index. It is set once, after a majority has confirmed a round
+   * later than `sinceRound`.
+   */
+  admitIndex: number | null;
+}
+
+/** Entries that have left the leader's memory are read from its journal. */
+interface JournalRead {
+  /** First index of the read in progress; null: there is none. A follower has at most one. */
+  pendingFrom: number | null;
+  /** Entries that were read and wait to be sent. They are sent only if they begin at `nextIndex`. */
+  entries: readonly Entry[];
+}
+
+/** What the appends of the current turn have used. No append follows once either count has reached its limit. */
+interface TurnUsage {
+  entries: number;
+  /** Bytes of records. */
+  bytes: number;
+  /** More entries are due, and wait for the next turn. */
+  isHeldBack: boolean;
+}
+
+/** What a leader knows about one follower. Times are in ticks. */
+export class FollowerProgress {
+  readonly id: NodeId;
+  standing: Standing = 'voter';
+  /** See `Configuration.standby`. */
+  isStandby = false;
+  /** The entry that removes the follower from the configuration, and when it was appended; null: it is a member. */
   removedAt: { readonly index: number; readonly since: number } | null = null;
+
+  /**
+   * Only the methods `become…` change the state.
+   * - `probe`: the last matching entry is unknown, so the leader sends one append at a time and waits for the reply.
+   * - `replicate`: appends follow each other without waiting, within a window.
+   * - `snapshot`: the log no longer has the entries, so the follower receives a snapshot, and no appends.
+   */
+  state: PeerProgress['state'] = 'probe';
+  /**
+   * The log on the follower's disk matches the leader's up to here. It falls only to 0, when the follower may have lost
+   * entries.
+   */
+  matchIndex = 0;
+  /** Next entry to send; an estimate while probing. `matchIndex` < `nextIndex` ≤ the leader's last index + 1. */
+  nextIndex: number;
+  /** The latest commit index that was sent. It never exceeds the leader's commit index. */
+  commitSent = 0;
+  /**
+   * Oldest first. It is empty unless the state is `replicate`. Each append ends after `matchIndex` and before
+   * `nextIndex`.
+   */
+  #inFlight: InFlightAppend[] = [];
+  /** The sum of the bytes in `#inFlight`. */
+  #inFlightBytes = 0;
+
+  readonly contact: Contact = { heardAt: null, isCurrent: false, ackedRound: 0, confirmedAt: null };
+  readonly probe: Probe = { sentAt: null, omitsEntries: false };
+  readonly snapshot: SnapshotTransfer = { isSending: false, shapeSentAt: null, needsState: false };
+  readonly abstention: Abstention = { sinceRound: null, admitIndex: null };
+  readonly journalRead: JournalRead = { pendingFrom: null, entries: [] };
+  readonly turn: TurnUsage = { entries: 0, bytes: 0, isHeldBack: false };
+
   /**
    * A learner catches up in rounds, each of which brings it the entries that the leader had when the round began. True:
    * the last round took less than an election timeout, and so has the current one so far.
@@ -71,8 +122,6 @@ export class FollowerProgress {
    * it began.
    */
   #round: { readonly target: number; readonly since: number };
-  #inFlight: InFlightAppend[] = [];
-  #inFlightBytes = 0;
 
   constructor(id: NodeId, nextIndex: number, now: number) {
     this.id = id;
@@ -84,22 +133,22 @@ export class FollowerProgress {
     assert(nextIndex > this.matchIndex, 'a probe begins after the entries that match');
     this.state = 'probe';
     this.nextIndex = nextIndex;
-    this.probedAt = null;
-    this.probeWithoutEntries = false;
+    this.probe.sentAt = null;
+    this.probe.omitsEntries = false;
     this.#removeInFlight(Number.POSITIVE_INFINITY);
   }
 
   becomeReplicate(): void {
     this.state = 'replicate';
-    this.needsState = false;
+    this.snapshot.needsState = false;
     this.nextIndex = this.matchIndex + 1;
-    this.probedAt = null;
+    this.probe.sentAt = null;
     this.#removeInFlight(Number.POSITIVE_INFINITY);
   }
 
   becomeSnapshot(): void {
     this.state = 'snapshot';
-    this.shapeSentAt = null;
+    this.snapshot.shapeSentAt = null;
     this.#removeInFlight(Number.POSITIVE_INFINITY);
   }
 
@@ -107,11 +156,11 @@ export class FollowerProgress {
   reset(nextIndex: number): void {
     this.matchIndex = 0;
     this.commitSent = 0;
-    this.abstainingSince = null;
-    this.admitIndex = null;
+    this.abstention.sinceRound = null;
+    this.abstention.admitIndex = null;
     this.caughtUp = false;
-    this.isKnown = false;
-    this.needsState = false;
+    this.contact.isCurrent = false;
+    this.snapshot.needsState = false;
     this.becomeProbe(nextIndex);
   }
 
@@ -127,9 +176,9 @@ export class FollowerProgress {
   }
 
   beginTurn(): void {
-    this.turnEntries = 0;
-    this.turnBytes = 0;
-    this.isHeldBack = false;
+    this.turn.entries = 0;
+    this.turn.bytes = 0;
+    this.turn.isHeldBack = false;
   }
 
   noteSent(last: number, bytes: number, now: number): void {

@@ -75,9 +75,9 @@ export class LeaderHeartbeats {
   /** Returns false if this leader has not begun that round. */
   noteReply(peer: FollowerProgress, round: number): boolean {
     if (round > this.#round) return false;
-    peer.ackedRound = Math.max(peer.ackedRound, round);
+    peer.contact.ackedRound = Math.max(peer.contact.ackedRound, round);
     const beganAt = this.#roundsBeganAt.at(round - this.#round - 1);
-    if (beganAt !== undefined) peer.confirmedAt = Math.max(peer.confirmedAt ?? beganAt, beganAt);
+    if (beganAt !== undefined) peer.contact.confirmedAt = Math.max(peer.contact.confirmedAt ?? beganAt, beganAt);
     return true;
   }
 
@@ -100,7 +100,8 @@ export class LeaderHeartbeats {
   send(peer: FollowerProgress, isNotice = false): void {
     const { id: from, term, outbox } = this.#member;
     const commitIndex = this.#committedFor(peer);
-    const { id: to, admitIndex } = peer;
+    const to = peer.id;
+    const { admitIndex } = peer.abstention;
     const releasedIndex = this.#releasedFor(peer);
     peer.commitSent = Math.max(peer.commitSent, commitIndex);
     const round = this.#round;

@@ -162,7 +162,7 @@ export class LeaderState {
   endTurn(): boolean {
     let isHeldBack = false;
     for (const peer of this.#peers.all) {
-      isHeldBack ||= peer.isHeldBack;
+      isHeldBack ||= peer.turn.isHeldBack;
       peer.beginTurn();
     }
     return isHeldBack;
@@ -252,7 +252,7 @@ export class LeaderState {
     for (const peer of this.#peers.all) {
       peer.checkInvariants(log.lastIndex, options.inflightAppendsMax);
       assert(peer.commitSent <= commitIndex, 'no follower is told more than is committed');
-      assert(peer.ackedRound <= this.#heartbeats.round, 'no follower confirms a round before it begins');
+      assert(peer.contact.ackedRound <= this.#heartbeats.round, 'no follower confirms a round before it begins');
     }
     for (const id of this.#member.others) assert(this.#peers.get(id) !== undefined, 'every member gets the log');
   }
@@ -288,18 +288,18 @@ export class LeaderState {
   #noteReply(id: NodeId, standing: Standing): FollowerProgress | null {
     const peer = this.#peers.get(id);
     if (peer === undefined) return null;
-    const isChanged = peer.heardAt !== this.#member.now || peer.standing !== standing;
+    const isChanged = peer.contact.heardAt !== this.#member.now || peer.standing !== standing;
     const isAdmitted = standing === 'voter' && peer.standing === 'abstaining';
-    peer.heardAt = this.#member.now;
-    peer.isKnown = true;
-    if (standing === 'abstaining' && peer.abstainingSince === null) {
+    peer.contact.heardAt = this.#member.now;
+    peer.contact.isCurrent = true;
+    if (standing === 'abstaining' && peer.abstention.sinceRound === null) {
       if (peer.standing === 'voter') peer.reset(this.#member.log.lastIndex + 1);
       peer.standing = 'abstaining';
-      peer.abstainingSince = this.#heartbeats.round;
+      peer.abstention.sinceRound = this.#heartbeats.round;
     } else if (isAdmitted) {
       peer.standing = 'voter';
-      peer.abstainingSince = null;
-      peer.admitIndex = null;
+      peer.abstention.sinceRound = null;
+      peer.abstention.admitIndex = null;
     }
     if (isChanged) this.#peers.countQuorums();
     if (isAdmitted) this.commit();
@@ -310,8 +310,9 @@ export class LeaderState {
   #admitAbstaining(): void {
     if (!this.ownTermCommitted) return;
     for (const peer of this.#peers.all) {
-      if (peer.abstainingSince === null || peer.admitIndex !== null) continue;
-      if (this.#peers.isRoundConfirmed(peer.abstainingSince + 1)) peer.admitIndex = this.#member.log.lastIndex;
+      if (peer.abstention.sinceRound === null || peer.abstention.admitIndex !== null) continue;
+      if (this.#peers.isRoundConfirmed(peer.abstention.sinceRound + 1))
+        peer.abstention.admitIndex = this.#member.log.lastIndex;
     }
   }
 

@@ -26,8 +26,8 @@ export class Peers {
     this.sync();
     for (const peer of this.all) {
       if (!voters.has(peer.id)) continue;
-      peer.heardAt = member.now;
-      peer.confirmedAt = member.now;
+      peer.contact.heardAt = member.now;
+      peer.contact.confirmedAt = member.now;
     }
     this.countQuorums();
   }
@@ -68,7 +68,7 @@ export class Peers {
 
   isAlive(peer: FollowerProgress): boolean {
     const { now, options } = this.#member;
-    return peer.heardAt !== null && now - peer.heardAt < options.electionTicks;
+    return peer.contact.heardAt !== null && now - peer.contact.heardAt < options.electionTicks;
   }
 
   /**
@@ -80,7 +80,7 @@ export class Peers {
     const candidates = this.all.filter(
       (peer) => configuration.voters.includes(peer.id) && !this.#member.isWitness(peer.id) && this.isAlive(peer),
     );
-    return candidates.length > 0 && candidates.every(({ needsState }) => needsState);
+    return candidates.length > 0 && candidates.every(({ snapshot }) => snapshot.needsState);
   }
 
   /** Call it after each change of the configuration, or of a peer's `standing`, `heardAt` or `confirmedAt`. */
@@ -108,7 +108,7 @@ export class Peers {
     return this.#member.majorities.reached((id) => {
       const peer = this.#byId.get(id);
       if (peer === undefined) return id === this.#member.id ? Infinity : 0;
-      const at = peer[event];
+      const at = peer.contact[event];
       return at === null || (needsVote && peer.standing !== 'voter') ? 0 : at + ticks;
     });
   }
@@ -117,7 +117,9 @@ export class Peers {
   isRoundConfirmed(round: number): boolean {
     return this.#member.majorities.agree((id) => {
       const peer = this.#byId.get(id);
-      return peer === undefined ? id === this.#member.id : peer.standing === 'voter' && peer.ackedRound >= round;
+      return peer === undefined
+        ? id === this.#member.id
+        : peer.standing === 'voter' && peer.contact.ackedRound >= round;
     });
   }
 
@@ -125,7 +127,7 @@ export class Peers {
   couldVote(id: NodeId): boolean {
     const peer = this.#byId.get(id);
     if (peer === undefined) return id === this.#member.id;
-    return peer.isKnown && peer.standing === 'voter' && this.isAlive(peer) && !this.#member.dead.has(id);
+    return peer.contact.isCurrent && peer.standing === 'voter' && this.isAlive(peer) && !this.#member.dead.has(id);
   }
 
   /**

@@ -33,7 +33,7 @@ export class Replication {
   advance(peer: FollowerProgress): void {
     if (this.#member.dead.has(peer.id) || peer.state === 'snapshot') return;
     if (peer.state === 'probe') {
-      if (peer.probedAt === null) this.#probe(peer);
+      if (peer.probe.sentAt === null) this.#probe(peer);
       return;
     }
     const { inflightAppendsMax, inflightBytesMax, turnEntriesMax, turnBytesMax } = this.#member.options;
@@ -42,8 +42,8 @@ export class Replication {
       peer.nextIndex <= this.#lastDueTo(peer) &&
       peer.isWindowOpen(inflightAppendsMax, inflightBytesMax)
     ) {
-      if (peer.turnEntries >= turnEntriesMax || peer.turnBytes >= turnBytesMax) {
-        peer.isHeldBack = true;
+      if (peer.turn.entries >= turnEntriesMax || peer.turn.bytes >= turnBytesMax) {
+        peer.turn.isHeldBack = true;
         return;
       }
       const entries = this.#entriesFor(peer);
@@ -73,15 +73,19 @@ export class Replication {
    */
   resume(peer: FollowerProgress): void {
     const { now, options } = this.#member;
-    if (peer.state === 'probe' && peer.probedAt !== null && now - peer.probedAt >= options.heartbeatTicks) {
-      peer.probedAt = null;
-      peer.probeWithoutEntries = true;
+    if (peer.state === 'probe' && peer.probe.sentAt !== null && now - peer.probe.sentAt >= options.heartbeatTicks) {
+      peer.probe.sentAt = null;
+      peer.probe.omitsEntries = true;
     }
     const oldest = peer.oldestFlightAt;
     const lostTicks = options.electionTicks * (peer.isStandby ? standbyTimeouts : 1);
     if (peer.state === 'replicate' && oldest !== null && now - oldest > lostTicks)
       peer.becomeProbe(peer.matchIndex + 1);
-    if (peer.state === 'snapshot' && peer.shapeSentAt !== null && now - peer.shapeSentAt > options.electionTicks)
+    if (
+      peer.state === 'snapshot' &&
+      peer.snapshot.shapeSentAt !== null &&
+      now - peer.snapshot.shapeSentAt > options.electionTicks
+    )
       peer.becomeProbe(peer.matchIndex + 1);
   }
 
@@ -90,8 +94,8 @@ export class Replication {
    * them during the read. Comparing the term of the last entry is enough to detect that (log matching).
    */
   onRead(peer: FollowerProgress, from: number, entries: readonly Entry[]): void {
-    if (peer.readingFrom !== from) return;
-    peer.readingFrom = null;
+    if (peer.journalRead.pendingFrom !== from) return;
+    peer.journalRead.pendingFrom = null;
     const { log, now } = this.#member;
     const last = entries.at(-1);
     if (last === undefined) {
@@ -99,21 +103,21 @@ export class Replication {
       peer.becomeProbe(peer.nextIndex);
       // The read has found no entries. Above the snapshot the journal has no gaps, so the entries will be readable
       // soon. The next probe waits for a heartbeat's reply (`resume`), instead of causing another read at once.
-      if (from > log.snapshotIndex) peer.probedAt = now;
+      if (from > log.snapshotIndex) peer.probe.sentAt = now;
       return;
     }
-    if (entries[0]!.index === from && log.termAt(last.index) === last.term) peer.loadedEntries = entries;
+    if (entries[0]!.index === from && log.termAt(last.index) === last.term) peer.journalRead.entries = entries;
   }
 
   onSnapshotSent(peer: FollowerProgress, index: number, delivered: boolean): void {
-    peer.isSendingSnapshot = false;
+    peer.snapshot.isSending = false;
     if (peer.state !== 'snapshot') return;
     if (delivered) {
       peer.becomeProbe(Math.max(index, peer.matchIndex) + 1);
     } else {
       peer.becomeProbe(peer.matchIndex + 1);
       // Wait until the follower responds before sending another snapshot.
-      peer.probedAt = this.#member.now;
+      peer.probe.sentAt = this.#member.now;
     }
   }
 
@@ -153,9 +157,9 @@ export class Replication {
       return;
     }
     const countMax = Math.min(options.turnEntriesMax, this.#lastDueTo(peer) - peer.nextIndex + 1);
-    const isEmpty = peer.probeWithoutEntries || countMax <= 0;
+    const isEmpty = peer.probe.omitsEntries || countMax <= 0;
     const entries = isEmpty ? null : log.tail.sliceWithin(peer.nextIndex, options.appendBytesMax, countMax);
-    peer.probedAt = now;
+    peer.probe.sentAt = now;
     this.#send(peer, entries ?? []);
   }
 
@@ -164,8 +168,8 @@ export class Replication {
     for (const entry of entries) bytes += entry.record.length;
     this.#send(peer, entries);
     peer.noteSent(entries.at(-1)!.index, bytes, this.#member.now);
-    peer.turnEntries += entries.length;
-    peer.turnBytes += bytes;
+    peer.turn.entries += entries.length;
+    peer.turn.bytes += bytes;
   }
 
   #send(peer: FollowerProgress, entries: readonly Entry[]): void {
@@ -186,16 +190,16 @@ export class Replication {
       return null;
     }
     // An entry that waits for a later batch is not sent to followers before this member writes it to its own disk.
-    const countMax = Math.min(options.turnEntriesMax - peer.turnEntries, this.#lastDueTo(peer) - from + 1);
+    const countMax = Math.min(options.turnEntriesMax - peer.turn.entries, this.#lastDueTo(peer) - from + 1);
     const inMemory = log.tail.sliceWithin(from, options.appendBytesMax, countMax);
     if (inMemory !== null) {
-      peer.loadedEntries = [];
+      peer.journalRead.entries = [];
       return inMemory;
     }
-    if (peer.loadedEntries[0]?.index === from) return takeWithin(peer, options.appendBytesMax, countMax);
-    peer.loadedEntries = [];
-    if (peer.readingFrom === null) {
-      peer.readingFrom = from;
+    if (peer.journalRead.entries[0]?.index === from) return takeWithin(peer, options.appendBytesMax, countMax);
+    peer.journalRead.entries = [];
+    if (peer.journalRead.pendingFrom === null) {
+      peer.journalRead.pendingFrom = from;
       outbox.read({ peer: peer.id, from, to: log.tail.firstIndex - 1 });
     }
     return null;
@@ -204,20 +208,20 @@ export class Replication {
   /** Sends snapshots only to followers that respond, one at a time. */
   #sendSnapshot(peer: FollowerProgress): void {
     const { log, now, options, outbox } = this.#member;
-    const isAlive = peer.heardAt !== null && now - peer.heardAt < options.electionTicks;
-    if (log.snapshotIndex === 0 || peer.isSendingSnapshot || !isAlive) return;
+    const isAlive = peer.contact.heardAt !== null && now - peer.contact.heardAt < options.electionTicks;
+    if (log.snapshotIndex === 0 || peer.snapshot.isSending || !isAlive) return;
     const toWitness = this.#member.isWitness(peer.id);
     // This member is a witness that leads, so it has no snapshot of the state for this follower. Its log may still be
     // enough for a different follower (`Peers.allNeedState`).
     if (!toWitness && this.#member.isWitnessItself) {
-      peer.needsState = true;
+      peer.snapshot.needsState = true;
       return;
     }
     peer.becomeSnapshot();
     if (toWitness) {
       this.#sendShape(peer);
     } else {
-      peer.isSendingSnapshot = true;
+      peer.snapshot.isSending = true;
       outbox.sendSnapshot(peer.id);
     }
   }
@@ -229,7 +233,7 @@ export class Replication {
    */
   #sendShape(peer: FollowerProgress): void {
     const { id: from, term, log, now, outbox, commitIndex } = this.#member;
-    peer.shapeSentAt = now;
+    peer.snapshot.shapeSentAt = now;
     const oldest = log.configurations.oldestCommitted(commitIndex);
     if (oldest === null) return;
     // A shape needs a configuration. The snapshot may be older than every configuration that this member knows, and the
@@ -242,13 +246,13 @@ export class Replication {
 
 /** Takes as many loaded entries as fit into `bytesMax` and `countMax`, but at least one. */
 function takeWithin(peer: FollowerProgress, bytesMax: number, countMax: number): readonly Entry[] {
-  const { loadedEntries: loaded } = peer;
+  const loaded = peer.journalRead.entries;
   let end = 1;
   let bytes = loaded[0]!.record.length;
   while (end < loaded.length && end < countMax && bytes + loaded[end]!.record.length <= bytesMax) {
     bytes += loaded[end]!.record.length;
     end += 1;
   }
-  peer.loadedEntries = loaded.slice(end);
+  peer.journalRead.entries = loaded.slice(end);
   return loaded.slice(0, end);
 }
