@@ -10,7 +10,7 @@ const examinedPerTurn = 1000;
 interface Subscribed {
   readonly pattern: DestinationPattern | undefined;
   /** The matching queues that may still hold messages from other brokers for the subscribers. */
-  readonly nonEmpty: Set<string>;
+  readonly queuesWithTransfers: Set<string>;
   /** See `LocalDemand.except`. */
   readonly except: Set<string>;
   /** The names that may still have to be added to `except`; null: `except` is complete. */
@@ -54,8 +54,8 @@ export class PatternDemand {
 
   /** A message from another broker has been proposed for the queue. */
   noteArrival(queue: string): void {
-    for (const { pattern, nonEmpty } of this.#subscribed.values())
-      if (pattern?.covers(queue) === true) nonEmpty.add(queue);
+    for (const { pattern, queuesWithTransfers } of this.#subscribed.values())
+      if (pattern?.covers(queue) === true) queuesWithTransfers.add(queue);
   }
 
   demandFor(text: string): LocalDemand | null {
@@ -78,11 +78,11 @@ export class PatternDemand {
 
   /** `isArriving`: whether messages for the queue are in flight in the log. */
   freeCapacityOf(text: string, isArriving: (queue: string) => boolean): number {
-    const nonEmpty = this.#subscribed.get(text)?.nonEmpty;
+    const queuesWithTransfers = this.#subscribed.get(text)?.queuesWithTransfers;
     let free = this.totalCapacityOf(text);
-    for (const queue of nonEmpty ?? []) {
+    for (const queue of queuesWithTransfers ?? []) {
       const messages = this.#countDeliverable(queue);
-      if (messages === 0 && !isArriving(queue)) nonEmpty!.delete(queue);
+      if (messages === 0 && !isArriving(queue)) queuesWithTransfers!.delete(queue);
       free -= messages;
       if (free <= 0) return 0;
     }
@@ -121,7 +121,12 @@ export class PatternDemand {
 
   #add(text: string): Subscribed {
     const pattern = DestinationPattern.parse(text);
-    const one: Subscribed = { pattern, nonEmpty: new Set(), except: new Set(), search: this.#candidates(text) };
+    const one: Subscribed = {
+      pattern,
+      queuesWithTransfers: new Set(),
+      except: new Set(),
+      search: this.#candidates(text),
+    };
     const mayStart = !this.isSearching;
     this.#subscribed.set(text, one);
     if (mayStart) this.#search(one);
