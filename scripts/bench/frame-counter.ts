@@ -22,7 +22,7 @@ export class FrameCounter {
   readonly #socket: Socket;
   /** The last bytes that have arrived. */
   #tail = '';
-  /** The frames that a reader has acknowledged; null: it is no reader. */
+  /** The frames that a reader has acknowledged; null: it is not a reader. */
   #acknowledged: number | null = null;
   #failure: string | null = null;
   #wake: () => void = () => {};

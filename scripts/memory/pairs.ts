@@ -75,8 +75,8 @@ async function fillSocket(stage: Stage, producer: StageClient, topic: string): P
 }
 
 /**
- * Sixteen subscribers read a busy topic, and get 56 KB together between two messages of 100 bytes for quiet topics. The fault:
- * their 40 subscribers have stopped reading, and their sockets are full.
+ * Sixteen subscribers read a busy topic, and get 56 KB together between two messages of 100 bytes for quiet topics. The
+ * fault: their 40 subscribers have stopped reading, and their sockets are full.
  */
 const quietTopics: Pair = async (stage, hasFault) => {
   const readers = await stage.subscribe(16, subscribe('/topic/busy'));

@@ -38,7 +38,7 @@ export const dateNow = /* @__PURE__ */ runInNewContext('Date.now') as () => numb
 /** The class that `Buffer` extends. jsdom brings another one. */
 export const Uint8Array = Object.getPrototypeOf(main.Buffer) as Uint8ArrayConstructor;
 
-/** For `instanceof`. In Jest, the errors of Node.js are no instances of the global `Error`. */
+/** For `instanceof`. In Jest, the errors of Node.js are not instances of the global `Error`. */
 export const ErrorOfAnyRealm: object = {
   [Symbol.hasInstance]: (value: unknown): boolean => value instanceof Error || types.isNativeError(value),
 };

@@ -17,7 +17,7 @@ async function get<T>({ adminPort }: ProcessNode, path: string): Promise<T> {
   return (await answer.json()) as T;
 }
 
-t.test('the history of a queue outlives all processes, and their replay of the log is no traffic', async (t) => {
+t.test('the history of a queue outlives all processes, and their replay of the log is not traffic', async (t) => {
   const cluster = await ProcessCluster.start({ config: JSON.stringify(patientSettings) });
   t.teardown(async () => cluster.stop(!t.passing()));
   const master = await cluster.settled();

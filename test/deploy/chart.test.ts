@@ -88,7 +88,11 @@ t.test('a rollback applies the settings of its revision', async (t) => {
   const { metadata } = renderOne<IJob>({ settings }, 'settings.yaml', 'Job');
   t.same(metadata?.annotations?.['helm.sh/hook']?.split(','), ['post-install', 'post-upgrade', 'post-rollback']);
   const secret = renderOne<ISecret>({ settings }, 'settings.yaml', 'Secret');
-  t.equal(secret.metadata?.annotations, undefined, 'the secret is no hook, so the rollback restores it before the job');
+  t.equal(
+    secret.metadata?.annotations,
+    undefined,
+    'the secret is not a hook, so the rollback restores it before the job',
+  );
 });
 
 t.test('the WebSocket listener can have a certificate of its own', async (t) => {

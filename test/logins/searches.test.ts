@@ -124,7 +124,7 @@ t.test('a search continues after an empty page', async (t) => {
   t.same(await identify('many'), ['many', true]);
 });
 
-t.test('a search for groups that breaks off is no outage', async (t) => {
+t.test('a search for groups that breaks off is not an outage', async (t) => {
   const server = await startProxy(t, 'closes');
   await broker.configure({ ldap: { ...ldap, servers: [server] } });
   t.match(await broker.tryLogin('many', 'many-secret'), "has not returned the user's groups: try again later");

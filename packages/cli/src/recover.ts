@@ -163,7 +163,7 @@ function describeEffects(
       ? 'to replace that site, start this node as it is and run `lockstep takeover`'
       : 'keep its nodes stopped';
     lines.push(
-      `  warning: this is a standby member, and this is no takeover: the first site (${first}) is not told, and serves as a second broker whenever it runs; ${remedy}`,
+      `  warning: this is a standby member, and this is not a takeover: the first site (${first}) is not told, and serves as a second broker whenever it runs; ${remedy}`,
     );
   }
   return lines;

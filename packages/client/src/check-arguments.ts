@@ -66,7 +66,10 @@ const OPTIONS: { readonly [Call in keyof OptionsOf]: Names<OptionsOf[Call]> } = 
   respond: { concurrency: true, prefetch: true, headers: true, signal: true, onError: true },
 };
 
-/** @throws StompClientError `misuse` if `options` is no object, has an unknown name, or a callback that is none */
+/**
+ * @throws StompClientError `misuse` if `options` is not an object, has an unknown name, or a callback that is not a
+ * function
+ */
 export function checkOptions(call: keyof OptionsOf, options: unknown): void {
   checkKnownOptions(call, options, OPTIONS[call]);
 }

@@ -483,8 +483,8 @@ export abstract class FailoverClient implements Omit<api.StompClient, keyof api.
     this.noteChange(false);
     this.#notify(() => this.#options.onDisconnected?.(error));
     if (this.#isClosing || this.#isClosed) return;
-    // An ERROR is about one frame, and is no reason to give up the other requests. So even a client without fail-over
-    // reconnects after an ERROR.
+    // An ERROR is about one frame, and is not a reason to give up the other requests. So even a client without
+    // fail-over reconnects after an ERROR.
     if (!this.#connector.reconnects && error.code !== 'refused') return this.#finish(error);
     this.#connector.connect().then(
       (connection) => this.#use(connection),

@@ -21,7 +21,7 @@ const pauseMsMin = 1000;
 export class TokenRenewal {
   readonly #ports: TokenRenewalPorts;
   #token = '';
-  /** By the monotonic clock. NaN: the passcode is no JWT that expires. */
+  /** By the monotonic clock. NaN: the passcode is not a JWT that expires. */
   #expiresMs = NaN;
   #timer: ClientTimer | null = null;
   #isStopped = false;
@@ -73,15 +73,15 @@ export class TokenRenewal {
 }
 
 /**
- * Wraps the program's `passcode` function. Once that function has returned a JWT, a result that is no JWT counts as a
- * failure of the function. Such a text is usually the error page of a web server. The broker would refuse it as a
+ * Wraps the program's `passcode` function. Once that function has returned a JWT, a result that is not a JWT counts as
+ * a failure of the function. Such a text is usually the error page of a web server. The broker would refuse it as a
  * passcode, and the client gives up after refused logins.
  */
 export function withTokenCheck(getToken: TokenRenewalPorts['getToken']): TokenRenewalPorts['getToken'] {
   let expectsJwt = false;
   const check = (token: string): string => {
     if (readClaims(token).exp !== undefined) expectsJwt = true;
-    else if (expectsJwt && typeof token === 'string') throw new Error('it returned a text that is no token');
+    else if (expectsJwt && typeof token === 'string') throw new Error('it returned a text that is not a token');
     return token;
   };
   return () => Promise.resolve(getToken()).then(check);

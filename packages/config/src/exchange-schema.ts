@@ -74,7 +74,7 @@ function explainEntry(entry: ExchangeEntry): string | null {
   if (builtInType !== undefined && type !== builtInType) return `must have \`type: ${builtInType}\`, as in RabbitMQ`;
   if (builtInType !== undefined && topic === undefined) return null;
   const root = rootOfEntry(entry);
-  if (root !== null && !isPlainTopic(root)) return `is no valid name for a topic: ${remedy}`;
+  if (root !== null && !isPlainTopic(root)) return `is not a valid name for a topic: ${remedy}`;
   const own = new ExchangeNames([entry]);
   const reserved = reservedTopics.find((one) =>
     root === null ? own.ofTopic(one) !== undefined : topicWithParents(root)[0] === one,

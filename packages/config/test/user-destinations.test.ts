@@ -72,7 +72,7 @@ t.test('an entry with {user} applies to the destinations of that user, and the n
   }
 });
 
-t.test('a name is one level that is no wildcard, and the refusal shows it', async (t) => {
+t.test('a name is one level that is not a wildcard, and the refusal shows it', async (t) => {
   t.equal(levelOfUser('a.b,c*d>e#f_g\u0085ü@$&'), 'a_2eb_2cc_2ad_3ee_23f_5fg_85ü@$&');
   for (const user of ['*', '>', 'ann.x', 'ann,bob', '$&', '{user}']) {
     t.equal(refusal(user, 'read', `/topic/user.${levelOfUser(user)}.x`), null, user);

@@ -100,7 +100,7 @@ t.test('a limit displaces no message for which a consumer has room', async (t) =
   t.same(countsOf(bench), { entered: 3005, displaced: 5 });
 });
 
-t.test('retained messages that make way for newer ones are no loss of the broker', async (t) => {
+t.test('retained messages that newer ones evict do not count as a loss of the broker', async (t) => {
   const { bench, destroyed } = watched(everywhere({ retain: 1 }));
   for (let i = 0; i < 3; i++) sendAll(bench, 1, '/topic/t');
   t.same(countsOf(bench, '/retained/t'), { entered: 3, displaced: 2 });

@@ -125,7 +125,7 @@ export class DataLock {
     try {
       this.#recordRenewal(renewedMs, readFileSync(this.#path, 'utf8'));
     } catch (error) {
-      // EACCES means that another user's lock has replaced this one. Other errors are no sign of a successor.
+      // EACCES means that another user's lock has replaced this one. Other errors are not a sign of a successor.
       this.#recordRenewal(renewedMs, (error as NodeJS.ErrnoException).code === 'EACCES' ? '' : this.#content);
     }
   }

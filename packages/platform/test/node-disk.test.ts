@@ -1,7 +1,7 @@
 /** Other systems and file systems, imitated by the answers and errors that they give. */
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
-// oxlint-disable-next-line import/no-nodejs-modules -- one turn of the event loop is no sleep
+// oxlint-disable-next-line import/no-nodejs-modules -- one turn of the event loop is not a sleep
 import { setImmediate } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';

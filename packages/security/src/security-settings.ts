@@ -15,7 +15,7 @@ export interface UserSettings {
   readonly link: boolean;
 }
 
-/** An entry of `virtualHosts`. A limit of 0 is none. */
+/** An entry of `virtualHosts`. 0 means no limit. */
 export interface VirtualHostSettings {
   readonly name: string;
   /** The groups whose users may use it; `*`: every client. */

@@ -1,4 +1,4 @@
-// oxlint-disable-next-line import/no-nodejs-modules -- one turn of the event loop is no sleep
+// oxlint-disable-next-line import/no-nodejs-modules -- one turn of the event loop is not a sleep
 import { setImmediate as nextTurn } from 'node:timers/promises';
 
 import type { Access } from '@lockstep/core';

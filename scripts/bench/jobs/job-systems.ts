@@ -15,7 +15,7 @@ import type { LockstepBuild } from '../systems/lockstep.ts';
 import type { Measured } from '../processes.ts';
 import type { JobClient } from './job-clients.ts';
 
-/** The peers' clients are no dependencies of this repository: the first run installs them. */
+/** The peers' clients are not dependencies of this repository: the first run installs them. */
 const peerClients = {
   bullmq: '6.9.0',
   ioredis: '6.2.0',

@@ -8,7 +8,7 @@ import { flushTrace, noteEvent, openTrace, traceVariable } from './trace-file.ts
 import type { TraceKind } from './trace-file.ts';
 
 const sampleEveryMs = 2;
-/** Short enough that writing the file is no pause of its own. */
+/** Short enough that writing the file causes no pause of its own. */
 const flushEveryMs = 50;
 /** Shorter timers are left out. */
 const timerMsMin = 0.1;

@@ -3,7 +3,7 @@ require 'json'
 require 'monitor'
 require 'stomp'
 
-# It warns of each connection that ends, which is no news here.
+# It warns of each connection that ends, which is expected here.
 $VERBOSE = nil
 
 CHANNEL, DESTINATION = ARGV

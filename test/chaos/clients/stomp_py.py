@@ -23,7 +23,7 @@ CA = os.environ.get("CHAOS_CA", "")
 WINDOW, PATIENCE = 20, 10 * float(os.environ.get("TEST_PATIENCE", 1))
 
 output = threading.Lock()
-# It reports each node that is down, which is no news here.
+# It reports each node that is down, which is expected here.
 logging.getLogger("stomp.py").setLevel(logging.CRITICAL)
 
 

@@ -9,7 +9,7 @@ async function get(url) {
   return `${response.statusCode} ${await text(response)}`;
 }
 
-/** The libraries for tokens and for LDAP work. The server has the issuer's key, and is no directory. */
+/** The libraries for tokens and for LDAP work. The server has the issuer's key, and is not a directory. */
 async function logIn(createBroker, connect) {
   const { privateKey, publicKey } = crypto.generateKeyPairSync('rsa', { modulusLength: 2048 });
   const keys = JSON.stringify({ keys: [publicKey.export({ format: 'jwk' })] });

@@ -46,7 +46,7 @@ export interface QueueState {
   readonly topic: string | null;
   readonly depth: number;
   readonly bytes: number;
-  /** The limits in force; 0: none. Null: it is no stream. */
+  /** The limits in force; 0: none. Null: it is not a stream. */
   readonly limits: Pick<StreamStatus, 'retain' | 'retainForMs' | 'retainBytes'> | null;
   readonly consumers: number;
   readonly paused: boolean;

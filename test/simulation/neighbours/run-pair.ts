@@ -11,7 +11,9 @@ import { periodMs, faultKinds } from './faults.ts';
 import type { Fault, FaultKind } from './faults.ts';
 
 const periods = 2;
-/** After the fault, the neighbours' messages must arrive within this time. It allows for the longest back-off of a job. */
+/**
+ * After the fault, the neighbours' messages must arrive within this time. It allows for the longest back-off of a job.
+ */
 const catchUpMs = 90_000;
 
 /** The messages that each route has handled in one period, in the order of `routesOf`. */

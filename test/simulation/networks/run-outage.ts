@@ -171,7 +171,8 @@ class OutageRun {
     await this.#reach('no message is stranded', () => findStranded(brokers) ?? this.#findAlarmCause());
     for (const { cluster, invariants } of brokers) invariants.checkDeeply(cluster.views);
     // A job that was in transfer returns as redelivered, because the branch lacks it while it runs without its disk.
-    // The branch's former disk may have the job too, and deliver it later without that mark. That is no duplicate here.
+    // The branch's former disk may have the job too, and deliver it later without that mark. That is not a duplicate
+    // here.
     const jobs = worker.doubled.filter((id) => event !== 'empty' || !worker.marked.has(id));
     const doubled = [...jobs, ...this.#sites.flatMap(({ subscriber }) => subscriber.doubled)];
     doubled.push(...this.#ordered.flatMap(({ taker }) => taker.doubled));

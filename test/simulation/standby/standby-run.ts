@@ -141,7 +141,7 @@ export class StandbyRun {
       const matched = matchIndex ?? 0;
       this.#held.set(id, Math.max(this.#held.get(id) ?? 0, Math.min(matched, commitIndex, leader!.raft!.commitIndex)));
       const isAhead = part === 'standby' && matched > leader!.raft!.commitIndex;
-      // Two cases are no violation: a standby member that was a voter may have got uncommitted entries in that role,
+      // Two cases are not violations: a standby member that was a voter may have got uncommitted entries in that role,
       // and a new leader learns late what is committed.
       if (isAhead && leader!.leading && leader!.raft!.configurationCommitted && standby.some((one) => one.id === id))
         throw new InvariantViolation('standby members get only committed entries', id);

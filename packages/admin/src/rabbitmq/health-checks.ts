@@ -84,7 +84,7 @@ async function checkQuorum({ node }: FastifyRequest): Promise<string | null> {
   // A voter that has lost its data has the role of a learner until it has caught up.
   const others = voters.filter(({ id, alive, role }) => id !== self && alive === true && role !== 'learner').length;
   if (others > voters.length / 2) return null;
-  return `without this node, only ${others} of ${voters.length} members could vote, which is no majority`;
+  return `without this node, only ${others} of ${voters.length} members could vote, which is not a majority`;
 }
 
 function checkCertificates(request: FastifyRequest, limits: ProcessLimits): string | null {

@@ -189,7 +189,7 @@ const takeover = {
     without: z
       .array(idLeaf('Id of a node'), { error: 'must be a list of ids of nodes' })
       .default([])
-      .describe('Standby members that cannot be reached; they are no members afterwards'),
+      .describe('Standby members that cannot be reached; they are not members afterwards'),
   }),
   answers: {
     200: z.object({

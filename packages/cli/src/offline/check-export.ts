@@ -195,7 +195,7 @@ export function refuseHostRemoval(host: string, messages: number): CommandError 
   );
 }
 
-/** Reads the first line of an export. Returns its settings; null: the file is no export, or has no settings. */
+/** Reads the first line of an export. Returns its settings; null: the file is not an export, or has no settings. */
 async function findSettings(file: string, machine: MachinePorts = thisMachine): Promise<SettingsDocument | null> {
   const { settings } = await readHead(file, machine);
   return isObject(settings) ? settings : null;

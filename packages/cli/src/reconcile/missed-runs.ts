@@ -59,7 +59,9 @@ export class MissedRuns {
     this.#sources = [[own, shared], ...reconciled];
   }
 
-  /** Null: the message is no run of a schedule, or the broker's own run has reached its queue or its linked brokers. */
+  /**
+   * Null: the message is not a run of a schedule, or the broker's own run has reached its queue or its linked brokers.
+   */
   async find(live: LiveMessage, record: Uint8Array, lineage: readonly EntryId[]): Promise<MissedRun | null> {
     if (lineage.length === 1) return null;
     const queue = live.deadLetter?.originalDestination ?? live.destination;

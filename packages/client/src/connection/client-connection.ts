@@ -320,8 +320,8 @@ export class ClientConnection<Parsed extends ReceivedFrame = Frame> {
 
   #handleData(chunk: Uint8Array): void {
     if (this.#successor !== null) return this.#successor.data(chunk);
-    // A single line feed in the middle of a frame is no sign of life. If a frame's `content-length` is too large, the
-    // broker's heart-beats become part of its body, and the client would wait hours for the end of that body.
+    // A single line feed in the middle of a frame is not a sign of life. If a frame's `content-length` is too large,
+    // the broker's heart-beats become part of its body, and the client would wait hours for the end of that body.
     if (chunk.length > 1 || chunk[0] !== lineFeed || this.#parser.isMidFrame !== true) this.#heartBeats?.noteReceived();
     this.#parser.feed(chunk);
     try {

@@ -140,7 +140,7 @@ export class ClientParser implements FrameSource<ReceivedFrame> {
     const frame = new TextFrame(command, head, this.version, bytes, bodyStart);
     const length = frame.header('content-length');
     if (length !== undefined && !/^ *\d+ *$/.test(length)) {
-      throw new StompError('bad-content-length', `${command}: content-length is no number of bytes`);
+      throw new StompError('bad-content-length', `${command}: content-length is not a number of bytes`);
     }
     const end = length === undefined ? bytes.indexOf(nulByte, bodyStart) : bodyStart + Number(length);
     if (end < 0 || end >= bytes.length) {

@@ -186,7 +186,7 @@ export class RecordedRun extends HandlerRun implements StartingJob, ProgressSour
     if (!isTemporaryError(error) && subscriptionLimitOf(error) === null) throw error;
     this.#ports.report(error, this.job);
     if (isTemporaryError(error)) return true;
-    // All subscriptions of the connection are in use. That is no failure of this job, so it waits for a free one.
+    // All subscriptions of the connection are in use. That is not a failure of this job, so it waits for a free one.
     await this.#worker.pause();
     return !this.#worker.isStopping && this.start();
   }
@@ -352,7 +352,7 @@ export class RecordedRun extends HandlerRun implements StartingJob, ProgressSour
       } catch (error) {
         job.isInTransaction = false;
         // If the stream is full, or this job has timed out, the worker settles the job without a transaction. A refusal
-        // that another job of the batch may have caused is no reason for that.
+        // that another job of the batch may have caused is not a reason for that.
         if (records.length === 1 || isTemporaryError(error)) break;
       }
     }

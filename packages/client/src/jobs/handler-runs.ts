@@ -31,7 +31,7 @@ export class HandlerRuns {
   }
 
   /**
-   * Returns the job's current attempt, and creates it if necessary. For a message that is no running job, the result
+   * Returns the job's current attempt, and creates it if necessary. For a message that is not a running job, the result
    * has a signal that never aborts.
    */
   runOf(job: IncomingMessage): HandlerRun {

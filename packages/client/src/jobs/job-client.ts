@@ -104,7 +104,7 @@ export class JobClient extends FailoverClient implements api.StompClient {
 
   /**
    * Sends a job, and resolves to its id, or to the id of an earlier job that the queue keeps instead. `idAs`: the
-   * header that makes the id a key of the message; null: the id is no key.
+   * header that makes the id a key of the message; null: the id is not a key.
    */
   async #addJob(queue: string, body: unknown, options: api.SubmitOptions, idAs: string | null): Promise<string> {
     const { signal, delayMs = 0 } = options;

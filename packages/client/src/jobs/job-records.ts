@@ -46,8 +46,8 @@ export function isKeyedId(id: string): boolean {
 }
 
 /**
- * Returns the offset in a job's id. No record of the job has a lower offset in the state stream. Null: the text is no
- * id of a job.
+ * Returns the offset in a job's id. No record of the job has a lower offset in the state stream. Null: the text is not
+ * the id of a job.
  */
 export function firstOffsetOf(id: string): number | null {
   const offset = Number(JOB_ID.exec(id)?.[1]);

@@ -128,8 +128,8 @@ export class StateStream {
       const result = await this.subscriptions
         .add(() => subscribe(NO_HEADERS))
         .catch((other: unknown) => {
-          // If the second refusal only says that the queue is no stream, the first refusal is more useful: it says why
-          // the declaration has failed.
+          // If the second refusal only says that the queue is not a stream, the first refusal is more useful: it says
+          // why the declaration has failed.
           throw /is no stream/.test((other as Error).message) ? error : other;
         });
       this.#declaration = NO_HEADERS;

@@ -1,4 +1,6 @@
-/** The parts of `@opentelemetry/api` that the client uses. The application passes the module, so it is no dependency. */
+/**
+ * The parts of `@opentelemetry/api` that the client uses. The application passes the module, so it is not a dependency.
+ */
 import { StompClientError } from '../connection/client-error.ts';
 
 export type TraceContext = object;

@@ -64,7 +64,7 @@ function traceHandler<Message extends api.ReceivedMessage>(
   handler: (message: Message) => unknown,
   spans: MessageSpans,
 ): (message: Message) => unknown {
-  // The client itself reports a handler that is no function.
+  // The client itself reports a handler that is not a function.
   return typeof handler === 'function' ? (message) => spans.process(message, handler) : handler;
 }
 

@@ -66,10 +66,10 @@ t.test("the client reads the same frames as the broker's parser, however the byt
   t.end();
 });
 
-t.test('bytes that are no STOMP fail at once', (t) => {
+t.test('bytes that are not STOMP fail at once', (t) => {
   for (const [bytes, message] of [
     ['HTTP/1.1 400 Bad', /^unknown command HTTP\/1.1$/],
-    ['MESSAGE\ncontent-length:-1\n\n', /content-length is no number/],
+    ['MESSAGE\ncontent-length:-1\n\n', /content-length is not a number/],
     ['MESSAGE\ncontent-length:1\n\nab', /no NUL after 1 bytes/],
   ] as const) {
     t.throws(() => readAll(new ClientParser(), '1.2', Buffer.from(bytes), 100), message);

@@ -46,7 +46,7 @@ class Bench {
   }
 }
 
-t.test('local entries are no alarm if the broker never had them, or has the same', async (t) => {
+t.test('local entries raise no alarm if the broker never had them, or has the same', async (t) => {
   const bench = new Bench(t);
   bench.add({ hosts: ['a'] });
   t.equal(await bench.check(), null);

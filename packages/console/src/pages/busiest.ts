@@ -12,7 +12,7 @@ function isFailing({ recentFailures }: QueueStatus): boolean {
   return recentFailures?.isFailing === true;
 }
 
-/** Arriving reminders are no growth of the backlog, which cannot have grown by more than its size. */
+/** Arriving reminders do not count as growth of the backlog, which cannot have grown by more than its size. */
 export function backlogGrowthOf(queue: QueueStatus): number {
   const growth = queue.inPerSecond - queue.outPerSecond;
   return queue.delayed === undefined ? growth : Math.min(growth, countDue(queue) / rateSeconds);

@@ -34,7 +34,7 @@ t.test('streams are left out, and queues of two hosts can have the same name', (
   t.end();
 });
 
-t.test('failing queues come first, and delayed messages are no backlog', (t) => {
+t.test('failing queues come first, and delayed messages do not count as backlog', (t) => {
   const recentFailures = { failed: 3, deliveries: 3, spanMs: 0, lastAgoMs: 0, isFailing: true };
   const all = [
     { ...queue('only reminders', 900, 50, 0), delayed: 900 },

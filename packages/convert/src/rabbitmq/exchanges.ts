@@ -44,7 +44,7 @@ interface Route {
 }
 
 const ANY_KEY = allTopics;
-/** Stands for the empty routing key, which is no level. */
+/** Stands for the empty routing key, which is not a level. */
 const EMPTY_KEY = topicNamed(' ');
 
 /** Returns the topic of a routing key that has no wildcards. */

@@ -143,7 +143,7 @@ export function translate(settings: DefinitionFields, queue: string | null, exch
       remarks.push(verdict.length === 2 ? verdict : ['todo', `Lockstep has no equivalent of ${key}.`]);
       continue;
     }
-    // RabbitMQ counts the deliveries after the first one. -1 is no limit.
+    // RabbitMQ counts the deliveries after the first one. -1 means no limit.
     const limit = Number(textOf(value) || NaN) + (key === 'delivery-limit' ? 1 : 0);
     if ((limit > 0 || key === 'delivery-limit') && isPolicy({ [target]: limit })) policy[target] = limit;
     else remarks.push(['todo', `\`${target}\` cannot express ${key} ${textOf(value)}. Choose another value.`]);

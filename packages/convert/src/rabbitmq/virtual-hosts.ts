@@ -40,7 +40,7 @@ function convertLimits(
     ...given.map(({ fields }) => fields['value']),
   ];
   const limits = Object.entries(Object.fromEntries(sources.flatMap((one) => Object.entries(fieldsOf(one)))))
-    // A negative value is no limit.
+    // A negative value means no limit.
     .filter(([, value]) => /^\d{1,9}$/.test(textOf(value)));
   const connections = limits.find(([key]) => key === 'max-connections')?.[1];
   const max = connections === undefined ? undefined : Number(connections);

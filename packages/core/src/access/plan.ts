@@ -1,6 +1,6 @@
 // All checks of permissions go through this file (ADR 0034). A frame, or a request to the admin API, first becomes a
-// plan: what it would do to which destinations, after every translation of names. It takes effect only if it passes each
-// check of the plan (`findDenied`).
+// plan: what it would do to which destinations, after every translation of names. It takes effect only if it passes
+// each check of the plan (`findDenied`).
 import { bareName, isNamedTopic, unqualifiedQueueOf, virtualTopicOf } from '@lockstep/kernel';
 import { explainDenial } from './access.ts';
 import type { Access, Action, Denial } from './access.ts';

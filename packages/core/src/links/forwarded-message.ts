@@ -57,7 +57,7 @@ export interface DeliveryHistory {
   readonly deliveries?: number;
   /** True if a consumer may have received the message, even though no delivery was counted. */
   readonly redelivered?: boolean;
-  /** Absent or null: the message is no dead letter. A dead letter does not expire, whatever its attributes say. */
+  /** Absent or null: the message is not a dead letter. A dead letter does not expire, whatever its attributes say. */
   readonly deadLetter?: DeadLetter | null;
 }
 
@@ -95,7 +95,7 @@ export interface ForwardedMessage extends DeliveryHistory {
   readonly origin: string;
   /** Topic messages: the brokers that must receive this copy. Else empty. */
   readonly to: readonly ForwardingTarget[];
-  /** Absent or null: the message is no dead letter, or `deadLetter` alone tells where it comes from. */
+  /** Absent or null: the message is not a dead letter, or `deadLetter` alone tells where it comes from. */
   readonly home?: DeadLetterHome | null;
 }
 

@@ -19,7 +19,7 @@ export interface EncodedDeclaration extends DeclarationTexts {
   readonly key: string;
 }
 
-// Keys with these prefixes are no queue's name.
+// Keys with these prefixes are not names of queues.
 const ownerPrefix = '/owner/';
 const collectorPrefix = '/collector/';
 const expiryPrefix = '/expiry/';
@@ -128,7 +128,7 @@ export function streamKey(queue: string): string {
   return streamPrefix + queue;
 }
 
-/** True for the key of a declaration that does not define its queue. Such a key is no destination. */
+/** True for the key of a declaration that does not define its queue. Such a key is not a destination. */
 export function isAuxiliaryKey(name: string): boolean {
   return auxiliaryPrefixes.some((prefix) => name.startsWith(prefix));
 }
@@ -167,7 +167,7 @@ export function requestedDeclaration({ destination, binding }: DeclaringRequest)
 
 /**
  * Returns the name that `ReplicatedLinkState.endedTopics` gets when the declaration is removed. Every kind of
- * declaration has such a name, because snapshots contain the list. Links ignore the names that are no topics.
+ * declaration has such a name, because snapshots contain the list. Links ignore the names that are not topics.
  */
 export function endedTopicOf(declaration: Declaration): string {
   return encodeDeclaration(declaration).topic;

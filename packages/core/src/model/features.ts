@@ -39,7 +39,7 @@ export const featureLevels = {
   watchers: 5,
   /** A user's password can be a hash of Artemis. */
   artemisHashes: 5,
-  /** `oidc` can have `keysFile`, and an `issuer` that is no URL with HTTPS. */
+  /** `oidc` can have `keysFile`, and an `issuer` that is not a URL with HTTPS. */
   issuerKeys: 5,
   /** A configuration of the log can have standby members; `raft-log` knows this level as `standbyLevel`. */
   standbyMembers: 5,

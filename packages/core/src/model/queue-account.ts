@@ -31,7 +31,10 @@ export const leaveReasons = [
 
 export type LeaveReason = (typeof leaveReasons)[number];
 
-/** The reasons that destroy a message: no consumer has received it for good, and no other queue or broker has it. An outdated one is no loss. */
+/**
+ * The reasons that destroy a message: no consumer has received it for good, and no other queue or broker has it. An
+ * outdated one is not a loss.
+ */
 export const destroyingReasons: readonly LeaveReason[] = [
   'purged',
   'deleted',

@@ -275,8 +275,8 @@ export interface SubscriptionDetails {
   readonly waitingMessages: number;
   readonly waitingBytes: number;
   /**
-   * Topics: messages dropped because the backlog was too large (`DestinationPolicy.slowSubscriber`), since the subscription
-   * began.
+   * Topics: messages dropped because the backlog was too large (`DestinationPolicy.slowSubscriber`), since the
+   * subscription began.
    */
   readonly droppedMessages: number;
 }

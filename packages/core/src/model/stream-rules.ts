@@ -38,7 +38,7 @@ export function findConflict(
   const isSameAge = ageMs === 0 || ageMs === existing.ageMs;
   const isSameSize = bytesMax === 0 || bytesMax === existing.bytesMax;
   if (isSameAge && isSameSize) return null;
-  // A differing limit is no conflict if the stream was declared without that limit and its policy sets one. The
+  // A differing limit is not a conflict if the stream was declared without that limit and its policy sets one. The
   // policy's limit would take precedence over the client's anyway.
   const { retainFor, retainBytes } = options.policyOf(existing.queue);
   const differs = (header: string, value: number, unit: string): Refusal =>

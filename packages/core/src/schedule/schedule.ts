@@ -10,7 +10,7 @@ import { followsClock } from './turns.ts';
 
 /**
  * True if the message is a schedule: it is not delivered itself, but a copy is sent whenever it is due. A message that
- * is only delayed, and goes to queues alone, is no schedule and waits in its queues.
+ * is only delayed, and goes to queues alone, is not a schedule and waits in its queues.
  */
 export function isScheduleMessage(destination: string, attributes: MessageAttributes | null): boolean {
   if (attributes === null || attributes.schedule === null) return false;

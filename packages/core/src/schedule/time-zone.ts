@@ -21,7 +21,10 @@ export class TimeZone {
     this.#format = new Intl.DateTimeFormat('en-US', { timeZone, timeZoneName: 'longOffset' });
   }
 
-  /** Null: this process does not know it. Offsets such as `+02:00` are no names, although some versions of `Intl` take them. */
+  /**
+   * Null: this process does not know it. Offsets such as `+02:00` are not names, although some versions of `Intl` take
+   * them.
+   */
   static named(name: string): TimeZone | null {
     if (!/^[a-z][\w/+-]*$/i.test(name)) return null;
     const key = name.toLowerCase();

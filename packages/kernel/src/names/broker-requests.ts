@@ -20,7 +20,7 @@ export interface StatisticsName {
 /** The plugin ignores the letter case, and needs no dot before the destination. */
 const statisticsName = /^(?:\/(queue|topic)\/)?(ActiveMQ\.Statistics\.(Destination|Broker|Subscription)\.?(.*))$/i;
 
-/** Null: the destination, as a client wrote it, is no such request. */
+/** Null: the destination, as a client wrote it, is not such a request. */
 export function parseStatisticsName(written: string): StatisticsName | null {
   const match = statisticsName.exec(written.trim());
   if (match === null) return null;

@@ -215,7 +215,7 @@ export class QueueWork {
   #refusal(order: QueueAdminRequest): Failure | null {
     // Pausing or moving the queue of schedules would stop them. No list shows that queue, so nobody would see why.
     if ((order.type === 'pause' || order.type === 'move') && isScheduleQueue(order.queue)) {
-      const reason = `${order.queue} holds the schedules, and is no queue to ${order.type}: \`lockstep jobs\` lists and deletes them`;
+      const reason = `${order.queue} holds the schedules, and is not a queue that you can ${order.type}: \`lockstep jobs\` lists and deletes them`;
       return { done: false, why: 'refused', reason };
     }
     if (isForwardQueue(order.queue ?? '')) {

@@ -11,7 +11,9 @@ import type { AlarmCondition } from './types.ts';
 
 /** A link may be down this long without an alarm, which covers a fail-over of the other broker. */
 const downMs = 10_000;
-/** The other broker may refuse messages this long without an alarm: a queue that is full for a moment is no problem. */
+/**
+ * The other broker may refuse messages this long without an alarm: a queue that is full for a moment is not a problem.
+ */
 const refusedMs = 10_000;
 /** The other broker may be away this long without an alarm, which covers its restart. */
 const awayMs = 60_000;

@@ -144,7 +144,7 @@ function removal(node: NodeId, entries: RemovedEntries): AlarmCondition {
  * of the latest messages.
  */
 const besideWitness =
-  'stop all nodes, restore a backup into a node that is no witness, and add the latest messages from the witness with `lockstep restore DATA --admin URL`';
+  'stop all nodes, restore a backup into a node that is not a witness, and add the latest messages from the witness with `lockstep restore DATA --admin URL`';
 
 function notMember(node: NodeId, holder: NodeId | undefined, isWitness: boolean): AlarmCondition {
   if (holder !== undefined) {

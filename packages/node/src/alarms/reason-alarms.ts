@@ -93,7 +93,7 @@ export interface ProgressMeasure {
   readonly level: number;
   /** A level that merely stays the same raises no alarm: it must be higher than when the wait began. */
   readonly mustRise?: true;
-  /** The backlog has grown for minutes, so a falling level is no progress. */
+  /** The backlog has grown for minutes, so a falling level is not progress. */
   readonly isGrowing?: boolean;
 }
 

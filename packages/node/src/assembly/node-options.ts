@@ -126,7 +126,7 @@ export interface NodeAccess {
   useCatalog(catalog: DestinationCatalog): void;
   /** See `BrokerOptions.mayJoin`. Absent: there are no permissions. */
   mayJoin?(queue: string, topics: string): boolean;
-  /** The virtual hosts besides the default one, by name. A limit of 0 is none. Absent: there are none. */
+  /** The virtual hosts besides the default one, by name. 0 means no limit. Absent: there are none. */
   readonly virtualHosts?: ReadonlyMap<string, { readonly maxConnections: number; readonly maxBytes: number }>;
   /**
    * The cache of logins that an external user directory has confirmed. `forgetLogins(null)` forgets those of all users.

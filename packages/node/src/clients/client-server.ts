@@ -334,6 +334,6 @@ export class ClientServer {
     const hasSent = (sessions.outboxes.get(session)?.traffic.destinations.length ?? 0) > 0;
     if (hasSent && memory.share < memorySteps.refusing) return;
     if (sessions.close(session))
-      this.#options.log.warn('short of memory: closed a new connection that is no worker', { session, client });
+      this.#options.log.warn('short of memory: closed a new connection that is not a worker', { session, client });
   }
 }

@@ -129,7 +129,7 @@ function keepsUp(
   const backlog = countBacklog(queue);
   // With so few messages, the rates prove nothing: a single message makes one rate exceed the other.
   if (backlog <= consumers.length) return true;
-  // A burst that the consumers finish within a second is no backlog either.
+  // A burst that the consumers finish within a second is not a backlog either.
   if (backlog <= flow.outPerSecond && flow.inPerSecond <= 2 * flow.outPerSecond) return true;
   if (queue.growth !== undefined) return false;
   // Nothing leaves until the next period of a rate limit, so every arrival adds to the backlog.

@@ -322,7 +322,7 @@ export class ExportFileReader {
     return this.#hasEnded;
   }
 
-  /** Returns null for a line that is no message, binding or stream. @throws ExportFileError */
+  /** Returns null for a line that is not a message, binding or stream. @throws ExportFileError */
   parseLine(text: string): ImportedMessage | ExportedBinding | ExportedStream | null {
     this.#lines++;
     // Editors add empty lines.
@@ -358,7 +358,7 @@ export class ExportFileReader {
     this.#hash.update(`${text}\n`);
     if (isHead || fields['lockstep'] === 'log') return null;
     if (fields['lockstep'] === 'stream')
-      return parseStream(fields) ?? this.#fail('this is no valid declaration of a stream');
+      return parseStream(fields) ?? this.#fail('this is not a valid declaration of a stream');
     if (fields['lockstep'] === 'binding') {
       const binding = parseBinding(fields);
       if (typeof binding === 'string') this.#fail(binding);

@@ -5,7 +5,7 @@ import type { AlarmCondition } from '../alarms/types.ts';
 import { formatByteCount } from '../explain/wording.ts';
 import type { NodeAccess } from '../assembly/node-options.ts';
 
-/** A virtual host with its stored messages, as this node knows them. A limit of 0 is none. */
+/** A virtual host with its stored messages, as this node knows them. 0 means no limit. */
 export interface HostView extends MessageTotals {
   readonly name: string;
   /** The host's connections at this node. */

@@ -13,7 +13,7 @@ const frameEnd = /\0\n+$/;
  * passes on any JMS property of that name, whatever its value. A wrong length therefore proves that the body is text
  * and ends at the first NUL.
  *
- * A length is wrong if it is no number, if no NUL follows that many bytes, or if that many bytes reach into the next
+ * A length is wrong if it is not a number, if no NUL follows that many bytes, or if that many bytes reach into the next
  * frame. The next frame is recognized by `mark`, a text that no sender knows. The caller puts the mark into the ids of
  * its subscriptions and receipts, so the frames from ActiveMQ contain it.
  */
@@ -94,8 +94,8 @@ export class ActiveMqParser implements FrameSource<Frame> {
   }
 
   /**
-   * Parses the last `unreadBytes` again, without the first frame's `content-length`. False: that frame is no MESSAGE,
-   * or lacks that header.
+   * Parses the last `unreadBytes` again, without the first frame's `content-length`. False: that frame is not a
+   * MESSAGE, or lacks that header.
    */
   #dropLength(unreadBytes: number): boolean {
     const all = this.#chunks.length === 1 ? this.#chunks[0]! : Buffer.concat(this.#chunks);

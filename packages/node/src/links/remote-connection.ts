@@ -32,9 +32,9 @@ export interface RemoteConnectionPorts {
   readonly clock: Clock;
   /** Opens another connection to the same address. Rejects with an error whose message is for operators. */
   readonly dial: () => Promise<ClientConnection>;
-  /** null: the remote broker is no RabbitMQ. */
+  /** null: the remote broker is not RabbitMQ. */
   readonly rabbit: RabbitQueues | null;
-  /** The source of the marks for `ActiveMqParser`; null: the remote broker is no ActiveMQ. */
+  /** The source of the marks for `ActiveMqParser`; null: the remote broker is not ActiveMQ. */
   readonly marks: Random | null;
   readonly exchanges: LinkedExchanges;
   /** The destinations that the link's configuration names. */

@@ -202,8 +202,8 @@ export class MemoryPressure {
   }
 
   /**
-   * Whether unsettled messages take a notable share of the memory. A few messages are no reason to freeze the prefetch
-   * windows, which can stop a worker that acknowledges in batches.
+   * Whether unsettled messages take a notable share of the memory. A few messages are not a reason to freeze the
+   * prefetch windows, which can stop a worker that acknowledges in batches.
    */
   #hasManyUnsettled(): boolean {
     let unsettled = 0;

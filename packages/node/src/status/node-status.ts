@@ -240,7 +240,7 @@ function whyNoMaster({ raft, members, node, site }: ReplicatedLogStatus, forMs: 
     return `no master is known${since}, and node ${site.rival.by} belongs to another broker: see the alarm \`two-takeovers\``;
   if (raft?.standing === 'abstaining' || raft?.configuration.configuration.voters.length === 0) {
     const data =
-      'start the members that still have their data; if they are no majority, stop one and run `lockstep restore DATA` there';
+      'start the members that still have their data; if they are not a majority, stop one and run `lockstep restore DATA` there';
     const hint =
       raft.configuration.configuration.voters.length > 0
         ? ''

@@ -92,7 +92,7 @@ t.test('a node that is behind raises an alarm unless it catches up', async (t) =
   t.match(check(), [{ code: 'clients-wait', about: 'b', reason: /^node b is 5000 entries behind/ }]);
 });
 
-t.test('acknowledgements on their way are no blockage while others take effect', async (t) => {
+t.test('acknowledgements on their way are not a blockage while others take effect', async (t) => {
   let acknowledged = 0;
   const bench = new Bench((name) => {
     const { entered, left } = emptyAccount();

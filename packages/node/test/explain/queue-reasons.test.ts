@@ -262,7 +262,7 @@ t.test('a consumer is suspected only when it has held a message for long', async
   };
   const normal = [{ code: 'all-held', isNormal: true, text: /This is normal while consumers work$/ }];
   t.match(after(0), normal);
-  t.match(after(900, { inPerSecond: 0.4, outPerSecond: 0.2 }), normal, 'one message is no backlog');
+  t.match(after(900, { inPerSecond: 0.4, outPerSecond: 0.2 }), normal, 'one message is not a backlog');
   t.match(after(10_000), [{ code: 'all-held', isNormal: undefined, text: /If it hangs, stop it/ }]);
 });
 

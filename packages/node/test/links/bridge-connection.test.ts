@@ -360,7 +360,7 @@ t.test('a message whose JMS property `destination` is outside the drained patter
   t.match([byName.fetched, byName.connector.obstacles], [[{ destination: '/queue/trips.a' }], { length: 0 }]);
 });
 
-t.test('messages with the same JMS property `message-id` are no duplicates, but a redelivery is', async (t) => {
+t.test('messages with the same JMS property `message-id` are not duplicates, but a redelivery is', async (t) => {
   const bench = await Bench.fetching(activeMq, { peer: 'activemq', drains: ['/queue/trips.a'] });
   const same = { 'message-id': '42' };
   await bench.hear(jmsMessage('1', { ...same, from: 'Lyon', to: 'Paris' }));

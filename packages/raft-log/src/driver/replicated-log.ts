@@ -311,7 +311,7 @@ export class ReplicatedLog {
   /**
    * Applies the whole log of this standby member to the empty `machine`. That is safe, because a standby member holds
    * only committed entries. The node's own state machine gets them only when a leader reports them as committed. False:
-   * this node is no standby member, has not caught up, or the log has changed meanwhile.
+   * this node is not a standby member, has not caught up, or the log has changed meanwhile.
    */
   async replayStandbyLog(machine: StateMachine): Promise<boolean> {
     const { members, storage } = this.#context;

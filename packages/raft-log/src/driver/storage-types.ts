@@ -67,7 +67,7 @@ export interface StorageOptions {
    * `lostEnd`. Left out: the journal is not compared with the history file `committed`, so such a loss goes unnoticed.
    */
   readonly lostEnd?: 'accept' | 'refuse';
-  /** Damage in entries that the snapshot covers is no error, even if `alone`: the caller gives up their records. */
+  /** Damage in entries that the snapshot covers is not an error, even if `alone`: the caller gives up their records. */
   readonly acceptsLostRecords?: boolean;
   /** Size limit of the cache for records read from disk. Default: 64 MiB. */
   readonly cacheBytes?: number;

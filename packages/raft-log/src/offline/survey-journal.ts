@@ -129,7 +129,7 @@ function findDataEnd(bytes: Buffer, from: number, to: number): number {
 }
 
 /**
- * `isPadded`: the range may end in padding, so zeros are no damage. Otherwise the write's header says that the whole
+ * `isPadded`: the range may end in padding, so zeros are not damage. Otherwise the write's header says that the whole
  * range holds records, and zeros in it are lost records.
  */
 function scanRecords(bytes: Buffer, from: number, to: number, isPadded: boolean, sink: RecordSink): void {

@@ -157,7 +157,7 @@ export class HeadScanner {
     }
     if (length >= 0) return length;
     const shown = this.contentLengthText(bytes, base);
-    const message = `content-length ${shown === '' ? 'is empty' : `is no number of bytes: ${shown}`}`;
+    const message = `content-length ${shown === '' ? 'is empty' : `is not a number of bytes: ${shown}`}`;
     this.error = { code: 'bad-content-length', message, header: CONTENT_LENGTH };
     return -2;
   }

@@ -21,7 +21,7 @@ import { declaresStream } from './stream-headers.ts';
 
 interface ArgumentUse extends Omit<HeaderUse<never, string>, 'treatments'> {
   readonly onSubscribe: Readonly<Record<SubscriptionKind, Treatment>>;
-  /** Null: on a SEND, a header of this name is no queue argument, and has its rule in `send-headers.ts`. */
+  /** Null: on a SEND, a header of this name is not a queue argument, and has its rule in `send-headers.ts`. */
   readonly onSend: Readonly<Record<SendKind, Treatment>> | null;
 }
 

@@ -207,7 +207,7 @@ export function readQueueExpiry(source: HeaderSource): number | null {
 const expiryHeaders = { unusedMs: headerRule('x-expires', millisecondsType, 0, effectiveArguments['x-expires'].hint) };
 
 /**
- * Refuses an `x-expires` that is no number. Only for SUBSCRIBE: on a SEND, such a header counts as the application's
+ * Refuses an `x-expires` that is not a number. Only for SUBSCRIBE: on a SEND, such a header counts as the application's
  * own.
  */
 export function refuseBadExpiry(source: HeaderSource): FrameError | null {

@@ -73,7 +73,7 @@ const stateOver = 4;
 
 /**
  * What `endSession` tells the broker. `lost`: the client may have died of a message, so the oldest message of each
- * subscription counts as a failed delivery. `clean`: the end is no sign of that.
+ * subscription counts as a failed delivery. `clean`: the end is not a sign of that.
  */
 type Departure = 'clean' | 'lost';
 

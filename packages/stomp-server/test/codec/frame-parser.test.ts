@@ -216,7 +216,7 @@ t.test('the error for a bad content-length quotes the value, truncated to 48 cha
   t.equal(message('99999999999999999999'), 'SEND: content-length 99999999999999999999, allowed are 1048576 bytes');
   t.equal(message(' 1048577 '), 'SEND: content-length 1048577, allowed are 1048576 bytes');
   t.equal(message('9'.repeat(1000)), `SEND: content-length ${'9'.repeat(48)}..., allowed are 1048576 bytes`);
-  t.equal(message('1e3'), 'SEND: content-length is no number of bytes: 1e3');
+  t.equal(message('1e3'), 'SEND: content-length is not a number of bytes: 1e3');
   t.equal(message(' '), 'SEND: content-length is empty');
 });
 

@@ -260,10 +260,10 @@ t.test('a client that loses its read permission or its account gets an ERROR and
   await bench.until(() => reader.ended);
   t.equal(errorOf(reader.frames), 'SUBSCRIBE /queue/a: user ann has no read permission');
   const other = await bench.connected();
-  access.revoked = 'ann is no user of this broker any more';
+  access.revoked = 'ann is not a user of this broker any more';
   bench.broker.endpoints.get(bench.broker.session)!.recheckAccess();
   await bench.until(() => other.ended);
-  t.equal(errorOf(other.frames), 'ann is no user of this broker any more');
+  t.equal(errorOf(other.frames), 'ann is not a user of this broker any more');
 });
 
 t.test('no message overtakes the check of new permissions', async (t) => {
@@ -280,7 +280,7 @@ t.test('no message overtakes the check of new permissions', async (t) => {
 
 t.test('a client whose access is revoked before its CONNECTED is refused', async (t) => {
   const { bench, access } = await startWithAnn();
-  access.revoked = 'ann is no user of this broker any more';
+  access.revoked = 'ann is not a user of this broker any more';
   const client = await bench.connect();
   client.send(CONNECT.replace('receipt:c', 'client-id:one'));
   await bench.until(() => client.frames.length > 0);

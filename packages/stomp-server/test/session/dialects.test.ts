@@ -121,6 +121,6 @@ t.test('UNSUBSCRIBE with a destination as its id ends the subscriptions to it', 
   t.same(ended('a'), ['unsubscribe 2']);
   t.same(ended('/temp-queue/r'), ['unsubscribe 4']);
   t.same(ended('/queue/7'), ['unsubscribe 4'], 'an id comes first');
-  t.same(ended('7'), [], 'an unknown id is no bare name');
+  t.same(ended('7'), [], 'an unknown id is not a bare name');
   t.same(ended('/temp-queue/other'), []);
 });

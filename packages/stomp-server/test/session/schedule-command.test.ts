@@ -32,7 +32,7 @@ t.test('an unsupported command to the scheduler topic is refused', async (t) => 
   );
 });
 
-t.test('a SEND to a destination whose name only contains that of the scheduler topic is no command', async (t) => {
+t.test('a SEND to a destination whose name only contains that of the scheduler topic is not a command', async (t) => {
   for (const other of [`${destination}.log`, `/queue/copy${destination}`]) {
     const sent = bench({ AMQ_SCHEDULER_ACTION: 'REMOVEALL', destination: other });
     t.match(sent.requests(), { length: 1, 0: { type: 'send', destination: other } });

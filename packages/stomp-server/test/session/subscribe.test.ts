@@ -121,7 +121,7 @@ t.test('the topic wildcards of ActiveMQ and RabbitMQ are converted to one form',
     t.same(asked(written), [`subscribe 1 ${canonical} 1000 ${windowBytes}`]);
   }
   const error = (destination: string): string | undefined => errorOf(subscribe({ id: 's', destination }).written());
-  t.equal(error('/queue/a.>.b'), 'SUBSCRIBE: more levels behind the rest: /queue/a.>.b');
+  t.equal(error('/queue/a.>.b'), 'SUBSCRIBE: a multi-level wildcard must be the last level: /queue/a.>.b');
 });
 
 t.test('a client can subscribe to advisory topics', async () => {

@@ -92,7 +92,7 @@ interface KeyFieldProps {
 export function KeyField({ name, schema, value }: KeyFieldProps): JSX.Element {
   const choices = isFlag(schema) ? ['true', 'false'] : schema.enum;
   const usual = Array.isArray(schema.default) ? '' : valueText(schema.default);
-  const form = schema.type === 'array' ? ' Separate several with commas; [] is none.' : '';
+  const form = schema.type === 'array' ? ' Separate several with commas; [] means none.' : '';
   return (
     <Field label={name} hint={`${schema.description ?? ''}${form}`.replaceAll('`', '')}>
       {choices === undefined ? (

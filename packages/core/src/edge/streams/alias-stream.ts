@@ -23,7 +23,7 @@ export class AliasStream {
     this.name = name;
   }
 
-  /** Returns null if the source has no alias: it is no named queue, or its name is qualified already. */
+  /** Returns null if the source has no alias: it is not a named queue, or its name is qualified already. */
   static of(context: EdgeContext, session: SessionId, source: string): AliasStream | null {
     const hasAlias = isNamedQueue(source) && !source.includes('::');
     return hasAlias ? new AliasStream(context, session, selfQualifiedName(source)) : null;
@@ -33,7 +33,7 @@ export class AliasStream {
     return this.#context.options.mayRead(this.#session, this.name);
   }
 
-  /** The alias's queue; null if it is empty, is no stream, or the reader may not read it. */
+  /** The alias's queue; null if it is empty, is not a stream, or the reader may not read it. */
   get queue(): Queue | null {
     const queue = this.#context.state.queues.get(this.name);
     return queue?.isStream === true && this.isReadable ? queue : null;

@@ -318,6 +318,7 @@ export class StreamReaders implements StreamWatcher {
           return streamRefusal(source, 'the topic retains nothing: x-stream-offset needs retainFor in its policy');
       } else if (isDurableQueue(source) && !isDeclared(source))
         return streamRefusal(source, 'a durable subscription has no offsets: leave out x-stream-offset');
+      // Released clients recognise the next refusal by the words "is no stream".
       else if (!isDeclared(source))
         return streamRefusal(source, 'the queue is no stream: x-stream-offset needs x-queue-type:stream');
     }

@@ -66,7 +66,10 @@ export class ExclusiveConsumer {
   checkCandidates(): void {
     const candidates = [...this.#consumers].filter(({ attributes }) => attributes.exclusive);
     assert(candidates.length === this.#candidates, 'the exclusive consumers are miscounted');
-    assert(this.#exclusive === null || candidates.includes(this.#exclusive), 'the exclusive consumer is no candidate');
+    assert(
+      this.#exclusive === null || candidates.includes(this.#exclusive),
+      'the exclusive consumer is not a candidate',
+    );
   }
 
   /**

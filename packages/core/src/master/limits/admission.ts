@@ -34,7 +34,9 @@ import { ReachedBounds } from './reached-bounds.ts';
 import type { ReachedBound } from './reached-bounds.ts';
 import { Reservations } from './reservations.ts';
 
-/** The number of empty queues in each virtual host that may get messages beyond the limits: see `#passesAsOverdraft`. */
+/**
+ * The number of empty queues in each virtual host that may get messages beyond the limits: see `#passesAsOverdraft`.
+ */
 const overdrawnQueuesMax = 64;
 
 const broker: Owner = { kind: 'broker' };
@@ -448,8 +450,8 @@ export class CostAdmission {
   }
 
   /**
-   * Clears the overdraft of a host when a request has put bytes into an empty queue there, without an overdraft and without
-   * removing anything. That shows that the host has room again.
+   * Clears the overdraft of a host when a request has put bytes into an empty queue there, without an overdraft and
+   * without removing anything. That shows that the host has room again.
    */
   #noteRoom({ all, opened, isSwap }: NetCost): void {
     if (opened === null || isSwap || all.bytes === 0) return;

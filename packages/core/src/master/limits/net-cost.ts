@@ -106,7 +106,7 @@ export class NetCost {
   addMessages(message: PricedMessage, count: number = 1): this {
     const { destination, size, attributes = null, addressees } = message;
     const { state, options, closedHosts } = this.#ports;
-    // The name of an existing queue is no topic and no list, so it need not be parsed.
+    // The name of an existing queue is neither a topic nor a list, so it need not be parsed.
     const known = state.queues.get(destination);
     const isOfTopic = known === undefined && isTopic(destination);
     const isAddressed = isOfTopic || (known === undefined && isTemporaryQueue(destination));
@@ -211,8 +211,8 @@ export class NetCost {
   }
 
   /**
-   * Lowers the cost of a request that may fill an empty queue beyond the limits (`Overdraft`). It subtracts what the queue
-   * itself costs, and the index entry and overhead of the queue's first message. The broker still pays for the
+   * Lowers the cost of a request that may fill an empty queue beyond the limits (`Overdraft`). It subtracts what the
+   * queue itself costs, and the index entry and overhead of the queue's first message. The broker still pays for the
    * message's record.
    *
    * A virtual host pays for a message's bytes once for each queue, and `bytes` is subtracted from that cost. The run of

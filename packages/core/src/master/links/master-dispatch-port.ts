@@ -194,7 +194,7 @@ export class MasterDispatchPort implements DispatchPort {
 
     const { count, size, deadLetter } = list;
     const { isNonPersistent, lostConnections } = list.found;
-    // Deliveries that ended with a lost connection are no reason to destroy a message.
+    // Deliveries that ended with a lost connection are not a reason to destroy a message.
     const isExhausted = count - (isNonPersistent ? lostConnections : 0) >= maxDeliveries;
     let settled: number | null = null;
     if (isExhausted && isNonPersistent) settled = settlements.propose(queue, [position], 'dropped');

@@ -83,8 +83,8 @@ export class AwaitedNodes {
 
   /**
    * The attaching node of that epoch reports a consumer of the queue. That consumer is a survivor if the queue also
-   * waits for another node. A consumer with a selector is no survivor: it may be the only consumer of the messages that
-   * it selects, and must then get them in order.
+   * waits for another node. A consumer with a selector is not a survivor: it may be the only consumer of the messages
+   * that it selects, and must then get them in order.
    */
   noteReported(epoch: number, queue: string, selector: string): void {
     if (selector !== '') return;

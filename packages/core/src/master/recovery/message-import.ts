@@ -100,7 +100,7 @@ export interface LimitedQueue {
 export class MessageImport {
   /** `StreamOffsets.origin` of the broker that has made the export; empty: unknown. Set it before the first message. */
   origin = '';
-  /** Null: this is no reconciliation. */
+  /** Null: this is not a reconciliation. */
   readonly order: ReconciliationOrder | null;
   readonly #target: ImportTarget;
   readonly #bound: ReadonlySet<string> | null;

@@ -55,7 +55,7 @@ const kinds: Readonly<Record<number, CommandSummary['kind']>> = {
   [commandType.takeOverWithHistory]: 'link',
 };
 
-/** Null: the bytes are no command, as far as they were checked. The summary of a damaged command may be wrong. */
+/** Null: the bytes are not a command, as far as they were checked. The summary of a damaged command may be wrong. */
 export function inspectCommand(command: Uint8Array): CommandSummary | null {
   const input = new ByteReader();
   input.start(command);

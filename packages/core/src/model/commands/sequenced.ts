@@ -54,7 +54,7 @@ export function innerTypeAt(command: Uint8Array, from: number = 0): number {
   return skipVarint(command, skipVarint(command, from + 2));
 }
 
-/** Returns the type of the inner command; 0: this is no `sequenced` command with that epoch and number. */
+/** Returns the type of the inner command; 0: this is not a `sequenced` command with that epoch and number. */
 export function sequencedType(command: Uint8Array, epoch: number, number: number): number {
   if (command[0] !== commandVersion || command[1] !== commandType.sequenced) return 0;
   const epochEnd = matchVarint(command, 2, epoch);

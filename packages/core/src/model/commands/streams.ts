@@ -18,7 +18,7 @@ const offsetsPerMs = 250;
 const firstOffsetMax = 9e14;
 
 /**
- * Values of `OffsetJump.from` that are no origins. `fromCopy`: the broker continues a copy of its own data, as after
+ * Values of `OffsetJump.from` that are not origins. `fromCopy`: the broker continues a copy of its own data, as after
  * `recover`. `fromRepair`: it was repaired, with unknown effects.
  */
 export const fromCopy = '(copy)';

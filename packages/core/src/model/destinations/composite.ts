@@ -8,7 +8,7 @@ export function isComposite(destination: string): boolean {
   return destination.includes(separator);
 }
 
-/** Returns the destinations of a composite, in order; the destination itself if it is none. */
+/** Returns the destinations of a composite, in order; the destination itself if it is not a composite. */
 export function splitComposite(destination: string): readonly string[] {
   return destination.includes(separator) ? destination.split(separator) : [destination];
 }

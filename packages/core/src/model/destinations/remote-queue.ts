@@ -16,7 +16,7 @@ export function remoteQueueName({ broker, queue }: RemoteQueue): string {
   return inHostOf(queue, `${remotePrefix}${broker} ${plainName(queue)}`);
 }
 
-/** Null: it is no result of `remoteQueueName`. */
+/** Null: it is not a result of `remoteQueueName`. */
 export function readRemoteQueue(name: string): RemoteQueue | null {
   const plain = plainName(name);
   const match = plain.startsWith(remotePrefix) ? brokerAndQueue.exec(plain.slice(remotePrefix.length)) : null;

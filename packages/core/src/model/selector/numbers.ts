@@ -37,7 +37,7 @@ function finite(value: number): number | null {
 }
 
 /**
- * Parses a decimal number with optional blanks around it: `7`, `-7.5`, `+.5`, `5.`, `1e-3`. Null: the text is no
+ * Parses a decimal number with optional blanks around it: `7`, `-7.5`, `+.5`, `5.`, `1e-3`. Null: the text is not a
  * number, such as `0x10`, `1d`, `NaN`, a value beyond a double, or more than 400 characters.
  */
 export function readNumber(text: string): SelectorNumber | null {

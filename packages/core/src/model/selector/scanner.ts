@@ -175,7 +175,7 @@ function numberMessage(written: string, value: SelectorNumber | null): string {
   if (value !== null) return `a number ends in the middle of a word: ${shown}...`;
   return /^0\d+[lL]?$/.test(written)
     ? `${shown} begins with 0, so is octal, but is not`
-    : `${shown} is no number, or too large`;
+    : `${shown} is not a number, or is too large`;
 }
 
 function nameStarts(text: string, at: number): boolean {

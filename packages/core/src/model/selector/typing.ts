@@ -74,7 +74,7 @@ export function requireListed(text: string, expression: Expression, items: reado
   if (strange === undefined) return;
   throw new SelectorFailure(
     expression.at,
-    hyphenated(text, expression) ?? `a number is never among strings that are none`,
+    hyphenated(text, expression) ?? `a number never equals a string that is not numeric`,
   );
 }
 

@@ -27,7 +27,7 @@ export function negateTruth(truth: Truth): Truth {
   return truth === truthUnknown ? truthUnknown : truth === truthTrue ? truthFalse : truthTrue;
 }
 
-/** Returns the value as a number, parsing a string if necessary; null: it is none. */
+/** Returns the value as a number, parsing a string if necessary; null: it is not a number. */
 export function numberOf(value: Value): SelectorNumber | null {
   if (typeof value === 'string') return readNumber(value);
   return typeof value === 'boolean' ? null : value;

@@ -23,7 +23,7 @@ export type TopicSource = Stored<'binding' | 'collector'>;
 export class Declarations {
   readonly #byKey = new Map<string, Stored>();
   readonly #sources = new DestinationIndex<TopicSource>();
-  /** The declarations that are no topic sources, by `endedTopicOf`. */
+  /** The declarations that are not topic sources, by `endedTopicOf`. */
   readonly #byEndedTopic = new Map<string, Set<Stored>>();
   readonly #exclusive = new Set<Stored<'exclusive'>>();
   readonly #streams = new Set<string>();

@@ -34,8 +34,8 @@ export function freeKey(keys: MessageKeys, queue: Queue | undefined, key: Messag
 }
 
 /**
- * Gives the key to a new message, if the message has entered the queue, the queue is no stream, and no current message
- * has the key.
+ * Gives the key to a new message, if the message has entered the queue, the queue is not a stream, and no current
+ * message has the key.
  */
 export function giveKey(keys: MessageKeys, queue: Queue | undefined, position: number, key: MessageKey): void {
   if (queue === undefined || queue.isStream) return;

@@ -71,7 +71,7 @@ export class MessageChunk {
 
   /** `capacity` must be a multiple of eight. */
   constructor(capacity: number, epoch: number) {
-    assert(capacity > 0 && capacity % 8 === 0, 'the capacity of a chunk is no multiple of eight');
+    assert(capacity > 0 && capacity % 8 === 0, 'the capacity of a chunk is not a multiple of eight');
     this.capacity = capacity;
     this.epoch = epoch;
     const memory = new ArrayBuffer(capacity * slotBytes);
@@ -112,7 +112,9 @@ export class MessageChunk {
     return this.#traits?.group(slot) ?? 0;
   }
 
-  /** By slot; null: no message has one. A key is no trait, because it does not follow its message out of the queue. */
+  /**
+   * By slot; null: no message has one. A key is not a trait, because it does not follow its message out of the queue.
+   */
   get keys(): readonly (StoredKey | undefined)[] | null {
     return this.#traits?.keys ?? null;
   }

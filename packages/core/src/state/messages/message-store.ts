@@ -248,7 +248,7 @@ export class MessageStore {
     // A reader of several streams waits when its next message is in a paused stream. If that next message has just been
     // removed, the reader can go on.
     if (queue.paused) this.streams.watcher?.onGrown(queue.name);
-    // The removal of an expired message is no gap, because readers would skip that message anyway.
+    // The removal of an expired message is not a gap, because readers would skip that message anyway.
     if (reason === 'expired') return;
     const hasOlder = reason !== 'displaced' && queue.list.findFrom(0) && queue.list.position < position;
     if (hasOlder) this.streams.noteHole(queue.name, position);

@@ -15,7 +15,7 @@ export class TrafficTime {
   span = 0;
   /** Elapsed part of the interval, from 0 to 1. */
   elapsedPart = 0;
-  /** False while the node replays its log or catches up: those messages are no traffic. */
+  /** False while the node replays its log or catches up: those messages are not traffic. */
   isCounting = false;
 
   /** `nowMs`: by a monotonic clock. */

@@ -87,7 +87,7 @@ export class ReconciliationEnd {
 
   #admitsSend(sent: StoredDuplicateId): boolean {
     const { duplicateIds } = this.#state;
-    // A known id is no duplicate if it has the same time: another message of the same SEND has made it known.
+    // A known id is not a duplicate if it has the same time: another message of the same SEND has made it known.
     return duplicateIds.admit(sent) || duplicateIds.findResent(sent) === null;
   }
 

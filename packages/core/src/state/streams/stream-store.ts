@@ -11,7 +11,7 @@ export interface StreamWatcher {
   onGrown(queue: string): void;
   /** The stream's `removedThrough` may have risen. */
   onShrunk(queue: string): void;
-  /** The queue has become a stream, or is none any more. */
+  /** The queue has become a stream, or is no longer one. */
   onChanged(queue: string): void;
 }
 

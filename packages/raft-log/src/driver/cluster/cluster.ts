@@ -290,7 +290,7 @@ export class Cluster {
   }
 
   /**
-   * Handles the announcement of a caller that is no peer (`mayIntroduceMembers`). If the announced configuration
+   * Handles the announcement of a caller that is not a peer (`mayIntroduceMembers`). If the announced configuration
    * contains this node, its members become this node's peers.
    */
   #receiveIntroduction(message: Announce, from: NodeId): void {

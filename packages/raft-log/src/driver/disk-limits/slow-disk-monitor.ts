@@ -80,7 +80,7 @@ export class SlowDiskMonitor {
   }
 }
 
-/** Whether the member is alive, may vote, is no witness, and has every committed entry on disk. */
+/** Whether the member is alive, may vote, is not a witness, and has every committed entry on disk. */
 function canLead({ id, alive, standing, state, matchIndex }: PeerProgress, status: RaftStatus): boolean {
   const { commitIndex, configuration } = status;
   if (configuration.configuration.witnesses.includes(id)) return false;

@@ -16,9 +16,9 @@ interface GreeterParts {
 }
 
 /**
- * After a takeover or a restore, this node's former members are no peers, so the transport does not dial them. They may
- * not dial this node either: a firewall may block that direction, or they may have become a broker of their own. This
- * class therefore dials them. In this way, the nodes that a takeover has left behind learn of the takeover, and a
+ * After a takeover or a restore, this node's former members are not peers, so the transport does not dial them. They
+ * may not dial this node either: a firewall may block that direction, or they may have become a broker of their own.
+ * This class therefore dials them. In this way, the nodes that a takeover has left behind learn of the takeover, and a
  * restored node finds out whether a node that it awaits serves as a second broker.
  */
 export class Greeter {

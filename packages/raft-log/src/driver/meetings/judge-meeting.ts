@@ -166,9 +166,9 @@ function judgeOrder({ local, identity }: OwnSide, { node, replaces, clusterId }:
 function judgeAsEmptyNode({ type, hello, isPeer }: HelloMeeting): readonly MeetingEffect[] {
   const { kind, state, clusterId, takeover, condition } = hello;
   if (state !== 'founded') return [{ type: 'releaseFounding' }];
-  // The other node's cluster stems from a takeover, and this is no ordinary connection between peers. It is typically a
-  // greeting, which goes to the members that the takeover has left behind (`Greeter`). So the takeover has replaced
-  // this empty node's site.
+  // The other node's cluster stems from a takeover, and this is not an ordinary connection between peers. It is
+  // typically a greeting, which goes to the members that the takeover has left behind (`Greeter`). So the takeover has
+  // replaced this empty node's site.
   if (takeover?.clusterId === clusterId && !(isPeer && kind === 'raft')) {
     const { leader, formers } = takeover;
     const addresses = leader === undefined ? {} : { [leader.id]: leader.address };

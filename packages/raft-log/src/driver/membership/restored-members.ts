@@ -19,7 +19,7 @@ export class RestoredMembers {
     this.#requests = requests;
   }
 
-  /** The nodes that are no members yet, and will be added without an operator. */
+  /** The nodes that are not members yet, and will be added without an operator. */
   get awaited(): readonly NodeId[] {
     const { storage, options, members } = this.#context;
     const admitted = storage.identity?.admitted;

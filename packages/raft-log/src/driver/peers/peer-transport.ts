@@ -49,7 +49,7 @@ export interface PeerEvents {
   identified(hello: PeerHello): void;
   /** Judges a meeting with a node of this broker, whatever its cluster. Null: this node accepts it. */
   meet(meeting: HelloMeeting | RefusalMeeting): HelloRefusal | null;
-  /** `meet` has accepted a caller that is no peer, and this is its first message. The connection is closed. */
+  /** `meet` has accepted a caller that is not a peer, and this is its first message. The connection is closed. */
   introduced?(announcement: Announce, from: NodeId): void;
   /** A process at the peer's address and this node do not accept each other. Called at every attempt. */
   rejected?(peer: NodeId, refusal: HelloRefusal): void;
@@ -115,7 +115,7 @@ export class PeerTransport {
   readonly #peers: Map<NodeId, Peer> = new Map();
   readonly #problems: RecurringProblemLogger;
   readonly #unauthenticated: Map<Connection, HandshakeRun> = new Map();
-  /** The connections of accepted callers that are no peers, until their first message. */
+  /** The connections of accepted callers that are not peers, until their first message. */
   readonly #introducing: Set<IncomingPeerConnection> = new Set();
   #listener: Listener | null = null;
   #hasUnflushed = false;
@@ -187,7 +187,7 @@ export class PeerTransport {
     return this.#peers.get(peer)?.outgoing.isUp === true;
   }
 
-  /** Null: the node is no peer, or nothing is known to be wrong with the connections in either direction. */
+  /** Null: the node is not a peer, or nothing is known to be wrong with the connections in either direction. */
   findProblem(id: NodeId): PeerProblem | null {
     const peer = this.#peers.get(id);
     return peer?.check.findProblem(peer.outgoing.isUp, peer.incoming !== null) ?? null;
@@ -264,12 +264,15 @@ export class PeerTransport {
     return dialChannel(this.#options, address, kind, (hello, connection) => this.#validate(hello, connection, to));
   }
 
-  /** Exchanges hellos with a node that is no peer, so that both learn of takeovers. See `PeerHello.replaces`. Never rejects. */
+  /**
+   * Exchanges hellos with a node that is not a peer, so that both learn of takeovers. See `PeerHello.replaces`. Never
+   * rejects.
+   */
   async greet(address: Address, replaces?: PeerHello['replaces']): Promise<void> {
     const validate = (hello: PeerHello, connection: Connection): HelloRefusal | null => {
       const refusal = this.#validate(hello, connection, hello.node);
       // The other side judges this node's hello only after this node's proof. So this node goes on with the handshake,
-      // although the other side is of another cluster or is no peer.
+      // although the other side is of another cluster or is not a peer.
       return refusal?.code === 'cluster' || refusal?.code === 'node'
         ? null
         : (refusal ?? { code: 'not-ready', text: 'it is a peer' });
@@ -282,7 +285,7 @@ export class PeerTransport {
   }
 
   /**
-   * Dials a node that is no peer, and reads its hello. The other node does not read this node's hello, unless the
+   * Dials a node that is not a peer, and reads its hello. The other node does not read this node's hello, unless the
    * verdict has `sendsProof`. Even then the hello reports no takeover, because this node may be a copy that was
    * restored as a rehearsal. `absent`: no process listens there. Never rejects.
    */
@@ -293,7 +296,7 @@ export class PeerTransport {
     const validate = (hello: PeerHello, connection: Connection): HelloRefusal => {
       hasAnswered = true;
       const meeting = { type: 'inquiry', hello, expected: null, isPeer: false } as const;
-      // A node that is no peer is always refused.
+      // A node that is not a peer is always refused.
       return this.#authenticate(hello, connection) ?? this.#events.meet(meeting)!;
     };
     const dialling = dialChannel({ ...this.#options, local: () => local }, address, 'sessions', validate);
@@ -449,7 +452,7 @@ export class PeerTransport {
   }
 
   /**
-   * Reads the first message of a caller that is no peer, which is an announcement, and closes the connection. If the
+   * Reads the first message of a caller that is not a peer, which is an announcement, and closes the connection. If the
    * announcement makes the caller a peer, the caller's next connection stays open.
    */
   #hearIntroduction(connection: Connection, { hello, take }: AcceptedHandshake): void {

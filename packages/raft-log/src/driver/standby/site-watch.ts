@@ -203,7 +203,7 @@ export class SiteWatch {
 
   /**
    * Tells a member that still has the data of the cluster `clusterId` to set that data aside. Only the leader does so: a
-   * follower's configuration may be outdated, and list a node that is no member any more.
+   * follower's configuration may be outdated, and list a node that is not a member any more.
    */
   tellToYield(node: NodeId, clusterId: string): void {
     const { clock, members, options, transport, leading } = this.#context;
@@ -226,7 +226,7 @@ export class SiteWatch {
     context.fail(new OutdatedDataError(node));
   }
 
-  /** Null: that node is no rival. */
+  /** Null: that node is not a rival. */
   noteRival(node: NodeId, rival: Rival | null): void {
     if (rival === null && this.#rival?.by !== node) return;
     this.#rival = rival;

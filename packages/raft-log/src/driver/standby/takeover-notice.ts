@@ -46,7 +46,7 @@ export function positionAfterLoss(lastIndex: number, wallMs: number): number {
 
 /**
  * Whether a log that ends at `lastIndex` has lost entries that its snapshot covers. A gap of `skippedEntries` or more is
- * no loss: a takeover or restore has written its snapshot, and crashed before it reset the log.
+ * not a loss: a takeover or restore has written its snapshot, and crashed before it reset the log.
  */
 export function lacksEntriesBefore(snapshotIndex: number, lastIndex: number): boolean {
   return lastIndex < snapshotIndex && snapshotIndex < lastIndex + skippedEntries;

@@ -10,7 +10,7 @@ export interface TakeoverRequest {
   readonly planned: boolean;
   /** False: nothing is changed. */
   readonly confirmed: boolean;
-  /** Standby members that can't be reached. They are no members afterwards. */
+  /** Standby members that can't be reached. They are not members afterwards. */
   readonly without: readonly NodeId[];
 }
 

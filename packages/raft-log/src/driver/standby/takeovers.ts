@@ -266,7 +266,7 @@ export class Takeovers {
     const { clusterId, followers } = order;
     const agreed = await Promise.all(followers.map((id) => this.#ask(id, { follow: clusterId, lastTerm })));
     const failed = followers.find((_, at) => agreed[at] !== true);
-    // A missing agreement is no failure if this node's log has closed: another operator may have begun the same
+    // A missing agreement is not a failure if this node's log has closed: another operator may have begun the same
     // takeover meanwhile.
     if (failed !== undefined && !this.#context.isStopped)
       return refusal(`node ${failed} no longer answers, and nothing has changed: try again`);

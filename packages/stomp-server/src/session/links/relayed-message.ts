@@ -78,7 +78,7 @@ const rabbitLifetimeMsMax = 315_360_000_000;
 
 /**
  * Reads another broker's MESSAGE. The result's bytes are views of the frame's. `nowMs`: wall clock. `rabbitReplyTo`
- * translates RabbitMQ's `reply-to`; null: the other broker is no RabbitMQ. `mayReach`: whether the link may bring
+ * translates RabbitMQ's `reply-to`; null: the other broker is not RabbitMQ. `mayReach`: whether the link may bring
  * messages to a destination. That check is needed because a sender at the other broker can claim any origin for a dead
  * letter, and a retry would move the message to that origin.
  */
@@ -216,7 +216,7 @@ export interface RelayOptions {
   /** Wall clock. */
   readonly nowMs: number;
   /**
-   * Translates `reply-to` for RabbitMQ, to null if it accepts no such value. null: the other broker is no RabbitMQ.
+   * Translates `reply-to` for RabbitMQ, to null if it accepts no such value. null: the other broker is not RabbitMQ.
    */
   readonly rabbitReplyTo: ((replyTo: string) => string | null) | null;
 }

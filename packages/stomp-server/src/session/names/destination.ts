@@ -120,7 +120,7 @@ function checkWildcards(command: string, written: string, canonical: string): Fr
   }
   if (hasInnerMultiLevelWildcard(canonical) && !isNamedTopic(canonical)) {
     return new FrameError({
-      message: `${command}: more levels behind the rest: ${quoteForError(written)}`,
+      message: `${command}: a multi-level wildcard must be the last level: ${quoteForError(written)}`,
       hint: WILDCARDS,
     });
   }

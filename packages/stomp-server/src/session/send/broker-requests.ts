@@ -1,5 +1,5 @@
-// SENDs that are no messages, but ask the broker itself for something. A command for the scheduler is not among them: it
-// is a message to a topic, with the permissions and transactions of any other.
+// SENDs that are not messages, but ask the broker itself for something. A command for the scheduler is not among them:
+// it is a message to a topic, with the permissions and transactions of any other.
 import { TOKEN_DESTINATION } from '@lockstep/core';
 import { artemisManagementQueue, isOwnTemporary, parseStatisticsName } from '@lockstep/kernel';
 

@@ -54,7 +54,7 @@ interface SendOptions {
  * Handles SEND (STOMP 1.2, SEND) in three steps. Each can refuse the frame, and then no message is sent.
  *
  * 1. **Resolve** the header `destination` into a `SendTarget`: canonical names to which the user may write. A few
- *    destinations address the broker itself (`broker-requests.ts`); such a frame is no message, and ends here.
+ *    destinations address the broker itself (`broker-requests.ts`); such a frame is not a message, and ends here.
  * 2. **Check** the other headers, and read the message.
  * 3. **Submit** the message to the broker, or add it to its transaction.
  *
@@ -307,7 +307,7 @@ export class SendHandler {
 
   /**
    * A queue that becomes a stream can change where a SEND to `A::Q` goes, so such later SENDs wait for this request.
-   * RabbitMQ's clients repeat the declaration with each SEND, so this applies only if the queue is no stream yet.
+   * RabbitMQ's clients repeat the declaration with each SEND, so this applies only if the queue is not a stream yet.
    */
   #noteNewStreams(destination: string): void {
     const { broker, unanswered } = this.#context;

@@ -29,7 +29,7 @@ export function withSender(message: NewMessage, frame: Frame, user: string | nul
 
 /**
  * Renames the `user-id` of a received message that is sent on, because the broker cannot vouch for the copy. Null: the
- * frame is no such copy, or has other lines that a receiver could take for that header.
+ * frame is not such a copy, or has other lines that a receiver could take for that header.
  */
 export function withOriginalSender(block: Uint8Array, frame: Frame, sender: string): Uint8Array | null {
   let count = 0;

@@ -240,7 +240,7 @@ export class SubscribeHandler {
     }
     if (durableName !== null) return durableName;
     if (id === undefined) return missingHeader('UNSUBSCRIBE', 'id', frame.version);
-    // An unknown id is no error. Spring's broker relay passes on UNSUBSCRIBE frames even for destinations that the
+    // An unknown id is not an error. Spring's broker relay passes on UNSUBSCRIBE frames even for destinations that the
     // Spring application serves itself, whose SUBSCRIBE never came here.
     if (subscription === undefined) return this.#context.writeReceiptInOrder(frame);
     this.#endSubscription(subscription, frame.header('receipt'));

@@ -192,7 +192,7 @@ function toSubscriptionOptions(
 /** Refuses what the binding of a durable subscription cannot express. */
 function refuseDurable(destination: string): FrameError | null {
   if (!splitComposite(destination).some(hasInnerMultiLevelWildcard)) return null;
-  const message = `SUBSCRIBE: a durable subscription to ${quoteForError(destination)}: more levels behind the rest`;
+  const message = `SUBSCRIBE: a durable subscription to ${quoteForError(destination)}: a multi-level wildcard must be the last level`;
   return new FrameError({
     message,
     hint: 'Put the wildcard for several levels at the end, and select messages with a selector.',

@@ -137,7 +137,7 @@ export class RecordStore {
     for (let slot = 0; slot < table.count; slot++) {
       const position = table.positionOf(slot);
       if (!wanted(position) || this.fileIndex.find(position) !== null) continue;
-      // The store has no intact copy of this record. That is no bug only if a read has found the new copy damaged since
+      // The store has no intact copy of this record. That is a bug unless a read has found the new copy damaged since
       // it was written.
       assert(this.fileIndex.damageOf(position) !== null, 'a file is deleted only after its live records are copied');
     }
