@@ -53,7 +53,7 @@ function headersOf(command: Command, { rule, example, others }: Row, { form }: C
 }
 
 /**
- * Plays the probe's story for all cells at the same time. If the probed frame gets an ERROR, that ERROR is the cell's
+ * Plays the probe's scenario for all cells at the same time. If the probed frame gets an ERROR, that ERROR is the cell's
  * outcome.
  */
 async function outcomesOf(
@@ -73,7 +73,7 @@ async function outcomesOf(
   const tell = async (cell: Cell): Promise<unknown> => {
     const trial = new Trial(broker, cell.form, cell.name, headersFor(cell), /stream/i.test(cell.kind));
     await trial.start();
-    return probe.story(trial).catch((error: unknown) => (error instanceof Refused ? error : Promise.reject(error)));
+    return probe.scenario(trial).catch((error: unknown) => (error instanceof Refused ? error : Promise.reject(error)));
   };
   return broker.run(Promise.all(cells.map(tell)));
 }

@@ -1,13 +1,13 @@
-// For each header, a short story whose outcome the header changes. The outcome is what the clients see.
+// For each header, a short scenario whose outcome the header changes. The outcome is what the clients see.
 import { Refused } from './probe-broker.ts';
 import type { Headers, Policy } from './probe-broker.ts';
 import { momentMs } from './trial.ts';
 import type { Inbox, Trial } from './trial.ts';
 
-type Story = (trial: Trial) => Promise<unknown>;
+type Scenario = (trial: Trial) => Promise<unknown>;
 
 export interface Probe {
-  readonly story: Story;
+  readonly scenario: Scenario;
   /** The policy that agrees with the example. The run without the header has only `always`. */
   readonly policy?: Policy;
   readonly always?: Policy;
@@ -40,19 +40,19 @@ async function attempt<Result>(work: Promise<Result>): Promise<Result | 'refused
 }
 
 /** Which messages arrive without an ACK. */
-const selection: Story = async (trial) => {
+const selection: Scenario = async (trial) => {
   const colours = ['red', 'blue'].map((colour) => ({ 'x-stream-filter-value': colour }));
   const inbox = await trial.open({ ...manual, ...trial.probed }, [...colours, { priority: '9' }]);
   return inbox.labels;
 };
 
-const acknowledgement: Story = async (trial) => {
+const acknowledgement: Scenario = async (trial) => {
   const inbox = await trial.open(trial.probed, plain(1));
   return inbox.messages[0]?.frame.header('ack') !== undefined;
 };
 
 /** Which messages a slow subscriber gets in the end. */
-const backlog: Story = async (trial) => {
+const backlog: Scenario = async (trial) => {
   const headers = { ...single, ...trial.probed };
   const early = trial.isBrowser ? null : await trial.subscribe(headers);
   const sent: unknown[] = [];
@@ -65,7 +65,7 @@ const backlog: Story = async (trial) => {
 /**
  * How two consumers share messages that neither acknowledges. The consumer with the probed header subscribes second.
  */
-const rivalry: Story = async (trial) => {
+const rivalry: Scenario = async (trial) => {
   const rival = await trial.subscribe({ ...manual, ...trial.form.headers }, 'rival');
   const inbox = await trial.open({ ...manual, ...trial.probed }, plain(4));
   await trial.broker.pass(1500);
@@ -73,7 +73,7 @@ const rivalry: Story = async (trial) => {
 };
 
 /** What a second consumer gets that subscribes after the probed consumer, on another connection if possible. */
-const exclusion: Story = async (trial) => {
+const exclusion: Scenario = async (trial) => {
   const inbox = await trial.subscribe({ ...manual, ...trial.probed });
   const stranger = await trial.broker.connect();
   const isQueue = /^(\/queue\/[^,]*$|A::)/.test(trial.form.headers['destination']!);
@@ -91,7 +91,7 @@ async function deadLetters(trial: Trial): Promise<string[][]> {
 }
 
 /** What becomes of a message that is rejected again and again. */
-function rejection(on: 'SUBSCRIBE' | 'NACK'): Story {
+function rejection(on: 'SUBSCRIBE' | 'NACK'): Scenario {
   return async (trial) => {
     const inbox = await trial.open({ ...manual, ...(on === 'NACK' ? trial.form.headers : trial.probed) }, plain(1));
     await trial.settleAll(inbox, 'NACK', on === 'NACK' ? trial.probed : {}, 1100);
@@ -100,7 +100,7 @@ function rejection(on: 'SUBSCRIBE' | 'NACK'): Story {
 }
 
 /** What a subscriber gets at first, and when it returns after some seconds. */
-const absence: Story = async (trial) => {
+const absence: Scenario = async (trial) => {
   const first = await trial.open({ ...manual, ...trial.probed }, plain(1));
   await trial.leave(first);
   await trial.feed('away');
@@ -110,26 +110,26 @@ const absence: Story = async (trial) => {
 };
 
 /** What a subscriber gets of the messages that were sent while it was away for a moment. */
-const gap: Story = async (trial) => {
+const gap: Scenario = async (trial) => {
   await trial.leave(await trial.subscribe(trial.probed));
   await trial.feed('away');
   return (await trial.subscribe({ ...trial.probed, ...(trial.isStream && { retroactive: 'true' }) })).labels;
 };
 
 /** What a subscriber gets of the messages that were sent before it came. */
-const history: Story = async (trial) => {
+const history: Scenario = async (trial) => {
   await trial.leave(await trial.subscribe(trial.form.headers));
   await trial.feed('earlier');
   return (await trial.subscribe(trial.probed)).labels;
 };
 
-const gaps: Story = async (trial) => {
+const gaps: Scenario = async (trial) => {
   const inbox = await trial.open(trial.probed, plain(1));
   return inbox.messages.map(({ frame }) => frame.header('gap'));
 };
 
 /** Whether an acknowledged message can be read again, after a pause. */
-const retention: Story = async (trial) => {
+const retention: Scenario = async (trial) => {
   const inbox = await trial.open(trial.probed, plain(4));
   await trial.broker.pass(deletionMs);
   const again = await attempt(
@@ -142,18 +142,18 @@ function toRefused(error: unknown): never {
   throw error instanceof Refused ? new Refused() : error;
 }
 
-const ownMessages: Story = async (trial) => {
+const ownMessages: Scenario = async (trial) => {
   const inbox = await trial.subscribe(trial.probed);
   await trial.feed('own', {}, trial.client);
   return inbox.labels;
 };
 
-const lastDelivery: Story = async (trial) => {
+const lastDelivery: Scenario = async (trial) => {
   const inbox = await trial.open({ ...manual, ...trial.probed }, plain(1));
   return inbox.messages.map(({ frame }) => frame.header('lockstep-last-delivery'));
 };
 
-const statisticsFormat: Story = async (trial) => {
+const statisticsFormat: Scenario = async (trial) => {
   const inbox = await trial.subscribe(trial.probed);
   const request = { destination: '/queue/ActiveMQ.Statistics.Broker', 'reply-to': trial.other['destination']! };
   await attempt(trial.client.request('SEND', request));
@@ -161,72 +161,75 @@ const statisticsFormat: Story = async (trial) => {
   return inbox.labels;
 };
 
-const story = (one: Story, more: Omit<Probe, 'story'> = {}): Probe => ({ story: one, ...more });
+const scenario = (one: Scenario, more: Omit<Probe, 'scenario'> = {}): Probe => ({ scenario: one, ...more });
 const dropping = { whenFull: 'drop-oldest' } as const;
 const deadLetterQueue = { policy: { deadLetterQueue: '/queue/dead' } };
 const declaredLimits = ['a named stream with these limits'];
 const existingStreams = ['a stream by policy', 'an earlier declaration', 'an earlier named stream'];
 
 /** RabbitMQ's queue arguments, which SEND and SUBSCRIBE share. */
-function argumentProbes(limits: Story, rejections: Story, kept: Story, unused: Story): Probes {
+function argumentProbes(limits: Scenario, rejections: Scenario, kept: Scenario, unused: Scenario): Probes {
   return {
-    'x-max-length': story(limits, { policy: { maxMessages: 2 }, always: dropping }),
-    'x-max-length-bytes:200': story(async (trial) => (trial.isStream ? kept : limits)(trial), {
+    'x-max-length': scenario(limits, { policy: { maxMessages: 2 }, always: dropping }),
+    'x-max-length-bytes:200': scenario(async (trial) => (trial.isStream ? kept : limits)(trial), {
       policy: { maxBytes: 200, retainBytes: 200 },
       holdsAnyway: declaredLimits,
       always: dropping,
     }),
-    'x-overflow:reject-publish': story(limits, {
+    'x-overflow:reject-publish': scenario(limits, {
       policy: { whenFull: 'reject-publish' },
       always: { ...dropping, maxMessages: 2 },
     }),
-    'x-overflow:drop-head': story(limits, { policy: dropping, always: { whenFull: 'reject-publish', maxMessages: 2 } }),
-    'x-dead-letter-exchange': story(rejections, deadLetterQueue),
-    'x-dead-letter-routing-key': story(rejections, deadLetterQueue),
-    'x-delivery-limit': story(rejections, { policy: { maxDeliveries: 2 } }),
-    'x-max-age': story(kept, { policy: { retainFor: 1000 }, holdsAnyway: declaredLimits }),
-    'x-expires': story(unused, { holdsAnyway: ['x-queue-name'] }),
-    'x-queue-type:stream': story(kept, { holdsAnyway: existingStreams }),
-    'x-queue-type:quorum': story(kept),
-    'x-max-age with x-queue-type': story(kept),
-    'x-max-length-bytes with x-queue-type': story(kept),
+    'x-overflow:drop-head': scenario(limits, {
+      policy: dropping,
+      always: { whenFull: 'reject-publish', maxMessages: 2 },
+    }),
+    'x-dead-letter-exchange': scenario(rejections, deadLetterQueue),
+    'x-dead-letter-routing-key': scenario(rejections, deadLetterQueue),
+    'x-delivery-limit': scenario(rejections, { policy: { maxDeliveries: 2 } }),
+    'x-max-age': scenario(kept, { policy: { retainFor: 1000 }, holdsAnyway: declaredLimits }),
+    'x-expires': scenario(unused, { holdsAnyway: ['x-queue-name'] }),
+    'x-queue-type:stream': scenario(kept, { holdsAnyway: existingStreams }),
+    'x-queue-type:quorum': scenario(kept),
+    'x-max-age with x-queue-type': scenario(kept),
+    'x-max-length-bytes with x-queue-type': scenario(kept),
   };
 }
 
 export const subscribeProbes: Probes = {
-  ack: story(acknowledgement),
-  'prefetch-count': story(selection),
-  'consumer-window-size': story(selection),
-  selector: story(selection),
-  browser: story(async (trial) => (await trial.open(trial.probed, plain(1))).labels),
-  'activemq.priority': story(rivalry),
-  'activemq.exclusive': story(rivalry),
-  exclusive: story(exclusion),
-  'activemq.noLocal': story(ownMessages),
-  'activemq.retroactive': story(history),
-  'activemq.maximumPendingMessageLimit': story(backlog),
-  'ack-timeout': story(rivalry),
-  'max-deliveries': story(rejection('SUBSCRIBE')),
-  'redelivery-delay': story(rejection('SUBSCRIBE')),
-  'redelivery-backoff': story(rejection('SUBSCRIBE')),
-  'lockstep-worker': story(lastDelivery),
-  'activemq.subscriptionName': story(absence, { holdsAnyway: ['x-queue-name, kept', 'a collecting queue'] }),
-  'x-queue-name': story(gap),
-  durable: story(absence),
-  persistent: story(absence),
-  'auto-delete': story(absence),
-  'x-stream-offset': story(history),
-  'x-stream-origin': story(gaps),
-  'x-stream-filter': story(selection),
-  'x-stream-match-unfiltered': story(selection),
-  'destination-type': story(selection),
-  transformation: story(statisticsFormat),
-  'x-message-ttl': story(backlog, { policy: { timeToLive: 500 } }),
+  ack: scenario(acknowledgement),
+  'prefetch-count': scenario(selection),
+  'consumer-window-size': scenario(selection),
+  selector: scenario(selection),
+  browser: scenario(async (trial) => (await trial.open(trial.probed, plain(1))).labels),
+  'activemq.priority': scenario(rivalry),
+  'activemq.exclusive': scenario(rivalry),
+  exclusive: scenario(exclusion),
+  'activemq.noLocal': scenario(ownMessages),
+  'activemq.retroactive': scenario(history),
+  'activemq.maximumPendingMessageLimit': scenario(backlog),
+  'ack-timeout': scenario(rivalry),
+  'max-deliveries': scenario(rejection('SUBSCRIBE')),
+  'redelivery-delay': scenario(rejection('SUBSCRIBE')),
+  'redelivery-backoff': scenario(rejection('SUBSCRIBE')),
+  'lockstep-worker': scenario(lastDelivery),
+  'activemq.subscriptionName': scenario(absence, { holdsAnyway: ['x-queue-name, kept', 'a collecting queue'] }),
+  'x-queue-name': scenario(gap),
+  durable: scenario(absence),
+  persistent: scenario(absence),
+  'auto-delete': scenario(absence),
+  'x-stream-offset': scenario(history),
+  'x-stream-origin': scenario(gaps),
+  'x-stream-filter': scenario(selection),
+  'x-stream-match-unfiltered': scenario(selection),
+  'destination-type': scenario(selection),
+  transformation: scenario(statisticsFormat),
+  'x-message-ttl': scenario(backlog, { policy: { timeToLive: 500 } }),
   ...argumentProbes(backlog, rejection('SUBSCRIBE'), retention, absence),
 };
 
 /** Whether the settlement makes room for the next message. */
-function settlement(command: 'ACK' | 'NACK'): Story {
+function settlement(command: 'ACK' | 'NACK'): Scenario {
   return async (trial) => {
     const inbox = await trial.open({ ...single, ...trial.form.headers }, plain(2));
     await trial.client.request('BEGIN', { transaction: 't' });
@@ -235,10 +238,10 @@ function settlement(command: 'ACK' | 'NACK'): Story {
   };
 }
 
-export const ackProbes: Probes = { transaction: story(settlement('ACK')) };
+export const ackProbes: Probes = { transaction: scenario(settlement('ACK')) };
 
 /** The errors of the dead letters that a NACK makes. */
-const deadLetterErrors: Story = async (trial) => {
+const deadLetterErrors: Scenario = async (trial) => {
   await trial.settleAll(await trial.open({ ...manual, ...trial.form.headers }, plain(1)), 'NACK', trial.probed);
   const selector = `run = '${trial.name}'`;
   const { messages } = await trial.subscribe({ destination: '/queue/ActiveMQ.DLQ', browser: 'true', selector }, 'dead');
@@ -246,15 +249,15 @@ const deadLetterErrors: Story = async (trial) => {
 };
 
 export const nackProbes: Probes = {
-  transaction: story(settlement('NACK')),
-  action: story(rejection('NACK')),
-  delay: story(rejection('NACK')),
-  requeue: story(rejection('NACK')),
-  error: story(deadLetterErrors),
+  transaction: scenario(settlement('NACK')),
+  action: scenario(rejection('NACK')),
+  delay: scenario(rejection('NACK')),
+  requeue: scenario(rejection('NACK')),
+  error: scenario(deadLetterErrors),
 };
 
 /** What a subscriber finds when it returns at once. `isLate`: the probed frame follows a plain UNSUBSCRIBE. */
-function ending(isLate: boolean): Story {
+function ending(isLate: boolean): Scenario {
   return async (trial) => {
     const headers = { ...manual, ...trial.form.headers };
     await trial.open(headers, plain(1));
@@ -267,7 +270,7 @@ function ending(isLate: boolean): Story {
 }
 
 /** Whether the subscription still exists, and which messages it has got. */
-const draining: Story = async (trial) => {
+const draining: Scenario = async (trial) => {
   const headers = { ...manual, ...trial.form.headers };
   const inbox = await trial.open(headers, plain(1));
   await trial.client.request('UNSUBSCRIBE', { id: 's', ...trial.probed });
@@ -276,12 +279,12 @@ const draining: Story = async (trial) => {
 };
 
 export const unsubscribeProbes: Probes = {
-  drain: story(draining),
-  'activemq.subscriptionName': story(ending(false)),
-  'x-queue-name': story(ending(true), { holdsAnyway: ['x-queue-name'] }),
-  durable: story(ending(false)),
-  persistent: story(ending(false)),
-  'auto-delete': story(ending(false)),
+  drain: scenario(draining),
+  'activemq.subscriptionName': scenario(ending(false)),
+  'x-queue-name': scenario(ending(true), { holdsAnyway: ['x-queue-name'] }),
+  durable: scenario(ending(false)),
+  persistent: scenario(ending(false)),
+  'auto-delete': scenario(ending(false)),
 };
 
 async function send(trial: Trial, label: string, headers: Headers = trial.probed): Promise<void> {
@@ -290,7 +293,7 @@ async function send(trial: Trial, label: string, headers: Headers = trial.probed
 }
 
 /** Which messages a slow receiver gets, when, and with which headers. The last two have the probed header. */
-const delivery: Story = async (trial) => {
+const delivery: Scenario = async (trial) => {
   const inbox = await trial.subscribe({ ...single, ...trial.other });
   await trial.sender.request('BEGIN', { transaction: 't' });
   for (const label of ['a', 'b']) await send(trial, label, trial.form.headers);
@@ -306,34 +309,34 @@ const delivery: Story = async (trial) => {
 };
 
 /** How two receivers share the messages. */
-const sharing: Story = async (trial) => {
+const sharing: Scenario = async (trial) => {
   const inboxes = [await trial.subscribe(trial.other, 'first'), await trial.subscribe(trial.other, 'second')];
   for (const label of ['a', 'b', 'c', 'd']) await send(trial, label);
   return inboxes.map(({ labels }) => labels);
 };
 
 /** What a receiver finds that comes after some seconds. */
-const storage: Story = async (trial) => {
+const storage: Scenario = async (trial) => {
   for (const label of ['a', 'b', 'c', 'd']) await send(trial, label);
   await trial.broker.pass(deletionMs);
   return (await trial.subscribe({ ...trial.other, ...(trial.isStream && { 'x-stream-offset': 'first' }) })).labels;
 };
 
 /** What is left in a stream, or in a queue that the probed SENDs have declared a stream. */
-const browsing: Story = async (trial) => {
+const browsing: Scenario = async (trial) => {
   const consumed = await storage(trial);
   const isQueue = /^(\/queue\/|A::)/.test(trial.other['destination']!);
   return [consumed, isQueue && (await trial.subscribe({ ...trial.other, browser: 'true' }, 'browser')).labels];
 };
 
-const overflow: Story = async (trial) => {
+const overflow: Scenario = async (trial) => {
   const inbox = await trial.subscribe({ ...single, ...trial.other });
   const sent: unknown[] = [];
   for (const label of ['a', 'b', 'c', 'd']) sent.push(await attempt(send(trial, label)));
   return [sent, await attempt(trial.settleAll(inbox, 'ACK')), inbox.labels];
 };
 
-const rejectedSend: Story = async (trial) => {
+const rejectedSend: Scenario = async (trial) => {
   const inbox = await trial.subscribe({ ...manual, ...trial.other });
   await send(trial, 'a');
   await trial.settleAll(inbox, 'NACK');
@@ -341,7 +344,7 @@ const rejectedSend: Story = async (trial) => {
 };
 
 /** Whether the RECEIPT comes before a sync of the disk can end, and whether the message can become a dead letter. */
-const persistence: Story = async (trial) => {
+const persistence: Scenario = async (trial) => {
   const rejected = await rejectedSend(trial);
   const sentMs = trial.broker.nowMs;
   await trial.sender.request('SEND', trial.probed);
@@ -349,7 +352,7 @@ const persistence: Story = async (trial) => {
 };
 
 /** Whether a schedule keeps running. */
-const jobRemoval: Story = async (trial) => {
+const jobRemoval: Scenario = async (trial) => {
   const destination = '/queue/repeated';
   const inbox = await trial.subscribe({ destination });
   await send(trial, 'job', { destination, AMQ_SCHEDULED_PERIOD: '400', AMQ_SCHEDULED_REPEAT: '2' });
@@ -363,7 +366,7 @@ const jobRemoval: Story = async (trial) => {
 };
 
 /** How many runs come within a second after the probed SEND, which may replace or remove a schedule. */
-const naming: Story = async (trial) => {
+const naming: Scenario = async (trial) => {
   const inbox = await trial.subscribe(trial.other);
   // The probed frame must be the first one that is refused.
   await send(trial, 'a');
@@ -374,7 +377,7 @@ const naming: Story = async (trial) => {
 };
 
 /** Whether a message with an alias keeps out a later message that has this alias as its key. */
-const aliasing: Story = async (trial) => {
+const aliasing: Scenario = async (trial) => {
   await send(trial, 'a');
   await send(trial, 'b', { ...trial.form.headers, 'lockstep-key': 'a' });
   return (await trial.subscribe(trial.other)).labels;
@@ -384,7 +387,7 @@ const aliasing: Story = async (trial) => {
  * Whether a run comes within a minute. The zone's offset from UTC is not a whole hour, so it changes the minute of the
  * run.
  */
-const zoning: Story = async (trial) => {
+const zoning: Scenario = async (trial) => {
   const inbox = await trial.subscribe(trial.other);
   const minute = Math.floor(trial.broker.wallMs / 60_000);
   const minutes = [1, 2].map((later) => (minute + later) % 60);
@@ -400,23 +403,23 @@ const deliveryHeaders = (
 ).split(' ');
 
 export const sendProbes: Probes = {
-  ...Object.fromEntries(deliveryHeaders.map((name) => [name, story(delivery)])),
-  persistent: story(persistence),
-  JMSXGroupID: story(sharing),
-  JMSXGroupSeq: story(sharing),
-  AMQ_SCHEDULER_ACTION: story(jobRemoval, { isGlobal: true }),
-  scheduledJobId: story(jobRemoval, { isGlobal: true }),
-  'lockstep-schedule': story(naming),
-  'lockstep-unschedule': story(naming),
-  'lockstep-key': story(delivery),
-  'lockstep-key-action': story(delivery),
-  'lockstep-key-alias': story(aliasing),
-  'lockstep-time-zone': story(zoning),
+  ...Object.fromEntries(deliveryHeaders.map((name) => [name, scenario(delivery)])),
+  persistent: scenario(persistence),
+  JMSXGroupID: scenario(sharing),
+  JMSXGroupSeq: scenario(sharing),
+  AMQ_SCHEDULER_ACTION: scenario(jobRemoval, { isGlobal: true }),
+  scheduledJobId: scenario(jobRemoval, { isGlobal: true }),
+  'lockstep-schedule': scenario(naming),
+  'lockstep-unschedule': scenario(naming),
+  'lockstep-key': scenario(delivery),
+  'lockstep-key-action': scenario(delivery),
+  'lockstep-key-alias': scenario(aliasing),
+  'lockstep-time-zone': scenario(zoning),
   ...argumentProbes(overflow, rejectedSend, browsing, storage),
 };
 
 /** For the headers that have no effect anywhere. */
 export const acceptance: Readonly<Record<'SEND' | 'SUBSCRIBE', Probe>> = {
-  SEND: story((trial) => send(trial, 'a')),
-  SUBSCRIBE: story(async (trial) => void (await trial.subscribe(trial.probed))),
+  SEND: scenario((trial) => send(trial, 'a')),
+  SUBSCRIBE: scenario(async (trial) => void (await trial.subscribe(trial.probed))),
 };

@@ -3,7 +3,7 @@ import { isTemporary } from '@lockstep/kernel';
 import type { Message, Queues } from './law-check.ts';
 import type { Headers } from './run.ts';
 
-/** What a wild client knows when it writes a frame. */
+/** What a fuzz client knows when it writes a frame. */
 export interface Knowledge {
   /** The frames that this connection has received, and those of all connections of its user. */
   readonly ofConnection: readonly Message[];

@@ -81,7 +81,7 @@ export type Step =
   | FrameStep
   | RequestStep
   | GapStep
-  /** Closes the connection of that client without DISCONNECT; null: of all wild clients. */
+  /** Closes the connection of that client without DISCONNECT; null: of all fuzz clients. */
   | { readonly kind: 'drop'; readonly client: string | null }
   | { readonly kind: 'wait'; readonly ms: number }
   | { readonly kind: 'kill' | 'crash'; readonly broker: BrokerName; readonly node: number }
@@ -95,7 +95,7 @@ export interface Machine {
   readonly diskBytes: number;
 }
 
-/** Frames that a wild client sends again and again. `{n}` in a header is the number of the round. */
+/** Frames that a fuzz client sends again and again. `{n}` in a header is the number of the round. */
 export interface Habit {
   readonly broker: BrokerName;
   /** The headers of CONNECT, besides the login and the host. */
@@ -103,10 +103,10 @@ export interface Habit {
   readonly frames: readonly Pick<FrameStep, 'command' | 'headers' | 'padding'>[];
 }
 
-/** What a run adds in which wild clients repeat themselves. */
+/** What a run adds in which fuzz clients repeat themselves. */
 export interface Repetition {
   readonly machine: Machine;
-  /** The virtual host of the wild clients. */
+  /** The virtual host of the fuzz clients. */
   readonly host: string;
   /** The habits are played one after the other. What each habit leaves in the broker stays there for the next one. */
   readonly habits: readonly Habit[];
@@ -129,7 +129,7 @@ export interface Run {
   readonly steps: readonly Step[];
 }
 
-export const wildUsers: readonly string[] = ['ann', 'bob', 'eve'];
+export const fuzzUsers: readonly string[] = ['ann', 'bob', 'eve'];
 /** Each user has a group of its own. */
 export const groupOf = (user: string): string => `${user}s`;
 export const operator = 'root';

@@ -70,7 +70,7 @@ export async function describeRun(run: Run, rule: string): Promise<string> {
       .replace(/([:,])(?=(?:[^"]*"[^"]*")*[^"]*$)/g, '$1 ');
   const lines = Object.keys(run.file).length === 0 ? [] : [`file of each node: ${flow(run.file)}`];
   if (run.repetition !== undefined)
-    lines.push(`each machine: ${flow(run.repetition.machine)}; wild clients use the host ${run.repetition.host}`);
+    lines.push(`each machine: ${flow(run.repetition.machine)}; fuzz clients use the host ${run.repetition.host}`);
   for (const broker of Object.keys(run.settings) as BrokerName[]) {
     lines.push(`settings of ${broker}${broker === 'paris' && run.nodes > 1 ? ` (${run.nodes} nodes)` : ''}:`);
     for (const [section, entries] of Object.entries(firstSettings(run, broker))) {

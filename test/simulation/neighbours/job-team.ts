@@ -26,12 +26,12 @@ export class JobTeam {
     return this.world.simulation.nowMs;
   }
 
-  /** Runs the simulation until the story has ended. The other methods are for use within a story. */
-  play(story: () => Promise<void>): Promise<void> {
+  /** Runs the simulation until the scenario has ended. The other methods are for use within a scenario. */
+  play(scenario: () => Promise<void>): Promise<void> {
     return this.world.simulation.run(async () => {
       while (!this.broker.isReady) await this.pass(100);
       await this.pass(1000);
-      await story();
+      await scenario();
     });
   }
 

@@ -22,7 +22,7 @@ const nothing: Contents = new Map();
 
 export class RestoreChain {
   /** What has happened so far, for the report of a failure. */
-  readonly story: string[] = [];
+  readonly scenario: string[] = [];
   readonly #random: SimRandom;
   readonly #drill: RestoreDrill;
   readonly #clients: ChainClients;
@@ -95,10 +95,10 @@ export class RestoreChain {
     if (slaves.length > 0 && this.#stopped.size === 0 && this.#random.chance(0.8)) {
       if (this.#random.chance(0.4)) return this.#deposeMaster();
       const slave = this.#random.pick(slaves);
-      this.story.push(`${slave.id} stops`);
+      this.scenario.push(`${slave.id} stops`);
       return this.#stop(slave);
     }
-    this.story.push('the line is cut');
+    this.scenario.push('the line is cut');
     sites.cutLine();
   }
 
@@ -107,7 +107,7 @@ export class RestoreChain {
    */
   async #deposeMaster(): Promise<void> {
     const { sites, master } = this.#drill;
-    this.story.push(`the master ${master.id} is cut off, and stops`);
+    this.scenario.push(`the master ${master.id} is cut off, and stops`);
     await this.#clients.sendToIsolatedMaster();
     await this.#stop(master);
     await sites.until('the next master', () => sites.master !== null);
@@ -144,7 +144,7 @@ export class RestoreChain {
 
   async #takeOver(oldMaster: SiteNode): Promise<void> {
     const { sites } = this.#drill;
-    this.story.push(`${sites.standby[0]!.id} takes over`);
+    this.scenario.push(`${sites.standby[0]!.id} takes over`);
     await this.#drill.promoteStandby();
     if (this.#random.chance(0.5)) return;
     const path = await this.#drill.rejoin(oldMaster, sites.master!.status().takeover!.position + 1);
@@ -152,14 +152,14 @@ export class RestoreChain {
   }
 
   async #restoreInPlace(survivor: SiteNode): Promise<void> {
-    this.story.push(`${survivor.id} is restored in place`);
+    this.scenario.push(`${survivor.id} is restored in place`);
     await this.#drill.restoreInPlace(survivor);
     this.#requirePresent(this.#stopped.get(survivor)!.keys(), await this.#contents());
   }
 
   async #restoreEmptyNode(): Promise<void> {
     const source = this.#random.pick(this.#sources.filter(({ hasState }) => hasState));
-    this.story.push(`an empty node is restored from ${source.path}`);
+    this.scenario.push(`an empty node is restored from ${source.path}`);
     await this.#drill.restoreEmptyNode(source.path);
     this.#requirePresent(source.contents.keys(), await this.#contents());
   }
@@ -168,9 +168,9 @@ export class RestoreChain {
   async #restore(sources: readonly Source[]): Promise<number> {
     const paths = sources.map(({ path }) => path);
     const before = await this.#contents();
-    this.story.push(`restore ${paths.join(' ')}`);
+    this.scenario.push(`restore ${paths.join(' ')}`);
     const { text, error } = await this.#drill.restore(...paths);
-    this.story.push(error ?? text);
+    this.scenario.push(error ?? text);
     const others = sources.filter(({ hasState }) => hasState);
     if (error?.includes('or restore those first') === true && others.length < sources.length) {
       this.#postponed.push(...sources.filter(({ hasState }) => !hasState));
@@ -193,7 +193,7 @@ export class RestoreChain {
   }
 
   #addSource(source: Source): void {
-    this.story.push(`${source.path} has ${source.contents.size} messages`);
+    this.scenario.push(`${source.path} has ${source.contents.size} messages`);
     this.#sources.push(source);
   }
 

@@ -13,6 +13,6 @@ t.test('after any chain of disasters, the sources bring every confirmed message 
       () => null,
       (error: Error) => error.stack,
     );
-    t.equal(failure, null, `CHAIN_SEEDS=${seed}`, { story: chain.story.join('\n') });
+    t.equal(failure, null, `CHAIN_SEEDS=${seed}`, { scenario: chain.scenario.join('\n') });
   }
 });

@@ -16,7 +16,7 @@ const acknowledgements = ['each', 'batches', 'transactions', 'cumulative transac
 const [backlogJobs, otherJobs] = [24, 6];
 const lastJobs = 6;
 
-interface Story extends WorkerHabits {
+interface Scenario extends WorkerHabits {
   readonly workers: number;
   readonly fault: (typeof faults)[number];
   /** The timeouts that pass during a hiccup. */
@@ -24,7 +24,7 @@ interface Story extends WorkerHabits {
 }
 
 /** Twenty seeds in a row have each pair of a fault and a kind of acknowledgement. */
-function drawStory({ clients }: ScriptedCluster, seed: number): Story {
+function drawScenario({ clients }: ScriptedCluster, seed: number): Scenario {
   const random = clients.random.fork(`story ${seed}`);
   const prefetch = random.pick([1, 4, 10, 1000]);
   const timeouts = [random.pick([timeoutMs, timeoutMs, 2 * timeoutMs, 0]), timeoutMs, timeoutMs];
@@ -42,22 +42,22 @@ function drawStory({ clients }: ScriptedCluster, seed: number): Story {
   };
 }
 
-/** One story on a cluster of its own. */
+/** One scenario on a cluster of its own. */
 class Run {
   readonly jobs: string[] = [];
   readonly workers: OneThreadWorker[] = [];
   readonly #sim: ScriptedCluster;
-  readonly #story: Story;
+  readonly #scenario: Scenario;
 
-  constructor(sim: ScriptedCluster, story: Story) {
+  constructor(sim: ScriptedCluster, scenario: Scenario) {
     this.#sim = sim;
-    this.#story = story;
+    this.#scenario = scenario;
   }
 
   async startWorkers(): Promise<void> {
     const { clients, cluster } = this.#sim;
-    for (let number = 0; number < this.#story.workers; number++) {
-      const worker = new OneThreadWorker(this.#story, clients.clock);
+    for (let number = 0; number < this.#scenario.workers; number++) {
+      const worker = new OneThreadWorker(this.#scenario, clients.clock);
       new SimClient(`worker${number}`, clients, cluster.addresses, worker);
       this.workers.push(worker);
     }
@@ -74,7 +74,7 @@ class Run {
   }
 
   async causeFault(): Promise<void> {
-    const { fault, timeouts } = this.#story;
+    const { fault, timeouts } = this.#scenario;
     if (fault === 'nothing') return;
     if (fault === 'a restart') return this.#restartAll();
     const hanging = fault === 'a hiccup of one' ? this.workers.slice(0, 1) : this.workers;
@@ -112,7 +112,7 @@ class Run {
    * repeats a second buffer.
    */
   get repeatsMax(): number {
-    const { fault, timeouts, subscriptions, keepsBuffer } = this.#story;
+    const { fault, timeouts, subscriptions, keepsBuffer } = this.#scenario;
     if (fault === 'nothing') return 0;
     const windows = subscriptions.reduce((sum, { prefetch }) => sum + prefetch, 0);
     const buffer = Math.min(windows, this.jobs.length);
@@ -123,14 +123,14 @@ class Run {
 }
 
 /** Returns the violations of the law. */
-async function play(sim: ScriptedCluster, story: Story): Promise<string[]> {
-  const run = new Run(sim, story);
+async function play(sim: ScriptedCluster, scenario: Scenario): Promise<string[]> {
+  const run = new Run(sim, scenario);
   const violations: string[] = [];
   await run.startWorkers();
   const producer = await sim.connect(sim.nodes[1]);
-  for (const [index, { destination }] of story.subscriptions.entries())
-    await run.send(producer, destination, story.workers * (index === 0 ? backlogJobs : otherJobs));
-  await sim.pass(2.5 * story.jobMs);
+  for (const [index, { destination }] of scenario.subscriptions.entries())
+    await run.send(producer, destination, scenario.workers * (index === 0 ? backlogJobs : otherJobs));
+  await sim.pass(2.5 * scenario.jobMs);
   await run.causeFault();
   if (!(await run.rest())) return ['the workers repeat jobs without end'];
   const repeats = run.runs.length - run.jobs.length;
@@ -138,11 +138,12 @@ async function play(sim: ScriptedCluster, story: Story): Promise<string[]> {
 
   const before = run.workers.map(({ runs }) => runs.length);
   for (let job = 0; job < lastJobs; job++) {
-    await run.send(producer, story.subscriptions[0]!.destination, 1);
-    await sim.pass(story.jobMs + 50);
+    await run.send(producer, scenario.subscriptions[0]!.destination, 1);
+    await sim.pass(scenario.jobMs + 50);
   }
   const shares = run.workers.map(({ runs }, index) => runs.length - before[index]!);
-  if (shares.some((share) => share !== lastJobs / story.workers)) violations.push(`later jobs split ${shares.join()}`);
+  if (shares.some((share) => share !== lastJobs / scenario.workers))
+    violations.push(`later jobs split ${shares.join()}`);
   const missed = run.jobs.filter((job) => !run.runs.includes(job));
   if (missed.length > 0) violations.push(`${missed.length} jobs never ran`);
 
@@ -151,7 +152,7 @@ async function play(sim: ScriptedCluster, story: Story): Promise<string[]> {
   await sim.pass(500);
   if (dead.bodies.length > 0) violations.push(`${dead.bodies.length} dead letters`);
   const hasOneResultEach = results.bodies.toSorted().join() === run.jobs.toSorted().join();
-  if (story.acknowledges.endsWith('transactions') && !hasOneResultEach)
+  if (scenario.acknowledges.endsWith('transactions') && !hasOneResultEach)
     violations.push(`${run.jobs.length} jobs have ${results.bodies.length} results`);
   return violations;
 }
@@ -159,7 +160,7 @@ async function play(sim: ScriptedCluster, story: Story): Promise<string[]> {
 t.test('after a fault, each worker gets work, few jobs run again, and none becomes a dead letter', async (t) => {
   for (const seed of isShortRun ? [0, 1, 2, 6, 18] : Array.from({ length: 40 }).keys()) {
     const sim = await ScriptedCluster.start();
-    const story = drawStory(sim, seed);
-    t.same(await play(sim, story), [], `seed ${seed}: ${JSON.stringify(story)}`);
+    const scenario = drawScenario(sim, seed);
+    t.same(await play(sim, scenario), [], `seed ${seed}: ${JSON.stringify(scenario)}`);
   }
 });

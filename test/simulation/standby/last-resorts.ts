@@ -1,4 +1,4 @@
-/** Stories in which no standby site helps: the operator recovers a single node, or restores a backup. */
+/** Scenarios in which no standby site helps: the operator recovers a single node, or restores a backup. */
 import { importIntoRunning, recoverDisk } from '@lockstep/cli/offline';
 
 import { InvariantViolation } from '../invariants.ts';

@@ -11,7 +11,7 @@ import type { SitesOptions } from './two-sites.ts';
 import { Failback } from './failback.ts';
 
 /** What happens to the broker in a run, and what its operator does about it. */
-interface Story {
+interface Scenario {
   /** Its share of the seeds. */
   readonly weight: number;
   /** The numbers of machines at the two sites, of which a seed selects one pair. */
@@ -19,7 +19,7 @@ interface Story {
   readonly isThorough?: boolean;
   /** Half of its seeds have a linked broker. */
   readonly mayLink?: boolean;
-  /** The story sends its own messages, and the ordinary clients begin after the story. */
+  /** The scenario sends its own messages, and the ordinary clients begin after the scenario. */
   readonly hasOwnClients?: boolean;
   /** The sizes of the log's files and appends, of which a seed selects one set. */
   readonly logSizes?: readonly NonNullable<SitesOptions['logSizes']>[];
@@ -30,7 +30,7 @@ interface Story {
 const smallLog = { segmentBytes: 4096, snapshotBytes: 4096 };
 const largeLog = { segmentBytes: 1 << 20, snapshotBytes: 1 << 20 };
 
-const stories: Readonly<Record<string, Story>> = {
+const scenarios: Readonly<Record<string, Scenario>> = {
   recover: { mayLink: true, weight: 6, sizes: [[3, 0]], play: recoverOneNode },
   restore: { weight: 4, sizes: [[1, 0]], play: restoreBackup },
   'a takeover that is given up': {
@@ -131,12 +131,12 @@ async function changeSites(run: StandbyRun, rounds: number, isAtOnce = false): P
   await failback.bringBack();
 }
 
-async function play(run: StandbyRun, story: Story): Promise<void> {
+async function play(run: StandbyRun, scenario: Scenario): Promise<void> {
   const { sites, clients } = run;
   await sites.open();
-  if (story.hasOwnClients !== true) await clients.start();
-  await story.play(run);
-  if (story.hasOwnClients === true) await clients.start();
+  if (scenario.hasOwnClients !== true) await clients.start();
+  await scenario.play(run);
+  if (scenario.hasOwnClients === true) await clients.start();
   clients.isSending = true;
   const { counts } = clients.ledger;
   const { receipts } = counts;
@@ -153,24 +153,24 @@ async function play(run: StandbyRun, story: Story): Promise<void> {
   await sites.until('equal states', () => new Set(holders.map(({ node }) => node?.digest().digest)).size === 1);
 }
 
-/** Runs a logical broker through a disaster and back, and checks the law of recovery. `name` selects the story. */
+/** Runs a logical broker through a disaster and back, and checks the law of recovery. `name` selects the scenario. */
 export async function runStandbySeed(options: SeedOptions, name?: string): Promise<SeedReport> {
   const random = new SimRandom(`story ${options.seed}`);
-  const drawn = random.pick(Object.entries(stories).flatMap(([key, { weight }]) => Array<string>(weight).fill(key)));
-  const story = stories[name ?? drawn]!;
-  const { isThorough = false } = story;
+  const drawn = random.pick(Object.entries(scenarios).flatMap(([key, { weight }]) => Array<string>(weight).fill(key)));
+  const scenario = scenarios[name ?? drawn]!;
+  const { isThorough = false } = scenario;
   const shape = {
-    sizes: random.pick(story.sizes),
+    sizes: random.pick(scenario.sizes),
     hasWitnesses: random.chance(0.45),
     latencyMs: random.pick(isThorough ? [1, 50, 100] : [1, 20]),
-    acceptsLinks: story.mayLink === true && random.chance(0.5),
+    acceptsLinks: scenario.mayLink === true && random.chance(0.5),
     ...(!isThorough && { logSizes: { inflightAppendsMax: 64, scrubPauseMs: 600_000 } }),
   };
-  if (story.logSizes !== undefined) Object.assign(shape.logSizes!, random.pick(story.logSizes));
+  if (scenario.logSizes !== undefined) Object.assign(shape.logSizes!, random.pick(scenario.logSizes));
   const run = new StandbyRun(options, shape, isThorough);
-  run.count(`story: ${name ?? drawn}`);
+  run.count(`scenario: ${name ?? drawn}`);
   if (shape.acceptsLinks) run.count('linked brokers');
-  const violation = await play(run, story).then(() => null, violationOf);
+  const violation = await play(run, scenario).then(() => null, violationOf);
   const { traceHash: trace, nowMs, eventCount: events } = run.sites.world.simulation;
   const { receipts, deliveries, repeats, saved, lost } = run.clients.ledger.counts;
   const undone = { 'receipts that only old disks had': saved, 'receipts that no disk had': lost };

@@ -19,7 +19,7 @@ interface Outcome {
   readonly imbalances: readonly unknown[];
 }
 
-type Story = (scene: Scene, send: (destination: string, count: number) => void) => void;
+type Scenario = (scene: Scene, send: (destination: string, count: number) => void) => void;
 
 /** From now on, the sender hears no answers, and the receiver gets the transfers only if `isReceiving`. */
 export function holdBack(net: Net, isReceiving: boolean): void {
@@ -34,7 +34,7 @@ export function passTime(net: Net): void {
   }
 }
 
-export const stories: Readonly<Record<string, Story>> = {
+export const scenarios: Readonly<Record<string, Scenario>> = {
   'queue messages': ({ net }, send) => {
     send('/queue/q', 3);
     holdBack(net, true);
@@ -78,7 +78,7 @@ export const stories: Readonly<Record<string, Story>> = {
   },
 };
 
-export function play(story: Story): Scene {
+export function play(scenario: Scenario): Scene {
   const net = new Net('a', 'b');
   const scene = { net, sender: net.at('a'), receiver: net.at('b'), sent: new Map<string, number>() };
   const { sender, receiver, sent } = scene;
@@ -87,7 +87,7 @@ export function play(story: Story): Scene {
   receiver.subscribe('queue', '/queue/q');
   receiver.subscribe('topic', '/topic/t');
   net.run(10);
-  story(scene, (destination, count) => {
+  scenario(scene, (destination, count) => {
     const bodies = Array.from({ length: count }, (_, i) => `<${sent.size + i}>`);
     for (const body of bodies) sender.publish(destination, body);
     net.run(10);

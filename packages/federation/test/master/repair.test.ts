@@ -3,21 +3,21 @@ import { isShortRun } from '@lockstep/testkit';
 import t from 'tap';
 
 import { Net } from './sites.ts';
-import { holdBack, passTime, play, repair, stories } from './repair-trial.ts';
+import { holdBack, passTime, play, repair, scenarios } from './repair-trial.ts';
 
 t.setTimeout(600_000);
 
 const clean = { unmarked: [], left: { messages: 0, bytes: 0 }, imbalances: [] };
 
-for (const [name, story] of Object.entries(stories)) {
-  const { sender, sent } = play(story);
+for (const [name, scenario] of Object.entries(scenarios)) {
+  const { sender, sent } = play(scenario);
   const positions = sender.log.commands.flatMap((command, i) =>
     !isShortRun || inspectCommand(command)?.kind === 'link' ? [i + 1] : [],
   );
 
   t.test(`${name}: any lost entry costs at most its own message, and repetitions are marked`, (t) => {
     const outcomes = positions.map((position) => {
-      const scene = play(story);
+      const scene = play(scenario);
       const isAboutLinks = inspectCommand(scene.sender.log.commands[position - 1]!)?.kind === 'link';
       const { lost, repeated, ...rest } = repair(scene, [position]);
       return { position, ...rest, lost: lost.filter((one) => one !== position), others: isAboutLinks ? [] : repeated };
@@ -35,7 +35,7 @@ for (const [name, story] of Object.entries(stories)) {
       .map((position) => position - 2);
     const outcomes = firsts.map((first) => {
       const damaged = [first, first + 1, first + 2];
-      const { lost, unmarked, left, imbalances } = repair(play(story), damaged);
+      const { lost, unmarked, left, imbalances } = repair(play(scenario), damaged);
       return { first, unmarked, left, imbalances, lost: lost.filter((one) => !damaged.includes(one)) };
     });
     t.same(
@@ -52,7 +52,7 @@ t.test('a lost `bind` repeats only its own messages, and each message counts as 
     [3, 13, true],
     [13, 23, false],
   ] as const) {
-    const scene = play(stories['queue messages']!);
+    const scene = play(scenarios['queue messages']!);
     const bound = [...scene.sent.values()].slice(from, to);
     const { lost, repeated } = repair(scene, [bound.at(-1)! + 1]);
     t.same({ lost, repeated }, { lost: [], repeated: repeats ? bound : [] });
@@ -62,9 +62,9 @@ t.test('a lost `bind` repeats only its own messages, and each message counts as 
 });
 
 t.test('a message in transfer whose record is lost leaves alone, and counts as lost', (t) => {
-  const story = stories['queue and topic messages']!;
-  for (const [one, position] of [...play(story).sent].filter((_, i) => i >= 8 && (!isShortRun || i % 3 === 0))) {
-    const scene = play(story);
+  const scenario = scenarios['queue and topic messages']!;
+  for (const [one, position] of [...play(scenario).sent].filter((_, i) => i >= 8 && (!isShortRun || i % 3 === 0))) {
+    const scene = play(scenario);
     const isReceived = scene.receiver.given.includes(one);
     t.same(repair(scene, [], [position]), { ...clean, repeated: [], lost: isReceived ? [] : [position] }, one);
     t.equal(scene.sender.broker.status.accountOf('/queue/q')!.left.lost, one.startsWith('queue') ? 1 : 0);
@@ -73,7 +73,7 @@ t.test('a message in transfer whose record is lost leaves alone, and counts as l
 });
 
 t.test('the next master finishes a repair that was interrupted before its snapshot', (t) => {
-  const scene = play(stories['queue messages']!);
+  const scene = play(scenarios['queue messages']!);
   const bound = [...scene.sent.values()].slice(3, 13);
   t.same(repair(scene, [bound.at(-1)! + 1], null), { ...clean, lost: [], repeated: bound });
   t.notOk(scene.sender.broker.replica.linkRecovery.isUnfinished);

@@ -11,7 +11,7 @@ const absences = ['killed', 'stopped', 'without power', 'cut off', 'suspended'] 
 /** Elections that the member with the old copy has forgotten. After one, both sides use the same term. */
 const forgottenElections = [0, 1, 3] as const;
 
-interface Story {
+interface Scenario {
   readonly cluster: Cluster;
   /** The only member with the entries from `firstLost` on. */
   readonly keeper: string;
@@ -29,7 +29,7 @@ async function goAway(cluster: Cluster, name: string, absence: (typeof absences)
 }
 
 /** Two members commit entries. One goes away, and the other returns with an old copy and meets the third. */
-async function loseEntries(absence: (typeof absences)[number], elections: number, later: number): Promise<Story> {
+async function loseEntries(absence: (typeof absences)[number], elections: number, later: number): Promise<Scenario> {
   const settings = { segmentBytes: 4096, snapshotBytes: 8192, tailBytesMax: 1024 };
   const cluster = new Cluster(`${absence} ${elections}`, { settings }).startAll();
   const keeper = await cluster.untilLed();

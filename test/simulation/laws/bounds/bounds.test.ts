@@ -1,7 +1,7 @@
 import t from 'tap';
 
 import { judge } from '../judge.ts';
-import { linkUser, ordinaryUser, userEntry, wildUsers } from '../run.ts';
+import { linkUser, ordinaryUser, userEntry, fuzzUsers } from '../run.ts';
 import type { BrokerName, Entry, Habit, Headers, Run } from '../run.ts';
 import { ownNames, quietHost, smallMachine } from './repetition.ts';
 
@@ -21,7 +21,7 @@ const link = { name: 'link', uri: 'tcp://rome1:61613', login: linkUser, passcode
 
 function runOf(host: string, destinations: readonly Entry[], habits: readonly Habit[]): Run {
   const paris = {
-    users: [wildUsers[0]!, linkUser, ordinaryUser].map(userEntry),
+    users: [fuzzUsers[0]!, linkUser, ordinaryUser].map(userEntry),
     virtualHosts: [
       { name: 'shop', groups: ['*'], maxBytes: '10KiB' },
       { name: quietHost, groups: ['*'] },
@@ -47,7 +47,7 @@ function runOf(host: string, destinations: readonly Entry[], habits: readonly Ha
 
 const durable = { 'activemq.subscriptionName': 'n' };
 
-/** Each run, with the ERROR that must stop its wild client. */
+/** Each run, with the ERROR that must stop its fuzz client. */
 const runs: Readonly<Record<string, readonly [Run, RegExp]>> = {
   'a stream on a small disk, and a worker whose queue makes producers wait': [
     runOf(

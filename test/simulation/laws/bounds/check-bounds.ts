@@ -6,7 +6,7 @@ import type { Backstage } from '../backstage.ts';
 import type { LawCheck, Scene } from '../law-check.ts';
 import type { LawPeer } from '../law-peer.ts';
 import { fillPlaceholders } from '../placeholders.ts';
-import { ordinaryUser, wildUsers } from '../run.ts';
+import { ordinaryUser, fuzzUsers } from '../run.ts';
 import type { Habit, Repetition } from '../run.ts';
 import { Callers, errorOf, messagesOf } from './callers.ts';
 import { ownNames, quietHost } from './repetition.ts';
@@ -22,8 +22,8 @@ const roundsMax = 2000;
 const diskCheckMs = 1100;
 /** Large messages need half of this time to fill the disk. */
 const habitsMs = 24_000;
-/** A wild client that a full queue blocks gives up soon. */
-const wildPatienceMs = 200;
+/** A fuzz client that a full queue blocks gives up soon. */
+const fuzzPatienceMs = 200;
 const workCount = 4;
 /** The drawn delays are shorter. */
 const dueMs = 1600;
@@ -73,7 +73,7 @@ class BoundsTrial {
       this.#checkMemory();
       await this.#probe(quietHost, this.#mustLeaveRoom());
     }
-    // Lets the delayed messages of the wild clients become due before the last checks.
+    // Lets the delayed messages of the fuzz clients become due before the last checks.
     await this.#stage.pass(dueMs);
     await this.#probe(this.#plan.host, false);
     await this.#work();
@@ -123,7 +123,7 @@ class BoundsTrial {
 
   /** Returns the ERROR, if there is one. */
   async #sendRounds({ broker, headers, frames }: Habit, rounds: number): Promise<string | undefined> {
-    const peer = await this.#callers.connect({ user: wildUsers[0]!, broker, host: this.#plan.host }, headers);
+    const peer = await this.#callers.connect({ user: fuzzUsers[0]!, broker, host: this.#plan.host }, headers);
     const known = { ofConnection: [], ofUser: () => [], mark: 'none', queues: null };
     for (let left = rounds; left > 0 && peer.isOpen; left--) {
       const n = String(this.#round++);
@@ -132,7 +132,7 @@ class BoundsTrial {
         peer.send(command, fillPlaceholders(Object.fromEntries(numbered), known), '.'.repeat(padding));
       }
     }
-    await this.#callers.ask(peer, 'DISCONNECT', {}, '', wildPatienceMs);
+    await this.#callers.ask(peer, 'DISCONNECT', {}, '', fuzzPatienceMs);
     peer.close();
     return errorOf(peer);
   }
@@ -189,7 +189,7 @@ class BoundsTrial {
   /** A worker acknowledges each message and sends a smaller one in one transaction, the first time to the same queue. */
   async #work(): Promise<void> {
     const { destinations = [] } = this.#scene.run.settings.paris;
-    // The worker's queue first takes the little room that the wild clients have left, unless a policy limits its
+    // The worker's queue first takes the little room that the fuzz clients have left, unless a policy limits its
     // messages.
     if (!destinations.some((one) => one['match'] === ownNames.work && 'maxMessages' in one))
       for (const bytes of [1000, 100, 0]) await this.#addWork(12, bytes);

@@ -2,7 +2,7 @@ import type { SimRandom } from '@lockstep/testkit';
 
 import { SettingsDraw } from '../draw/draw-settings.ts';
 import type { Swarm } from '../draw/swarm.ts';
-import { groupOf, linkUser, nodeNames, operator, ordinaryUser, userEntry, wildUsers } from '../run.ts';
+import { groupOf, linkUser, nodeNames, operator, ordinaryUser, userEntry, fuzzUsers } from '../run.ts';
 import type { BrokerName, Entry, Habit, Headers, Run, Settings } from '../run.ts';
 import { ownNames, quietHost, smallMachine } from './repetition.ts';
 
@@ -14,12 +14,12 @@ const habitCount = 16;
 const repeatedLater: Headers = { AMQ_SCHEDULED_DELAY: '1000', AMQ_SCHEDULED_PERIOD: '1', AMQ_SCHEDULED_REPEAT: '3' };
 
 /**
- * Whether the seed's run has wild clients that repeat themselves. Such a seed takes about four times as long as another
+ * Whether the seed's run has fuzz clients that repeat themselves. Such a seed takes about four times as long as another
  * one.
  */
 export const isRepeating = (seed: number): boolean => seed % 20 === 7;
 
-/** Draws a run without steps, in which wild clients may do nearly everything, and repeat it on a small machine. */
+/** Draws a run without steps, in which fuzz clients may do nearly everything, and repeat it on a small machine. */
 export function drawRepeatingRun(seed: number, swarm: Swarm): Run {
   const { random } = swarm;
   const entries = new SettingsDraw(swarm);
@@ -57,7 +57,7 @@ function drawSettings(swarm: Swarm, entries: SettingsDraw): Settings {
   const [own, admin] = [[groupOf(ordinaryUser)], [groupOf(operator)]];
   const ofWork = random.pick([{}, {}, { maxMessages: 4 }, { maxMessages: 4, whenFull: 'reject' }]);
   return {
-    users: [wildUsers[0]!, linkUser, ordinaryUser].map(userEntry),
+    users: [fuzzUsers[0]!, linkUser, ordinaryUser].map(userEntry),
     virtualHosts: [
       { name: 'shop', groups: ['*'], ...limit(0.85) },
       { name: quietHost, groups: own, ...limit(0.3) },

@@ -56,8 +56,8 @@ class ChangeDraw {
     for (const broker of brokers) this.#settings[broker] = this.#firstSettings(base.settings[broker]!, policies);
     const settings = { ...this.#settings } as Run['settings'];
     const clients = Object.fromEntries(Object.entries(base.clients).map(([name, one]) => [name, this.#client(one)]));
-    const wild = base.steps.filter((step) => step.kind === 'frame').slice(0, random.pick([5, 25]));
-    const frames = [...wild, ...this.#plainFrames(settings, clients)];
+    const fuzzed = base.steps.filter((step) => step.kind === 'frame').slice(0, random.pick([5, 25]));
+    const frames = [...fuzzed, ...this.#plainFrames(settings, clients)];
     const changes = Array.from({ length: 5 }, () => this.#change(base, random.pick(brokers)));
     const { nodes, file } = base;
     this.run = { seed, law: 'changes', nodes, file, settings, clients, steps: [...frames, ...changes] };
@@ -85,7 +85,7 @@ class ChangeDraw {
     return { ...drawn, headers: withValue(drawn.headers, 'host', host) };
   }
 
-  /** Wild frames leave few messages and subscriptions behind. */
+  /** Fuzzed frames leave few messages and subscriptions behind. */
   #plainFrames(settings: Run['settings'], clients: Run['clients']): readonly FrameStep[] {
     const random = this.#random;
     const frame = (command: 'SEND' | 'SUBSCRIBE', destination: string): FrameStep[] => {

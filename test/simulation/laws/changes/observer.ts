@@ -6,7 +6,7 @@ import type { LawBroker } from '../law-broker.ts';
 import type { Backstage } from '../backstage.ts';
 import type { Scene } from '../law-check.ts';
 import type { LawPeer } from '../law-peer.ts';
-import { wildUsers } from '../run.ts';
+import { fuzzUsers } from '../run.ts';
 import type { BrokerName, Client } from '../run.ts';
 
 /** What the operator of a run can do. */
@@ -104,7 +104,7 @@ export class Observer {
       logins.push(await this.#logIn(client));
     const metrics = new Map<string, ReadonlySet<string>>();
     // A scrape is costly, and all users have random permissions.
-    for (const user of wildUsers.slice(0, 1)) metrics.set(user, await this.#scrape(user));
+    for (const user of fuzzUsers.slice(0, 1)) metrics.set(user, await this.#scrape(user));
     if (scene.brokers.length > 1) await this.#reconnectLink();
     const isOpen = (name: BrokerName): boolean =>
       scene.nodes(name).some(({ services }) => services.links.details.some(({ state }) => state === 'open'));

@@ -1,7 +1,7 @@
 import { SimRandom } from '@lockstep/testkit';
 
 import { Rights } from '../rights/reference.ts';
-import { groupOf, operator, wildUsers } from '../run.ts';
+import { groupOf, operator, fuzzUsers } from '../run.ts';
 import type { FrameStep, Run, Step } from '../run.ts';
 
 const declarations: readonly FrameStep['headers'][] = [
@@ -39,7 +39,7 @@ export function drawQuestions({ seed, clients, settings }: Run, names: readonly 
   const subjects = [...queues, ...names.map((name) => `/topic/${name}`), '{seen message-id 0 0 1}'];
   const request = { kind: 'request', broker, node, route: 'GET /api/v1/explain', parameters: {} } as const;
   const place = host === '/' ? {} : { host };
-  const questions = wildUsers.flatMap((user) =>
+  const questions = fuzzUsers.flatMap((user) =>
     subjects.map((subject) => ({ ...request, user, query: { ...place, subject } })),
   );
   const values = { read: [groupOf(worker)], write: ['*'], admin: [groupOf(operator)] };

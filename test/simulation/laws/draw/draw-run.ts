@@ -3,7 +3,7 @@ import { SimRandom } from '@lockstep/testkit';
 import { drawRepeatingRun, isRepeating } from '../bounds/draw-repetition.ts';
 import { goneAfterMs } from '../rights/leftovers.ts';
 import { entriesOf, meaningsOf, Rights } from '../rights/reference.ts';
-import { groupOf, linkUser, nodeNames, operator, sections, wildUsers } from '../run.ts';
+import { groupOf, linkUser, nodeNames, operator, sections, fuzzUsers } from '../run.ts';
 import type { BrokerName, Client, Entry, FrameStep, Headers, OrdinaryClients, RequestStep, Run, Step } from '../run.ts';
 import { drawQuestions } from './draw-questions.ts';
 import { SettingsDraw } from './draw-settings.ts';
@@ -76,7 +76,7 @@ class RunDraw {
       name,
       hosts,
       consumerAt: isOpen ? 'rome' : 'paris',
-      writers: wildUsers.filter(() => random.chance(0.3)).map(groupOf),
+      writers: fuzzUsers.filter(() => random.chance(0.3)).map(groupOf),
       sendsTo: random.pick(spellings),
       subscribesTo: random.pick(spellings.slice(0, 3)),
       causeRefusals: this.#swarm.hasHeader('on-refusal') || this.#seed % 3 === 0,
@@ -95,7 +95,7 @@ class RunDraw {
       const headers = { ...this.#swarm.headers('CONNECT'), ...(host !== '/' && { host }) };
       return { user, broker: random.pick(this.#brokers), node: random.below(3), headers };
     };
-    return Object.fromEntries(wildUsers.flatMap((user) => [1, 2, 3].map((n) => [`${user}${n}`, draw(user)])));
+    return Object.fromEntries(fuzzUsers.flatMap((user) => [1, 2, 3].map((n) => [`${user}${n}`, draw(user)])));
   }
 
   #drawSteps(): void {
@@ -118,7 +118,7 @@ class RunDraw {
       [1, frame('DISCONNECT')],
       [often(4, 0.7), () => ({ kind: 'drop', client: random.pick(names) })],
       [often(2, 0.6), () => ({ kind: 'wait', ms: random.pick([300, 1200, 2500]) })],
-      [often(12, 0.4), () => this.#request(random.chance(0.25) ? operator : random.pick(wildUsers))],
+      [often(12, 0.4), () => this.#request(random.chance(0.25) ? operator : random.pick(fuzzUsers))],
       [often(3, 0.35), () => this.#request(operator, 'POST /api/v1/settings/entries')],
       [often(1, 0.25), () => ({ kind: random.pick(['kill', 'crash']), ...this.#drawNode() })],
       [6 * ofOrdinary, () => ({ kind: 'produce' })],
@@ -138,7 +138,7 @@ class RunDraw {
     if (random.chance(0.5)) return;
     // One user comes back alone, and finds what the others have left.
     this.#steps.push({ kind: 'wait', ms: goneAfterMs + 100 });
-    const user = random.pick(wildUsers);
+    const user = random.pick(fuzzUsers);
     const own = names.filter((name) => name.startsWith(user));
     for (let count = 0; count < 10; count++) {
       const step = this.#frame(own, random.pick(['SEND', 'SUBSCRIBE', 'SUBSCRIBE']));

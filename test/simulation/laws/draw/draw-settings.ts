@@ -3,7 +3,7 @@ import { advisoryTopicName } from '@lockstep/kernel';
 
 import { meaningsOf } from '../rights/reference.ts';
 import { stompPort } from '../law-node.ts';
-import { groupOf, linkUser, operator, passwordHash, userEntry, wildUsers } from '../run.ts';
+import { groupOf, linkUser, operator, passwordHash, userEntry, fuzzUsers } from '../run.ts';
 import type { Entry, Section, Settings } from '../run.ts';
 import { exchangeName } from './name-forms.ts';
 import type { Swarm } from './swarm.ts';
@@ -41,7 +41,7 @@ export class SettingsDraw {
       ...ofAll.map((host) => ({ ...this.entry('permissions'), host, match: '>', ...everybody })),
     ];
     return {
-      users: [...wildUsers, linkUser].map(userEntry),
+      users: [...fuzzUsers, linkUser].map(userEntry),
       ...(hosts.length > 0 && { virtualHosts: hosts.map((name) => ({ ...this.entry('virtualHosts'), name })) }),
       ...(random.chance(0.95) && { permissions }),
       destinations: many('destinations', [0, 1, 2, 3]),
@@ -88,7 +88,7 @@ export class SettingsDraw {
     const ofOperator = groupOf(operator);
     switch (section) {
       case 'users':
-        return { name: random.pick(wildUsers), password: passwordHash, groups: this.#groups(), link: false };
+        return { name: random.pick(fuzzUsers), password: passwordHash, groups: this.#groups(), link: false };
       case 'virtualHosts':
         return {
           name: random.pick(['shop', 'blog']),
@@ -144,7 +144,7 @@ export class SettingsDraw {
 
   #groups(): readonly string[] {
     const { random } = this.#swarm;
-    return random.chance(0.1) ? ['*'] : wildUsers.filter(() => random.chance(this.#groupChance)).map(groupOf);
+    return random.chance(0.1) ? ['*'] : fuzzUsers.filter(() => random.chance(this.#groupChance)).map(groupOf);
   }
 
   /** A name that the clients of the seed use, or a pattern above it. */

@@ -1,6 +1,6 @@
 import { shapeOf } from '../law-check.ts';
 import type { Actor, LawCheck, Peer, QueueState, Scene } from '../law-check.ts';
-import { wildUsers } from '../run.ts';
+import { fuzzUsers } from '../run.ts';
 import type { BrokerName, Step } from '../run.ts';
 import { describeActor, isGranted } from './grants.ts';
 import { policyOf } from './reference.ts';
@@ -51,7 +51,7 @@ export function checkDeclarations(scene: Scene): LawCheck {
     if (isEnded && ![null, actor.user].includes(creators.get(key)!) && old.declared['durable-owner'] !== undefined)
       return 'only its owner or an administrator ends a durable subscription';
     if (kinds.length === 0 || may(actor, 'read', queue) || creators.get(key) === actor.user) return null;
-    const owners = wildUsers.filter((user) => isGranted(scene, { ...actor, user }, (one) => one.owns(host, name)));
+    const owners = fuzzUsers.filter((user) => isGranted(scene, { ...actor, user }, (one) => one.owns(host, name)));
     const isOfOthers = old !== undefined || owners.some((user) => user !== actor.user);
     return isOfOthers ? 'without `read` or `admin`, no frame changes a queue that others use' : null;
   };

@@ -1,6 +1,6 @@
 import { shapeOf, textOf } from '../law-check.ts';
 import type { Actor, Exchange, LawCheck, Scene } from '../law-check.ts';
-import { linkUser, wildUsers } from '../run.ts';
+import { linkUser, fuzzUsers } from '../run.ts';
 import type { BrokerName } from '../run.ts';
 import { describeActor, isGranted } from './grants.ts';
 import { isSameSite, linksOf } from './routes.ts';
@@ -28,7 +28,7 @@ export function checkHosts(scene: Scene): LawCheck {
     );
     const isStranger = (user: string): boolean =>
       !scene.peers.some((peer) => peer.user === user && (peer.broker !== actor.broker || isOwnHost(peer.host)));
-    const users = wildUsers.filter((user) => user !== actor.user && text.includes(`"${user}"`) && isStranger(user));
+    const users = fuzzUsers.filter((user) => user !== actor.user && text.includes(`"${user}"`) && isStranger(user));
     for (const seen of [...marks.map(([mark]) => mark), ...users])
       scene.report({ rule, shape: shapeOf(`${shape} shows ${seen}`), detail: `${describeActor(actor)} sees ${seen}` });
   };

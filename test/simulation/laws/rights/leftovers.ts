@@ -40,7 +40,7 @@ function changesKindOfDurable(scene: Scene, { headers }: Message, refusal: strin
 
 /** Whether a user is refused because of other users who have long left. */
 export function checkLeftovers(scene: Scene): LawCheck {
-  /** When each wild user last had a connection. */
+  /** When each fuzz user last had a connection. */
   const presentMs = new Map<string, number>();
   /** The SENDs that have no answer yet, by their `receipt`. */
   const openSends = new Map<string, { readonly sender: Peer; readonly sentMs: number }>();

@@ -1,11 +1,11 @@
 import { isDone, marksIn, shapeOf } from '../law-check.ts';
 import type { LawCheck, Peer, Scene } from '../law-check.ts';
-import { groupOf, linkUser, operator, ordinaryUser, wildUsers } from '../run.ts';
+import { groupOf, linkUser, operator, ordinaryUser, fuzzUsers } from '../run.ts';
 import type { Run, Step } from '../run.ts';
 
 const limits = { maxConnections: 2, maxSubscriptions: 3, maxTemporaryQueues: 2 };
 
-/** Returns the same run with restricted wild users. The operator sends no messages and changes no settings in it. */
+/** Returns the same run with restricted fuzz users. The operator sends no messages and changes no settings in it. */
 export function withRestrictedUsers(run: Run): Run {
   const restricted = { groups: ['*'], except: [operator, ordinaryUser, linkUser].map(groupOf), ...limits };
   const isOfOperator = (step: Step): boolean => step.kind === 'request' && step.user === operator;
@@ -21,10 +21,10 @@ export function withRestrictedUsers(run: Run): Run {
 /** Checks what restricted users can do to the broker and to other users. This law has no exceptions. */
 export function checkRestricted(scene: Scene): LawCheck {
   const senders = new Map<number, string>();
-  const isWild = ({ user }: Pick<Peer, 'user'>): boolean => wildUsers.includes(user);
+  const isFuzzUser = ({ user }: Pick<Peer, 'user'>): boolean => fuzzUsers.includes(user);
   const report = (rule: string, detail: string): void => scene.report({ rule, shape: shapeOf(detail), detail });
   const checkLeftBehind = (): void => {
-    const ofWild = scene.run.steps.flatMap((step, index) => (step.kind === 'frame' ? [index] : []));
+    const fuzzSteps = scene.run.steps.flatMap((step, index) => (step.kind === 'frame' ? [index] : []));
     for (const broker of scene.brokers) {
       for (const [subject, { name, declared, depth }] of scene.queues(broker).after ?? []) {
         // The settings declare the streams of policies, and the retained messages of topics.
@@ -33,7 +33,7 @@ export function checkRestricted(scene: Scene): LawCheck {
         const left = name.startsWith('/scheduled/') && depth > 0 ? ['job'] : kinds;
         for (const kind of left) {
           const rule = 'a restricted user declares and schedules nothing';
-          const cause = { steps: ofWild, subject: `${broker} ${subject} ${kind}` };
+          const cause = { steps: fuzzSteps, subject: `${broker} ${subject} ${kind}` };
           scene.report({ rule, shape: kind, detail: `${name} has a ${kind}`, cause });
         }
       }
@@ -41,7 +41,7 @@ export function checkRestricted(scene: Scene): LawCheck {
   };
   return {
     sent(peer, { command, step }) {
-      if (command === 'SEND' && isWild(peer)) senders.set(step, peer.user);
+      if (command === 'SEND' && isFuzzUser(peer)) senders.set(step, peer.user);
     },
     received(peer, { command, headers, body }) {
       const { destination = '', message = '', 'reply-to': replyTo = '/remote-temp-' } = headers;
@@ -52,7 +52,7 @@ export function checkRestricted(scene: Scene): LawCheck {
       )
         report('a restricted user takes nothing from another', message);
       if (command !== 'MESSAGE') return;
-      if (isWild(peer) && destination.includes('ActiveMQ.Advisory') && destination.startsWith('/topic/'))
+      if (isFuzzUser(peer) && destination.includes('ActiveMQ.Advisory') && destination.startsWith('/topic/'))
         report('a restricted user gets no advisories', destination);
       const sender = body.startsWith('mark-') ? senders.get(marksIn(body)[0]!) : undefined;
       if (sender === undefined) return;
@@ -62,11 +62,12 @@ export function checkRestricted(scene: Scene): LawCheck {
         report('replies to a restricted user go to its temporary destinations', replyTo);
     },
     answered(exchange) {
-      if (isWild(exchange) && isDone(exchange)) report('the admin port is closed to restricted users', exchange.route);
+      if (isFuzzUser(exchange) && isDone(exchange))
+        report('the admin port is closed to restricted users', exchange.route);
     },
     stepEnded() {
       checkLeftBehind();
-      for (const user of wildUsers) {
+      for (const user of fuzzUsers) {
         const open = scene.peers.filter((peer) => peer.isOpen && peer.user === user && peer.broker === 'paris');
         if (open.length > limits.maxConnections * scene.run.nodes)
           report('a restricted user stays within its limits', `${user} has too many connections`);
