@@ -4,7 +4,7 @@ import { splitComposite } from './destinations/composite.ts';
 import { mapPolicyKeys } from './policy-keys.ts';
 import type { PolicyKey, PolicyKeysWith, PolicyValue, PolicyValues } from './policy-keys.ts';
 
-/** The keys that a policy has in another form than the configuration, or that the broker must not read from it. */
+/** The keys that a policy has in another form than the configuration, or not at all. */
 type TranslatedKey = 'glob' | 'alarmAfter' | 'deadLetter' | 'deadLetterQueue' | 'whenFull' | 'subscribeByName';
 
 /**
@@ -44,12 +44,14 @@ function resolveValue(key: PolicyKey, configured: PolicyValue): PolicyValue {
  * destination, so the caller replaces them.
  */
 export function createPolicy(configured: ConfiguredValues): DestinationPolicy {
-  const values = mapPolicyKeys<PolicyValues>((key, name) => resolveValue(key, configured[name]));
-  const rejectsTopics = values.whenFull === 'reject-publish';
+  const resolved = mapPolicyKeys<PolicyValues>((key, name) => resolveValue(key, configured[name]));
+  const { glob: _glob, deadLetter: _deadLetter, subscribeByName: _subscribeByName, ...values } = resolved;
+  const { whenFull } = values;
+  const rejectsTopics = whenFull === 'reject-publish';
   return {
     ...values,
     alarmAfter: values.alarmAfter ?? null,
-    whenFull: rejectsTopics ? 'reject' : values.whenFull,
+    whenFull: rejectsTopics ? 'reject' : whenFull,
     rejectsTopics,
     subscribedTopics: null,
   };
