@@ -37,8 +37,9 @@ function sends(destination: string, bodies: string): UnsentRequest[] {
   return bodies.split('').map((body) => send(body, destination, body));
 }
 
+/** Returns a transaction of the session `from`, with one message of one byte for each destination. */
 function commit(from: string, ...destinations: string[]): UnsentRequest {
-  const parts = destinations.map((destination) => ({ destination, message: newMessage(from) }));
+  const parts = destinations.map((destination) => ({ destination, message: newMessage('m') }));
   return { type: 'commit', session: session(from), sends: parts, settlements: [] };
 }
 
