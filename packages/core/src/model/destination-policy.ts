@@ -1,11 +1,15 @@
 import { hasHostMark, inHostOf, isTopicBacklog, sharedDeadLetterQueue } from '@lockstep/kernel';
 
 import { splitComposite } from './destinations/composite.ts';
-import { mapPolicyKeys } from './policy-keys.ts';
+import { policyKeyNames, policyKeys } from './policy-keys.ts';
 import type { PolicyKey, PolicyKeysWith, PolicyValue, PolicyValues } from './policy-keys.ts';
 
-/** The keys that a policy has in another form than the configuration, or not at all. */
-type TranslatedKey = 'glob' | 'alarmAfter' | 'deadLetter' | 'deadLetterQueue' | 'whenFull' | 'subscribeByName';
+/** The keys that a policy lacks: they only decide which entry applies, or which value another field has. */
+const omittedKeys = ['glob', 'deadLetter', 'subscribeByName'] as const;
+type OmittedKey = (typeof omittedKeys)[number];
+
+/** The keys that a policy has in another form than the configuration. */
+type TranslatedKey = 'alarmAfter' | 'deadLetterQueue' | 'whenFull';
 
 /**
  * The policy of a destination. Decisions for all replicas use the master's policy, and the log stores their outcome.
@@ -14,7 +18,7 @@ type TranslatedKey = 'glob' | 'alarmAfter' | 'deadLetter' | 'deadLetterQueue' | 
  * `policy-keys.ts` describes the keys. Times are in milliseconds, and sizes in bytes. A configured 0 that means "no
  * limit" or "never" is Infinity here.
  */
-export interface DestinationPolicy extends Omit<PolicyValues, TranslatedKey> {
+export interface DestinationPolicy extends Omit<PolicyValues, OmittedKey | TranslatedKey> {
   /** Null: the key is not set, so only faults raise alarms. */
   readonly alarmAfter: number | null;
   /** Destination of dead letters, `/queue/…`; null: they are dropped. */
@@ -44,8 +48,9 @@ function resolveValue(key: PolicyKey, configured: PolicyValue): PolicyValue {
  * destination, so the caller replaces them.
  */
 export function createPolicy(configured: ConfiguredValues): DestinationPolicy {
-  const resolved = mapPolicyKeys<PolicyValues>((key, name) => resolveValue(key, configured[name]));
-  const { glob: _glob, deadLetter: _deadLetter, subscribeByName: _subscribeByName, ...values } = resolved;
+  const names = policyKeyNames.filter((name) => !omittedKeys.some((omitted) => omitted === name));
+  const entries = names.map((name) => [name, resolveValue(policyKeys[name], configured[name])]);
+  const values = Object.fromEntries(entries) as Omit<PolicyValues, OmittedKey>;
   const { whenFull } = values;
   const rejectsTopics = whenFull === 'reject-publish';
   return {
