@@ -71,7 +71,7 @@ export type ListenerValues = z.output<typeof listener>;
 export type TlsValues = z.output<typeof tls>;
 
 export const tls = sectionKey(
-  'Certificate for the listeners `stomps` and `wss` that have none of their own, and for `admin` with `tls: true`. The node notices when its files change.',
+  'Certificate for the listeners `stomps` and `wss` that have none of their own, and for `admin` with `tls: true`.',
   certificateKeys,
 );
 

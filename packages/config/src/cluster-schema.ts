@@ -41,8 +41,7 @@ export const clusterSection = sectionKey('Without `members`, the logical broker 
   secret: secretKey('The secret itself, in place of `secretFile`.').optional(),
   tls: clusterTlsSection
     .meta({
-      description:
-        'Mutual TLS between the members. Either all of them use it, or none. The node notices when the files change.',
+      description: 'Mutual TLS between the members. Either all of them use it, or none.',
       allowed: 'a map with the keys cert, key, ca',
     })
     .optional(),
@@ -65,7 +64,7 @@ export const clusterSection = sectionKey('Without `members`, the logical broker 
   ).prefault('100ms'),
   lease: durationKey(
     '1s',
-    'How long an unreachable node keeps the unacknowledged messages of its clients. Then other consumers get them. If the node was the master, the oldest messages of the queues that its clients consume wait for this time, and so do groups and exclusive consumers.',
+    'How long an unreachable node keeps the unacknowledged messages of its clients. Then other consumers get them.',
   ).prefault('10s'),
   masterWait: durationKey(
     '1s',

@@ -159,7 +159,7 @@ export const destinationKey = sectionKey('', {
   ).prefault(defaultPolicy.countsUnacknowledged),
   whenFull: choiceKey(
     ['wait', 'reject', 'reject-publish', 'drop-oldest', 'dead-letter'],
-    'What happens when a SEND exceeds `maxMessages` or `maxBytes`. `wait`: it waits for up to `limits.sendWait`. `reject`: it gets an ERROR at once. `reject-publish`: the same, also for a SEND to a topic that fills the queue. `drop-oldest`, `dead-letter`: the oldest messages leave the queue. See docs/clients/flow-control.md.',
+    'What happens when a SEND exceeds `maxMessages` or `maxBytes`. See docs/clients/flow-control.md.',
   ).prefault(defaultPolicy.whenFull),
   deleteIdle: timeKey(
     'never',
@@ -203,7 +203,7 @@ export const duplicatesKey = sectionKey(
   {
     ids: wholeNumberKey(
       'no detection',
-      'How many ids the broker remembers, for all queues of a virtual host together. The oldest are forgotten first. Each uses about 120 bytes of memory.',
+      'How many ids the broker remembers, for all queues of a virtual host together. The oldest are forgotten first.',
     ).prefault(defaultBrokerOptions.duplicateIdsMax),
     age: durationKey('1s', 'How long the broker remembers an id. The time of an outage does not count.').prefault(
       defaultBrokerOptions.duplicateAgeMs,

@@ -103,7 +103,7 @@ const limits = sectionKey(
     ).optional(),
     halfSentBytes: bytesKey(
       '1MiB',
-      'Memory for unfinished frames above 16 KiB and open transactions, for all connections of this node together. When it is used up, a SEND with `content-length` waits for up to `sendWait`, and other frames get the ERROR. Default: an eighth of `processBytes`, at most 1 GiB.',
+      'Memory for unfinished frames above 16 KiB and open transactions, for all connections of this node together. Default: an eighth of `processBytes`, at most 1 GiB.',
     ).optional(),
     indexBytes: bytesKey(
       '1MiB',
@@ -148,9 +148,7 @@ const limits = sectionKey(
 const log = sectionKey('The log, on standard output.', {
   level: choiceKey(['debug', 'info', 'warn', 'error'], 'The lowest level that is logged.').prefault('info'),
   pretty: flagKey('Write human-readable lines instead of JSON.').prefault(false),
-  auditFile: pathKey(
-    'File for a copy of the audit trail: see docs/operate/security.md#the-audit-trail. SIGHUP reopens it.',
-  ).optional(),
+  auditFile: pathKey('File for a copy of the audit trail: see docs/operate/security.md#the-audit-trail.').optional(),
 });
 
 const threadsAllowed = 'auto, or a whole number from 0 to 64';
@@ -232,7 +230,7 @@ export const configSchema = sectionKey('', {
     })
     .meta({
       description:
-        'Values for `{ secret: NAME }` in the settings of the broker. The variable `LOCKSTEP_SECRETS_NAME` overrides an entry. SIGHUP reloads them.',
+        'Values for `{ secret: NAME }` in the settings of the broker. The variable `LOCKSTEP_SECRETS_NAME` overrides an entry.',
       allowed: 'a map of names to text',
     })
     .optional(),

@@ -25,7 +25,7 @@ export const connectFrame: readonly HeaderRule<unknown>[] = [
     'text',
     'The virtual host: `/`, or one of `virtualHosts` or of the aliases in `hosts`, if any are set.',
   ),
-  documented('login', 'text', 'Name of the user. Empty counts as absent.'),
+  documented('login', 'text', 'Name of the user.'),
   documented('passcode', 'text', 'Password of the user.'),
   documented(
     'heart-beat',

@@ -24,7 +24,7 @@ export const nackHeaders: HeaderTable<NackHeaders> = {
   action: optionalHeader(
     'action',
     choiceType(['requeue', 'delay', 'dead-letter', 'discard', 'release', 'postpone']),
-    'Return the message to its place in the queue (the default), return it after `delay`, move it to the dead letters, or discard it. `release` returns it at once, and counts no delivery. `postpone` does the same after `delay`. A subscriber of a topic has no dead letters, so its message is dropped.',
+    'Return the message to its place in the queue (the default), return it after `delay`, move it to the dead letters, or discard it. `release` returns it at once, and counts no delivery. `postpone` does the same after `delay`.',
   ),
   delayMs: optionalHeader(
     'delay',

@@ -103,7 +103,7 @@ export const subscribeHeaders: HeaderTable<SubscribeHeaders> = {
     ['browser', 'activemq.browser'],
     booleanType,
     false,
-    'Receive copies of the messages in the queue, then a MESSAGE with `browser:end`. The messages stay in the queue.',
+    'Receive copies of the messages in the queue, then a MESSAGE with `browser:end`.',
   ),
   priority: headerRule(
     ['activemq.priority', 'x-priority'],
