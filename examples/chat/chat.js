@@ -6,10 +6,17 @@ const [status, list, form, button] = ['[role=status]', 'ol', 'form', 'button'].m
 );
 const show = (text) => (list.appendChild(document.createElement('li')).textContent = text);
 
-const client = await connect(await (await fetch('/broker')).text(), {
-  onConnected: (node) => (status.textContent = `connected to ${node}`),
-  onDisconnected: () => (status.textContent = 'reconnecting'),
-});
+// Other programs can send anything to the room, and an error here would end the loop below on every page.
+function describe(message) {
+  try {
+    const { author, text } = message.json();
+    return `${author}: ${text}`;
+  } catch {
+    return message.text();
+  }
+}
+
+let client;
 
 // Without a connection, `send` waits for the next one.
 form.addEventListener('submit', (event) => {
@@ -18,11 +25,22 @@ form.addEventListener('submit', (event) => {
   client.send(room, { author: author.value, text: text.value }).catch((error) => show(`Not sent: ${error.message}`));
   text.value = '';
 });
-button.disabled = false;
 
-// The history, then new messages: each once and in order, also through a fail-over.
-for await (const message of await client.read(room, { from: 'first' })) {
-  if (message.gap) show('Some messages are no longer stored.');
-  const { author, text } = message.json();
-  show(`${author}: ${text}`);
+try {
+  client = await connect(await (await fetch('/broker')).text(), {
+    onConnected: (node) => (status.textContent = `connected to ${node}`),
+    onDisconnected: () => (status.textContent = 'reconnecting'),
+  });
+  button.disabled = false;
+
+  // The history, then new messages: each once and in order, also through a fail-over.
+  for await (const message of await client.read(room, { from: 'first' })) {
+    if (message.gap) show('Some messages are no longer stored.');
+    show(describe(message));
+  }
+} catch (error) {
+  // A lasting refusal, such as a wrong passcode or a missing permission.
+  button.disabled = true;
+  await client?.close();
+  status.textContent = `stopped: ${error.message}`;
 }
