@@ -51,7 +51,8 @@ await client.work('/queue/invoices', writeInvoice, {
   concurrency: 10,
   attempts: 3,
   retryDelayMs: 200,
-  onError: (error, job) => console.log(`invoice ${job.json().number}, attempt ${job.attempt}: ${error.message}`),
+  // An error in `onError` ends the process, so it must not rely on the job being JSON.
+  onError: (error, job) => console.log(`invoice ${job.text()}, attempt ${job.attempt}: ${error.message}`),
 });
 await client.work('/queue/statements', makeStatement, {
   concurrency: 10,
