@@ -8,7 +8,15 @@ import { json } from 'node:stream/consumers';
 import { connect, HandlerError } from 'lockstep/client';
 
 const { BROKER = 'failover:(tcp://127.0.0.1:61613,tcp://127.0.0.1:61623,tcp://127.0.0.1:61633)' } = process.env;
-const client = await connect(BROKER, { onConnected: (node) => console.log(`connected to ${node}`) });
+const client = await connect(BROKER, {
+  onConnected: (node) => console.log(`connected to ${node}`),
+  // A client that has given up, as after a change of its passcode, refuses every call. Only a restart helps.
+  onClosed: (error) => {
+    if (error === null) return;
+    console.log(`stopped: ${error.message}`);
+    process.exit(1);
+  },
+});
 
 async function addStatement(request) {
   const numbers = await json(request).catch(() => null);
@@ -47,9 +55,11 @@ async function answer(request) {
 const server = createServer((request, response) => {
   void answer(request)
     .catch((error) => [error instanceof HandlerError ? 404 : 503, { error: error.message }])
-    .then(([status, body]) =>
-      response.writeHead(status, { 'content-type': 'application/json' }).end(JSON.stringify(body)),
-    );
+    .then(([status, body]) => {
+      // `server.close` waits for connections that are in use, and a proxy would go on using this one.
+      if (!server.listening) response.setHeader('connection', 'close');
+      response.writeHead(status, { 'content-type': 'application/json' }).end(JSON.stringify(body));
+    });
 });
 server.listen(Number(process.env.PORT ?? 3000), '127.0.0.1', () => {
   console.log(`listening at http://127.0.0.1:${server.address().port}`);
