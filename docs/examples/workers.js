@@ -5,12 +5,13 @@ import { setTimeout } from 'node:timers/promises';
 import { createBroker } from 'lockstep';
 import { connect } from 'lockstep/client';
 
+const { STOMP_PORT = '61613' } = process.env;
 const [url] = process.argv.slice(2);
 // Not `process.once`: the worker gets the signal twice, from systemd or the terminal and from its parent.
 const onStop = (stop) => process.on('SIGINT', stop).on('SIGTERM', stop);
 
 if (url === undefined) {
-  const broker = await createBroker({ data: './data' });
+  const broker = await createBroker({ data: './data', listeners: [{ stomp: STOMP_PORT }] });
   let worker;
   let isStopping = false;
   onStop(() => {

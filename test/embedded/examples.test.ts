@@ -82,20 +82,37 @@ t.test('fastify.js serves the queues of its broker, and stops cleanly', async (t
   t.equal(await example.stop(), 0);
 });
 
-t.test('three processes of member.js form a cluster', async (t) => {
-  const ports = (await freePorts(3)).map(String);
-  const members = ['a', 'b', 'c'].map((node) => new Example(t, ['member.js', node, ...ports]));
-  const lines = await Promise.all(members.map((member) => member.nextLine()));
-  t.match(lines, [/^a serves clients at tcp:/, /^b serves clients at tcp:/, /^c serves clients at tcp:/]);
+t.test('three processes of member.js form a cluster, at addresses that outlast a restart', async (t) => {
+  const ports = (await freePorts(6)).map(String);
+  const [peerPorts, stompPorts] = [ports.slice(0, 3), ports.slice(3)];
+  const nodes = ['a', 'b', 'c'];
+  const members = nodes.map(
+    (node, i) => new Example(t, ['member.js', node, ...peerPorts], { STOMP_PORT: stompPorts[i]! }),
+  );
+  for (const [i, member] of members.entries()) {
+    t.equal(await member.nextLine(), `${nodes[i]} waits for a master`);
+    t.equal(await member.nextLine(), `${nodes[i]} serves clients at tcp://127.0.0.1:${stompPorts[i]}`);
+  }
   t.same(await Promise.all(members.map((member) => member.stop())), [0, 0, 0]);
+});
+
+t.test('member.js stops cleanly while it waits for a master', async (t) => {
+  const [stompPort, ...peerPorts] = (await freePorts(4)).map(String);
+  rmSync(join(folder, 'data'), { recursive: true, force: true });
+  const member = new Example(t, ['member.js', 'a', ...peerPorts], { STOMP_PORT: stompPort! });
+  t.equal(await member.nextLine(), 'a waits for a master');
+  t.equal(await member.stop(), 0);
 });
 
 t.test('workers.js makes a dead letter of a job that crashes its worker, and runs the others', async (t) => {
   const source = readFileSync(join(examples, 'workers.js'), 'utf8');
   const crash = "if (job.text() === 'fatal') process.kill(process.pid, 'SIGKILL');\n}, { attempts: 2 });";
   writeFileSync(join(folder, 'crashing.js'), source.replace(/\/\/ the work\s*\}\);/, crash));
-  const example = new Example(t, ['crashing.js']);
-  const client = await connect(await example.nextLine(), { connectTimeoutMs: Infinity });
+  const [port] = await freePorts(1);
+  const example = new Example(t, ['crashing.js'], { STOMP_PORT: String(port) });
+  const url = await example.nextLine();
+  t.equal(url, `tcp://127.0.0.1:${port}`, 'producers find the broker at the same address after a restart');
+  const client = await connect(url, { connectTimeoutMs: Infinity });
   await client.sendAll('/queue/orders', ['fatal', 'sound']);
   const lines = [await example.nextLine(), await example.nextLine(), await example.nextLine()];
   t.same(lines.sort(), ['fatal, attempt 1', 'fatal, attempt 2', 'sound, attempt 1']);
@@ -113,7 +130,8 @@ t.test('workers.js finishes its running job if both processes get SIGTERM', asyn
     await once(process, 'SIGTERM');
     console.log('finished');`;
   writeFileSync(join(folder, 'stopped.js'), source.replace('(job) =>', 'async $&').replace('// the work', job));
-  const example = new Example(t, ['stopped.js']);
+  const [port] = await freePorts(1);
+  const example = new Example(t, ['stopped.js'], { STOMP_PORT: String(port) });
   const client = await connect(await example.nextLine(), { connectTimeoutMs: Infinity });
   await client.send('/queue/orders', 'long');
   await client.close();
