@@ -55,6 +55,7 @@ function start(file: string, broker: string) {
   const ended = once(child, 'close');
   return {
     lines,
+    ended,
     url: () => until(`${file} to listen`, () => /^listening at (\S+)/m.exec(lines.join('\n'))?.[1] ?? null),
     stop: (signal: NodeJS.Signals = 'SIGTERM') => (child.kill(signal), ended),
     count: (start: string) => lines.filter((line) => line.startsWith(start)).length,
@@ -145,6 +146,25 @@ t.test('no job, reply or chat message is lost when the master is killed, and the
   t.notMatch(await page.evaluate("document.querySelector('p').textContent"), `:${own.wsPort}`);
 });
 
+t.test('the chat page shows messages of any form, and goes on', async (t) => {
+  await using friend = await connect(tcpUri);
+  await friend.sendAll('/topic/room.lobby', ['plain text', 'null', '{"author":"ann","text":"still here"}']);
+  const lastLines = "[...document.querySelectorAll('li')].slice(-3).map((li) => li.textContent)";
+  await pageShows(`${lastLines}.includes('ann: still here')`);
+  t.same(await page.evaluate(lastLines), ['plain text', 'null', 'ann: still here']);
+});
+
+t.test('a job that is not JSON becomes a dead letter, and the worker goes on', async (t) => {
+  await using client = await connect(tcpUri);
+  await client.send('/queue/invoices', 'plain text');
+  const deadLetters = await client.subscribe('/queue/ActiveMQ.DLQ');
+  const workerEnded = worker.ended.then(() => null);
+  const deadLetter = (await Promise.race([deadLetters.next(), workerEnded]))?.value;
+  t.equal(deadLetter?.text(), 'plain text');
+  await deadLetter?.ack();
+  await until('the last report', () => worker.count('invoice plain text, attempt 3') > 0);
+});
+
 t.test(
   "an error reaches the caller, and a job that fails for good is a dead letter with the error's text",
   async (t) => {
@@ -160,15 +180,34 @@ t.test(
       [0, null],
       [0, null],
     ]);
-    const reports = worker.lines.filter((line) => line.startsWith('invoice '));
+    const reports = worker.lines.filter((line) => line.startsWith('invoice {'));
     t.same(
       // The worker's node was killed, perhaps with an acknowledgement on its way.
-      reports.filter((line) => !/^invoice [1-9].*: the acknowledgement of .* was lost/.test(line)),
-      [1, 2, 3].map((attempt) => `invoice 0, attempt ${attempt}: we do not sell gin`),
+      reports.filter((line) => !/^invoice \{"number":"[1-9].*: the acknowledgement of .* was lost/.test(line)),
+      [1, 2, 3].map((attempt) => `invoice {"number":"0","items":["gin"]}, attempt ${attempt}: we do not sell gin`),
     );
     t.equal(readFileSync(join(folder, 'invoices/1.txt'), 'utf8'), 'tea, cake: 7 €\n');
   },
 );
+
+t.test('a stopping API closes a connection that is in use, so that a proxy cannot keep it running', async (t) => {
+  const stopping = start('api.js', tcpUri);
+  const url = await stopping.url();
+  const isRefused = (): Promise<boolean> =>
+    fetch(url, { method: 'HEAD' }).then(
+      () => false,
+      () => true,
+    );
+  await using client = await connect(tcpUri);
+  await client.respond('/queue/prices', async () => {
+    void stopping.stop();
+    await until('the API to close its port', isRefused);
+    return { euros: 3 };
+  });
+  const response = await fetch(`${url}/prices/tea`);
+  t.same([await response.json(), response.headers.get('connection')], [{ euros: 3 }, 'close']);
+  t.same(await stopping.ended, [0, null]);
+});
 
 t.test('a page sends and receives any bytes, and is told that it cannot use TCP', async (t) => {
   const result = await page.evaluate(`import('lockstep/client').then(async ({ connect }) => {
@@ -261,4 +300,21 @@ t.test('handles and the schedule outlive kill -9 of a worker and of the master',
   ]);
   t.notMatch((await ask(last, 'GET')).state, /done|failed|unknown/, 'close has left the job to another worker');
   t.equal((await fetch(`${backUrl}/statements/1-none`)).status, 404);
+});
+
+t.test('the API exits with an error and the chat page says so, when their clients give up', async (t) => {
+  // Without `failover:`, a client gives up with its connection, as it otherwise does after ten refused logins.
+  const node = cluster.nodes.find((one) => cluster.isRunning(one))!;
+  const [lonelyApi, lonelyPages] = [
+    start('api.js', cluster.uriOf(node)),
+    start('serve.js', `ws://127.0.0.1:${node.wsPort}`),
+  ];
+  await lonelyApi.url();
+  await page.load(await lonelyPages.url());
+  await pageShows("document.querySelector('button')?.disabled === false");
+  await cluster.kill(node);
+  await pageShows("document.querySelector('p').textContent.startsWith('stopped: ')");
+  t.equal(await page.evaluate("document.querySelector('button').disabled"), true);
+  await until('the reason', () => lonelyApi.count('stopped: ') > 0);
+  t.same(await lonelyApi.ended, [1, null]);
 });
