@@ -42,8 +42,9 @@ async function answer(request) {
   if (number !== undefined) {
     const items = await json(request).catch(() => null);
     if (!Array.isArray(items)) return [400, { error: 'the body must be a list of items in JSON' }];
-    // With this id, a repeated PUT makes no second job.
-    await client.send('/queue/invoices', { number, items }, { duplicateId: `invoice-${number}` });
+    // The last PUT counts: its job replaces an earlier one that waits, and follows one that runs.
+    const options = { key: number, ifExists: 'replace', headers: { JMSXGroupID: number } };
+    await client.send('/queue/invoices', { number, items }, options);
     return [202, { number }];
   }
   const [, item] = /^GET \/prices\/(\w+)$/.exec(`${request.method} ${request.url}`) ?? [];

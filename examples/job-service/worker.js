@@ -44,8 +44,9 @@ async function makeStatement(job) {
 await mkdir('invoices', { recursive: true });
 const client = await connect(BROKER, { onConnected: (node) => console.log(`connected to ${node}`) });
 
-// Every worker does this at each start, and there is still one schedule.
-await client.schedule('count', { destination: '/queue/counts', periodMs: Number(process.env.COUNT_MS ?? 60_000) });
+// Every worker does this at each start, and there is still one schedule. With a key, its runs do not pile up without a worker.
+const periodMs = Number(process.env.COUNT_MS ?? 60_000);
+await client.schedule('count', { destination: '/queue/counts', periodMs, key: 'count' });
 
 await client.work('/queue/invoices', writeInvoice, {
   concurrency: 10,

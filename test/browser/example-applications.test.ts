@@ -1,7 +1,7 @@
 /** Runs `examples/job-service` and `examples/chat` with the packed package, while nodes are killed. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
@@ -152,6 +152,13 @@ t.test('the chat page shows messages of any form, and goes on', async (t) => {
   const lastLines = "[...document.querySelectorAll('li')].slice(-3).map((li) => li.textContent)";
   await pageShows(`${lastLines}.includes('ann: still here')`);
   t.same(await page.evaluate(lastLines), ['plain text', 'null', 'ann: still here']);
+});
+
+t.test('a corrected invoice replaces the first one', async (t) => {
+  const file = join(folder, 'invoices/500.txt');
+  await call('/invoices/500', ['tea']);
+  t.same(await call('/invoices/500', ['cake']), [202, { number: '500' }]);
+  await until('the corrected invoice', () => existsSync(file) && readFileSync(file, 'utf8') === 'cake: 4 €\n');
 });
 
 t.test('a job that is not JSON becomes a dead letter, and the worker goes on', async (t) => {
