@@ -8,7 +8,15 @@ import { json } from 'node:stream/consumers';
 import { connect, HandlerError } from 'lockstep/client';
 
 const { BROKER = 'failover:(tcp://127.0.0.1:61613,tcp://127.0.0.1:61623,tcp://127.0.0.1:61633)' } = process.env;
-const client = await connect(BROKER, { onConnected: (node) => console.log(`connected to ${node}`) });
+const client = await connect(BROKER, {
+  onConnected: (node) => console.log(`connected to ${node}`),
+  // A client that has given up, as after a change of its passcode, refuses every call. Only a restart helps.
+  onClosed: (error) => {
+    if (error === null) return;
+    console.log(`stopped: ${error.message}`);
+    process.exit(1);
+  },
+});
 
 async function addStatement(request) {
   const numbers = await json(request).catch(() => null);
@@ -34,8 +42,9 @@ async function answer(request) {
   if (number !== undefined) {
     const items = await json(request).catch(() => null);
     if (!Array.isArray(items)) return [400, { error: 'the body must be a list of items in JSON' }];
-    // With this id, a repeated PUT makes no second job.
-    await client.send('/queue/invoices', { number, items }, { duplicateId: `invoice-${number}` });
+    // The last PUT counts: its job replaces an earlier one that waits, and follows one that runs.
+    const options = { key: number, ifExists: 'replace', headers: { JMSXGroupID: number } };
+    await client.send('/queue/invoices', { number, items }, options);
     return [202, { number }];
   }
   const [, item] = /^GET \/prices\/(\w+)$/.exec(`${request.method} ${request.url}`) ?? [];
@@ -47,9 +56,11 @@ async function answer(request) {
 const server = createServer((request, response) => {
   void answer(request)
     .catch((error) => [error instanceof HandlerError ? 404 : 503, { error: error.message }])
-    .then(([status, body]) =>
-      response.writeHead(status, { 'content-type': 'application/json' }).end(JSON.stringify(body)),
-    );
+    .then(([status, body]) => {
+      // `server.close` waits for connections that are in use, and a proxy would go on using this one.
+      if (!server.listening) response.setHeader('connection', 'close');
+      response.writeHead(status, { 'content-type': 'application/json' }).end(JSON.stringify(body));
+    });
 });
 server.listen(Number(process.env.PORT ?? 3000), '127.0.0.1', () => {
   console.log(`listening at http://127.0.0.1:${server.address().port}`);

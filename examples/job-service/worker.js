@@ -44,14 +44,16 @@ async function makeStatement(job) {
 await mkdir('invoices', { recursive: true });
 const client = await connect(BROKER, { onConnected: (node) => console.log(`connected to ${node}`) });
 
-// Every worker does this at each start, and there is still one schedule.
-await client.schedule('count', { destination: '/queue/counts', periodMs: Number(process.env.COUNT_MS ?? 60_000) });
+// Every worker does this at each start, and there is still one schedule. With a key, its runs do not pile up without a worker.
+const periodMs = Number(process.env.COUNT_MS ?? 60_000);
+await client.schedule('count', { destination: '/queue/counts', periodMs, key: 'count' });
 
 await client.work('/queue/invoices', writeInvoice, {
   concurrency: 10,
   attempts: 3,
   retryDelayMs: 200,
-  onError: (error, job) => console.log(`invoice ${job.json().number}, attempt ${job.attempt}: ${error.message}`),
+  // An error in `onError` ends the process, so it must not rely on the job being JSON.
+  onError: (error, job) => console.log(`invoice ${job.text()}, attempt ${job.attempt}: ${error.message}`),
 });
 await client.work('/queue/statements', makeStatement, {
   concurrency: 10,

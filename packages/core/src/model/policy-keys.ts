@@ -219,8 +219,7 @@ const table = {
     default: 'wait',
     scope: 'all',
     feature: null,
-    description:
-      'What happens when a SEND exceeds `maxMessages` or `maxBytes`. `wait`: it waits for up to `limits.sendWait`. `reject`: it gets an ERROR at once. `reject-publish`: the same, also for a SEND to a topic that fills the queue. `drop-oldest`, `dead-letter`: the oldest messages leave the queue. See docs/clients/flow-control.md.',
+    description: 'What happens when a SEND exceeds `maxMessages` or `maxBytes`. See docs/clients/flow-control.md.',
   },
   deleteIdle: {
     type: 'time',
