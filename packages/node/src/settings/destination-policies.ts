@@ -51,7 +51,7 @@ interface CompiledRule {
 }
 
 /** Memory for a policy, besides the name of its dead letter queue. */
-const policyBytes = 352;
+const policyBytes = 320;
 
 /** Finds the policy of each destination: that of the first matching rule. */
 export class DestinationPolicies {
