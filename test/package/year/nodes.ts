@@ -56,7 +56,10 @@ export const maintenance: Chapter = async (t, team, load) => {
   await team.service('start', ['a']);
   await team.settled();
 
-  await team.on('b', `echo 'keepAlive: 50s' >> /etc/lockstep/lockstep.yaml`);
+  // The chapter `witness` repeats this one, and needs a value that is not in force yet.
+  const keepAlive = team.witness === null ? '50s' : '45s';
+  await team.on('b', `sed -i '/^keepAlive:/d' /etc/lockstep/lockstep.yaml`);
+  await team.on('b', `echo 'keepAlive: ${keepAlive}' >> /etc/lockstep/lockstep.yaml`);
   await team.on('b', printed('operate/running', 'kill -HUP').replace('PID', '$(cat /opt/service/pid)'));
   await team.watch('grep keepAlive b.log', /keepAlive/);
   t.match(await team.run(printed('operate/running', 'curl /reload')), /"atNextStart":\["keepAlive/);
