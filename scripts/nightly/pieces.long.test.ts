@@ -5,7 +5,7 @@ import t from 'tap';
 
 import { choose } from '../testing/choose.ts';
 import { suites } from '../testing/suites.ts';
-import { filesBelow, filesOf, hasShortRun } from '../testing/test-files.ts';
+import { filesOf, hasShortRun, testFiles } from '../testing/test-files.ts';
 import type { Choice } from '../testing/test-files.ts';
 import { parts, planPieces } from './pieces.ts';
 
@@ -23,15 +23,12 @@ function arrayOf(name: string): readonly string[] {
 const gateSuites = [...arrayOf('gate').filter((part) => part !== 'check'), ...arrayOf('further_suites')];
 const gate = choose(root, [gateSuites.join(',')], true) as readonly Choice[];
 const night = pieces.flatMap((piece) => ('group' in piece ? [piece.group] : []));
-const testFiles = ['packages/*/build/test', 'scripts/build', 'test/build'].flatMap((folder) =>
-  filesBelow(root, folder),
-);
 
 t.test('the gate or the nightly run has every test file, in each of its suites', async (t) => {
   const run = [...gate, ...night];
   const files = new Set(run.flatMap(({ files }) => files));
   t.strictSame(
-    testFiles.filter((file) => !files.has(file)),
+    testFiles(root).filter((file) => !files.has(file)),
     [],
   );
   for (const suite of suites) {
@@ -47,7 +44,7 @@ t.test('the gate or the nightly run has every test file, in each of its suites',
 t.test('the nightly run has the full length of every file with a short run', async (t) => {
   const full = new Set(night.flatMap(({ suite, files }) => (suite.env['SHORT_RUN'] === '1' ? [] : files)));
   t.strictSame(
-    testFiles.filter((file) => hasShortRun(root, file) && !full.has(file)),
+    testFiles(root).filter((file) => hasShortRun(root, file) && !full.has(file)),
     [],
   );
 });

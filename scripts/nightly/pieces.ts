@@ -1,8 +1,18 @@
 /** Divides the nightly run into pieces, few of which take more than some minutes. */
-import { seededSuite, suiteNamed } from '../testing/suites.ts';
+import { commandTests, seededSuite, suiteNamed } from '../testing/suites.ts';
 import type { Suite } from '../testing/suites.ts';
-import { filesOf, groupsOf, hasProperties, nameOf } from '../testing/test-files.ts';
-import type { Group } from '../testing/test-files.ts';
+import {
+  filesOf,
+  groupsOf,
+  hasProperties,
+  hasShortRun,
+  isIn,
+  isMarked,
+  nameOf,
+  suiteOf,
+  testFiles,
+} from '../testing/test-files.ts';
+import type { Choice, Group } from '../testing/test-files.ts';
 
 /** In the order in which they run. The longest search comes last. */
 export const parts = ['full', 'platforms', 'versions', 'coverage', 'mutants', 'conversion', 'fuzz', 'seeds'] as const;
@@ -23,21 +33,19 @@ export interface PlanInput {
   readonly fuzzTargets: readonly string[];
 }
 
-/** The suites that the gate runs in short, in part, or not at all. The first has the longest piece. */
-const fullSuites = [
-  'searches',
-  'federation',
-  'upgrade',
-  'chaos',
-  'package',
-  'cluster',
-  'browser',
-  'clients',
-  'threads',
-  'turns',
-  'growth',
-  'models',
-];
+/** The suites that the gate runs in short, in part, or not at all. */
+const fullSuites = ['federation', 'upgrade', 'chaos', 'package', 'cluster', 'browser', 'clients', 'turns', 'models'];
+/** Runs the random searches within one process in full length. */
+const searches: Suite = {
+  name: 'searches',
+  folders: [],
+  // It takes up to a thousand seeds to see every rare state.
+  slowest: ['test/build/simulation/seeds.'],
+  fileSecondsMax: 4 * 3600,
+  env: { SHORT_RUN: '0', SIMULATION_SEEDS: '100' },
+};
+/** The tests of clients that gain nothing from a second run with client threads. */
+const withoutThreads = /\/(?:clock-jump|incidents|prometheus|quickstart)\./;
 const nodeVersions = ['20', '22', '24', '26'];
 const propertySeeds = 10;
 const conversions = { seeds: 80, batch: 20 };
@@ -88,35 +96,67 @@ function simulationPiece(...args: readonly (string | number)[]): Unassigned {
   };
 }
 
+function wholeSuite(root: string, name: string): Choice {
+  const suite = suiteNamed(name);
+  return { suite, files: filesOf(root, suite) };
+}
+
+/** Returns what the gate shortens or leaves out. The first choice has the longest piece. */
+function chooseFull(root: string): readonly Choice[] {
+  const inProcess = ['unit', 'long', 'scenarios', 'simulation'].flatMap((name) => wholeSuite(root, name).files);
+  const searching = [...new Set(inProcess)].filter((file) => hasShortRun(root, file) || isMarked(file, 'nightly'));
+  const nightlyFiles = ['programs', 'embedded', 'logins']
+    .map((name) => wholeSuite(root, name))
+    .map(({ suite, files }) => ({ suite, files: files.filter((file) => isMarked(file, 'nightly')) }));
+  const clients = testFiles(root).filter((file) => file.startsWith('test/build/clients/'));
+  return [
+    { suite: searches, files: searching },
+    ...fullSuites.map((name) => wholeSuite(root, name)),
+    { suite: suiteNamed('threads'), files: clients.filter((file) => !withoutThreads.test(file)) },
+    ...nightlyFiles,
+  ];
+}
+
+/** Returns the tests of the packages and scripts, once for each version of Node.js, and once in the opposite order. */
+function chooseVersions(root: string): readonly Choice[] {
+  const startsProgram = (file: string): boolean => isIn(file, commandTests) || suiteOf(file)?.name === 'chaos';
+  // The property tests search in code that does not use Node's own modules.
+  const files = testFiles(root).filter(
+    (file) => isIn(file, ['packages/', 'scripts/']) && !startsProgram(file) && !file.includes('.prop.'),
+  );
+  const suite = { ...suiteNamed('long'), name: 'versions' };
+  return [
+    ...nodeVersions.map((node) => ({ suite: { ...suite, node }, files })),
+    // A file that needs what another file has left behind fails in one of the two orders.
+    { suite: { ...suite, name: 'reversed', node: nodeVersions.at(-1)!, isReversed: true }, files },
+  ];
+}
+
 /** Returns all pieces in the order in which they start. The same input gives the same pieces. */
 export function planPieces({ root, firstSeed, mutants, fuzzTargets }: PlanInput): readonly Piece[] {
-  const whole = (suites: readonly Suite[]): readonly Unassigned[] =>
-    groupsOf(suites.map((suite) => ({ suite, files: filesOf(root, suite) }))).map((group) => testPiece(group));
-  const single = (name: string, path: string): Group => ({
-    suite: suiteNamed(name),
-    files: filesOf(root, suiteNamed(name), [path]),
+  const piecesOf = (choices: readonly Choice[]): readonly Unassigned[] =>
+    groupsOf(choices).map((group) => testPiece(group));
+  const single = (suite: Suite, path: string): Group => ({
+    suite,
+    files: testFiles(root).filter((file) => file.includes(path)),
   });
-  const wholeBrokers = single('mutants', 'whole-brokers');
+  const allMutants = wholeSuite(root, 'mutants');
+  const wholeBrokers = single(allMutants.suite, 'mutants/whole-brokers.');
+  const singleParts = { ...allMutants, files: allMutants.files.filter((file) => !wholeBrokers.files.includes(file)) };
   const properties = filesOf(root, seededSuite(firstSeed)).filter((file) => hasProperties(root, file));
   const propertyPieces = batchesOf(firstSeed, { seeds: propertySeeds, batch: 1 }).flatMap((seed) => {
     const suite = seededSuite(seed);
     return properties.map((file) => testPiece({ suite, files: [file] }, suite.env));
   });
   const pieces: Readonly<Record<Part, readonly Unassigned[]>> = {
-    full: whole(fullSuites.map(suiteNamed)),
-    platforms: whole([suiteNamed('platforms')]),
-    versions: whole([
-      ...nodeVersions.map((node) => ({ ...suiteNamed('versions'), node })),
-      { ...suiteNamed('reversed'), node: nodeVersions.at(-1)! },
-    ]),
+    full: piecesOf(chooseFull(root)),
+    platforms: piecesOf([wholeSuite(root, 'platforms')]),
+    versions: piecesOf(chooseVersions(root)),
     coverage: [{ name: 'pnpm coverage', script: ['scripts/build/coverage.js'], secondsMax: 3 * 3600 }],
-    mutants: [
-      ...whole([{ ...suiteNamed('mutants'), without: wholeBrokers.files }]),
-      ...mutants.map((name) => testPiece(wholeBrokers, { MUTANT: name })),
-    ],
+    mutants: [...piecesOf([singleParts]), ...mutants.map((name) => testPiece(wholeBrokers, { MUTANT: name }))],
     conversion: batchesOf(firstSeed, conversions).flatMap((from) =>
       ['activemq', 'rabbitmq'].map((broker) =>
-        testPiece(single('federation', `conversion/${broker}`), {
+        testPiece(single(suiteNamed('federation'), `federation/conversion/${broker}.`), {
           CONVERSION_SEEDS: `${from}-${from + conversions.batch - 1}`,
         }),
       ),
@@ -131,10 +171,10 @@ export function planPieces({ root, firstSeed, mutants, fuzzTargets }: PlanInput)
         ),
       ),
       batchesOf(firstSeed, meetings).map((from) =>
-        testPiece(single('searches', 'meetings/seeds'), { MEETING_SEEDS: `${from}-${from + meetings.batch - 1}` }),
+        testPiece(single(searches, 'meetings/seeds.'), { MEETING_SEEDS: `${from}-${from + meetings.batch - 1}` }),
       ),
       batchesOf(firstSeed, chains).map((from) =>
-        testPiece(single('searches', 'restores/chains'), { CHAIN_SEEDS: `${from}-${from + chains.batch - 1}` }),
+        testPiece(single(searches, 'restores/chains.'), { CHAIN_SEEDS: `${from}-${from + chains.batch - 1}` }),
       ),
       propertyPieces,
     ]),

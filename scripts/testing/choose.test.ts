@@ -20,15 +20,15 @@ t.test('a name selects a suite, or files by a part of their path', async (t) => 
   t.ok(unit.includes('unit: scripts/testing/choose.test.ts'), 'without a name, the first suite is chosen');
   t.same(chosen('unit'), unit);
   t.same(
-    chosen('testing/choose'),
-    ['unit: scripts/testing/choose.test.ts'],
-    'a file that belongs to three suites is chosen once',
+    chosen('clients/tours'),
+    ['clients: test/clients/tours.test.ts'],
+    'a file that another suite repeats is chosen once',
   );
   t.same(chosen('cluster/members', 'mutants/parts'), [
+    'cluster: test/cluster/members.nightly.test.ts',
     'mutants: test/mutants/parts.test.ts',
-    'cluster: test/cluster/members.test.ts',
   ]);
-  t.same(chosen('versions', 'testing/choose'), ['versions: scripts/testing/choose.test.ts']);
+  t.same(chosen('threads', 'tours'), ['threads: test/clients/tours.test.ts']);
   t.same(
     chosen('clients,threads', 'clients/tours'),
     ['clients: test/clients/tours.test.ts', 'threads: test/clients/tours.test.ts'],
@@ -38,7 +38,9 @@ t.test('a name selects a suite, or files by a part of their path', async (t) => 
 
 t.test('a short run leaves out the nightly files of a suite, unless they are named', async (t) => {
   const has = (names: readonly string[], isShort: boolean): boolean =>
-    (choose(root, names, isShort) as readonly Choice[])[0]!.files.includes('test/build/federation/move.test.js');
+    (choose(root, names, isShort) as readonly Choice[])[0]!.files.includes(
+      'test/build/federation/move.nightly.test.js',
+    );
   t.equal(has(['federation'], false), true);
   t.equal(has(['federation'], true), false);
   t.equal(has(['federation', 'move'], true), true);

@@ -1,5 +1,5 @@
 import { suites } from './suites.ts';
-import { filesOf, isNamedBy } from './test-files.ts';
+import { filesOf, isMarked, isNamedBy } from './test-files.ts';
 import type { Choice } from './test-files.ts';
 
 /**
@@ -12,12 +12,12 @@ export function choose(root: string, names: readonly string[], isShortRun = fals
   const listed = first.split(',').map((name) => suites.find((suite) => suite.name === name));
   const named = listed.every((suite) => suite !== undefined) ? listed : null;
   const parts = named === null ? names : rest;
+  const hasNightlyFiles = !isShortRun || parts.length > 0;
   const chosen = new Set<string>();
   const choices = (named ?? suites).map((suite) => {
-    const nightly = isShortRun && parts.length === 0 ? (suite.nightly ?? []) : [];
-    const files = filesOf(root, suite, parts).filter(
-      (file) => (named !== null || !chosen.has(file)) && !nightly.some((start) => file.startsWith(start)),
-    );
+    const files = filesOf(root, suite, parts)
+      .filter((file) => named !== null || !chosen.has(file))
+      .filter((file) => hasNightlyFiles || !isMarked(file, 'nightly'));
     for (const file of files) chosen.add(file);
     return { suite, files };
   });

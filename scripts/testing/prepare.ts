@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 
 import type { RunOptions } from './run-files.ts';
+import { isIn } from './test-files.ts';
 import type { Choice } from './test-files.ts';
 
 /** Returns the standard output of a command, and rejects if it fails. */
@@ -32,8 +33,7 @@ async function fetchNode(root: string, major: string): Promise<string> {
 export async function prepare(root: string, choices: readonly Choice[]): Promise<RunOptions> {
   const needs = new Set(choices.flatMap(({ suite }) => suite.needs ?? []));
   const tarball = join(root, 'build/tested.tgz');
-  const startsProgram = ({ suite, files }: Choice): boolean =>
-    (suite.startsProgram ?? []).some((folder) => files.some((file) => file.startsWith(folder)));
+  const startsProgram = ({ suite, files }: Choice): boolean => files.some((file) => isIn(file, suite.startsProgram));
   const buildOwn = async (): Promise<void> => {
     // Packing builds the console, too.
     if (needs.has('tarball')) await outputOf(root, 'npx', '--yes', 'pnpm@12', 'pack', '--out', tarball);

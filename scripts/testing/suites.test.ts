@@ -1,48 +1,45 @@
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import t from 'tap';
 
 import { mayStart } from './schedule.ts';
-import { suites } from './suites.ts';
-import { filesBelow, filesOf, groupsOf } from './test-files.ts';
+import { suiteNamed, suites } from './suites.ts';
+import { filesOf, groupsOf, suiteOf, testFiles } from './test-files.ts';
 import type { Choice } from './test-files.ts';
 
 const root = join(import.meta.dirname, '../../..');
-const files = (name: string): readonly string[] =>
-  filesOf(
-    root,
-    suites.find((suite) => suite.name === name)!,
-  );
+const files = (name: string): readonly string[] => filesOf(root, suiteNamed(name));
 
-t.test('every test file belongs to a suite, and files with short runs also to the searches', (t) => {
-  const all = ['packages/*/build/test', 'scripts/build', 'test/build'].flatMap((folder) => filesBelow(root, folder));
-  const run = new Set(suites.flatMap(({ name }) => files(name)));
+t.test('every test file belongs to a suite', (t) => {
   t.same(
-    all.filter((file) => !run.has(file)),
+    testFiles(root).filter((file) => suiteOf(file) === null),
     [],
   );
-  const unit = new Set(['unit', 'long', 'programs'].flatMap(files));
-  t.same(
-    all.filter((file) => file.startsWith('packages/') && !unit.has(file)),
-    [],
-    'the unit tests have all tests of the packages, but for those of the suites `long` and `programs`',
-  );
-  for (const file of ['packages/raft-log/build/test/driver/storage/crash.prop', 'test/build/simulation/seeds'])
-    t.ok(files('searches').includes(`${file}.test.js`), file);
   t.end();
 });
 
-t.test('the unit tests have files of every package, and none of the suite `long`', (t) => {
-  const packagesOf = (paths: readonly string[]): unknown =>
-    new Set(paths.filter((file) => file.startsWith('packages/')).map((file) => file.split('/')[1]));
-  const unit = files('unit');
-  t.same(packagesOf(unit), new Set(readdirSync(join(root, 'packages'))));
-  t.same(
-    files('long').filter((file) => unit.includes(file) || !existsSync(join(root, file))),
-    [],
-    'each long file exists, and runs only in its own suite',
-  );
+t.test("a file's folder and the mark in its name decide its suite", (t) => {
+  const expected = {
+    'packages/core/build/test/a.test.js': 'unit',
+    'packages/core/build/test/a.prop.long.test.js': 'long',
+    'packages/core/build/test/a.nightly.test.js': 'long',
+    'packages/cli/build/test/a.test.js': 'unit',
+    'packages/cli/build/test/a.long.test.js': 'programs',
+    'test/build/cluster/a.test.js': 'cluster',
+    'test/build/cluster/a.nightly.test.js': 'cluster',
+    'test/build/cluster/a.quick.test.js': 'unit',
+    'test/build/simulation/a.test.js': 'scenarios',
+    'test/build/simulation/steady/a.test.js': 'simulation',
+    'test/build/clusters/a.test.js': undefined,
+  };
+  for (const [file, name] of Object.entries(expected)) t.equal(suiteOf(file)?.name, name, file);
+  t.end();
+});
+
+t.test('the quick tests have files of every package', (t) => {
+  const ofPackages = files('unit').filter((file) => file.startsWith('packages/'));
+  t.same(new Set(ofPackages.map((file) => file.split('/')[1])), new Set(readdirSync(join(root, 'packages'))));
   t.end();
 });
 
@@ -73,9 +70,9 @@ t.test('a file waits while it runs for another suite, or while its suite is at i
   t.end();
 });
 
-t.test('the files listed as slowest or nightly exist', (t) => {
-  for (const { name, slowest = [], nightly = [] } of suites) {
-    const missing = [...slowest, ...nightly].filter((start) => !files(name).some((file) => file.startsWith(start)));
+t.test('the files that a suite names exist', (t) => {
+  for (const { name, slowest = [], repeats = [] } of suites) {
+    const missing = [...slowest, ...repeats].filter((start) => !files(name).some((file) => file.startsWith(start)));
     t.same(missing, [], name);
   }
   t.end();

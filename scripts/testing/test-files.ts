@@ -1,6 +1,7 @@
 /** Which files belong to a suite, and which of them share a process. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { suites } from './suites.ts';
 import type { Suite } from './suites.ts';
 
 /** Files that run as their suite says. */
@@ -15,16 +16,46 @@ export type Group = Choice;
 /** Files that share a process: enough to make loading and optimising their modules cheap, few enough to keep all cores busy to the end. */
 const groupFilesMax = 32;
 
-/** Compiled test files below a folder, relative to the root. `*` stands for one folder name. */
-export function filesBelow(root: string, folder: string): readonly string[] {
-  const [before = '', after] = folder.split('*');
-  const folders = after === undefined ? [folder] : readdirSync(join(root, before)).map((name) => before + name + after);
-  return folders
-    .filter((path) => existsSync(join(root, path)))
-    .flatMap((path) =>
-      readdirSync(join(root, path), { recursive: true, encoding: 'utf8' }).map((file) => join(path, file)),
+/** By root. The build folders have thousands of entries, and do not change during a run. */
+const foundFiles = new Map<string, readonly string[]>();
+
+/** Returns all compiled test files, relative to the root. */
+export function testFiles(root: string): readonly string[] {
+  if (!foundFiles.has(root)) foundFiles.set(root, findTestFiles(root));
+  return foundFiles.get(root)!;
+}
+
+function findTestFiles(root: string): readonly string[] {
+  const ofPackages = readdirSync(join(root, 'packages')).map((name) => `packages/${name}/build/test`);
+  return [...ofPackages, 'scripts/build', 'test/build']
+    .filter((folder) => existsSync(join(root, folder)))
+    .flatMap((folder) =>
+      readdirSync(join(root, folder), { recursive: true, encoding: 'utf8' }).map((file) => join(folder, file)),
     )
-    .filter((file) => file.endsWith('.test.js'));
+    .filter((file) => file.endsWith('.test.js'))
+    .toSorted();
+}
+
+/** Does the file's path begin with one of these paths? */
+export function isIn(file: string, paths: readonly string[] = []): boolean {
+  return paths.some((path) => file.startsWith(path));
+}
+
+/** Does the file's name have this mark? */
+export function isMarked(file: string, mark: 'quick' | 'long' | 'nightly'): boolean {
+  return file.endsWith(`.${mark}.test.js`);
+}
+
+/** Returns the suite that a file belongs to, or null if no suite has its folder. */
+export function suiteOf(file: string): Suite | null {
+  const [unit, ...others] = suites;
+  if (isMarked(file, 'quick')) return unit;
+  if (isIn(file, unit.folders) && !isMarked(file, 'long') && !isMarked(file, 'nightly')) return unit;
+  const [closest] = others
+    .flatMap((suite) => suite.folders.map((folder) => ({ suite, folder })))
+    .filter(({ folder }) => file.startsWith(folder))
+    .toSorted((a, b) => b.folder.length - a.folder.length);
+  return closest?.suite ?? null;
 }
 
 /** Does the file search less in a short run? */
@@ -54,14 +85,8 @@ export function nameOf({ suite, files }: Group): string {
 
 /** The files of a suite, relative to the root; with `parts`, those that have one of them in their path. */
 export function filesOf(root: string, suite: Suite, parts: readonly string[] = []): readonly string[] {
-  const files = new Set([...(suite.files ?? []), ...suite.folders.flatMap((folder) => filesBelow(root, folder))]);
-  for (const file of (suite.searchesIn ?? []).flatMap((folder) => filesBelow(root, folder)))
-    if (hasShortRun(root, file)) files.add(file);
-  const isIn = (file: string): boolean =>
-    (suite.only ?? ['']).some((start) => file.startsWith(start)) &&
-    !(suite.without ?? []).some((part) => file.startsWith(part) || file.endsWith(part));
   const isNamed = (file: string): boolean => parts.length === 0 || parts.some((part) => isNamedBy(file, part));
-  return [...files].filter((file) => isIn(file) && isNamed(file)).toSorted();
+  return testFiles(root).filter((file) => isNamed(file) && (suiteOf(file) === suite || isIn(file, suite.repeats)));
 }
 
 /**
@@ -75,9 +100,8 @@ export function groupsOf(choices: readonly Choice[]): readonly Group[] {
   for (const { suite, files } of choices) {
     const sharing: string[] = [];
     for (const file of files) {
-      const isIn = (starts: readonly string[] = []): boolean => starts.some((start) => file.startsWith(start));
-      if (isIn(suite.slowest)) slow.push({ suite, files: [file] });
-      else if (isIn(suite.together) && !isIn(suite.alone)) sharing.push(file);
+      if (isIn(file, suite.slowest)) slow.push({ suite, files: [file] });
+      else if (isIn(file, suite.together) && !isIn(file, suite.alone)) sharing.push(file);
       else lone.push({ suite, files: [file] });
     }
     if (suite.isReversed === true) sharing.reverse();

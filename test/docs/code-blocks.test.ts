@@ -10,7 +10,8 @@ import { Guide } from '../harness/guide.ts';
 import { blocksOf, commandsIn, inlineCodeOf, printed, printedBlock } from '../harness/manual.ts';
 
 const output = 'It is an example of output.';
-const noEngine = 'The tests have no container engine. test/deploy/image.test.ts imitates the build and the container.';
+const noEngine =
+  'The tests have no container engine. test/deploy/image.nightly.test.ts imitates the build and the container.';
 
 /** The code blocks that no test runs: the page, a text in the block, and the reason. */
 const notRun: readonly (readonly [page: string, text: string, reason: string])[] = [

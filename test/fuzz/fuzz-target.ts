@@ -16,7 +16,7 @@ export interface FuzzTarget {
   readonly name: string;
   /** A description of the inputs for `--help`. */
   readonly summary: string;
-  /** Number of inputs in `pnpm test`; `pnpm test searches` checks ten times as many. */
+  /** Number of inputs in the gate; the nightly run checks ten times as many. */
   readonly shortCases: number;
   /** Generates the input of a seed and checks it. Adds each part to `parts` before the product reads it. Throws if a rule is broken. */
   explore(seed: FuzzCase['seed'], parts: Uint8Array[]): Promise<Outcomes>;

@@ -1,6 +1,6 @@
 /**
  * Builds the Dockerfile with Buildah on a stand-in for its base image, and runs the result. Buildah cannot make the root
- * of a container read-only, so `deploy/image.test.ts` checks that case.
+ * of a container read-only, so `deploy/image.nightly.test.ts` checks that case.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
