@@ -24,8 +24,20 @@ export interface Costs {
   readonly oneMoreMs: number;
 }
 
+interface Reference {
+  /**
+   * The idle CPU time of a second node with the usual number, in the same intervals. The CPU time of the same work
+   * varies with the load of the machine, so only times of the same intervals can be compared.
+   */
+  readonly referenceIdlePercent: number;
+}
+
 /** Without the thing, with its usual number, and with ten times as many. */
-export type Growth = readonly [empty: Pick<Costs, 'memoryBytes' | 'accountBytes'>, usual: Costs, tenfold: Costs];
+export type Growth = readonly [
+  empty: Pick<Costs, 'memoryBytes' | 'accountBytes'>,
+  usual: Costs,
+  tenfold: Costs & Reference,
+];
 
 /** The longest interval of a node's periodic work. */
 const idleSeconds = 10;
@@ -48,17 +60,29 @@ class GrowingNode {
     return { accountBytes, memoryBytes: await askProbe(this.#node, 'memory') };
   }
 
-  async measure(count: number): Promise<Costs> {
-    const [cluster, node] = [this.#cluster, this.#node];
-    await cluster.configure(configOf(this.#thing, count));
+  /** Returns the costs of growing to `count` things. */
+  async grow(count: number): Promise<Pick<Costs, 'count' | 'oneMoreMs' | 'reloadMs'>> {
+    await this.#cluster.configure(configOf(this.#thing, count));
     const oneMoreMs = await this.#growTo(count);
-    const reloadMs = await this.#timed(() => cluster.reload(node));
-    // Only the lowest of three measurements counts, because the first intervals include work that is left from creating
-    // the things.
-    const idle: number[] = [];
-    for (let i = 0; i < 3; i++) idle.push(...(await measureIdle([node], idleSeconds)));
+    const reloadMs = await this.#timed(() => this.#cluster.reload(this.#node));
+    return { count, oneMoreMs, reloadMs };
+  }
+
+  /** Restarts the node if the things are stored, and then measures its memory. */
+  async measureAtRest(): Promise<Growth[0] & Pick<Costs, 'restartMs'>> {
     const restartMs = this.#thing.lasts === 'stored' ? await this.#restart() : 0;
-    return { count, ...(await this.measureMemory()), idlePercent: Math.min(...idle), restartMs, reloadMs, oneMoreMs };
+    return { ...(await this.measureMemory()), restartMs };
+  }
+
+  /**
+   * Returns the idle CPU time of each node. Only the lowest of three measurements counts, because the first intervals
+   * include work that is left from creating the things.
+   */
+  static async measureIdle(...growing: readonly GrowingNode[]): Promise<readonly number[]> {
+    const nodes = growing.map((one) => one.#node);
+    const intervals: (readonly number[])[] = [];
+    for (let i = 0; i < 3; i++) intervals.push(await measureIdle(nodes, idleSeconds));
+    return nodes.map((_, i) => Math.min(...intervals.map((percents) => percents[i]!)));
   }
 
   dropClients(): void {
@@ -116,8 +140,11 @@ function configOf({ settings }: Thing, count: number): string {
   return JSON.stringify({ limits: patientSettings.limits, ...settings?.(count) });
 }
 
-/** Takes a minute, most of it idle. `build`: see `Launch`. */
-export async function measureGrowth(thing: Thing, build?: string): Promise<Growth> {
+async function withGrowingNode<Result>(
+  thing: Thing,
+  build: string | undefined,
+  use: (node: GrowingNode) => Promise<Result>,
+): Promise<Result> {
   // V8 would otherwise collect at times of its own choice while the node is idle.
   const launch = { nodeOptions: [...probeOptions, '--no-memory-reducer'], ...(build !== undefined && { build }) };
   const config = configOf(thing, 0);
@@ -125,9 +152,27 @@ export async function measureGrowth(thing: Thing, build?: string): Promise<Growt
   return withCluster({ nodes: 1, config, launch, login }, async (cluster) => {
     const node = new GrowingNode(thing, cluster);
     try {
-      return [await node.measureMemory(), await node.measure(thing.usual), await node.measure(thing.usual * 10)];
+      return await use(node);
     } finally {
       node.dropClients();
     }
+  });
+}
+
+/** Takes a minute, most of it idle. `build`: see `Launch`. */
+export async function measureGrowth(thing: Thing, build?: string): Promise<Growth> {
+  return withGrowingNode(thing, build, async (node) => {
+    const empty = await node.measureMemory();
+    const usualGrowth = await node.grow(thing.usual);
+    const [usualIdle] = await GrowingNode.measureIdle(node);
+    const usual = { ...usualGrowth, idlePercent: usualIdle!, ...(await node.measureAtRest()) };
+
+    const tenfoldGrowth = await node.grow(thing.usual * 10);
+    const [tenfoldIdle, referenceIdle] = await withGrowingNode(thing, build, async (reference) => {
+      await reference.grow(thing.usual);
+      return GrowingNode.measureIdle(node, reference);
+    });
+    const idle = { idlePercent: tenfoldIdle!, referenceIdlePercent: referenceIdle! };
+    return [empty, usual, { ...tenfoldGrowth, ...idle, ...(await node.measureAtRest()) }];
   });
 }

@@ -29,7 +29,8 @@ export function judgeGrowth(thing: Thing, growth: Growth): readonly string[] {
   const bytesMax = thing.lasts === 'gone' ? few + cachesBytes : 15 * Math.max(0, few) + memoryNoiseBytes;
   limit('the memory', 'MiB', few / mebibyte, many / mebibyte, bytesMax / mebibyte);
   // A thing that merely exists must cause no work.
-  limit('the idle CPU time', '%', usual.idlePercent, tenfold.idlePercent, 1.25 * usual.idlePercent + idleNoisePercent);
+  const { idlePercent, referenceIdlePercent } = tenfold;
+  limit('the idle CPU time', '%', referenceIdlePercent, idlePercent, 1.25 * referenceIdlePercent + idleNoisePercent);
   limit('a restart', 'ms', usual.restartMs, tenfold.restartMs, 10 * usual.restartMs);
   limit('a reload', 'ms', usual.reloadMs, tenfold.reloadMs, 15 * usual.reloadMs + timeNoiseMs);
   const factor = thing.fansOut === undefined ? 2 : 15;

@@ -4,7 +4,7 @@ import type { DestinationKind } from '@lockstep/kernel';
 import { clientFrames, headerMatrices } from '@lockstep/stomp-server';
 import t from 'tap';
 
-import type { Costs, Growth } from './grow.ts';
+import type { Growth } from './grow.ts';
 import { judgeGrowth } from './judge-growth.ts';
 import { things } from './things.ts';
 
@@ -105,14 +105,19 @@ t.test('each header, list of the configuration, key of a policy and kind has a t
 t.test('each cost that grows faster than the job is a finding', async (t) => {
   const times = { idlePercent: 0.5, restartMs: 500, reloadMs: 10, oneMoreMs: 0.1 };
   const usual = { count: 1000, memoryBytes: 2e6, accountBytes: 2e6, ...times };
-  const judge = (changed: Partial<Costs>): string => {
+  const judge = (changed: Partial<Growth[2]>): string => {
     const tenfold = { ...usual, count: 10_000, memoryBytes: 2e7, accountBytes: 2e7, restartMs: 900, ...changed };
-    const growth: Growth = [{ memoryBytes: 0, accountBytes: 0 }, usual, tenfold];
+    const growth: Growth = [
+      { memoryBytes: 0, accountBytes: 0 },
+      usual,
+      { referenceIdlePercent: usual.idlePercent, ...tenfold },
+    ];
     return judgeGrowth(things['queue']!, growth).join('; ');
   };
   t.equal(judge({}), '');
   t.match(judge({ memoryBytes: 2e8, accountBytes: 2e8 }), /^the memory grows/);
   t.match(judge({ idlePercent: 1.5 }), /^the idle CPU time grows/);
+  t.equal(judge({ idlePercent: 1.5, referenceIdlePercent: 1.5 }), '', 'a busier machine slows both nodes');
   t.match(judge({ restartMs: 9000 }), /^a restart grows/);
   t.match(judge({ reloadMs: 1000 }), /^a reload grows/);
   t.match(judge({ oneMoreMs: 0.5 }), /^one more grows/);
