@@ -132,7 +132,7 @@ export const suites: readonly [Suite, ...Suite[]] = [
   }),
   processSuite('package', [...inTest('package'), ...named('deploy', 'image')], {
     needs: ['tarball'],
-    // It installs the package with the machine's Node.js and npm, and then tries the other versions itself.
+    // It installs the package with the machine's Node.js, and then tries the other versions itself.
     node: undefined,
     slowest: named('package', 'install', 'year'),
     // The whole year takes ten minutes.

@@ -13,7 +13,7 @@ import { connect } from '@lockstep/client';
 import { isShortRun } from '@lockstep/testkit';
 
 import { clientPrograms } from '../harness/manual.ts';
-import { freshEnvironment, root, runCommand, testedTarball } from './run-command.ts';
+import { freshEnvironment, npm, root, runCommand, testedTarball } from './run-command.ts';
 
 // The suite's runner limits the time of this file.
 t.setTimeout(0);
@@ -28,7 +28,7 @@ const noTimeLimit = '--testTimeout=900000';
 const tarball = await testedTarball(folder);
 cpSync(join(root, 'test/package/application'), application, { recursive: true });
 cpSync(join(root, 'docs/examples/reminder.test.cjs'), join(application, 'reminder.test.cjs'));
-await run('npm', 'install', '--ignore-scripts', '--no-audit', tarball);
+await run(...npm, 'install', '--ignore-scripts', tarball);
 
 interface Broker {
   readonly url: string;

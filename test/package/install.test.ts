@@ -20,7 +20,7 @@ import { printed } from '../harness/manual.ts';
 import { ProcessCluster } from '../harness/process-cluster.ts';
 import { RawClient } from '../harness/raw-client.ts';
 import { until } from '../harness/until.ts';
-import { findNode, freshEnvironment, root, runCommand, testedTarball } from './run-command.ts';
+import { findNode, freshEnvironment, npm, root, runCommand, testedTarball } from './run-command.ts';
 
 // The suite's runner limits the time of this file.
 t.setTimeout(0);
@@ -122,7 +122,7 @@ t.test('the package can be installed and used outside the repository', async (t)
       const from = { cwd: folder, node };
       writeFileSync(join(folder, 'package.json'), '{ "private": true, "type": "module" }');
       // npm 12 is the first that refuses git by default. It does not run on Node.js 20.
-      const installer = manager === 'npm' && source === 'tarball' ? ['npm'] : ['npx', '--yes', `${manager}@12`];
+      const installer = manager === 'npm' && source === 'tarball' ? npm : ['npx', '--yes', `${manager}@12`];
       const args = source === 'git' ? argumentsForGit(manager) : [manager === 'npm' ? 'install' : 'add', tarball];
       await runCommand([...installer, ...args], from);
       t.match(await runCommand(['node', '--version'], from), `v${major}.`);

@@ -8,6 +8,9 @@ import type { ReleasedVersion } from '../harness/released-build.ts';
 
 export const root: string = join(import.meta.dirname, '../../..');
 
+/** The command for an npm that runs on all supported versions of Node.js, whichever npm the machine has. */
+export const npm: readonly string[] = ['npx', '--yes', 'npm@11'];
+
 /** Variables of the script that runs the tests, which would change what package managers do. */
 const ofThisRun =
   /^(?:npm_(?:lifecycle|package|command|execpath|node_execpath|config_user_agent)|INIT_CWD|LOCKSTEP_|TAP)/;
@@ -20,6 +23,9 @@ export function freshEnvironment(node: string = process.execPath): Record<string
     PATH: `${dirname(node)}:${process.env['PATH']}`,
     CI: 'true',
     NO_COLOR: '1',
+    // npm would wait for answers of the registry that no test needs.
+    npm_config_audit: 'false',
+    npm_config_update_notifier: 'false',
   };
 }
 

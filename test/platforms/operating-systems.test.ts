@@ -5,7 +5,7 @@ import { join } from 'node:path';
 
 import t from 'tap';
 
-import { root, runCommand, testedTarball } from '../package/run-command.ts';
+import { npm, root, runCommand, testedTarball } from '../package/run-command.ts';
 import { makePrivateHost } from './private-host.ts';
 
 // The suite's runner limits the time of this file.
@@ -18,7 +18,7 @@ const program = 'operating-system.mjs';
 const { folder, run } = await makePrivateHost(t);
 writeFileSync(join(folder, 'package.json'), '{ "private": true }');
 copyFileSync(join(root, 'test/package/application', program), join(folder, program));
-await runCommand(['npm', 'install', '--no-audit', await testedTarball(folder)], { cwd: folder });
+await runCommand([...npm, 'install', await testedTarball(folder)], { cwd: folder });
 
 function reportOf(platform: string): string {
   return ['library', 'fail-over and backup', 'restore', 'cluster']

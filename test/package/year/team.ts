@@ -78,6 +78,7 @@ export class Team {
     terminal.answer(/\[y\/n\] \S*$/i, 'y\r');
     // Each host has its own /opt, but shares /usr with the machine.
     await terminal.run(`export npm_config_prefix=/opt/npm npm_config_cache=/opt/cache PATH=/opt/npm/bin:$PATH npm_config_progress=false
+      export npm_config_audit=false npm_config_update_notifier=false
       unset NODE_OPTIONS
       export SERVICE_LOG=${this.#logOf(machine)}
       journalctl() { cat $SERVICE_LOG; }`);
