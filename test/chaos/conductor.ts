@@ -132,7 +132,7 @@ function watchNodes(system: System, history: History): () => Promise<void> {
         isCounting = true;
         history.add({ type: 'countsBegan' });
       }
-      const node = await system.master();
+      const node = (await system.master?.()) ?? null;
       if (node !== last) history.add({ type: 'master', node });
       last = node;
       for (const away of system.expiredLeases()) history.add({ type: 'leaseExpired', node: away });

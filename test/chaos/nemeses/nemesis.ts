@@ -1,5 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises';
 
+import { until } from '../../harness/index.ts';
 import type { SimRandom } from '../../harness/index.ts';
 
 import type { Run } from '../run.ts';
@@ -19,10 +20,24 @@ export async function pauseBetween(random: SimRandom, fromMs: number, toMs: numb
   await pause(fromMs + random.below(toMs - fromMs));
 }
 
+/**
+ * Resolves with the master's id, even if an election or a busy machine delays the answer. Null: the system names no
+ * master, or can have none because too few of its nodes are up.
+ */
+export async function awaitMaster({ master, nodes }: System): Promise<string | null> {
+  if (master === null) return null;
+  const lacksMajority = (): boolean => nodes.filter((node) => node.isUp()).length <= nodes.length / 2;
+  const { id } = await until('a master', async () => {
+    const id = await master();
+    return id !== null || lacksMajority() ? { id } : null;
+  });
+  return id;
+}
+
 /** Selects the master half of the time, because faults of the master are the hardest for a broker. */
 export async function pickNode({ system, random }: Arena): Promise<SystemNode> {
   const wantsMaster = random.chance(0.5);
   const any = random.pick(system.nodes);
-  const master = wantsMaster ? await system.master() : null;
+  const master = wantsMaster ? await awaitMaster(system) : null;
   return system.nodes.find(({ id }) => id === master) ?? any;
 }

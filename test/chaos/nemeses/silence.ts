@@ -2,7 +2,7 @@ import { until } from '../../harness/index.ts';
 import type { HistoryEvent } from '../../history/history.ts';
 import { measureSilences } from '../../history/silence-rules.ts';
 import { Producer } from '../clients/producer.ts';
-import { pauseBetween, pickNode } from './nemesis.ts';
+import { awaitMaster, pauseBetween, pickNode } from './nemesis.ts';
 import type { Arena } from './nemesis.ts';
 
 /** The default of `cluster.lease`, which the brokers of these runs keep. */
@@ -34,7 +34,7 @@ export async function silence(arena: Arena): Promise<string> {
   try {
     await until('a message for each worker', () => hasLostNode() || workers.every(({ deliveries }) => deliveries > 0));
     const node = await pickNode(arena);
-    const victim = (await system.master()) === node.id ? `the master ${node.id}` : node.id;
+    const victim = (await awaitMaster(system)) === node.id ? `the master ${node.id}` : node.id;
     if (hasLostNode()) return 'no silence, because a node has ended';
     const healthy = system.nodes.filter((other) => other !== node).map(({ id }) => producerAt(id));
     node.signal('SIGSTOP');

@@ -21,7 +21,7 @@ export async function startNetwork(plan: readonly BrokerPlan[]): Promise<Network
     dialect: { ...lockstepDialect, has, isExpectedError: () => false },
     exemptRules: new Set(),
     nodes: brokers.flatMap(({ nodes }) => nodes),
-    master: async () => null,
+    master: null,
     expiredLeases: () => [],
     settled: async () => {
       for (const broker of brokers) await broker.settled();

@@ -17,7 +17,7 @@ export const untold: Pick<System, 'linked' | 'leftovers' | 'alarms' | 'counts' |
   leftovers: null,
   alarms: async () => [],
   counts: null,
-  master: async () => null,
+  master: null,
   expiredLeases: () => [],
 };
 

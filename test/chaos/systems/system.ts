@@ -74,8 +74,8 @@ export interface System {
   /** Rules that are not checked, since the broker does not promise to keep them or lacks the feature. */
   readonly exemptRules: ReadonlySet<keyof Verdict>;
   readonly nodes: readonly SystemNode[];
-  /** Resolves with the master's id. Null: there is no master, or it is unknown. */
-  readonly master: () => Promise<string | null>;
+  /** Resolves with the master's id, or with null if no master answers in time. Null: the system names no master. */
+  readonly master: (() => Promise<string | null>) | null;
   /**
    * Returns the nodes whose leases have expired since the last call, so that the messages of their clients went to
    * other consumers. The clients may have stayed connected to these nodes.
