@@ -6,7 +6,7 @@ import t from 'tap';
 import { lockstep } from '../harness/commands.ts';
 import { Network, ProcessCluster, ReceiptClient } from '../harness/index.ts';
 import type { ProcessNode } from '../harness/index.ts';
-import { HostClient, startWithHosts } from './virtual-host-support.ts';
+import { connectToHost, startWithHosts } from './virtual-host-support.ts';
 
 t.setTimeout(0);
 
@@ -24,7 +24,7 @@ async function send(client: ReceiptClient, action: string, key: string, body = '
 }
 
 t.test('a consumer at a slave postpones a message', async (t) => {
-  const client = await HostClient.open(slave, 'dee', '/');
+  const client = await connectToHost(slave, 'dee', '/');
   await client.send('/queue/busy', 'first');
   await client.ask('SUBSCRIBE', { id: '1', destination: '/queue/busy', ack: 'client-individual' });
   const { headers } = await client.raw.frameWhere('a message', ({ command }) => command === 'MESSAGE');
@@ -35,11 +35,11 @@ t.test('a consumer at a slave postpones a message', async (t) => {
 });
 
 t.test('all nodes know the keys of a host, also after a fail-over', async (t) => {
-  const producer = await HostClient.open(slave, 'ann', 'shop');
-  const asker = await HostClient.open(other, 'ann', 'shop');
+  const producer = await connectToHost(slave, 'ann', 'shop');
+  const asker = await connectToHost(other, 'ann', 'shop');
   for (const key of ['apples', 'pears']) t.equal(await send(producer, 'keep', key, `old ${key}`), 'stored');
   t.equal(await send(asker, 'ask', 'pears'), 'present');
-  t.equal(await send(await HostClient.open(other, 'dee', '/'), 'ask', 'pears'), 'absent');
+  t.equal(await send(await connectToHost(other, 'dee', '/'), 'ask', 'pears'), 'absent');
   await cluster.kill(master);
   t.equal(await send(asker, 'ask', 'pears'), 'present');
   t.equal(await send(producer, 'keep', 'pears'), 'kept');
@@ -55,7 +55,7 @@ t.test('a restore keeps the keys, and an import gives those that are free', asyn
   t.match(await lockstep('restore', backup, '--data', node.data, '--node', node.id, '--yes'), { code: 0 });
   next.revive(node);
   await next.master();
-  const client = await HostClient.open(node, 'ann', 'shop');
+  const client = await connectToHost(node, 'ann', 'shop');
   t.equal(await send(client, 'keep', 'apples'), 'kept');
   t.equal(await send(client, 'remove', 'pears'), 'removed');
 

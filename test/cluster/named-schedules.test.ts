@@ -8,7 +8,7 @@ import t from 'tap';
 import { lockstep } from '../harness/commands.ts';
 import { ProcessCluster, until } from '../harness/index.ts';
 import type { ProcessNode } from '../harness/index.ts';
-import { get, HostClient, hostSettings, startWithHosts } from './virtual-host-support.ts';
+import { connectToHost, get, hostSettings, startWithHosts } from './virtual-host-support.ts';
 
 t.setTimeout(0);
 
@@ -33,7 +33,7 @@ async function send(
   destination: string,
   headers: Record<string, string>,
 ): Promise<string> {
-  return (await HostClient.open(slave, login, host)).send(destination, 'report', headers);
+  return (await connectToHost(slave, login, host)).send(destination, 'report', headers);
 }
 
 async function run(login: string, node: ProcessNode, ...args: readonly string[]): Promise<string> {
@@ -85,7 +85,7 @@ t.test('each run is sent once while instances define it at every node, and the m
   const every = { 'lockstep-schedule': 'tick', AMQ_SCHEDULED_PERIOD: String(periodMs) };
   /** An instance starts. A node without a master may turn it away. */
   const start = async (node: ProcessNode): Promise<boolean> => {
-    const client = await HostClient.open(node, 'dee', '/');
+    const client = await connectToHost(node, 'dee', '/');
     const answer = await client.send('/queue/ticks', `version ${node.id}`, every).catch(String);
     client.raw.drop();
     return answer === 'RECEIPT';
@@ -134,7 +134,7 @@ t.test('a name outlasts a restart, a backup and an export', async (t) => {
   t.match(await lockstep('restore', backup, '--data', node.data, '--node', node.id, '--yes'), { code: 0 });
   next.revive(node);
   await next.master();
-  const client = await HostClient.open(node, 'dee', '/');
+  const client = await connectToHost(node, 'dee', '/');
   t.equal(await client.send('/topic/news', 'report', { ...leapDay, ttl: '60000' }), 'RECEIPT');
   t.same(await listed(node, 1), [job], 'the restored schedule is the same one');
 

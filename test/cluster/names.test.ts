@@ -3,7 +3,8 @@ import t from 'tap';
 
 import { ProcessCluster, until } from '../harness/index.ts';
 import { lockstep } from '../harness/program-runs.ts';
-import { ask, get, HostClient, hostSettings, startWithHosts } from './virtual-host-support.ts';
+import type { ReceiptClient } from '../harness/receipt-client.ts';
+import { ask, connectToHost, get, hostSettings, startWithHosts } from './virtual-host-support.ts';
 
 t.setTimeout(0);
 
@@ -34,7 +35,7 @@ const run = async (...args: readonly string[]): Promise<string> => {
   const { stdout, stderr } = await lockstep(...args, '--admin', `http://root:guest@127.0.0.1:${node.adminPort}`);
   return stdout + stderr;
 };
-const open = (login: string, host = '/'): Promise<HostClient> => HostClient.open(node, login, host);
+const open = (login: string, host = '/'): Promise<ReceiptClient> => connectToHost(node, login, host);
 
 t.test('an entry closes what it names, in each spelling and each host', async (t) => {
   await run('permissions', 'set', '/queue/payroll', 'read=hr', '--host', '*');
@@ -49,7 +50,7 @@ t.test('an entry closes what it names, in each spelling and each host', async (t
 
 t.test('the master decides whether a queue exists', async (t) => {
   t.match(await (await open('web')).send('/queue/work', 'early'), /no create permission/);
-  const worker = await HostClient.open(master, 'hr', '/');
+  const worker = await connectToHost(master, 'hr', '/');
   await worker.subscribe('/queue/work');
   const web = await open('web');
   t.same(
@@ -130,7 +131,7 @@ t.test('a test of a login knows the hosts', async (t) => {
 t.test('a link stays out of the default host when it loses its own', async (t) => {
   await run('users', 'set', 'bob', '--group', 'other');
   t.match(
-    (await HostClient.open(node, 'bob', '/', { 'lockstep-link': 'x' })).answer.headers['message'],
+    (await connectToHost(node, 'bob', '/', { 'lockstep-link': 'x' })).answer.headers['message'],
     /may not act as a link/,
   );
 
@@ -153,5 +154,5 @@ t.test('a link stays out of the default host when it loses its own', async (t) =
       (await links()).includes('does not serve host shop') ||
       (await links()).includes('no access to virtual host shop'),
   );
-  t.match((await HostClient.open(node, 'dee', 'any.name')).answer, { command: 'CONNECTED' });
+  t.match((await connectToHost(node, 'dee', 'any.name')).answer, { command: 'CONNECTED' });
 });

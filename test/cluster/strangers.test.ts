@@ -3,7 +3,8 @@ import t from 'tap';
 
 import { ProcessCluster, until } from '../harness/index.ts';
 import type { ProcessNode } from '../harness/index.ts';
-import { ask, get, HostClient, hostSettings, listRoutes } from './virtual-host-support.ts';
+import type { ReceiptClient } from '../harness/receipt-client.ts';
+import { ask, connectToHost, get, hostSettings, listRoutes } from './virtual-host-support.ts';
 
 t.setTimeout(0);
 
@@ -32,7 +33,7 @@ async function start(admin: object): Promise<ProcessNode> {
 
 t.test('the name of a temporary queue can be neither guessed nor looked up', async (t) => {
   const node = await start({});
-  const open = (login: string): Promise<HostClient> => HostClient.open(node, login, '/');
+  const open = (login: string): Promise<ReceiptClient> => connectToHost(node, login, '/');
   const [ann, bob, responder] = [await open('ann'), await open('bob'), await open('bob')];
   t.equal(await ann.subscribe('/topic/ActiveMQ.Advisory.>'), 'RECEIPT');
   t.equal(await ann.subscribe('/topic/>'), 'RECEIPT');
@@ -95,7 +96,7 @@ t.test('operatorsOnly closes the admin port to users without admin or watch', as
   ]);
   for (const path of ['/healthz', '/readyz', '/api/health/checks/alarms'])
     t.equal((await ask(node, 'ann', 'GET', path)).status, 200, path);
-  t.equal((await HostClient.open(node, 'ann', '/')).answer.command, 'CONNECTED');
+  t.equal((await connectToHost(node, 'ann', '/')).answer.command, 'CONNECTED');
 
   const login = await ask(node, 'dee', 'POST', '/api/v1/session', { login: 'dee', passcode: 'guest', bearer: true });
   const authorization = `Bearer ${(JSON.parse(login.text) as { token: string }).token}`;

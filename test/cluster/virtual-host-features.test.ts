@@ -5,7 +5,7 @@ import { connect } from '@lockstep/client';
 
 import { until } from '../harness/index.ts';
 import { lockstep } from '../harness/program-runs.ts';
-import { ask, get, HostClient, hostSettings, startWithHosts } from './virtual-host-support.ts';
+import { ask, connectToHost, get, hostSettings, startWithHosts } from './virtual-host-support.ts';
 
 t.setTimeout(0);
 
@@ -20,7 +20,7 @@ const cluster = await startWithHosts(1, {
 });
 t.teardown(() => cluster.stop());
 const node = cluster.nodes[0]!;
-const open = (login: string, host: string, headers = {}) => HostClient.open(node, login, host, headers);
+const open = (login: string, host: string, headers = {}) => connectToHost(node, login, host, headers);
 const change = (entry: object) => ask(node, 'root', 'POST', '/api/v1/settings/entries', entry);
 const depths = async (host: string): Promise<Record<string, number>> => {
   const queues = await get<{ name: string; depth: number }[]>(node, 'root', `/api/v1/queues?host=${host}`);

@@ -2,7 +2,7 @@
 import t from 'tap';
 
 import { freePorts, until } from '../harness/index.ts';
-import { ask, get, HostClient, hostSettings, startWithHosts } from './virtual-host-support.ts';
+import { ask, connectToHost, get, hostSettings, startWithHosts } from './virtual-host-support.ts';
 
 type Row = Record<string, unknown> & { vhost: string; queue: { vhost: string; name: string } };
 
@@ -34,7 +34,7 @@ t.teardown(() => cluster.stop());
 const node = cluster.nodes[0]!;
 const users = Object.entries({ '/': 'dee', shop: 'ann', lab: 'bob' });
 for (const [i, [host, user]] of users.entries())
-  await (await HostClient.open(node, user, host)).subscribe(`/queue/q${i}`);
+  await (await connectToHost(node, user, host)).subscribe(`/queue/q${i}`);
 await until('the links', async () => (await get<Row[]>(node, 'root', '/api/v1/links')).length === 3);
 
 /** For each call: the fields that identify a row, and their values in the host with that index. */

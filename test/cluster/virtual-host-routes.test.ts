@@ -3,11 +3,11 @@ import t from 'tap';
 
 import { freePorts, until } from '../harness/index.ts';
 import type { ProcessNode } from '../harness/index.ts';
-import { ask, get, HostClient, listRoutes, startWithHosts } from './virtual-host-support.ts';
+import { ask, connectToHost, get, listRoutes, startWithHosts } from './virtual-host-support.ts';
 
 /** Fills a host with things whose names and bodies contain `word`. */
 async function fill(node: ProcessNode, user: string, host: string, word: string): Promise<readonly string[]> {
-  const client = await HostClient.open(node, user, host, { 'client-id': 'same' });
+  const client = await connectToHost(node, user, host, { 'client-id': 'same' });
   await client.subscribe(`/topic/${word}`, { 'activemq.subscriptionName': word, ack: 'client' });
   await client.subscribe(`/topic/${word}.>`);
   await client.subscribe(`/queue/${word}.dead`, { ack: 'client-individual' });

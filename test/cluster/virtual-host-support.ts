@@ -1,6 +1,6 @@
 import { adminServer } from '@lockstep/admin/server';
 
-import { frameBytes, ProcessCluster, RawClient, ReceiptClient } from '../harness/index.ts';
+import { ProcessCluster, ReceiptClient } from '../harness/index.ts';
 import type { FrameHeaders, ProcessNode } from '../harness/index.ts';
 
 /** The hash of `guest`, which is the passcode of every user. */
@@ -101,14 +101,14 @@ export async function startWithHosts(
   return cluster;
 }
 
-/** A user of `hostSettings` in a virtual host. */
-export class HostClient extends ReceiptClient {
-  /** Resolves also if the node refuses the client; `answer` tells. */
-  static async open(node: ProcessNode, login: string, host: string, headers: FrameHeaders = {}): Promise<HostClient> {
-    const raw = await RawClient.open(node.stompPort);
-    raw.socket.unref();
-    raw.say(frameBytes('CONNECT', { 'accept-version': '1.2', host, login, passcode: 'guest', ...headers }));
-    await raw.frameWhere('an answer to CONNECT', () => true);
-    return new HostClient(raw);
-  }
+/** Connects as a user of `hostSettings` to a virtual host, like `ReceiptClient.open`. */
+export async function connectToHost(
+  node: ProcessNode,
+  login: string,
+  host: string,
+  headers: FrameHeaders = {},
+): Promise<ReceiptClient> {
+  const client = await ReceiptClient.open(node.stompPort, { host, login, passcode: 'guest', ...headers });
+  client.raw.socket.unref();
+  return client;
 }

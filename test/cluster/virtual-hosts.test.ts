@@ -8,7 +8,8 @@ import { connect } from '@lockstep/client';
 import { lockstep as runCommand } from '../harness/commands.ts';
 import { until } from '../harness/index.ts';
 import type { ProcessNode } from '../harness/index.ts';
-import { ask, get, HostClient, startWithHosts } from './virtual-host-support.ts';
+import type { ReceiptClient } from '../harness/receipt-client.ts';
+import { ask, connectToHost, get, startWithHosts } from './virtual-host-support.ts';
 
 async function lockstep({ adminPort }: ProcessNode, ...args: string[]): Promise<string> {
   const { stdout, stderr } = await runCommand(...args, '--admin', `http://root:guest@127.0.0.1:${adminPort}`);
@@ -33,7 +34,7 @@ t.test('one node with client threads', async (t) => {
   const cluster = await startWithHosts(1, { hosts: ['broker.example'], destinations }, ['--client-threads', '1']);
   t.teardown(() => cluster.stop());
   const node = cluster.nodes[0]!;
-  const open = (login: string, host: string, headers = {}) => HostClient.open(node, login, host, headers);
+  const open = (login: string, host: string, headers = {}) => connectToHost(node, login, host, headers);
 
   await t.test('CONNECT does not tell which hosts exist, and no frame can name another one', async (t) => {
     for (const host of ['lab', 'nowhere'])
@@ -219,8 +220,13 @@ t.test('links join one host at each end, also through a slave and after a change
   const here = await startWithHosts(1, { links }, ['--broker', 'here']);
   t.teardown(() => here.stop());
   const node = here.nodes[0]!;
-  const open = async (at: ProcessNode, login: string, host: string, ...destinations: string[]): Promise<HostClient> => {
-    const client = await HostClient.open(at, login, host);
+  const open = async (
+    at: ProcessNode,
+    login: string,
+    host: string,
+    ...destinations: string[]
+  ): Promise<ReceiptClient> => {
+    const client = await connectToHost(at, login, host);
     for (const destination of destinations) await client.subscribe(destination);
     return client;
   };
@@ -266,7 +272,7 @@ t.test('links join one host at each end, also through a slave and after a change
   await there.kill(master);
   await labHere.send('/queue/q', 'one again');
   await shopThere.message('one again');
-  const wordsOf = (client: HostClient): readonly string[] => [
+  const wordsOf = (client: ReceiptClient): readonly string[] => [
     ...new Set(client.bodies.map((body) => body.split(' ')[0]!)),
   ];
   t.same([shopThere, labThere, defaultThere, labHere, defaultHere].map(wordsOf), [
@@ -280,7 +286,7 @@ t.test('links join one host at each end, also through a slave and after a change
 
   // Leaves topic messages that wait for the other broker, or are bound to the link. If they outlasted their host, the
   // link of a later host would send them.
-  const owner = await HostClient.open(slave, 'ann', 'shop', { 'client-id': 'c' });
+  const owner = await connectToHost(slave, 'ann', 'shop', { 'client-id': 'c' });
   await owner.subscribe('/topic/kept', { 'activemq.subscriptionName': 'n' });
   await waiting.subscribe('/queue/last');
   await labHere.send('/queue/last', 'last');

@@ -25,6 +25,14 @@ export class ReceiptClient {
     return new ReceiptClient(await RawClient.accepted(port, connect.toString()));
   }
 
+  /** Connects once, and resolves also if the node refuses the client; `answer` tells. */
+  static async open(port: number, headers: FrameHeaders): Promise<ReceiptClient> {
+    const raw = await RawClient.open(port);
+    raw.say(frameBytes('CONNECT', { 'accept-version': '1.2', host: 'h', ...headers }));
+    await raw.frameWhere('an answer to CONNECT', () => true);
+    return new ReceiptClient(raw);
+  }
+
   /** The answer to CONNECT: CONNECTED or ERROR. */
   get answer(): RawFrame {
     return this.raw.frames[0]!;

@@ -8,7 +8,7 @@ import { text } from 'node:stream/consumers';
 
 import t from 'tap';
 
-import { ask, get, HostClient, startWithHosts } from '../cluster/virtual-host-support.ts';
+import { ask, connectToHost, get, startWithHosts } from '../cluster/virtual-host-support.ts';
 import { lockstep } from '../harness/commands.ts';
 import { spawnProgram } from '../harness/program-runs.ts';
 import { buildReleased } from '../harness/released-build.ts';
@@ -23,7 +23,7 @@ const file = join(cluster.directory, 'backup');
 const removeShop = (): Promise<unknown> => lockstep('hosts', 'remove', 'shop', '--force', ...admin);
 const queuesOfShop = (): Promise<unknown> => get(node, 'root', '/api/v1/queues?host=shop');
 
-await (await HostClient.open(node, 'ann', 'shop')).send('/queue/orders', 'x');
+await (await connectToHost(node, 'ann', 'shop')).send('/queue/orders', 'x');
 await lockstep('backup', file, ...admin);
 // Version 0.4.0 takes a saved state for damage.
 const stateless = join(cluster.directory, 'stateless');

@@ -28,7 +28,7 @@ export const furtherSettings = {
 } as const;
 
 class TlsClient extends ReceiptClient {
-  static async open(cluster: ProcessCluster, node: ProcessNode, headers: FrameHeaders = {}): Promise<TlsClient> {
+  static async connect(cluster: ProcessCluster, node: ProcessNode, headers: FrameHeaders = {}): Promise<TlsClient> {
     const frame = frameBytes('CONNECT', { 'accept-version': '1.2', host: '/', login: 'ann', passcode, ...headers });
     return new TlsClient(await RawClient.accepted(node.stompPort, frame.toString(), cluster.ca));
   }
@@ -65,7 +65,7 @@ export class RollbackData {
   }
 
   #open(headers: FrameHeaders = {}): Promise<TlsClient> {
-    return TlsClient.open(this.#cluster, this.#node, headers);
+    return TlsClient.connect(this.#cluster, this.#node, headers);
   }
 
   #openJobs(): Promise<StompClient> {

@@ -1,6 +1,6 @@
 import t from 'tap';
 
-import { ask, HostClient, hostSettings, startWithHosts } from '../../cluster/virtual-host-support.ts';
+import { ask, connectToHost, hostSettings, startWithHosts } from '../../cluster/virtual-host-support.ts';
 import { until } from '../../harness/until.ts';
 import { OpenConsole, startBrowser } from './open-console.ts';
 
@@ -38,8 +38,8 @@ t.test('the selector offers the hosts of the user, and the pages show only the s
     await cluster.stop();
   });
   const node = cluster.nodes[0]!;
-  await (await HostClient.open(node, 'ann', 'shop')).send('/queue/orders', 'an order');
-  await (await HostClient.open(node, 'bob', 'lab')).send('/queue/samples', 'a sample');
+  await (await connectToHost(node, 'ann', 'shop')).send('/queue/orders', 'an order');
+  await (await connectToHost(node, 'bob', 'lab')).send('/queue/samples', 'a sample');
   const logIn = async (user: string): Promise<OpenConsole> => {
     const opened = await OpenConsole.at(browser, node);
     await opened.page.getByLabel('User').fill(user);
@@ -74,7 +74,7 @@ t.test('the selector offers the hosts of the user, and the pages show only the s
     await root.page.locator('.review').waitFor();
     await root.confirm('Save');
 
-    const client = await HostClient.open(node, 'ann', 'shop');
+    const client = await connectToHost(node, 'ann', 'shop');
     const slow = { 'x-stream-offset': 'first', ack: 'client', 'prefetch-count': '1' };
     for (const body of ['first', 'second', 'third']) {
       await client.send('/queue/log', `${body} line`, { 'x-queue-type': 'stream', 'x-max-age': '7D' });
@@ -102,7 +102,7 @@ t.test('the selector offers the hosts of the user, and the pages show only the s
   });
 
   await t.test('a stream with a reader is no problem, and no growing queue', async (t) => {
-    const client = await HostClient.open(node, 'ann', 'shop');
+    const client = await connectToHost(node, 'ann', 'shop');
     await client.subscribe('/queue/clicks', { 'x-queue-type': 'stream', 'x-stream-offset': 'first' });
     await client.send('/queue/clicks', 'a click');
     await client.message('a click');
@@ -136,7 +136,7 @@ t.test('the selector offers the hosts of the user, and the pages show only the s
   });
 
   await t.test('an alarm leads to its queue, consumer or host, whichever host is selected', async (t) => {
-    const worker = await HostClient.open(node, 'ann', 'shop', { 'client-id': '<b>picker</b>' });
+    const worker = await connectToHost(node, 'ann', 'shop', { 'client-id': '<b>picker</b>' });
     await worker.subscribe('/queue/jobs', { ack: 'client', 'prefetch-count': '1' });
     for (const body of ['one', 'two']) await worker.send('/queue/jobs', body);
     const follow = async (alarm: string, name: string): Promise<void> => {
@@ -163,7 +163,7 @@ t.test('the selector offers the hosts of the user, and the pages show only the s
 
   await t.test('a dead letter shows the error of its consumer as text', async (t) => {
     const error = '<img src=x> `failed` docs/operate/security.md';
-    const worker = await HostClient.open(node, 'ann', 'shop');
+    const worker = await connectToHost(node, 'ann', 'shop');
     await worker.subscribe('/queue/mail', { ack: 'client-individual' });
     await worker.send('/queue/mail', 'a mail');
     const { headers } = await worker.message('a mail');
@@ -186,7 +186,7 @@ t.test('the selector offers the hosts of the user, and the pages show only the s
     await root.page.locator('dialog [name=type]').selectOption('topic');
     await root.press('Show the effect');
     await root.confirm('Save');
-    const client = await HostClient.open(node, 'ann', 'shop');
+    const client = await connectToHost(node, 'ann', 'shop');
     await client.subscribe('/exchange/events/*.eu');
     await client.subscribe('/exchange/events/paid.#', {
       durable: 'true',

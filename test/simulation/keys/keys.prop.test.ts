@@ -1,11 +1,11 @@
 /** Three simulated nodes agree with `KeyModel`, for pipelined frames, transactions, and frames that a client repeats. */
 import { assert } from '@lockstep/kernel';
-import type { ClientCommand, Frame } from '@lockstep/stomp-server/codec';
 import { fc, isShortRun } from '@lockstep/testkit';
 import t from 'tap';
 
 import { ScriptedCluster } from '../scenarios/scripted-cluster.ts';
-import { bodyText, SimClient } from '../sim-client.ts';
+import type { ScriptedClient } from '../scenarios/scripted-cluster.ts';
+import { bodyText } from '../sim-client.ts';
 import { KeyModel } from './key-model.ts';
 import type { Acknowledgement, KeyedSend, KeyRequest } from './key-model.ts';
 
@@ -38,61 +38,32 @@ const rounds = fc.array(
 );
 type Round = typeof rounds extends fc.Arbitrary<(infer One)[]> ? One : never;
 
-/** One connection to one node. */
-class KeyClient {
-  readonly frames: Frame[] = [];
-  isConnected = false;
-  readonly #client: SimClient;
-  readonly #destination: string;
+/** Returns the results of the client's first requests, as far as they have their RECEIPTs. */
+function resultsOf(client: ScriptedClient): readonly string[] {
+  const results: string[] = [];
+  for (let receipt; (receipt = client.receipt(String(results.length)));)
+    results.push((receipt.header('lockstep-key-result') ?? '').replace('outdated', 'absent'));
+  return results;
+}
 
-  constructor({ clients, cluster }: ScriptedCluster, node: string, destination: string) {
-    this.#destination = destination;
-    const addresses = cluster.addresses.filter(({ host }) => host === node);
-    this.#client = new SimClient(node, clients, addresses, {
-      connected: () => void (this.isConnected = true),
-      frame: (_client, frame) => void this.frames.push(frame),
-      disconnected() {},
-    });
-  }
-
-  get messages(): readonly Frame[] {
-    return this.frames.filter(({ command }) => command === 'MESSAGE');
-  }
-
-  /** The results of the first requests, as far as they have their RECEIPTs. */
-  get results(): readonly string[] {
-    const results: string[] = [];
-    for (let receipt; (receipt = this.receipt(String(results.length)));)
-      results.push((receipt.header('lockstep-key-result') ?? '').replace('outdated', 'absent'));
-    return results;
-  }
-
-  receipt(id: string): Frame | undefined {
-    return this.frames.find((frame) => frame.command === 'RECEIPT' && frame.header('receipt-id') === id);
-  }
-
-  write(command: ClientCommand, headers: Readonly<Record<string, string>>, body?: string): void {
-    this.#client.send(command, Object.entries(headers), body);
-  }
-
-  request(request: KeyRequest, headers: Readonly<Record<string, string>>): void {
-    if (request.do === 'commit') {
-      const transaction = headers['receipt']!;
-      this.write('BEGIN', { transaction });
-      for (const one of request.parts) this.request(one, { transaction });
-      this.write('COMMIT', { transaction, ...headers });
-    } else if (request.do === 'ack') {
-      const message = this.messages.find((frame) => bodyText(frame) === request.id)!;
-      this.write('ACK', { id: message.header('ack')!, ...headers });
-    } else {
-      const keyed = { destination: this.#destination, 'lockstep-key': request.key, 'lockstep-key-action': request.do };
-      if (request.do === 'ask') this.write('SEND', { ...keyed, ...headers });
-      else this.write('SEND', { ...keyed, 'duplicate-id': request.id, ...headers }, request.id);
-    }
-  }
-
-  stop(): void {
-    this.#client.stop();
+function sendRequest(
+  client: ScriptedClient,
+  destination: string,
+  request: KeyRequest,
+  headers: Readonly<Record<string, string>>,
+): void {
+  if (request.do === 'commit') {
+    const transaction = headers['receipt']!;
+    client.send('BEGIN', { transaction });
+    for (const one of request.parts) sendRequest(client, destination, one, { transaction });
+    client.send('COMMIT', { transaction, ...headers });
+  } else if (request.do === 'ack') {
+    const message = client.messages.find((frame) => bodyText(frame) === request.id)!;
+    client.send('ACK', { id: message.header('ack')!, ...headers });
+  } else {
+    const keyed = { destination, 'lockstep-key': request.key, 'lockstep-key-action': request.do };
+    if (request.do === 'ask') client.send('SEND', { ...keyed, ...headers });
+    else client.send('SEND', { ...keyed, 'duplicate-id': request.id, ...headers }, request.id);
   }
 }
 
@@ -114,10 +85,11 @@ class KeyRun {
     const own = site.nodes[node]!;
     const client = await this.#connect(own.name);
     await this.#takeAll(client);
-    for (const [i, request] of requests.entries()) client.request(request, { receipt: String(i) });
-    if (fault === null) await site.until('all RECEIPTs', () => client.results.length === requests.length);
+    for (const [i, request] of requests.entries())
+      sendRequest(client, this.#destination, request, { receipt: String(i) });
+    if (fault === null) await site.until('all RECEIPTs', () => resultsOf(client).length === requests.length);
     else await site.pass(fault.afterMs);
-    const { results } = client;
+    const results = resultsOf(client);
     const expected = requests.slice(0, results.length).map((request) => this.#model.apply(request));
     requireSame(results, expected);
     let models = [this.#model];
@@ -158,14 +130,14 @@ class KeyRun {
   }
 
   /** The client gets the messages that are there, and no later ones. */
-  async #takeAll(client: KeyClient): Promise<void> {
+  async #takeAll(client: ScriptedClient): Promise<void> {
     const { length } = this.#model.bodies;
-    client.write('SUBSCRIBE', { id: '0', destination: this.#destination, ack: 'client-individual', receipt: 'in' });
+    client.send('SUBSCRIBE', { id: '0', destination: this.#destination, ack: 'client-individual', receipt: 'in' });
     await this.#site.until(
       'the messages',
       () => client.receipt('in') !== undefined && client.messages.length >= length,
     );
-    client.write('UNSUBSCRIBE', { id: '0', drain: 'true', receipt: 'drain' });
+    client.send('UNSUBSCRIBE', { id: '0', drain: 'true', receipt: 'drain' });
     await this.#site.until('the drain', () => client.receipt('drain') !== undefined);
     requireSame(client.messages.map(bodyText), this.#model.bodies);
   }
@@ -173,10 +145,11 @@ class KeyRun {
   /** Returns the models that give the same results. */
   async #repeat(requests: readonly KeyRequest[], models: readonly KeyModel[]): Promise<KeyModel[]> {
     const client = await this.#connect(this.#site.nodes[1].name);
-    for (const [i, request] of requests.entries()) client.request(request, { receipt: String(i) });
-    await this.#site.until('the RECEIPTs of the repetition', () => client.results.length === requests.length);
+    for (const [i, request] of requests.entries())
+      sendRequest(client, this.#destination, request, { receipt: String(i) });
+    await this.#site.until('the RECEIPTs of the repetition', () => resultsOf(client).length === requests.length);
     await this.#disconnect(client);
-    const results = client.results.join();
+    const results = resultsOf(client).join();
     const left = models.filter((model) => requests.map((request) => model.apply(request)).join() === results);
     assert(left.length > 0, `no model explains the results ${results} of the repetition ${JSON.stringify(requests)}`);
     return left;
@@ -184,20 +157,18 @@ class KeyRun {
 
   async #browse(): Promise<readonly string[]> {
     const client = await this.#connect(this.#site.nodes[2].name);
-    client.write('SUBSCRIBE', { id: '0', destination: this.#destination, browser: 'true' });
+    client.send('SUBSCRIBE', { id: '0', destination: this.#destination, browser: 'true' });
     await this.#site.until('the end of the queue', () => client.messages.at(-1)?.header('browser') === 'end');
     await this.#disconnect(client);
     return client.messages.slice(0, -1).map(bodyText);
   }
 
-  async #connect(node: string): Promise<KeyClient> {
-    const client = new KeyClient(this.#site, node, this.#destination);
-    await this.#site.until('CONNECTED', () => client.isConnected);
-    return client;
+  async #connect(node: string): Promise<ScriptedClient> {
+    return this.#site.connect(this.#site.cluster.nodes.find(({ name }) => name === node)!);
   }
 
-  async #disconnect(client: KeyClient): Promise<void> {
-    client.write('DISCONNECT', { receipt: 'out' });
+  async #disconnect(client: ScriptedClient): Promise<void> {
+    client.send('DISCONNECT', { receipt: 'out' });
     await this.#site.until('the end of the connection', () => client.receipt('out') !== undefined);
     client.stop();
   }

@@ -80,8 +80,17 @@ export class ScriptedClient {
     this.#client.send(command, Object.entries(headers), body);
   }
 
+  receipt(id: string): Frame | undefined {
+    return this.frames.find((frame) => frame.command === 'RECEIPT' && frame.header('receipt-id') === id);
+  }
+
   hasReceipt(id: string): boolean {
-    return this.frames.some((frame) => frame.command === 'RECEIPT' && frame.header('receipt-id') === id);
+    return this.receipt(id) !== undefined;
+  }
+
+  /** Closes the connection without DISCONNECT, and does not connect again. */
+  stop(): void {
+    this.#client.stop();
   }
 }
 

@@ -3,7 +3,7 @@ import t from 'tap';
 import { ConnectionBench } from '../connection/support.ts';
 import { errorOf } from '../session/support.ts';
 import { versions, Wire } from './support.ts';
-import type { RawClient } from '../connection/support.ts';
+import type { SimRawClient } from '../connection/support.ts';
 
 /** Sends the bytes on a new connection, and returns the frames that answer them. */
 async function answerTo(bytes: string): Promise<{ frames: string[]; ended: boolean }> {
@@ -182,7 +182,7 @@ t.test('any received data counts as a heart-beat, even a part of a frame', async
 t.test('clients that rapidly connect and disconnect leave no connections or sessions behind', async (t) => {
   const bench = await ConnectionBench.start({ connectionsMax: 50 });
   for (let round = 0; round < 40; round++) {
-    const clients: RawClient[] = [];
+    const clients: SimRawClient[] = [];
     while (clients.length < 20) clients.push(await bench.connect());
     for (const [i, client] of clients.entries()) {
       if (i % 4 > 0) client.send('CONNECT\naccept-version:1.2\nhost:h\n\n\0');

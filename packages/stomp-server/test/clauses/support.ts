@@ -2,7 +2,7 @@ import { ConnectionBench } from '../connection/support.ts';
 import { delivery, readFrames } from '../session/support.ts';
 import type { Request } from '@lockstep/core';
 import type { StompVersion } from '../../src/codec/index.ts';
-import type { RawClient, ServerSettings } from '../connection/support.ts';
+import type { SimRawClient, ServerSettings } from '../connection/support.ts';
 import type { DeliverySettings } from '../session/support.ts';
 
 export const versions: readonly StompVersion[] = ['1.0', '1.1', '1.2'];
@@ -10,11 +10,11 @@ export const versions: readonly StompVersion[] = ['1.0', '1.1', '1.2'];
 /** A client that sends raw bytes over a simulated network to a real connection and session. */
 export class Wire {
   readonly bench: ConnectionBench;
-  readonly client: RawClient;
+  readonly client: SimRawClient;
   readonly version: StompVersion;
   #connectedBytes = 0;
 
-  private constructor(bench: ConnectionBench, client: RawClient, version: StompVersion) {
+  private constructor(bench: ConnectionBench, client: SimRawClient, version: StompVersion) {
     this.bench = bench;
     this.client = client;
     this.version = version;

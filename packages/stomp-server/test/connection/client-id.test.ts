@@ -1,10 +1,10 @@
 import t from 'tap';
 import { ConnectionBench } from './support.ts';
 import { errorOf } from '../session/support.ts';
-import type { RawClient, ServerSettings } from './support.ts';
+import type { SimRawClient, ServerSettings } from './support.ts';
 
 /** Connects a client with a client-id that the broker has not granted yet. */
-async function claimClientId(settings: ServerSettings = {}): Promise<[ConnectionBench, RawClient]> {
+async function claimClientId(settings: ServerSettings = {}): Promise<[ConnectionBench, SimRawClient]> {
   const bench = await ConnectionBench.start(settings);
   bench.broker.answersAtOnce = false;
   const client = await bench.connect();

@@ -1,10 +1,10 @@
 import t from 'tap';
 import { ConnectionBench } from './support.ts';
 import { delivery, errorOf } from '../session/support.ts';
-import type { RawClient, ServerSettings } from './support.ts';
+import type { SimRawClient, ServerSettings } from './support.ts';
 
 /** A client with the unacknowledged messages 1 to `count`. */
-async function worker(settings: ServerSettings = {}, count = 2): Promise<[ConnectionBench, RawClient]> {
+async function worker(settings: ServerSettings = {}, count = 2): Promise<[ConnectionBench, SimRawClient]> {
   const bench = await ConnectionBench.start(settings);
   const client = await bench.connected();
   client.send('SUBSCRIBE\nid:s\nack:client-individual\ndestination:/queue/a\n\n\0');

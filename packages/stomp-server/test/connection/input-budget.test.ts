@@ -1,7 +1,7 @@
 import t from 'tap';
 import { ConnectionBench } from './support.ts';
 import { errorOf } from '../session/support.ts';
-import type { RawClient } from './support.ts';
+import type { SimRawClient } from './support.ts';
 
 const mebibyte = 1024 * 1024;
 const BODY = Buffer.alloc(mebibyte, 'x');
@@ -9,7 +9,7 @@ const REFUSED =
   /^SEND: this node holds \d+ bytes of half-sent frames and open transactions, limits.halfSentBytes allows/;
 
 /** A body with content-length, a body without it, and a transaction, none of them complete. */
-const INCOMPLETE_INPUTS: readonly ((client: RawClient) => void)[] = [
+const INCOMPLETE_INPUTS: readonly ((client: SimRawClient) => void)[] = [
   (client) => {
     client.send(`SEND\ndestination:/queue/a\nreceipt:done\ncontent-length:${BODY.length}\n\n`);
     client.send(BODY.subarray(100));
@@ -36,7 +36,7 @@ const REMAINDERS: readonly string[] = [
 
 t.test('only the clients whose incomplete input exceeds the input budget get an ERROR', async (t) => {
   const bench = await ConnectionBench.start({ budgetMax: 8 * mebibyte, limits: { sendWaitMs: 20 } });
-  const clients: { readonly client: RawClient; readonly kind: number }[] = [];
+  const clients: { readonly client: SimRawClient; readonly kind: number }[] = [];
   for (let i = 0; i < 30; i++) {
     const client = await bench.connected();
     INCOMPLETE_INPUTS[i % 3]!(client);
@@ -73,10 +73,10 @@ t.test('only the clients whose incomplete input exceeds the input budget get an 
 });
 
 const headOf = (bytes: number): string => `SEND\ndestination:/queue/a\nreceipt:done\ncontent-length:${bytes}\n\n`;
-const isConfirmed = ({ frames }: RawClient): boolean => frames.at(-1)?.startsWith('RECEIPT') === true;
+const isConfirmed = ({ frames }: SimRawClient): boolean => frames.at(-1)?.startsWith('RECEIPT') === true;
 
 /** Connects a client that sends the first 100 KB of a SEND. Its `finish` sends the rest. */
-async function beginSend(bench: ConnectionBench, bytes: number): Promise<RawClient & { finish(): void }> {
+async function beginSend(bench: ConnectionBench, bytes: number): Promise<SimRawClient & { finish(): void }> {
   const client = await bench.connected();
   client.send(headOf(bytes) + 'x'.repeat(100_000));
   await bench.pass(20);
@@ -140,7 +140,10 @@ t.test('a SEND waits up to sendWait, and not at all if its connection holds some
 });
 
 /** Events that end a connection with incomplete input. */
-const CONNECTION_ENDS: readonly (readonly [name: string, go: (client: RawClient, bench: ConnectionBench) => void])[] = [
+const CONNECTION_ENDS: readonly (readonly [
+  name: string,
+  go: (client: SimRawClient, bench: ConnectionBench) => void,
+])[] = [
   ['the client resets the connection', (client) => client.connection.destroy()],
   ['the client ends its stream', (client) => client.connection.end()],
   ['the broker abandons the session', (_, bench) => bench.broker.endpoints.get(bench.broker.session)!.abandon()],

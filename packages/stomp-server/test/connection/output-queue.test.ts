@@ -6,7 +6,7 @@ import { delivery } from '../session/support.ts';
 import { ConnectionBench } from './support.ts';
 import type { ConnectionHandlers, LogFields } from '@lockstep/kernel';
 import type { StompConnection } from '../../src/connection/stomp-connection.ts';
-import type { RawClient } from './support.ts';
+import type { SimRawClient } from './support.ts';
 
 const messageCount = 200;
 const body = 'x'.repeat(10_000);
@@ -15,13 +15,13 @@ const SEND = 'SEND\ndestination:/queue/full\n\nx\0';
 /** A subscriber that does not read. */
 class Consumer {
   readonly bench: ConnectionBench;
-  readonly client: RawClient;
+  readonly client: SimRawClient;
   readonly endpoint: StompConnection;
   /** The handlers that the transport calls. */
   readonly handlers: ConnectionHandlers;
   readonly warnings: (LogFields & { readonly message: string })[] = [];
 
-  private constructor(bench: ConnectionBench, client: RawClient, handlers: ConnectionHandlers) {
+  private constructor(bench: ConnectionBench, client: SimRawClient, handlers: ConnectionHandlers) {
     this.bench = bench;
     this.client = client;
     this.endpoint = bench.broker.endpoints.get(bench.broker.session) as StompConnection;

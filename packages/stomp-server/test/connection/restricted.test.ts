@@ -5,7 +5,7 @@ import type { RestrictedLimits } from '@lockstep/core';
 import { planSend } from '../../src/session/send/send-plan.ts';
 import type { SessionContext } from '../../src/session/session-context.ts';
 import { ConnectionBench } from './support.ts';
-import type { RawClient } from './support.ts';
+import type { SimRawClient } from './support.ts';
 
 const limits: RestrictedLimits = {
   maxConnections: 2,
@@ -37,7 +37,7 @@ async function start(): Promise<{ bench: ConnectionBench; state: { restriction: 
   return { bench, state };
 }
 
-async function answerTo(bench: ConnectionBench, client: RawClient, head: string, body = ''): Promise<string> {
+async function answerTo(bench: ConnectionBench, client: SimRawClient, head: string, body = ''): Promise<string> {
   await bench.until(() => client.frames.length > 0);
   const before = client.frames.length;
   client.send(`${head}\nreceipt:r\n\n${body}\0`);
@@ -153,7 +153,7 @@ t.test('without a login, a duplicate id that others may choose too is refused', 
 
 t.test('the limits count for all connections of a user', async (t) => {
   const { bench } = await start();
-  const ann = (): Promise<RawClient> => bench.connected('login:ann\n');
+  const ann = (): Promise<SimRawClient> => bench.connected('login:ann\n');
   const [one, two] = [await ann(), await ann()];
   const [third, bob] = [await ann(), await bench.connected('login:bob\n')];
   await bench.pass(100);

@@ -138,8 +138,8 @@ export class ScriptedBroker implements BrokerPort {
   }
 }
 
-/** A client that sends raw bytes and records what it receives. */
-export class RawClient {
+/** A client on a simulated connection, which sends raw bytes and records what it receives. */
+export class SimRawClient {
   readonly connection: Connection;
   readonly chunks: Uint8Array[] = [];
   ended = false;
@@ -247,14 +247,14 @@ export class ConnectionBench {
     this.#address = listener.address;
   }
 
-  async connect(): Promise<RawClient> {
+  async connect(): Promise<SimRawClient> {
     return this.world.simulation.run(async () => {
-      return new RawClient(await this.#client.network.connect(this.#address, 1000));
+      return new SimRawClient(await this.#client.network.connect(this.#address, 1000));
     });
   }
 
   /** Connects a client, and waits for CONNECTED. */
-  async connected(headers = ''): Promise<RawClient> {
+  async connected(headers = ''): Promise<SimRawClient> {
     const client = await this.connect();
     client.send(`CONNECT\naccept-version:1.2\nhost:h\n${headers}\n\0`);
     await this.until(() => client.chunks.length > 0);
