@@ -10,6 +10,7 @@ import t from 'tap';
 import type { Test } from 'tap';
 
 import { enterOwnNetwork, PacketFilter, silences } from '../harness/packet-filter.ts';
+import { failOverElection } from '../harness/patient-settings.ts';
 import { patience } from '../harness/until.ts';
 import { clientPortsOf, Deployment } from './examples/deployment.ts';
 import type { StartOptions } from './examples/deployment.ts';
@@ -22,6 +23,8 @@ enterOwnNetwork();
 
 /** The programs' timers are the subject. A short run shares the machine with other suites, and only guards against a hang. */
 const failOverMsMax = isShortRun ? 180_000 : 40_000;
+
+const withFailOver = { cluster: { electionMs: failOverElection } };
 
 const numbered = (name: string, count: number): readonly string[] =>
   Array.from({ length: count }, (_, i) => `${name} ${i}`);
@@ -63,7 +66,7 @@ async function awaitFailOver(t: Test, programs: readonly Program[], sinceMs: num
 }
 
 async function playSilence(t: Test, silence: string): Promise<void> {
-  const deployment = await Deployment.start(t);
+  const deployment = await Deployment.start(t, withFailOver);
   const programs = await deployment.startAtFirstNode();
   const sinceMs = performance.now();
   silences[silence]!(deployment.cluster, deployment.first);
@@ -73,7 +76,7 @@ async function playSilence(t: Test, silence: string): Promise<void> {
 }
 
 async function playSilentStart(t: Test, silence: string): Promise<void> {
-  const deployment = await Deployment.start(t);
+  const deployment = await Deployment.start(t, withFailOver);
   silences[silence]!(deployment.cluster, deployment.first);
   await deployment.cluster.master(deployment.first);
   const sinceMs = performance.now();
@@ -98,7 +101,7 @@ async function playRestart(t: Test, signal: NodeJS.Signals): Promise<void> {
 }
 
 async function playLostMajority(t: Test): Promise<void> {
-  const deployment = await Deployment.start(t);
+  const deployment = await Deployment.start(t, withFailOver);
   const { cluster, first } = deployment;
   const programs = await deployment.startAtFirstNode();
   const others = cluster.nodes.slice(1);

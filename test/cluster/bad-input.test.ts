@@ -27,9 +27,6 @@ function residentBytes(node: ProcessNode): number {
 
 let inputCount = 0;
 
-/** Prevents elections on a busy machine, which would look like an effect of the test. */
-const patient = 'cluster: { electionMs: 5s }';
-
 /** Runs `sendInput` beside well-behaved clients. No node may end, exceed `growthMax`, or change its role. */
 async function testInput(
   t: Test,
@@ -267,7 +264,7 @@ const inputs: readonly Input[] = [
 ];
 
 t.test('invalid input affects only its own connection', async (t) => {
-  const cluster = await ProcessCluster.start({ config: patient });
+  const cluster = await ProcessCluster.start();
   t.teardown(async () => cluster.stop(!t.passing()));
   t.comment(`logs in ${cluster.directory} if this fails`);
   for (const where of ['master', 'slave'] as const) {

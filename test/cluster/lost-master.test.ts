@@ -2,6 +2,7 @@ import { isShortRun } from '@lockstep/testkit';
 import t from 'tap';
 
 import { AckingWorker } from '../harness/acking-worker.ts';
+import { failOverElection } from '../harness/patient-settings.ts';
 import { ProcessCluster } from '../harness/process-cluster.ts';
 import { RawClient } from '../harness/raw-client.ts';
 import { until } from '../harness/until.ts';
@@ -17,7 +18,7 @@ for (const [name, destination, headers] of cases) {
   t.test(`the workers of ${name} go on during the lease of a silent master`, async (t) => {
     // The lease outlasts the test, so only the master's death ends it.
     const cluster = await ProcessCluster.start({
-      config: 'cluster: { lease: 1h, masterWait: 10m }\nlimits: { sendWait: 10m }',
+      config: `cluster: { electionMs: ${failOverElection}, lease: 1h, masterWait: 10m }\nlimits: { sendWait: 10m }`,
     });
     t.teardown(() => cluster.stop(!t.passing()));
     const master = await cluster.settled();

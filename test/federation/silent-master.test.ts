@@ -1,13 +1,13 @@
 import t from 'tap';
 
 import { AckingWorker } from '../harness/acking-worker.ts';
-import { patientSettings } from '../harness/patient-settings.ts';
+import { failOverSettings } from '../harness/patient-settings.ts';
 import { ReceiptClient } from '../harness/receipt-client.ts';
 import { until } from '../harness/until.ts';
 import { Network } from './network.ts';
 
 /** The lease outlasts the test. */
-const settings = { ...patientSettings, cluster: { ...patientSettings.cluster, lease: '1h' } };
+const settings = { ...failOverSettings, cluster: { ...failOverSettings.cluster, lease: '1h' } };
 
 for (const silent of ['branch', 'hub'] as const) {
   t.test(`messages cross a link during the lease of the ${silent}'s silent master`, async (t) => {

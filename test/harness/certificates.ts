@@ -3,6 +3,8 @@ import { join } from 'node:path';
 
 import { generate } from 'selfsigned';
 
+import { withLongElection } from './patient-settings.ts';
+
 type AlternativeName = { readonly type: 2 | 6; readonly value: string } | { readonly type: 7; readonly ip: string };
 
 /** Certificates stay valid when a test sets a clock back. */
@@ -39,7 +41,7 @@ export class Authority {
   async configure(directory: string, id: string, name: string = id): Promise<string> {
     await this.#write(directory, id, name, [{ type: 6, value: `lockstep://test/${name}` }]);
     const config = join(directory, `${id}.yaml`);
-    await writeFile(config, `cluster: { electionMs: 3s, tls: { cert: ${id}.crt, key: ${id}.key, ca: ${id}.ca } }\n`);
+    await writeFile(config, withLongElection(`cluster: { tls: { cert: ${id}.crt, key: ${id}.key, ca: ${id}.ca } }`));
     return config;
   }
 

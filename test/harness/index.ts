@@ -20,7 +20,7 @@ export { patience, until, WaitTimeoutError } from './until.ts';
 export { ControlClients } from './control-clients.ts';
 export { lockstep, program } from './program-runs.ts';
 export type { Launch } from './program-runs.ts';
-export { patientSettings } from './patient-settings.ts';
+export { failOverSettings, patientSettings } from './patient-settings.ts';
 export { buildCommit, buildReleased, newestRelease, testedReleases } from './released-build.ts';
 export type { ReleasedVersion } from './released-build.ts';
 export { nodeOptionsFor } from './source-edits.ts';

@@ -13,7 +13,7 @@ import { writePast } from './age/aged-disk.ts';
 import { defaultAge, playPast } from './age/past.ts';
 import type { Age, Past } from './age/past.ts';
 import { freePorts } from './free-ports.ts';
-import { withLongElection } from './patient-settings.ts';
+import { failOverElection, withLongElection } from './patient-settings.ts';
 import { PeerWires } from './peer-wires.ts';
 import { spawnProgram } from './program-runs.ts';
 import type { Launch } from './program-runs.ts';
@@ -198,7 +198,9 @@ export class ProcessCluster {
 
   /** Replaces the configuration file, which nodes read when they start or reload. */
   async configure(config: string): Promise<void> {
-    this.#config = this.#hasLongElection ? withLongElection(config) : config;
+    // Behind proxies, the other nodes notice even a killed master only by its silence.
+    const electionMs = this.#options.wired === true ? failOverElection : undefined;
+    this.#config = this.#hasLongElection ? withLongElection(config, electionMs) : config;
     await writeFile(join(this.directory, 'lockstep.yaml'), this.#config);
   }
 

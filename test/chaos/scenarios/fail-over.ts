@@ -1,4 +1,4 @@
-import { patientSettings, ProcessCluster } from '../../harness/index.ts';
+import { failOverSettings, ProcessCluster } from '../../harness/index.ts';
 import type { ProcessClusterOptions, ProcessNode } from '../../harness/index.ts';
 import type { Scenario } from '../conductor.ts';
 import type { Run } from '../run.ts';
@@ -21,7 +21,7 @@ const queue = { destination: '/queue/nothing-lost', channel: 'queue' };
 
 /** Three producers and three consumers share a queue, and go to the next node when theirs fails. */
 export function failOver(script: FaultScript, options: ProcessClusterOptions = {}): Scenario<LockstepSystem> {
-  const config = JSON.stringify(patientSettings);
+  const config = JSON.stringify(failOverSettings);
   return {
     name: 'fail-over',
     start: async () => clusterSystem(await ProcessCluster.start({ config, ...options })),

@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises';
 
-import { lead, patientSettings, ProcessCluster, until } from '../../harness/index.ts';
+import { failOverSettings, lead, patientSettings, ProcessCluster, until } from '../../harness/index.ts';
 import type { ProcessNode } from '../../harness/index.ts';
 import type { Clients } from '../clients/clients.ts';
 import type { Source } from '../clients/consumer.ts';
@@ -221,15 +221,15 @@ function roundOf(cluster: ProcessCluster, kind: Exclude<Disruption, 'rolling'>, 
 
 /**
  * A scenario in which clients stay at their nodes through the given number of rounds of each disruption. All nodes have
- * clients during partitions and transfers. Only silent faults need the default election timeout, and no lease ends.
+ * clients during partitions and transfers. Only silent faults need the shorter election timeout, and no lease ends.
  */
 export function survivingClients(
   rounds: Readonly<Partial<Record<Disruption, number>>>,
   options: SurvivingOptions,
 ): Scenario<LockstepSystem> {
-  const { electionMs, masterWait } = patientSettings.cluster;
   const isSilent = 'stop' in rounds || 'partition' in rounds;
-  const settings = { lease: masterWait, masterWait, ...(isSilent ? {} : { electionMs }) };
+  const { electionMs, masterWait } = (isSilent ? failOverSettings : patientSettings).cluster;
+  const settings = { lease: masterWait, masterWait, electionMs };
   const config = JSON.stringify({ ...patientSettings, cluster: settings });
   const turnsOf = (kind: Disruption): number[] => Array.from({ length: rounds[kind] ?? 0 }, (_, turn) => turn);
   return {

@@ -3,7 +3,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { buildReleased, Network, nodeOptionsFor, patientSettings, yearOld } from '../../harness/index.ts';
+import { buildReleased, Network, nodeOptionsFor, failOverSettings, yearOld } from '../../harness/index.ts';
 import type { Launch, ProcessCluster, ProcessNode, ReleasedVersion, SourceEdit } from '../../harness/index.ts';
 
 import { fullQueuePrefix } from '../clients/auto-rounds.ts';
@@ -16,7 +16,7 @@ import { openCounts } from './lockstep-counts.ts';
 const policy = { maxDeliveries: 0, expired: 'discard' };
 
 const settings = {
-  ...patientSettings,
+  ...failOverSettings,
   // So small that a short run compacts its journal and takes snapshots.
   journal: { segmentBytes: '1MiB' },
   destinations: [
