@@ -55,7 +55,7 @@ function precedingOf(got: readonly (readonly [original: Message, copy: Message])
  * has ended need not have the messages that may still have been on their way.
  */
 export function findMissed({ messages, events, ended }: Records): readonly string[] {
-  // Only copies have deliveries.
+  // A topic message has one record as it was sent, and one *copy* for each subscription. Only copies have deliveries.
   const sent = [...messages.values()].filter((one) => one.channel === topicChannel && one.deliveries.length === 0);
   return [...subscriptionsOf(events)].flatMap(([consumer, subscription]) => {
     const copyOf = ({ id }: Message): Message | undefined => messages.get(idOfCopy(consumer, id));

@@ -30,7 +30,7 @@ export class SendWindow {
   readonly #limitMin: number;
   readonly #adaptsMin: boolean;
   #limit: number;
-  /** Sizes of the messages that are being bound. */
+  /** Sizes of the messages that were chosen for this link, and have not been sent yet. */
   #reserved: number[] = [];
   #sent = new Fifo<{ readonly number: number; readonly bytes: number }>();
   /** The bytes of `#reserved` and `#sent` together. */

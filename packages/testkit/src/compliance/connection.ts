@@ -69,7 +69,7 @@ const tests: Readonly<Record<string, NetworkTest>> = {
     }
   },
 
-  async 'a peer that ends in order and reads on gets all that counts as sent'(t, { pair, settle }) {
+  async 'a peer that closes its output and keeps reading gets every byte that counts as sent'(t, { pair, settle }) {
     const { client, server } = await pair();
     client.connection.pause();
     write(server, 4);

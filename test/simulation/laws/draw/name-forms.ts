@@ -17,7 +17,14 @@ import {
 } from '@lockstep/kernel';
 import type { DestinationKind } from '@lockstep/kernel';
 
-/** Ways to write a destination that belong together. `A` and `B` stand for names of the run. */
+/**
+ * Templates for the destinations of a fuzz client's SEND and SUBSCRIBE frames, for one feature.
+ *
+ * `swarm.ts` fills in `$A` and `$B` with names of the run, `$I` with a small index, and `$D` with a small difference.
+ * Braces are filled in when the frame is sent (`../placeholders.ts`): `{own HEADER K}` and `{seen HEADER K}` with a value
+ * of that header which the connection or its user has received, and `{queue K}` with the name of an existing queue.
+ * With `$I $D` appended, one number in the value is changed, to guess another client's name.
+ */
 export interface NameForm {
   readonly send: readonly string[];
   /** Default: as for a SEND. */

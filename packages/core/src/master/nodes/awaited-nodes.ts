@@ -14,6 +14,11 @@ type AwaitedNode = Pick<ProposalSequenceView, 'node' | 'marks'>;
  * The nodes that have yet to attach to a new master, and what waits for them (ADR 0058). Such a node may hold messages
  * unknown to this mastership, have clients with temporary queues, or have subscribers whose topics other brokers must
  * keep sending.
+ *
+ * A node's *marks* in the replicated state are the names of the queues whose messages its clients may hold, and
+ * `exclusiveMarkOf(queue)` for each queue of which it has an exclusive consumer. A marked queue delivers nothing until
+ * the node has attached or its lease has expired. The exception is an *early delivery*: that of a message at or above
+ * the queue's *delivery bound*, the position from which no earlier master has delivered anything.
  */
 export class AwaitedNodes {
   /** True once all awaited nodes were silent at the same time. Queues then deliver what these nodes cannot hold. */
@@ -43,6 +48,7 @@ export class AwaitedNodes {
     this.#bound = state.messages.deliveryBound;
     for (const { node, epoch, marks, owners } of state.sequences.values()) {
       const mayHaveDemand = state.links.hasLinked && servingNodes.includes(node);
+      // `owners` are the node's clients that have temporary queues.
       if (marks.size + owners.size > 0 || mayHaveDemand) this.#byEpoch.set(epoch, { node, marks });
     }
   }
@@ -74,7 +80,7 @@ export class AwaitedNodes {
     return [...this.#byEpoch.values()].filter(({ marks }) => marks.has(queue)).map(({ node }) => node);
   }
 
-  /** True if an awaited node has that mark. For the name of a queue, it may then hold messages of that queue. */
+  /** True if an awaited node has this mark. With a queue's name: true if such a node may hold messages of that queue. */
   hasMark(mark: string): boolean {
     if (this.#byEpoch.size === 0) return false;
     for (const { marks } of this.#byEpoch.values()) if (marks.has(mark)) return true;

@@ -24,7 +24,7 @@ const retryMinMs = 20;
 const retryMaxMs = 500;
 /** A connection that lasted less than this is retried with growing pauses. */
 const stableMs = 1000;
-/** The pause after a refusal. */
+/** The pause after a rejected handshake or an untrusted certificate. */
 const rejectedMs = 4 * retryMaxMs;
 
 /**

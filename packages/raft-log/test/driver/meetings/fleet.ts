@@ -10,7 +10,7 @@ import { admitConfiguredNodes, readIdentity, takeOver } from '../../../src/offli
 import { Cluster, TestMachine } from '../cluster.ts';
 
 export const machines: readonly string[] = ['a', 'b', 'c', 'd', 'e'];
-/** No configuration has the address of this machine. */
+/** The machine on which an operator tries out a restore beside production. No configuration has its address. */
 export const rehearsalMachine = 'r';
 
 const port = 7000;
@@ -233,13 +233,14 @@ export class Fleet {
     for (const name of this.cluster.names.filter((one) => this.isRunning(one))) {
       const { failure } = this.cluster.member(name);
       const yields = failure instanceof OutdatedDataError && this.mayYield.has(name);
-      if (failure !== null) this.require(`only an addition ends a node (${name}: ${failure.stack})`, yields);
+      if (failure !== null) this.require(`a node exits only to set outdated data aside after 'members add' (${name}: ${failure.stack})`, yields);
       const { clusterId = null, leading, removed, gate, site } = this.status(name) ?? {};
       if (clusterId === null) continue;
       if (leading === true) this.served.add(clusterId);
-      if (removed === true) this.require(`no member is told that it is out (${name})`, !this.members.includes(name));
-      if (gate !== undefined) this.require('a node that has served is never closed', !this.served.has(clusterId));
-      this.require('a restore replaces nobody', site?.isReplaced !== true);
+      if (removed === true) this.require(`no current member believes that it was removed (${name})`, !this.members.includes(name));
+      // `gate` is set while a restored node serves nobody, because another restored node may serve instead.
+      if (gate !== undefined) this.require('a restored node never stops serving once its cluster has had a leader', !this.served.has(clusterId));
+      this.require('a restore, unlike a takeover, marks no node as replaced', site?.isReplaced !== true);
     }
   }
 }
