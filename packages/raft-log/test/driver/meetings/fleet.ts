@@ -233,13 +233,22 @@ export class Fleet {
     for (const name of this.cluster.names.filter((one) => this.isRunning(one))) {
       const { failure } = this.cluster.member(name);
       const yields = failure instanceof OutdatedDataError && this.mayYield.has(name);
-      if (failure !== null) this.require(`a node exits only to set outdated data aside after 'members add' (${name}: ${failure.stack})`, yields);
+      if (failure !== null)
+        this.require(
+          `a node exits only to set outdated data aside after 'members add' (${name}: ${failure.stack})`,
+          yields,
+        );
       const { clusterId = null, leading, removed, gate, site } = this.status(name) ?? {};
       if (clusterId === null) continue;
       if (leading === true) this.served.add(clusterId);
-      if (removed === true) this.require(`no current member believes that it was removed (${name})`, !this.members.includes(name));
+      if (removed === true)
+        this.require(`no current member believes that it was removed (${name})`, !this.members.includes(name));
       // `gate` is set while a restored node serves nobody, because another restored node may serve instead.
-      if (gate !== undefined) this.require('a restored node never stops serving once its cluster has had a leader', !this.served.has(clusterId));
+      if (gate !== undefined)
+        this.require(
+          'a restored node never stops serving once its cluster has had a leader',
+          !this.served.has(clusterId),
+        );
       this.require('a restore, unlike a takeover, marks no node as replaced', site?.isReplaced !== true);
     }
   }
