@@ -9,16 +9,17 @@ import { Option, print, wholeNumber } from '../shared/command-line.ts';
 import { buildRevision } from '../shared/revisions.ts';
 import { median } from '../shared/statistics.ts';
 
-const names = Object.keys(everydayLoads(lockstepDialect));
+const names = Object.keys(everydayLoads(lockstepDialect)).filter((name) => name !== 'queue');
 const command = measurement(
   'everyday',
   `4 producers have 100 open receipts each, and 4 consumers acknowledge each message of 256 bytes. All are at the master.
-The loads and the brokers take turns. The figure is the CPU time of all nodes for one SEND and all that follows from it.`,
+The figure is the CPU time of all nodes for one SEND and all that follows from it. The loads and the brokers take turns.
+A run of the plain queue precedes each run of another load, so that a change in the machine's speed hardly affects their ratio.`,
 )
   .addOption(new Option('--only <names...>', 'the loads beside the plain queue').choices(names).default(names))
   .option('--nodes <n>', 'nodes of each broker', wholeNumber, 1)
   .option('--runs <n>', 'runs of each load, after one to warm up', wholeNumber, 5)
-  .option('--seconds <n>', 'duration of a run', wholeNumber, 2)
+  .option('--seconds <n>', 'duration of a run', wholeNumber, 1)
   .option('--base <revision>', 'also measure this revision')
   .option('--rabbitmq', 'also measure RabbitMQ, with quorum queues', false)
   .parse();
@@ -36,6 +37,22 @@ interface Trial {
   readonly system: System;
   readonly clients: EverydayClients;
   readonly microseconds: number[];
+  /** For each run, its CPU time divided by that of the plain queue just before. */
+  readonly ratios: number[];
+}
+
+/** Runs the load once, and returns the microseconds of CPU time for a SEND. */
+async function measureRun({ system, clients }: Trial): Promise<number> {
+  const before = await cpuSeconds(system);
+  const sends = await clients.run(seconds);
+  return (((await cpuSeconds(system)) - before) * 1e6) / sends;
+}
+
+function formatResult({ name, system, microseconds, ratios }: Trial): string {
+  const cost = `${name}, ${system.name}: ${median(microseconds).toFixed(1)} µs`;
+  if (ratios.length === 0) return cost;
+  const all = ratios.map((ratio) => ratio.toFixed(2)).join(' ');
+  return `${cost}, ${median(ratios).toFixed(2)} times the queue (${all})`;
 }
 
 const systems: System[] = [];
@@ -52,23 +69,22 @@ try {
         system,
         clients: await EverydayClients.connect(stompPort, system.dialect, load),
         microseconds: [],
+        ratios: [],
       });
     }
   }
   for (let run = 0; run <= runs; run++) {
-    for (const { system, clients, microseconds } of trials) {
-      const before = await cpuSeconds(system);
-      const sends = await clients.run(seconds);
-      if (run > 0) microseconds.push((((await cpuSeconds(system)) - before) * 1e6) / sends);
+    for (const trial of trials.filter(({ name }) => name !== 'queue')) {
+      const queue = trials.find(({ name, system }) => name === 'queue' && system === trial.system)!;
+      const queueMicroseconds = await measureRun(queue);
+      const microseconds = await measureRun(trial);
+      if (run === 0) continue;
+      queue.microseconds.push(queueMicroseconds);
+      trial.microseconds.push(microseconds);
+      trial.ratios.push(microseconds / queueMicroseconds);
     }
   }
-  for (const { name, system, microseconds } of trials) {
-    const ratio = median(microseconds) / median(trials.find((trial) => trial.system === system)!.microseconds);
-    const all = microseconds.map((one) => one.toFixed(1)).join(' ');
-    print(
-      `${name}, ${system.name}: ${median(microseconds).toFixed(1)} µs, ${ratio.toFixed(2)} times the queue (${all})`,
-    );
-  }
+  for (const trial of trials) print(formatResult(trial));
 } finally {
   for (const { clients } of trials) clients.close();
   for (const system of systems) await system.stop();
