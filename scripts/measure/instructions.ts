@@ -34,7 +34,7 @@ const [before, after] = await Promise.all([countInstructions(baseBuild), countIn
 
 const table = new Table(
   [
-    ['load', 22],
+    ['load', 26],
     [baseName, 10],
     ['working tree', 0],
     ['change', 8],
