@@ -233,9 +233,16 @@ class BoundsTrial {
       })?.name;
     const peer = await this.#connect(host);
     const error = await this.#callers.ask(peer, 'SUBSCRIBE', { id: '1', destination: '/queue/>' });
-    if (!(await this.#callers.until(peer, () => findLeft() === undefined, 5000)))
+    const waitMs = 5000 + Math.max(0, ...filled.map(({ name, list }) => this.#rateLimitedMs(name, list.length)));
+    if (!(await this.#callers.until(peer, () => findLeft() === undefined, waitMs)))
       this.#report('workers can drain an ordinary queue', error ?? 'messages stay', plainName(findLeft()!));
     peer.close();
+  }
+
+  /** The time that the queue's `rateLimit` prescribes for this many deliveries; 0: it has no such limit. */
+  #rateLimitedMs(queue: string, deliveries: number): number {
+    const { rateLimit, rateLimitPeriod } = this.#scene.nodes('paris')[0]!.broker.edge.policyOf(queue);
+    return Math.ceil(deliveries / rateLimit) * rateLimitPeriod;
   }
 
   #connect(host: string): Promise<LawPeer> {
