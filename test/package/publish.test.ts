@@ -11,7 +11,7 @@ import { promisify } from 'node:util';
 import t from 'tap';
 import { parse } from 'yaml';
 
-import { root, runCommand } from './run-command.ts';
+import { findNpm, root, runCommand } from './run-command.ts';
 
 // The suite's runner limits the time of this file.
 t.setTimeout(0);
@@ -46,7 +46,7 @@ t.test('a release checks that npm trusts it, and publishes without a stored toke
   const cwd = t.testdir({ package: { 'package.json': JSON.stringify({ name, version }) } });
   await runCommand(['tar', 'czf', 'package.tgz', 'package'], { cwd });
   // Node.js 20 comes with an older npm than the workflow has.
-  const npm = await runCommand(['npx', '--yes', '--package=npm@11', '--call', 'command -v npm'], { cwd });
+  const npm = await findNpm(cwd);
   const env = {
     PATH: `${dirname(npm)}:${process.env['PATH']}`,
     HOME: cwd,

@@ -8,8 +8,10 @@ import type { ReleasedVersion } from '../harness/released-build.ts';
 
 export const root: string = join(import.meta.dirname, '../../..');
 
-/** The command for an npm that runs on all supported versions of Node.js, whichever npm the machine has. */
-export const npm: readonly string[] = ['npx', '--yes', 'npm@11'];
+/** This npm runs on all supported versions of Node.js. */
+const npmPackage = 'npm@11';
+/** The command for npm, whichever npm the machine has. */
+export const npm: readonly string[] = ['npx', '--yes', npmPackage];
 
 /** Variables of the script that runs the tests, which would change what package managers do. */
 const ofThisRun =
@@ -53,6 +55,11 @@ export function findNode(major: string): string {
   if (process.versions.node.startsWith(`${major}.`)) return process.execPath;
   const command = ['-u', 'NODE_OPTIONS', 'npx', '--yes', `node@${major}`, '-p', 'process.execPath'];
   return execFileSync('env', command, { encoding: 'utf8', env: freshEnvironment() }).trim();
+}
+
+/** Returns the path of the program that `npm` runs, for a test that needs it in its `PATH`. */
+export async function findNpm(cwd: string): Promise<string> {
+  return (await runCommand(['npx', '--yes', `--package=${npmPackage}`, '--call', 'command -v npm'], { cwd })).trim();
 }
 
 /** Packs the package of a clone into the directory, and returns the path of the tarball. */

@@ -1,5 +1,5 @@
 import { copyFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
 
 import { parse } from 'yaml';
@@ -10,7 +10,7 @@ import { printed, printedBlock } from '../../harness/manual.ts';
 import { PrivateHosts } from '../../harness/private-hosts.ts';
 import { Terminal } from '../../harness/terminal.ts';
 import { until } from '../../harness/until.ts';
-import { root } from '../run-command.ts';
+import { findNpm, root } from '../run-command.ts';
 
 type Settings = Record<string, unknown>;
 
@@ -59,16 +59,20 @@ export class Team {
   hash = '';
   /** The voter that is a witness at present. */
   witness: string | null = null;
+  /** The folder of an npm of a known version, which takes the place of the machine's. */
+  readonly #npmFolder: string;
   readonly #shells = new Map<string, Terminal>();
   #terminals = 0;
 
-  private constructor(hosts: PrivateHosts, tarball: string) {
+  private constructor(hosts: PrivateHosts, tarball: string, npmFolder: string) {
     this.hosts = hosts;
     this.tarball = tarball;
+    this.#npmFolder = npmFolder;
   }
 
   static async create(directory: string, tarball: string): Promise<Team> {
-    return new Team(await PrivateHosts.make(machines.map(hostOf), directory), tarball);
+    const npmFolder = dirname(await findNpm(directory));
+    return new Team(await PrivateHosts.make(machines.map(hostOf), directory), tarball, npmFolder);
   }
 
   /** Opens a further terminal, for a command that keeps running. Its user types the password, and agrees to each question. */
@@ -77,7 +81,8 @@ export class Team {
     terminal.answer(/(?:password|password or token|again): $/, `${password}\r`);
     terminal.answer(/\[y\/n\] \S*$/i, 'y\r');
     // Each host has its own /opt, but shares /usr with the machine.
-    await terminal.run(`export npm_config_prefix=/opt/npm npm_config_cache=/opt/cache PATH=/opt/npm/bin:$PATH npm_config_progress=false
+    await terminal.run(`export npm_config_prefix=/opt/npm npm_config_cache=/opt/cache npm_config_progress=false
+      export PATH=/opt/npm/bin:${this.#npmFolder}:$PATH
       export npm_config_audit=false npm_config_update_notifier=false
       unset NODE_OPTIONS
       export SERVICE_LOG=${this.#logOf(machine)}
