@@ -23,6 +23,7 @@ import {
 } from '@lockstep/test/chaos';
 import type { BrokenBuild, Nemesis, Scenario, System } from '@lockstep/test/chaos';
 import { buildReleased, newestRelease, SimRandom } from '@lockstep/test/harness';
+import type { ReleasedVersion } from '@lockstep/test/harness';
 
 import { commandOf, list, Option, positiveNumber, print, wholeNumber } from './shared/command-line.ts';
 
@@ -35,7 +36,7 @@ Faults: ${Object.keys(nemeses).join(', ')}. Faults for other brokers: ${Object.k
   .addOption(
     new Option('--scenario <name>', 'a scenario with fixed faults, instead of random faults')
       .choices(Object.keys(namedScenarios))
-      .conflicts(['seconds', 'nemesis', 'setup', 'peers', 'broken']),
+      .conflicts(['seconds', 'nemesis', 'setup', 'witness', 'peers', 'broken']),
   )
   .option('--seconds <n>', 'duration of the faults in each run, in seconds', positiveNumber, 60)
   .option('--runs <n>', 'number of runs, each with the next seed', positiveNumber, 1)
@@ -49,6 +50,7 @@ Faults: ${Object.keys(nemeses).join(', ')}. Faults for other brokers: ${Object.k
     ).choices(['plain', 'secured'] as const),
   )
   .option('--old', 'begin with a broker that is a year old; such runs have no fault `upgrade`', false)
+  .addOption(new Option('--witness', 'two nodes and a witness, instead of three nodes').default(false).conflicts('old'))
   .option('--pace <ms>', 'time between two messages of a producer, in milliseconds', positiveNumber, 50)
   .option(
     '--peers',
@@ -77,8 +79,9 @@ if (names.includes('clock') && !hasFakeTime())
 const needsNames = options.nemesis?.includes('lookups') === true;
 if (needsNames && options.setup === 'plain') program.error('error: the fault `lookups` needs --setup secured');
 for (const name of missingPackages()) print(`one of the clients is missing: install \`${name}\` to include it`);
+const upgradedReleases: readonly ReleasedVersion[] = options.witness ? [newestRelease] : [newestRelease, '0.2.0'];
 /** The versions with which runs begin, in turn. */
-const releases = names.includes('upgrade') && !options.old ? ([newestRelease, '0.2.0'] as const) : [];
+const releases = names.includes('upgrade') && !options.old ? upgradedReleases : [];
 // The first build takes some time.
 for (const version of releases) await buildReleased(version);
 
@@ -145,11 +148,18 @@ function lockstepJob(seed: number): Job {
   // go back to one.
   const upgrades = releases.length > 0 && (options.nemesis !== undefined || (!secured && seed % 4 === 0));
   const released = releases[Math.floor(seed / 4) % releases.length]!;
-  const setup = { hasFakeClocks: names.includes('clock'), edits: broken?.edits ?? [], secured, isOld: options.old };
+  const setup = {
+    hasFakeClocks: names.includes('clock'),
+    edits: broken?.edits ?? [],
+    secured,
+    isOld: options.old,
+    hasWitness: options.witness,
+  };
   const start = async (): ReturnType<typeof startLockstep> => startLockstep(upgrades ? { ...setup, released } : setup);
   const isPossible = (kind: string): boolean => (kind !== 'lookups' || secured) && (kind !== 'upgrade' || upgrades);
   const possible = Object.fromEntries(Object.entries(nemeses).filter(([kind]) => isPossible(kind)));
-  const name = ['Lockstep', ...(secured ? ['secured'] : []), ...(options.old ? ['a year old'] : [])].join(', ');
+  const traits = Object.entries({ secured, 'a year old': options.old, 'with a witness': options.witness });
+  const name = ['Lockstep', ...traits.filter(([, applies]) => applies).map(([trait]) => trait)].join(', ');
   return randomJob(name, seed, start, possible);
 }
 

@@ -19,6 +19,8 @@ export interface BrokerPlan {
   readonly links?: readonly (string | LinkPlan)[];
   /** The number of nodes. Default: 1. */
   readonly nodes?: number;
+  /** The id of the node that is a witness. */
+  readonly witness?: string | undefined;
   /** Additional settings in its configuration. */
   readonly settings?: Readonly<Record<string, unknown>>;
   /** Adds proxies that can cut the connections between its nodes. */
@@ -122,9 +124,10 @@ export class Network {
     const { name, nodes = 1, wired = false, secured = false, launch = {}, age } = plan;
     this.#plans.set(name, plan);
     const config = await this.#configOf(plan);
+    const flagsOf = async (id: string): Promise<readonly string[]> => (id === plan.witness ? ['--witness'] : []);
     this.#brokers.set(
       name,
-      await ProcessCluster.start({ nodes, config, flags: ['--broker', name], wired, secured, launch, age }),
+      await ProcessCluster.start({ nodes, config, flags: ['--broker', name], flagsOf, wired, secured, launch, age }),
     );
   }
 

@@ -209,6 +209,11 @@ export class ProcessCluster {
     return this.#wires;
   }
 
+  /** The nodes that have queues and serve clients: all but the witnesses. */
+  get fullNodes(): readonly ProcessNode[] {
+    return this.nodes.filter(({ flags }) => !flags.includes('--witness'));
+  }
+
   /** The certificate that clients must trust; undefined if they use no TLS. */
   get ca(): string | undefined {
     return this.secured?.coversClients === true ? this.secured.ca : undefined;

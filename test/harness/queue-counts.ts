@@ -27,7 +27,7 @@ export async function readQueueCounts(
   queues: readonly string[],
 ): Promise<readonly QueueCounts[]> {
   const all: QueueCounts[] = [];
-  for (const node of cluster.nodes) {
+  for (const node of cluster.fullNodes) {
     const own = await until(`the counts of node ${node.id}`, async () => {
       await lead(cluster, node);
       const answers = await Promise.all(queues.map(async (queue) => askOwn(cluster, node, queue)));

@@ -36,7 +36,7 @@ export async function silence(arena: Arena): Promise<string> {
     const node = await pickNode(arena);
     const victim = (await awaitMaster(system)) === node.id ? `the master ${node.id}` : node.id;
     if (hasLostNode()) return 'no silence, because a node has ended';
-    const healthy = system.nodes.filter((other) => other !== node).map(({ id }) => producerAt(id));
+    const healthy = system.places.filter((place) => place.node !== node.id).map((place) => producerAt(place.node));
     node.signal('SIGSTOP');
     const began = history.events.length;
     history.add({ type: 'silenceBegan', node: node.id, channel, producers: healthy, leaseMs });

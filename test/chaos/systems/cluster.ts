@@ -36,8 +36,8 @@ function dialectOf({ secured }: ProcessCluster): Dialect {
   return { ...lockstepDialect, connect, tls: secured };
 }
 
-function placesOf({ nodes }: ProcessCluster): readonly Place[] {
-  return nodes.map((node) => ({
+function placesOf({ fullNodes }: ProcessCluster): readonly Place[] {
+  return fullNodes.map((node) => ({
     node: node.id,
     port: node.stompPort,
     webSocketPort: node.wsPort,
@@ -62,7 +62,7 @@ function nodesOf(cluster: ProcessCluster): readonly SystemNode[] {
 /** What the running nodes report of these queues, and of the durable subscriptions of these topics. */
 async function findLeftovers(cluster: ProcessCluster, destinations: readonly string[]): Promise<readonly string[]> {
   const answers = await Promise.all(
-    cluster.nodes
+    cluster.fullNodes
       .filter((node) => node.process !== null)
       .map(async (node) => {
         const answer = await cluster.ask(node, '/api/v1/queues').catch(() => null);

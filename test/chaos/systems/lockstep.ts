@@ -51,6 +51,8 @@ export interface LockstepOptions {
   readonly released?: ReleasedVersion;
   /** The three nodes begin as a broker that is a year old. Not with `released`. */
   readonly isOld?: boolean;
+  /** The third node is a witness. Not with `isOld`. */
+  readonly hasWitness?: boolean;
 }
 
 /** Debian's libfaketime; the system's loader replaces `$LIB`. */
@@ -61,6 +63,7 @@ const diskWorker = new URL('../nemeses/disk-worker.js', import.meta.url).href;
 export async function startLockstep(options: LockstepOptions = {}): Promise<LockstepSystem> {
   const { edits = [], hasFakeClocks = false, secured = false, released } = options;
   const age = options.isOld === true ? yearOld : null;
+  const witness = options.hasWitness === true ? 'c' : undefined;
   const build = released === undefined ? null : await buildReleased(released);
   const faults = await mkdtemp(join(tmpdir(), 'chaos-faults-'));
   const launch = (id: string): Launch => {
@@ -84,7 +87,7 @@ export async function startLockstep(options: LockstepOptions = {}): Promise<Lock
   };
   const network = await Network.start([
     { name: 'far', settings, secured, age: null },
-    { name: 'near', nodes: 3, wired: true, links: ['far'], settings, secured, launch, age },
+    { name: 'near', nodes: 3, witness, wired: true, links: ['far'], settings, secured, launch, age },
   ]);
   const cluster = network.broker('near');
   const far = network.broker('far');
@@ -107,7 +110,7 @@ export async function startLockstep(options: LockstepOptions = {}): Promise<Lock
     leftovers: async () => {
       for (const broker of [cluster, far]) {
         const survivors = broker === cluster ? (age?.survivors ?? 0) : 0;
-        for (const node of broker.nodes) {
+        for (const node of broker.fullNodes) {
           if (!(await hasNone(broker, node, survivors)))
             return [`node ${node.id} in ${broker.directory} does not have exactly the messages that must stay`];
         }
