@@ -4,7 +4,13 @@ const room = '/topic/room.lobby';
 const [status, list, form, button] = ['[role=status]', 'ol', 'form', 'button'].map((css) =>
   document.querySelector(css),
 );
-const show = (text) => (list.appendChild(document.createElement('li')).textContent = text);
+
+// The browser lays out the list after each change, so lines are added in batches.
+const batch = document.createDocumentFragment();
+function show(text) {
+  if (!batch.hasChildNodes()) setTimeout(() => list.append(batch), 100);
+  batch.appendChild(document.createElement('li')).textContent = text;
+}
 
 // Other programs can send anything to the room, and an error here would end the loop below on every page.
 function describe(message) {
@@ -34,7 +40,7 @@ try {
   button.disabled = false;
 
   // The history, then new messages: each once and in order, also through a fail-over.
-  for await (const message of await client.read(room, { from: 'first' })) {
+  for await (const message of await client.read(room, { from: 'first', prefetch: 1000 })) {
     if (message.gap) show('Some messages are no longer stored.');
     show(describe(message));
   }

@@ -1,4 +1,5 @@
-// Serves the chat page. The room needs a policy: lockstep policies set '/topic/room.>' retainFor=1h
+// Serves the chat page. The room needs a policy, which also limits the history that each page loads:
+// lockstep policies set '/topic/room.>' retainFor=1h retain=1000
 import { readFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
 

@@ -154,6 +154,18 @@ t.test('the chat page shows messages of any form, and goes on', async (t) => {
   t.same(await page.evaluate(lastLines), ['plain text', 'null', 'ann: still here']);
 });
 
+t.test('the chat page adds a burst of messages in batches', async (t) => {
+  await page.evaluate(`var changes = 0;
+    new MutationObserver((records) => (changes += records.length)).observe(document.querySelector('ol'), { childList: true });`);
+  const burst = Array.from({ length: 100 }, (_, i) => `line ${i + 1}`);
+  await using friend = await connect(tcpUri);
+  await friend.sendAll('/topic/room.lobby', burst);
+  const lastLines = "[...document.querySelectorAll('li')].slice(-100).map((li) => li.textContent)";
+  await pageShows(`${lastLines}.includes('line 100')`);
+  t.same(await page.evaluate(lastLines), burst);
+  t.equal(await page.evaluate('changes < 100'), true);
+});
+
 t.test('a corrected invoice replaces the first one', async (t) => {
   const file = join(folder, 'invoices/500.txt');
   await call('/invoices/500', ['tea']);
