@@ -1,6 +1,5 @@
 // Writes invoices into the folder `invoices`, adds them up, and answers questions for prices. Start as many workers as you like.
 import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
-import { setTimeout } from 'node:timers/promises';
 
 import { connect } from 'lockstep/client';
 
@@ -27,15 +26,24 @@ async function readTotal(number) {
   return /(\d+) €\n$/.exec(text)?.[1];
 }
 
-// A long job: it waits for invoices that are not written yet. The signal ends that wait.
+// A statement waits for a missing invoice in its queue, because it would take the place of other jobs in the worker.
+// The pauses grow with its age, and it fails after an hour.
+function waitForInvoice(job, number) {
+  const ageMs = Date.now() - Number(job.headers.get('timestamp'));
+  if (ageMs > 3_600_000) return job.nack({ requeue: false, error: `there is no invoice ${number}` });
+  return job.postpone(1000 + ageMs / 10);
+}
+
+// A long job: it reports its progress, and stops when it is cancelled.
 async function makeStatement(job) {
   const { numbers } = job.json();
   console.log(`statement of ${numbers.join(', ')}`);
   let euros = 0;
   for (const [index, number] of numbers.entries()) {
     job.progress({ found: index, of: numbers.length });
-    let total;
-    while ((total = await readTotal(number)) === undefined) await setTimeout(100, null, { signal: job.signal });
+    const total = await readTotal(number);
+    job.signal.throwIfAborted();
+    if (total === undefined) return waitForInvoice(job, number);
     euros += Number(total);
   }
   return { euros };

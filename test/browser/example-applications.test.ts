@@ -1,7 +1,8 @@
 /** Runs `examples/job-service` and `examples/chat` with the packed package, while nodes are killed. */
-import { spawn } from 'node:child_process';
+import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { open } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
@@ -77,6 +78,13 @@ async function call(path: string, items?: readonly string[]): Promise<[number, u
   );
   return [response.status, await response.json()];
 }
+
+async function ask(url: string, method: string, body?: unknown): Promise<JobStatus & { id: string }> {
+  return (await fetch(url, { method, body: JSON.stringify(body) ?? null })).json() as never;
+}
+
+const reach = (url: string, pattern: RegExp): Promise<unknown> =>
+  until(String(pattern), async () => pattern.test(JSON.stringify(await ask(url, 'GET'))));
 
 t.test('the module for browsers is small, needs nothing of Node.js, and is what bundlers find', async (t) => {
   const module = readFileSync(join(installed, 'build/browser/client.js'), 'utf8');
@@ -164,6 +172,23 @@ t.test('the chat page adds a burst of messages in batches', async (t) => {
   await pageShows(`${lastLines}.includes('line 100')`);
   t.same(await page.evaluate(lastLines), burst);
   t.equal(await page.evaluate('changes < 100'), true);
+});
+
+t.test('statements that wait for invoices hold up no other statement, and fail after an hour', async (t) => {
+  await using client = await connect(tcpUri);
+  const submit = (number: number, headers = {}) =>
+    client.submit('/queue/statements', { numbers: [number] }, { headers });
+  const waiting = await Promise.all(Array.from({ length: 10 }, (_, i) => submit(8000 + i)));
+  await call('/invoices/600', ['tea']);
+  const other = await submit(600);
+  await reach(`${apiUrl}/statements/${other.id}`, /"done"/);
+  t.same(await other.result(), { euros: 3 });
+  t.same(await Promise.all(waiting.map((job) => job.cancel())), Array(10).fill(true));
+
+  await t.rejects((await submit(8000, { timestamp: 1 })).result(), { message: 'there is no invoice 8000' });
+  const { value: deadLetter } = await (await client.subscribe('/queue/ActiveMQ.DLQ')).next();
+  t.same(deadLetter?.json(), { numbers: [8000] });
+  await deadLetter?.ack();
 });
 
 t.test('a corrected invoice replaces the first one', async (t) => {
@@ -277,14 +302,13 @@ t.test('handles and the schedule outlive kill -9 of a worker and of the master',
   await cluster.connected();
   const [first, front, back] = [start('worker.js', tcpUri), start('api.js', tcpUri), start('api.js', tcpUri)];
   const [frontUrl, backUrl] = [await front.url(), await back.url()];
-  const ask = async (url: string, method: string, body?: unknown): Promise<JobStatus & { id: string }> =>
-    (await fetch(url, { method, body: JSON.stringify(body) ?? null })).json() as never;
   /** One instance of the API adds the job, and the other instance follows the job's progress. */
   const add = async (...numbers: number[]): Promise<string> =>
     `${backUrl}/statements/${(await ask(`${frontUrl}/statements`, 'POST', numbers)).id}`;
-  const reach = (url: string, pattern: RegExp): Promise<unknown> =>
-    until(String(pattern), async () => pattern.test(JSON.stringify(await ask(url, 'GET'))));
-  // A statement runs until its invoices exist, so the test decides when it ends.
+  // A statement that reads this invoice runs until the test closes the pipe.
+  const slowInvoice = join(folder, 'invoices/9001.txt');
+  execFileSync('mkfifo', [slowInvoice]);
+  const pipe = await open(slowInvoice, 'r+');
   const [early, long, endless, last] = [await add(1), await add(1, 9001), await add(9002), await add(9003)];
   await reach(early, /"done"/);
   await reach(long, /"running".*"found":1/);
@@ -294,6 +318,8 @@ t.test('handles and the schedule outlive kill -9 of a worker and of the master',
   await until('the repetition', () => second.count('statement of 1, 9001') > 0);
   const victim = await cluster.settled();
   await cluster.kill(victim);
+  rmSync(slowInvoice);
+  await pipe.close();
   await ask(`${frontUrl}/invoices/9001`, 'PUT', ['tea']);
   await reach(long, /"done"/);
   await using client = await connect(tcpUri);
@@ -304,9 +330,8 @@ t.test('handles and the schedule outlive kill -9 of a worker and of the master',
   const { adminPort } = await cluster.master(victim);
   const admin = async (path: string): Promise<unknown> =>
     (await fetch(`http://127.0.0.1:${adminPort}/api/v1/${path}`)).json();
-  // The handler of the endless statement (9002) never ends by itself, so only the abort removes its job. The job of the
-  // last statement (9003) stays in the queue.
-  await until('the abort', async () => {
+  // The invoices 9002 and 9003 never come, so only the cancelled statement leaves the queue.
+  await until('the removal', async () => {
     const left = JSON.stringify(await admin('queues/statements/messages'));
     return left.includes('[9003]') && !left.includes('[9002]');
   });
