@@ -2,12 +2,16 @@
 // curl http://127.0.0.1:3000/prices/tea
 // curl -d '[1,2]' http://127.0.0.1:3000/statements
 // curl http://127.0.0.1:3000/statements/ID (with -X DELETE, it cancels the job)
+import { createHash } from 'node:crypto';
+import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { json } from 'node:stream/consumers';
 
 import { connect, HandlerError } from 'lockstep/client';
 
 const { BROKER = 'failover:(tcp://127.0.0.1:61613,tcp://127.0.0.1:61623,tcp://127.0.0.1:61633)' } = process.env;
+// Longer than the 20 s in which the client notices a silent node, and shorter than the 30 s that Kubernetes allows for a stop.
+const limitMs = Number(process.env.LIMIT_MS ?? 25_000);
 const client = await connect(BROKER, {
   onConnected: (node) => console.log(`connected to ${node}`),
   // A client that has given up, as after a change of its passcode, refuses every call. Only a restart helps.
@@ -18,11 +22,14 @@ const client = await connect(BROKER, {
   },
 });
 
-async function addStatement(request) {
+async function addStatement(request, signal) {
   const numbers = await json(request).catch(() => null);
   if (!Array.isArray(numbers) || !numbers.every(Number.isInteger))
     return [400, { error: 'the body must be a list of invoice numbers in JSON' }];
-  const { id } = await client.submit('/queue/statements', { numbers });
+  // A job can be stored although its caller gets a 503. With a key, a retry gets the id of that job while it waits or runs.
+  // A later retry makes the statement again, which is harmless, because a statement only reads.
+  const key = createHash('sha256').update(numbers.join()).digest('hex');
+  const { id } = await client.submit('/queue/statements', { numbers }, { key, signal });
   return [202, { id }];
 }
 
@@ -34,8 +41,8 @@ async function showStatement(id, cancels) {
   return [200, await job.status()];
 }
 
-async function answer(request) {
-  if (request.method === 'POST' && request.url === '/statements') return addStatement(request);
+async function answer(request, signal) {
+  if (request.method === 'POST' && request.url === '/statements') return addStatement(request, signal);
   const [, id] = /^(?:GET|DELETE) \/statements\/(.+)$/.exec(`${request.method} ${request.url}`) ?? [];
   if (id !== undefined) return showStatement(id, request.method === 'DELETE');
   const [, number] = /^PUT \/invoices\/(\d+)$/.exec(`${request.method} ${request.url}`) ?? [];
@@ -43,18 +50,21 @@ async function answer(request) {
     const items = await json(request).catch(() => null);
     if (!Array.isArray(items)) return [400, { error: 'the body must be a list of items in JSON' }];
     // The last PUT counts: its job replaces an earlier one that waits, and follows one that runs.
-    const options = { key: number, ifExists: 'replace', headers: { JMSXGroupID: number } };
+    const options = { key: number, ifExists: 'replace', headers: { JMSXGroupID: number }, signal };
     await client.send('/queue/invoices', { number, items }, options);
     return [202, { number }];
   }
   const [, item] = /^GET \/prices\/(\w+)$/.exec(`${request.method} ${request.url}`) ?? [];
   if (item === undefined) return [404, { error: 'use PUT /invoices/NUMBER, GET /prices/ITEM or POST /statements' }];
-  const reply = await client.request('/queue/prices', { item }, { timeoutMs: 60_000 });
+  const reply = await client.request('/queue/prices', { item }, { timeoutMs: limitMs });
   return [200, reply.json()];
 }
 
 const server = createServer((request, response) => {
-  void answer(request)
+  // Without a broker, the client's calls wait. The signal withdraws a job that is not sent yet.
+  const signal = AbortSignal.timeout(limitMs);
+  const tooLate = once(signal, 'abort').then(() => [503, { error: 'no answer in time, try again' }]);
+  void Promise.race([answer(request, signal), tooLate])
     .catch((error) => [error instanceof HandlerError ? 404 : 503, { error: error.message }])
     .then(([status, body]) => {
       // `server.close` waits for connections that are in use, and a proxy would go on using this one.

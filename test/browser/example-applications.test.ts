@@ -43,8 +43,8 @@ const uriOf = (address: (node: ProcessNode) => string): string =>
   `failover:(${[own, third, firstMaster].map(address).join(',')})?randomize=false`;
 const [tcpUri, wsUri] = [uriOf((node) => cluster.uriOf(node)), uriOf(({ wsPort }) => `ws://127.0.0.1:${wsPort}`)];
 
-function start(file: string, broker: string) {
-  const env = { ...freshEnvironment(), BROKER: broker, PORT: '0', COUNT_MS: '500' };
+function start(file: string, broker: string, limitMs = 600_000) {
+  const env = { ...freshEnvironment(), BROKER: broker, PORT: '0', COUNT_MS: '500', LIMIT_MS: String(limitMs) };
   const child = spawn('env', ['-u', 'NODE_OPTIONS', 'node', file], {
     cwd: folder,
     env,
@@ -172,6 +172,12 @@ t.test('the chat page adds a burst of messages in batches', async (t) => {
   await pageShows(`${lastLines}.includes('line 100')`);
   t.same(await page.evaluate(lastLines), burst);
   t.equal(await page.evaluate('changes < 100'), true);
+});
+
+t.test('a repeated POST makes no second statement', async (t) => {
+  const { id } = await ask(`${apiUrl}/statements`, 'POST', [7000]);
+  t.same(await ask(`${apiUrl}/statements`, 'POST', [7000]), { id });
+  await ask(`${apiUrl}/statements/${id}`, 'DELETE');
 });
 
 t.test('statements that wait for invoices hold up no other statement, and fail after an hour', async (t) => {
@@ -361,4 +367,23 @@ t.test('the API exits with an error and the chat page says so, when their client
   t.equal(await page.evaluate("document.querySelector('button').disabled"), true);
   await until('the reason', () => lonelyApi.count('stopped: ') > 0);
   t.same(await lonelyApi.ended, [1, null]);
+});
+
+t.test('while no broker runs, the API answers with 503, and can be stopped', async (t) => {
+  const node = cluster.nodes.find((one) => cluster.isRunning(one))!;
+  for (const other of cluster.nodes) if (!cluster.isRunning(other)) cluster.revive(other);
+  await cluster.settled();
+  const lonely = start('api.js', `failover:(${cluster.uriOf(node)})`, 100);
+  const url = await lonely.url();
+  await Promise.all(cluster.nodes.map((one) => cluster.kill(one)));
+  const calls = [
+    fetch(`${url}/statements`, { method: 'POST', body: '[1]' }),
+    fetch(`${url}/statements/1-none`),
+    fetch(`${url}/statements/1-none`, { method: 'DELETE' }),
+    fetch(`${url}/invoices/1`, { method: 'PUT', body: '[]' }),
+    fetch(`${url}/prices/tea`),
+  ];
+  const statuses = (await Promise.all(calls)).map(({ status }) => status);
+  t.same(statuses, [503, 503, 503, 503, 503]);
+  t.same(await lonely.stop(), [0, null]);
 });
