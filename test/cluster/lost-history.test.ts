@@ -138,4 +138,10 @@ t.test('a first site without its disks waits for the standby site, and loses not
   t.match(await lockstep(...restore), { stderr: /no history in common.*empty disks, add `--from-entry 1`/ });
   t.match(await lockstep(...restore, '--from-entry', '1'), { stdout: /^5 messages imported/ });
   t.same(bodiesOf((await read(d, 'new4')).slice(1)), ['old', ...numbered('new', 5)]);
+
+  for (const node of first) renameSync(node.data, `${node.data}-former`);
+  cluster.revive(a);
+  const add = ['members', 'add', `${a.id}=127.0.0.1:${a.peerPort}`, '--standby', ...admin(d)];
+  t.match(await lockstep(...add), { code: 0 });
+  t.notMatch(await untilStatus(a, 'is a standby of d'), 'aside', 'without its data, the node returns at once');
 });
