@@ -145,7 +145,12 @@ export const suites: readonly [Suite, ...Suite[]] = [
     // ActiveMQ runs too briefly to gain from Java's optimising compiler.
     env: { JDK_JAVA_OPTIONS: '-XX:TieredStopAtLevel=1 -XX:+UseSerialGC' },
   }),
-  processSuite('upgrade', inTest('upgrade'), { needs: ['releases'], slowest: inTest('upgrade') }),
+  processSuite('upgrade', inTest('upgrade'), {
+    needs: ['releases'],
+    slowest: inTest('upgrade'),
+    // In full length, a file takes about a minute for each released version.
+    fileSecondsMax: 3600,
+  }),
   processSuite('chaos', [...inTest('chaos'), ...loadTests], { slowest: inTest('chaos'), fileSecondsMax: 3600 }),
 
   // Only the nightly run has the remaining suites.
