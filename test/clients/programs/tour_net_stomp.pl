@@ -66,6 +66,16 @@ sub leave {
     $stomp->socket->close;
 }
 
+# Returns when the node accepts clients.
+sub await_service {
+    my ($port) = @_;
+    while (1) {
+        my $stomp = Net::Stomp->new({ hostname => '127.0.0.1', port => $port });
+        my $answer = $stomp->connect({ login => 'test', passcode => 'test', 'accept-version' => '1.1', host => 'test' });
+        return leave($stomp) if $answer;
+    }
+}
+
 sub left {
     my ($what, $count) = @_;
     my $stomp = session([ $ports[0] ]);
@@ -162,6 +172,8 @@ publish($last, queue_of('kept'), 'before');
 $last->subscribe({ destination => queue_of('wake'), id => 'w', ack => 'auto' });
 print "ready\n";
 check(!defined $last->receive_frame({ timeout => $patience }), "the client notices the end of the master");
+# If a node turns the library away during a long election, the library subscribes twice at the next one, and gets an ERROR.
+await_service($ports[1]);
 check(message($last)->body eq 'wake', 'the client has subscribed again');
 $last->subscribe({ destination => queue_of('kept'), id => 'k', ack => 'client-individual' });
 $frame = message($last);
