@@ -102,3 +102,29 @@ for (const [how, restoreFirst] of Object.entries(firstRestores))
     t.equal((await drill.restore(secondDisk)).error, null);
     t.same(await drill.take('/queue/q'), marked(['early', 'part', 'single', 'second']));
   });
+
+t.test('a subscription gets its messages although a cut-off master has another entry at its position', async (t) => {
+  const drill = new RestoreDrill({ sizes: [3, 0] });
+  const { sites } = drill;
+  await sites.open();
+  await drill.say(...sends('/queue/q', ['early']));
+  const cutOff = drill.master;
+  const { client, say } = await drill.connect(cutOff);
+  for (const { id } of sites.all) if (id !== cutOff.id) sites.world.wires.cut(cutOff.id, id);
+  say(sends('/queue/q', numbered('unconfirmed', 30)));
+  await sites.pass(50);
+  sites.kill(cutOff);
+  client.stop();
+  await drill.say(durable('s'));
+  await drill.say(...sends('/topic/news', ['in the backup']));
+  const backup = await drill.backUp();
+  await drill.say(...sends('/topic/news', ['on the disk']));
+  const disk = await drill.keepDisk(drill.master);
+  for (const machine of sites.all) sites.kill(machine);
+  sites.world.wires.healAll();
+
+  await drill.restoreInPlace(cutOff);
+  // The backup makes the subscription. That must not look as if a client had ended it and made it again.
+  for (const source of [backup, disk]) t.equal((await drill.restore(source)).error, null);
+  t.same(await drill.say(durable('s')), marked(['in the backup', 'on the disk']));
+});

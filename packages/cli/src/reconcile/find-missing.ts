@@ -45,6 +45,11 @@ export interface LogDifference {
   readonly unreadable: number;
   /** Whether the broker has had the declaration that the log makes at this position. */
   readonly hasHad: (position: number) => boolean;
+  /**
+   * Whether the broker's own log has the entry at this position. Even up to `shared` it may have another one, if the
+   * broker was restored from a master that was cut off.
+   */
+  readonly isOwn: (position: number) => boolean;
   /** An operator has asked for these messages, although the broker may have had them. */
   readonly isRequested?: boolean;
 }
@@ -141,6 +146,7 @@ export class MissingMessages {
     });
     const hasHad = (position: number): boolean =>
       [own, ...others].some((known) => known.has(entryIdAt(log.head, position)));
+    const isOwn = (position: number): boolean => own.has(entryIdAt(log.head, position));
     const runs = new MissedRuns(this.#broker, log, lineage, own, shared.position, interests);
     const had = { own, others, runs, imported, isExact };
     const { messages, unreadable, positions } = await this.#select(log, had, shared);
@@ -156,7 +162,7 @@ export class MissingMessages {
     const isComplete = unreadable.length + log.holes.length + log.abandoned.length === 0;
     if (isComplete) for (const older of inherited) this.#add(older);
     this.#add(extent);
-    return { log, shared: shared.position, messages, unreadable: unreadable.length, hasHad };
+    return { log, shared: shared.position, messages, unreadable: unreadable.length, hasHad, isOwn };
   }
 
   #add(extent: LogExtent): void {

@@ -251,7 +251,7 @@ export class ImportPlan {
 
   /** Plans the binding and the stream of a queue. Returns the reason if the queue gets no messages, otherwise null. */
   #declare(
-    { log: { replica }, shared, hasHad, isRequested = false }: LogDifference,
+    { log: { replica }, shared, hasHad, isOwn, isRequested = false }: LogDifference,
     queue: string,
     facts: BrokerQueueFacts,
   ): OmissionReason | null {
@@ -281,8 +281,7 @@ export class ImportPlan {
       // The subscription existed at the shared entry, but the broker's binding is younger than that entry. So a client
       // has ended the subscription at the broker and made it again, which has discarded the old messages. The exception
       // is a subscription that ends with its consumers: there the takeover has ended it, and no client has.
-      const isRemade =
-        binding.position <= shared && hasHad(binding.position) && (facts.binding?.position ?? 0) > shared;
+      const isRemade = isOwn(binding.position) && (facts.binding?.position ?? 0) > shared;
       if (isRemade && isDurableQueue(queue) && !endsWithConsumers(queue)) return 'ended';
       this.bindings.set(queue, present ?? old);
       // The broker deletes the binding of a topic's stream while the stream is empty, so the import always makes it.

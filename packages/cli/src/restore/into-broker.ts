@@ -178,5 +178,6 @@ async function findLacking(
   // ones, so the import displaces none of them.
   const { declarations } = log.replica.state;
   const own = [declarations.bindingOf(queue)?.position, declarations.streamOf(queue)?.position];
-  return { log, shared: 0, messages, unreadable, hasHad: (position) => !own.includes(position), isRequested: true };
+  const hasHad = (position: number): boolean => !own.includes(position);
+  return { log, shared: 0, messages, unreadable, hasHad, isOwn: () => false, isRequested: true };
 }
