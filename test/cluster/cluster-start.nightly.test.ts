@@ -118,6 +118,8 @@ t.test('a foreign node at the address of a member is refused, and both nodes log
   await cluster.kill(foreignNode);
   rmSync(foreignNode.data, { recursive: true });
 
+  // With a master, the node would join the broker at once.
+  await cluster.kill(master);
   cluster.revive(foreignNode, ['--members', own]);
   await waitForLog(foreignNode, /founds no broker, because node \w has the data of one/);
   await cluster.kill(foreignNode);
