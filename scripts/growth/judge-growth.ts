@@ -37,7 +37,7 @@ export function judgeGrowth(thing: Thing, growth: Growth): readonly string[] {
   limit('one more', 'ms', usual.oneMoreMs, tenfold.oneMoreMs, factor * usual.oneMoreMs);
   if (thing.limitedBy !== undefined || thing.lasts === 'gone') return findings;
   const { memory, account } = bytesForOne(growth);
-  if (!(memory <= 2 * account && account <= 2 * memory))
+  if (!(memory <= 2 * account && account - (thing.reservedBytes ?? 0) <= 2 * memory))
     findings.push(`each takes ${memory.toFixed(0)} bytes, and the account has ${account.toFixed(0)}`);
   return findings;
 }

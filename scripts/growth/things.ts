@@ -26,6 +26,8 @@ export interface Thing {
   readonly lasts: 'stored' | 'connected' | 'gone';
   /** The limit that bounds its memory, if the node's account leaves it out. */
   readonly limitedBy?: string;
+  /** The part of its account that is reserved for a state which it does not reach in the check. */
+  readonly reservedBytes?: number;
   /** The reason why one more thing costs more work when there are more of them. */
   readonly fansOut?: string;
 }
@@ -67,8 +69,10 @@ const messages = {
     frames: (i) => send('/queue/later', `AMQ_SCHEDULED_DELAY:${dayMs + i}`, `priority:${i % 10}`),
   },
   job: {
-    usual: 2000,
+    usual: 5000,
     lasts: 'stored',
+    // Most of `scheduleHeapBytes` is for a schedule that is due, and waits for a full queue.
+    reservedBytes: 96,
     frames: (i) =>
       send('/queue/later', `AMQ_SCHEDULED_DELAY:${dayMs + i}`, 'AMQ_SCHEDULED_PERIOD:1000', 'AMQ_SCHEDULED_REPEAT:5'),
   },
