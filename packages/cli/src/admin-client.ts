@@ -194,6 +194,12 @@ function connectionError(url: URL, error: NodeJS.ErrnoException): CommandError {
   return new CommandError(exitCodes.unreachable, `cannot connect to ${url.host}: ${hint}`, error);
 }
 
+/** For responses that name no reason. */
+const adviceByStatus: Readonly<Record<number, string>> = {
+  408: 'the request stalled on its way; check the network, and run the command again',
+  413: 'a proxy limits the size of requests (nginx: raise `client_max_body_size`)',
+};
+
 /** Converts a response that reports a failure into an error, whose `cause` is the HTTP status. */
 function responseError(url: URL, response: AdminResponse, answer: unknown): CommandError {
   const { reason, error } = (answer ?? {}) as ErrorAnswer;
@@ -204,10 +210,7 @@ function responseError(url: URL, response: AdminResponse, answer: unknown): Comm
       `${url.host} requires a login: ${remedy}${hasLogin(url) ? ` (${reason})` : ''}`,
     );
   }
-  const advice =
-    response.status === 413
-      ? 'a proxy limits the size of requests (nginx: raise `client_max_body_size`)'
-      : 'check that this is the admin port of a node';
+  const advice = adviceByStatus[response.status] ?? 'check that this is the admin port of a node';
   return new CommandError(
     exitCodes.failed,
     `${url.host}: ${reason ?? error ?? `it answered ${response.status}: ${advice}`}`,

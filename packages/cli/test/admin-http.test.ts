@@ -128,3 +128,11 @@ t.test('requests follow redirects, and the login stays at the address that the u
   await t.rejects(askAdmin(url, 'POST', '/302/other', {}), /it answered 302/);
   await t.rejects(askAdmin(url, 'GET', '/302/loop'), /it answered 302/);
 });
+
+t.test('an answer without a reason gets the advice for its status', async (t) => {
+  const proxy = createHttpServer((request, response) => response.writeHead(Number(request.url!.slice(1))).end());
+  const url = adminUrlOf({ admin: await addressOf(t, proxy) });
+  await t.rejects(askAdmin(url, 'GET', '/408'), /it answered 408: the request stalled/);
+  await t.rejects(askAdmin(url, 'GET', '/413'), /it answered 413: a proxy limits the size/);
+  await t.rejects(askAdmin(url, 'GET', '/404'), /it answered 404: check that this is the admin port/);
+});
