@@ -114,6 +114,19 @@ t.test('a message that a full queue refuses for its topic reaches nobody', async
   t.same(refusedSessions(bench.do(four, three)), ['four']);
 });
 
+t.test('a message keeps its room until it is applied, also if an unstored message enters the log first', async (t) => {
+  for (const isBatched of [false, true]) {
+    const bench = rejecting();
+    if (!isBatched) bench.broker.master!.storeTopicRun = (_node, _messages, from) => from;
+    bench.do(subscribe('s', 1, '/topic/unstored'), ...sends(topic, '12'));
+    const effects = bench.ask(send('0', '/topic/unstored', '0'), ...sends(topic, '3'));
+    t.equal(bench.log.commands.length - bench.applied, 2, 'both messages are proposed');
+    effects.push(...bench.apply(1), ...bench.do(...sends(topic, '4')));
+    t.same(refusedSessions(effects), ['4']);
+    t.same(depths(bench), ['other 3', 'q 3']);
+  }
+});
+
 t.test('a full queue refuses only the messages that it selects', async (t) => {
   const bench = rejecting('x');
   bench.do(...sends(queue, '123'));

@@ -4,7 +4,6 @@ import { fc, isShortRun } from '@lockstep/testkit';
 import t from 'tap';
 
 import type { DestinationPolicy, Message } from '../src/index.ts';
-import { commandType } from '../src/model/commands/format.ts';
 import { Bench, bodyOf, deliveries, everywhere, replies, send, subscribe } from './support/test-bench.ts';
 
 const collectors = [
@@ -44,13 +43,7 @@ t.test('topic messages that are stored together have the same effects as single 
         effects.push(...(turn.isApplied ? bench.do(...requests) : bench.ask(...requests)));
       }
       effects.push(...bench.rest());
-      const answers = replies(effects);
-      // A batch puts earlier unstored messages into the log before it asks for room, and so also if it is refused.
-      const isRefused = answers.some((answer) => answer.endsWith('queue-full'));
-      const log = bench.log.commands
-        .map(({ bytes }) => bytes)
-        .filter((bytes) => !isRefused || bytes[1] !== commandType.relayed);
-      return { log, replies: answers, deliveries: deliveries(effects) };
+      return { log: bench.log.commands, replies: replies(effects), deliveries: deliveries(effects) };
     };
     deepStrictEqual(play(true), play(false));
   });

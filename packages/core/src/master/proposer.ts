@@ -46,6 +46,16 @@ export class Proposer {
    * later commands.
    */
   propose(commands: readonly Uint8Array[], waitMs: number = 0): LogPosition | null {
+    const first = this.proposeAhead(commands, waitMs);
+    if (first !== null) this.#reservations.noteProposed(first, this.position);
+    return first;
+  }
+
+  /**
+   * Like `propose`, for commands that need no room and must precede the commands that were just admitted. The room of
+   * those stays reserved for the next proposal, unless the log refuses this one.
+   */
+  proposeAhead(commands: readonly Uint8Array[], waitMs: number = 0): LogPosition | null {
     const first = this.#log.propose(commands, waitMs);
     if (typeof first !== 'number') {
       this.#reservations.cancel();
@@ -54,7 +64,6 @@ export class Proposer {
     let bytes = 0;
     for (const command of commands) bytes += command.length;
     this.position = first + commands.length - 1;
-    this.#reservations.noteProposed(first, this.position);
     this.#inFlight.push({ position: this.position, bytes });
     this.#bytes += bytes;
     return first;

@@ -200,7 +200,7 @@ export class TopicDistribution {
     for (; this.#logged < this.#mustLog; this.#logged++) {
       const entry = this.#entry(this.#logged + 1);
       writeRelayed(out, entry.publication!);
-      const position = this.#ports.proposer.propose([out.view(0, out.length)]);
+      const position = this.#ports.proposer.proposeAhead([out.view(0, out.length)]);
       out.clear();
       if (position === null) return false;
       entry.publication = null;

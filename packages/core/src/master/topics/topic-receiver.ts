@@ -70,7 +70,7 @@ export class TopicReceiver {
     const mustWait = publisher.decidedCount < publisher.waiting.size || publisher.hasUnconfirmedRefusal;
     if (mustWait || !distribution.isConfirmed) return 0;
     const { batch, ids } = this.#collect(attachedNode, messages, from);
-    if (batch.commands.length === 0 || !distribution.logIncomplete() || !limits.admitAll(batch.commands)) return 0;
+    if (batch.commands.length === 0 || !limits.admitAll(batch.commands)) return 0;
     let completeWith = distribution.last;
     const first = distribution.storeAll(batch.commands);
     if (first === null) return 0;
