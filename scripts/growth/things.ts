@@ -71,7 +71,7 @@ const messages = {
   job: {
     usual: 5000,
     lasts: 'stored',
-    // Most of `scheduleHeapBytes` is for a schedule that is due, and waits for a full queue.
+    // A schedule takes about 50 bytes at rest, and 150 to 200 while it is due and waits for a full queue.
     reservedBytes: 96,
     frames: (i) =>
       send('/queue/later', `AMQ_SCHEDULED_DELAY:${dayMs + i}`, 'AMQ_SCHEDULED_PERIOD:1000', 'AMQ_SCHEDULED_REPEAT:5'),
