@@ -36,6 +36,8 @@ export interface QueueTrend {
 export interface BrokerHistoryPorts {
   readonly clock: Clock;
   readonly disk: Disk;
+  /** False: the journal needs the space that is left on the disk, so new samples stay in memory. */
+  readonly hasSpareDiskSpace: () => boolean;
   readonly requests: NodeRequests;
   readonly isMaster: () => boolean;
   readonly followQueues: () => QueueFeed;
@@ -163,10 +165,10 @@ export class BrokerHistory {
   }
 
   async #update(): Promise<void> {
-    const { clock, isMaster } = this.#ports;
+    const { clock, isMaster, hasSpareDiskSpace } = this.#ports;
     const pauseMs = await (isMaster() ? this.#takeSample() : this.#copySamples());
     if (this.#isStopped) return;
-    await (this.#fileWork = this.#store.save());
+    if (hasSpareDiskSpace()) await (this.#fileWork = this.#store.save());
     if (!this.#isStopped) this.#timer = clock.setTimer(pauseMs, () => void this.#update());
   }
 

@@ -20,12 +20,14 @@ class Nodes {
   /** Returns the queues at a time since the start. */
   queues: (seconds: number) => readonly NamedCounters[] = () => [];
   readonly generations = new Map<string, number>();
+  hasSpareDiskSpace = true;
 
   start(name: string): BrokerHistory {
     const { clock, disk } = this.world.host(name).start();
     const history = new BrokerHistory({
       clock,
       disk,
+      hasSpareDiskSpace: () => this.hasSpareDiskSpace,
       isMaster: () => this.network.master === name,
       followQueues: () => feedOf(() => this.queues(this.world.simulation.nowMs / 1000)),
       generationOf: (host) => this.generations.get(host) ?? 0,
@@ -85,6 +87,22 @@ t.test('the history has the last hour in detail, the last day in outline, and id
   t.same(history.ofQueue('old', dayMs), [], 'a queue that ended more than a day ago is forgotten');
   t.match(history.ofBroker(hourMs).at(-1), { messages: 7, receivedPerSecond: 0.5, deliveredPerSecond: 1 });
   t.equal(history.ofBroker(hourMs).length, 360);
+});
+
+t.test('samples take no disk space that the journal needs, and are saved when there is space again', async (t) => {
+  const nodes = new Nodes();
+  nodes.queues = (seconds) => [busy(seconds)];
+  const history = nodes.start('a');
+  const { device } = nodes.world.host('a');
+  await nodes.pass(65_000);
+  const saved = device.files;
+  nodes.hasSpareDiskSpace = false;
+  await nodes.pass(60_000);
+  t.same(device.files, saved);
+  t.equal(history.ofQueue('busy', dayMs).length, saved.length + 6, 'the charts go on');
+  nodes.hasSpareDiskSpace = true;
+  await nodes.pass(10_000);
+  t.equal(device.files.length, saved.length + 7);
 });
 
 t.test('the history outlives its master and a restart, and a node that returns fetches what it lacks', async (t) => {
