@@ -236,6 +236,23 @@ t.test('jobs that wait for a full destination hold back no others, and run in th
   t.equal(got(bench.do(subscribe('d', 1, '/queue/full'))), ['first', ...bodies].join(' '));
 });
 
+t.test('when a full disk has room again, waiting jobs write only what it can spare at a time', async (t) => {
+  let isDiskFull = false;
+  const room = { capacityBytes: mebibyte, spareBytes: 2500 };
+  const bench = new Bench({ sendsRefused: () => (isDiskFull ? 'the disk is full' : null), diskRoom: () => room });
+  const job = { schedule: { delayMs: 100, periodMs: hour, repeat: 1, cron: '' } };
+  const depthAfterWrite = (): number => {
+    bench.broker.master!.proposer.bytesAfter(Infinity);
+    bench.pass(1000);
+    return depthOf(bench, '/queue/q');
+  };
+  bench.do(...times(10, () => send('p', '/queue/q', 'x'.repeat(1000), job)));
+  isDiskFull = true;
+  t.equal(depthAfterWrite(), 0);
+  isDiskFull = false;
+  t.same(times(5, depthAfterWrite), [2, 4, 6, 8, 10]);
+});
+
 t.test('waiting jobs run although their records together exceed the cache', async (t) => {
   let limited: readonly string[] = [];
   const policyOf = (name: string) =>

@@ -76,6 +76,11 @@ export class Proposer {
     return this.propose([out.view(0, out.length)]);
   }
 
+  /** The size of the proposals that `bytesAfter` has not forgotten yet. */
+  get bytesInFlight(): number {
+    return this.#bytes;
+  }
+
   /** Forgets the proposals up to that position, and returns the size of the others. */
   bytesAfter(position: number): number {
     while (this.#bytes > 0 && this.#inFlight.peek()!.position <= position) this.#bytes -= this.#inFlight.shift()!.bytes;

@@ -162,7 +162,7 @@ export class Schedules implements ConsumerNode {
     const run = this.#runOf(position, record, dueMs);
     if (run === null) return false;
     const { command, line, isLast } = run;
-    const isNext = isWaiting || !this.#waiting.has(line);
+    const isNext = (isWaiting || !this.#waiting.has(line)) && this.#hasSpareDiskSpace();
     if (isNext && command !== null && limits.admitRun(command, queue.name, isLast ? [position] : []) === null) {
       if (!this.#propose(queue.name, position, command)) return false;
       if (isTopic(line)) this.#context.router.reportMissed();
@@ -170,6 +170,16 @@ export class Schedules implements ConsumerNode {
     else this.#waiting.add(line, { position, size, consumer: this.#consumers.get(queue.name)! });
     this.#cache.delete(position);
     return true;
+  }
+
+  /**
+   * The limits refuse a run only when the disk is known to be full, and the runs in flight are still written then. They
+   * must not use up the disk's reserve, as they could when all waiting schedules run at once.
+   */
+  #hasSpareDiskSpace(): boolean {
+    const { proposer, options } = this.#context;
+    const { capacityBytes, spareBytes } = options.diskRoom();
+    return capacityBytes === Infinity || proposer.bytesInFlight <= spareBytes;
   }
 
   /**
