@@ -1,5 +1,5 @@
 import { alignedDelay } from '@lockstep/kernel';
-import type { Clock, Logger, Timer } from '@lockstep/kernel';
+import type { Clock, DiskSpace, Logger, Timer } from '@lockstep/kernel';
 import { StoppedError, Throttle } from '../compaction/throttle.ts';
 import type { ReplicatedLogSettings } from '../replicated-log-options.ts';
 import type { ReservedDisk } from './reserved-disk.ts';
@@ -137,13 +137,14 @@ export class DiskLimits {
   async #check(): Promise<void> {
     const { disk, failed } = this.#ports;
     try {
-      const { totalBytes, freeBytes } = await disk.space();
-      this.usage = totalBytes === Infinity ? null : { ownBytes: this.#ports.ownBytes(), freeBytes, totalBytes };
+      let { totalBytes, freeBytes } = await this.#updateRoom();
       if (this.#stopped) return;
-      this.room = this.#roomOf(totalBytes, freeBytes);
       const isScarce = freeBytes < disk.reserveBytes * ampleFactor;
-      if (isScarce && (!disk.isAllocated || disk.isCompressible) && freeBytes >= disk.reserveBytes * allocateFactor)
+      if (isScarce && (!disk.isAllocated || disk.isCompressible) && freeBytes >= disk.reserveBytes * allocateFactor) {
         await this.#allocateReserve();
+        // With the reserve, a small disk may be above a limit again.
+        ({ totalBytes, freeBytes } = await this.#updateRoom());
+      }
       if (this.#stopped) return;
       if (isScarce && !disk.isAllocated) {
         // The log line names the free space that the reserve needs, because on a small disk this can be most of the
@@ -154,6 +155,14 @@ export class DiskLimits {
     } catch (error) {
       if (!(error instanceof StoppedError)) failed(error);
     }
+  }
+
+  async #updateRoom(): Promise<DiskSpace> {
+    const { disk, ownBytes } = this.#ports;
+    const { totalBytes, freeBytes } = await disk.space();
+    this.usage = totalBytes === Infinity ? null : { ownBytes: ownBytes(), freeBytes, totalBytes };
+    this.room = this.#roomOf(totalBytes, freeBytes);
+    return { totalBytes, freeBytes };
   }
 
   #roomOf(totalBytes: number, freeBytes: number): DiskRoom {

@@ -22,9 +22,10 @@ class Bench {
   disk!: ReservedDisk;
   limits!: DiskLimits;
 
-  async open(options: Partial<DiskLimitsOptions> = {}, capacityBlocks = 100): Promise<this> {
+  async open(options: Partial<DiskLimitsOptions> = {}, capacityBlocks = 100, takenBlocks = 0): Promise<this> {
     const { clock, disk } = this.process;
     disk.device.capacityBytes = capacityBlocks * block;
+    if (takenBlocks > 0) await this.world.simulation.run(() => this.#take(takenBlocks));
     const say = (text: string, logFields?: object): void => {
       this.lines.push(text);
       this.logFields.push(logFields);
@@ -102,6 +103,12 @@ t.test('the default limits are 80 % and 90 % of the file system, with a hysteres
     'the disk is more than 80 % full: producers are throttled',
     'disk space is available again: SENDs are accepted',
   ]);
+});
+
+t.test('a reserve that takes the disk above the hard limit lets no SEND in', async (t) => {
+  const bench = await new Bench().open({}, 100, 89);
+  t.ok(bench.disk.isAllocated);
+  t.same(bench.reportedPressures, ['hard']);
 });
 
 t.test('configured limits count only the node’s own files', async (t) => {
