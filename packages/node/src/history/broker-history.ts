@@ -36,8 +36,8 @@ export interface QueueTrend {
 export interface BrokerHistoryPorts {
   readonly clock: Clock;
   readonly disk: Disk;
-  /** False: the journal needs the space that is left on the disk, so new samples stay in memory. */
-  readonly hasSpareDiskSpace: () => boolean;
+  /** How much of the disk's free space the journal can spare. Samples that need more stay in memory. */
+  readonly spareDiskBytes: () => number;
   readonly requests: NodeRequests;
   readonly isMaster: () => boolean;
   readonly followQueues: () => QueueFeed;
@@ -165,10 +165,10 @@ export class BrokerHistory {
   }
 
   async #update(): Promise<void> {
-    const { clock, isMaster, hasSpareDiskSpace } = this.#ports;
+    const { clock, isMaster, spareDiskBytes } = this.#ports;
     const pauseMs = await (isMaster() ? this.#takeSample() : this.#copySamples());
     if (this.#isStopped) return;
-    if (hasSpareDiskSpace()) await (this.#fileWork = this.#store.save());
+    await (this.#fileWork = this.#store.save(spareDiskBytes()));
     if (!this.#isStopped) this.#timer = clock.setTimer(pauseMs, () => void this.#update());
   }
 

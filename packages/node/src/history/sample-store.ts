@@ -16,6 +16,8 @@ const outlineStepMs = 300_000;
 const keptMs = 24 * 3_600_000;
 /** Bounds the work of one `add`. Each call adds only one sample, so the merges keep up. */
 const mergesMax = 4;
+/** A file system allocates whole blocks, so a file takes up to this much more than its size. */
+const blockBytes = 4096;
 
 /**
  * Keeps the samples of a day in memory, and each of them in a file. Samples older than an hour are merged into steps of
@@ -69,11 +71,20 @@ export class SampleStore {
     while (samples.length > 1 && this.#bytes > this.#bytesMax) samples.shift();
   }
 
-  /** Makes the files equal to the samples. Calls must not overlap. */
-  async save(): Promise<void> {
+  /**
+   * Makes the files equal to the samples. New files take at most `spareBytes` of the disk, and the samples that do not
+   * fit wait for a later call. Calls must not overlap.
+   */
+  async save(spareBytes: number): Promise<void> {
     const wanted = new Map(this.#samples.map((sample) => [fileNameOf(sample), sample]));
     await unlessDiskFails(async () => {
-      for (const [name, sample] of wanted) if (!this.#files.has(name)) await this.#write(name, sample);
+      let leftBytes = spareBytes;
+      for (const [name, sample] of wanted) {
+        if (this.#files.has(name)) continue;
+        leftBytes -= sample.rows.byteLength + blockBytes;
+        if (leftBytes < 0) return;
+        await this.#write(name, sample);
+      }
     });
     for (const name of this.#files) {
       if (wanted.has(name)) continue;

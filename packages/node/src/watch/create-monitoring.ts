@@ -73,7 +73,7 @@ export function createMonitoring(parts: NodeParts, linking: NodeLinking, explain
   const history = new BrokerHistory({
     clock,
     disk: options.disk,
-    hasSpareDiskSpace: () => parts.log.disk.room.spareBytes > 0,
+    spareDiskBytes: () => parts.log.disk.room.spareBytes,
     requests,
     isMaster,
     followQueues: () => broker.status.followQueues(),

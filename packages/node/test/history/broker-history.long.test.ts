@@ -20,14 +20,14 @@ class Nodes {
   /** Returns the queues at a time since the start. */
   queues: (seconds: number) => readonly NamedCounters[] = () => [];
   readonly generations = new Map<string, number>();
-  hasSpareDiskSpace = true;
+  spareDiskBytes = Infinity;
 
   start(name: string): BrokerHistory {
     const { clock, disk } = this.world.host(name).start();
     const history = new BrokerHistory({
       clock,
       disk,
-      hasSpareDiskSpace: () => this.hasSpareDiskSpace,
+      spareDiskBytes: () => this.spareDiskBytes,
       isMaster: () => this.network.master === name,
       followQueues: () => feedOf(() => this.queues(this.world.simulation.nowMs / 1000)),
       generationOf: (host) => this.generations.get(host) ?? 0,
@@ -96,13 +96,16 @@ t.test('samples take no disk space that the journal needs, and are saved when th
   const { device } = nodes.world.host('a');
   await nodes.pass(65_000);
   const saved = device.files;
-  nodes.hasSpareDiskSpace = false;
+  nodes.spareDiskBytes = 0;
   await nodes.pass(60_000);
   t.same(device.files, saved);
   t.equal(history.ofQueue('busy', dayMs).length, saved.length + 6, 'the charts go on');
-  nodes.hasSpareDiskSpace = true;
+  nodes.spareDiskBytes = 10_000;
   await nodes.pass(10_000);
-  t.equal(device.files.length, saved.length + 7);
+  t.equal(device.files.length, saved.length + 2, 'only those that fit');
+  nodes.spareDiskBytes = Infinity;
+  await nodes.pass(10_000);
+  t.equal(device.files.length, saved.length + 8);
 });
 
 t.test('the history outlives its master and a restart, and a node that returns fetches what it lacks', async (t) => {
@@ -151,7 +154,7 @@ t.test(
     void (async () => {
       for (let toMs = 10_000; toMs <= 2 * hourMs; toMs += 10_000) {
         await runInTurns(clock, store.add({ fromMs: toMs - 10_000, toMs, isComplete: false, rows }));
-        await store.save();
+        await store.save(Infinity);
       }
       files = await disk.list('samples');
     })();
