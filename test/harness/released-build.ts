@@ -21,6 +21,7 @@ export const releasedCommits = {
   '0.6.0': '0c19151a04ddf70701ef2d7c4ab0e3b505ffb874',
   '0.7.0': '9e76bbc2f5a532d1133a02a0ae0dda88ea1ff9cc',
   '0.8.0': 'b623337f42b5a2d153a8c6c61a670137562a946b',
+  '0.9.0': '09eaa9cafdf56c115a715c5cb2083caf3e87c3cf',
 } as const;
 
 export type ReleasedVersion = keyof typeof releasedCommits;

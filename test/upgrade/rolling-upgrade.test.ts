@@ -28,6 +28,7 @@ const levels: Readonly<Record<ReleasedVersion, number>> = {
   '0.6.0': 7,
   '0.7.0': 8,
   '0.8.0': 9,
+  '0.9.0': 9,
 };
 const newestLevel = supportedLevels.max;
 /** A modest flow is enough, because each restart also meets a burst of messages and open transactions. */
