@@ -162,6 +162,11 @@ export function formatAddress(address: Address): string {
   return address.host.includes(':') ? `[${address.host}]:${address.port}` : `${address.host}:${address.port}`;
 }
 
+/** Tells an IPv4 or IPv6 address from a host name. */
+export function isIpAddress(host: string): boolean {
+  return /^\d+\.\d+\.\d+\.\d+$|:/.test(host);
+}
+
 /** Reached from this machine alone. A name other than `localhost` may point anywhere, so it does not count. */
 export function isLoopback(host: string): boolean {
   return host === 'localhost' || host === '::1' || /^127(?:\.\d{1,3}){3}$/.test(host);

@@ -47,6 +47,7 @@ class PeerNode {
         network,
         frameBytesMax: 100_000,
         bufferedBytesMax: 100_000,
+        detours: { recall: () => null, remember() {}, forget() {} },
         log: { ...silentLogger, warn: (text) => void this.warnings.push(text) },
         parseRecords: (bytes) => {
           this.parsed++;

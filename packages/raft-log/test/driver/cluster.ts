@@ -113,8 +113,9 @@ export class Cluster {
     for (const name of this.names) this.world.host(name);
   }
 
-  start(name: string, changes: Partial<ReplicatedLogOptions> = {}): Member {
-    const process = this.world.host(name).start();
+  /** `host`: the machine on which the member runs. Its configured address is always its name. */
+  start(name: string, changes: Partial<ReplicatedLogOptions> = {}, host: string = name): Member {
+    const process = this.world.host(host).start();
     const machine = new TestMachine();
     const lines: string[] = [];
     const say =
@@ -201,7 +202,8 @@ export class Cluster {
   }
 
   kill(name: string): void {
-    this.world.host(name).kill(this.member(name).process);
+    const { process } = this.member(name);
+    process.host.kill(process);
   }
 
   logText(): string {

@@ -4,6 +4,7 @@ import { SimWorld } from '@lockstep/testkit';
 import type { SimProcess } from '@lockstep/testkit';
 import t from 'tap';
 
+import { DetourFile } from '../../src/driver/peers/detour-file.ts';
 import type { PeerHello, LocalIdentity, MemberState } from '../../src/driver/peers/peer-hello.ts';
 import type { PeerMessage } from '../../src/driver/peers/messages.ts';
 import { PeerTransport } from '../../src/driver/peers/peer-transport.ts';
@@ -67,6 +68,7 @@ class TestPeer {
         random,
         network,
         log,
+        detours: new DetourFile(this.process.disk, clock, log),
         parseRecords: (bytes) => (bytes[0] === 0 ? null : [record(bytes.length)]),
         frameBytesMax: 4 * 1024 * 1024,
         bufferedBytesMax: 256 * 1024,

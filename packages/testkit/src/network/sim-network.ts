@@ -44,6 +44,8 @@ export class SimWires {
   giveUpMs = 15_000;
   /** How often a link has been repaired. */
   heals = 0;
+  /** Further names of hosts, as name servers return them. */
+  readonly aliases: Map<string, string> = new Map();
   readonly #simulation: Simulation;
   readonly #random: SimRandom;
   readonly #hosts = new Map<string, NetworkHost>();
@@ -155,7 +157,8 @@ export class SimWires {
 
   connect(owner: EventOwner, hostName: string, address: Address, timeoutMs: number): Promise<Connection> {
     const from = this.#host(hostName);
-    const to = OWN_HOSTS.has(address.host) || ANY_HOSTS.has(address.host) ? from : this.#hosts.get(address.host);
+    const name = this.aliases.get(address.host) ?? address.host;
+    const to = OWN_HOSTS.has(name) || ANY_HOSTS.has(name) ? from : this.#hosts.get(name);
     return new Promise((resolve, reject) => {
       let settled = false;
       const settle = (delayMs: number, act: () => void): void => {

@@ -11,6 +11,7 @@ import { recoveredConfiguration } from '../membership/founding-configuration.ts'
 import { MembershipDriver } from '../membership/membership-driver.ts';
 import { OperatorRequests } from '../membership/operator-requests.ts';
 import { RestoredMembers } from '../membership/restored-members.ts';
+import { DetourFile } from '../peers/detour-file.ts';
 import { isFromLeader, isMemberMessage, isRequestMessage } from '../peers/messages.ts';
 import type { Announce, MeaningfulMessage, RecordsMessage, SnapshotMessage } from '../peers/messages.ts';
 import type { ChannelKind, LocalIdentity, NodeCondition } from '../peers/peer-hello.ts';
@@ -71,6 +72,7 @@ export class Cluster {
   readonly #context: DriverContext;
   readonly #divergent: DivergentPeers;
   readonly #standbyLag: StandbyLag;
+  readonly #detours: DetourFile;
   readonly #greeter: Greeter;
   readonly #meetings: Meetings;
   readonly restoredMembers: RestoredMembers;
@@ -86,6 +88,7 @@ export class Cluster {
     const { options, settings, clock, log, members } = context;
     this.#context = context;
     this.#divergent = new DivergentPeers(context);
+    this.#detours = new DetourFile(options.disk, clock, log);
     this.#transferWait = new LeadershipTransferWait(options.node, clock, settings.electionMs);
     this.bootstrap = new ClusterBootstrap(context, this.#divergent, (standing) => {
       if (!context.isStopped) this.#connectLoop(startLoop(standing));
@@ -122,6 +125,7 @@ export class Cluster {
     const { identity, recovered } = storage;
     if (identity !== null) members.use(recoveredConfiguration(recovered, identity, options.members));
     await this.#readStandbyFiles();
+    await this.#detours.load();
     await this.site.begin();
     await this.gate.begin();
     this.#context.transport = await PeerTransport.open(
@@ -135,6 +139,7 @@ export class Cluster {
         log,
         local: () => this.localIdentity,
         peers: members.peers,
+        detours: this.#detours,
         parseRecords: recordParser(machine.formats),
         frameBytesMax: settings.payloadBytesMax + settings.appendBytesMax + envelopeBytesMax,
         bufferedBytesMax: settings.peerBufferedBytesMax,
@@ -194,6 +199,7 @@ export class Cluster {
     this.requests.stop(isReopening);
     await this.#context.transport?.close();
     await this.#standbyLag.close();
+    await this.#detours.close();
   }
 
   async #readStandbyFiles(): Promise<void> {

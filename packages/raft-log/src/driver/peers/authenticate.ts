@@ -1,14 +1,17 @@
-import type { PeerHello, LocalIdentity, HelloRefusal } from './peer-hello.ts';
+import type { Connection } from '@lockstep/kernel';
+import type { PeerPorts } from './handshake-run.ts';
+import type { PeerHello, HelloRefusal } from './peer-hello.ts';
 
 /**
  * Checks that a node that knows the secret belongs to this broker, and is the node that it claims to be. Null: it is.
- * @param names those in its certificate; null without TLS.
  */
 export function authenticate(
   hello: PeerHello,
-  names: readonly string[] | null,
-  local: LocalIdentity,
+  connection: Connection,
+  ports: Pick<PeerPorts, 'local' | 'tls'>,
 ): HelloRefusal | null {
+  const local = ports.local();
+  const names = ports.tls === null ? null : (connection.certifiedNames ?? []);
   if (hello.broker !== local.broker) {
     return { code: 'broker', text: `it belongs to the logical broker ${hello.broker}, this node to ${local.broker}` };
   }

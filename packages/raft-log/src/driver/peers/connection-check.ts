@@ -1,17 +1,14 @@
-import { NetworkError } from '@lockstep/kernel';
-import type { Address, Connection } from '@lockstep/kernel';
+import type { Address } from '@lockstep/kernel';
 
 import type { PeerProblem } from '../replicated-log-options.ts';
-import { authenticate } from './authenticate.ts';
-import { dialChannel } from './dial-channel.ts';
+import { tryHandshake } from './dial-channel.ts';
 import type { PeerPorts } from './handshake-run.ts';
-import type { HelloRefusal, PeerHello } from './peer-hello.ts';
+import type { HelloRefusal } from './peer-hello.ts';
 
 /** The time between two trial handshakes, after one that has succeeded and after one that has failed. */
 const trialEveryMs = 15_000;
 const trialAgainMs = 2000;
 
-const endOfTrial: HelloRefusal = { code: 'not-ready', text: 'the trial is over' };
 const noAnswer: PeerProblem = { text: 'its address does not answer', isDistrust: false, isConnected: false };
 const noCall: PeerProblem = { ...noAnswer, text: 'it opens no connection to this node' };
 
@@ -56,28 +53,11 @@ export class ConnectionCheck {
     this.#untilTrialMs -= ms;
     if (this.#untilTrialMs > 0) return;
     this.#untilTrialMs = Infinity;
-    void this.#tryHandshake(address).then((problem) => {
+    void tryHandshake(this.#ports, address).then((trial) => {
+      const problem =
+        trial.hello === null ? { text: trial.text, isDistrust: trial.isDistrust, isConnected: true } : null;
       this.#ofLastTrial = problem;
       this.#untilTrialMs = problem === null ? trialEveryMs : trialAgainMs;
     });
-  }
-
-  /** Ends the handshake before this node's proof, so that the peer judges no meeting. Never rejects. */
-  async #tryHandshake(address: Address): Promise<PeerProblem | null> {
-    let isAuthenticated = false;
-    let isDistrust = false;
-    const validate = (hello: PeerHello, { certifiedNames = [] }: Connection): HelloRefusal => {
-      const refusal = authenticate(hello, certifiedNames, this.#ports.local());
-      isAuthenticated = refusal === null;
-      isDistrust = refusal !== null;
-      return refusal ?? endOfTrial;
-    };
-    const error = await dialChannel(this.#ports, address, 'sessions', validate).then(
-      () => null,
-      (thrown: Error) => thrown,
-    );
-    if (isAuthenticated || error === null) return null;
-    isDistrust ||= error instanceof NetworkError && error.code === 'untrusted';
-    return { text: error.message, isDistrust, isConnected: true };
   }
 }

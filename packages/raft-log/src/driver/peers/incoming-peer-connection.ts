@@ -1,4 +1,5 @@
 import type { Connection, ConnectionHandlers, NodeId } from '@lockstep/kernel';
+import type { Whereabouts } from './detour-file.ts';
 import { FrameReader } from './frames.ts';
 import type { PeerHello, MemberState } from './peer-hello.ts';
 import { decodeMessage, isRecordsMessage } from './message-codec.ts';
@@ -25,6 +26,8 @@ export interface IncomingPeerEvents {
 
 /** A connection on which this node receives messages from an authenticated peer. */
 export class IncomingPeerConnection implements ConnectionHandlers {
+  /** The process that has called, and from where. */
+  readonly caller: Whereabouts;
   readonly #peer: NodeId;
   readonly #node: NodeId;
   readonly #connection: Connection;
@@ -43,6 +46,7 @@ export class IncomingPeerConnection implements ConnectionHandlers {
 
   constructor(connection: Connection, hello: PeerHello, ports: PeerPorts, events: IncomingPeerEvents) {
     this.#connection = connection;
+    this.caller = { host: connection.remote.host, run: hello.run };
     this.#peer = hello.node;
     this.#node = ports.local().node;
     this.#ports = ports;

@@ -9,7 +9,10 @@ import type { HandshakeResult, PeerPorts, ValidatePeer } from './handshake-run.t
 export interface OutgoingPeerEvents {
   readonly validate: ValidatePeer;
   connected(hello: PeerHello): void;
-  /** The address refuses connections: the machine runs, the process does not. Called at every attempt. */
+  /**
+   * The configured address refuses connections: the machine runs, the process does not. Called at every attempt. A
+   * refusal at a detour proves nothing, and is not reported.
+   */
   connectionRefused(): void;
   /** `answer`: see `DialHandshake.answer`. */
   rejected(refusal: HelloRefusal, byPeer: boolean, answer: PeerHello | null): void;
@@ -38,7 +41,12 @@ const closedMax = 3;
  * immediately, so that an ended process is distinguished from a network failure within milliseconds.
  */
 export class OutgoingPeerConnection {
+  /** The peer's address in the configuration. */
   readonly address: Address;
+  /** The address of the open connection or the running attempt, if that is not `address`. See `dialAt`. */
+  detour: Address | null = null;
+  /** The process that has accepted the newest connection. See `LocalIdentity.run`. */
+  run = '';
   readonly #ports: PeerPorts;
   readonly #events: OutgoingPeerEvents;
   #state: 'waiting' | 'dialling' | 'up' | 'closed' = 'waiting';
@@ -46,6 +54,8 @@ export class OutgoingPeerConnection {
   #handshake: HandshakeRun | null = null;
   #timer: Timer | null = null;
   #tries = 0;
+  /** Numbers the attempts, so that the late result of an abandoned one is ignored. */
+  #attempt = 0;
   /** Consecutive handshakes that the other side closed. */
   #closedHandshakes = 0;
   /**
@@ -70,6 +80,11 @@ export class OutgoingPeerConnection {
     return this.#state === 'up';
   }
 
+  /** The address at which further connections reach the peer. */
+  get currentAddress(): Address {
+    return this.detour ?? this.address;
+  }
+
   /** For how long the connection has been open; 0: it is not. */
   get upMs(): number {
     return this.isUp ? this.#ports.clock.monotonicMs() - this.#upSinceMs : 0;
@@ -82,13 +97,19 @@ export class OutgoingPeerConnection {
 
   /** Connects immediately, unless it is connected or connecting. */
   dial(): void {
-    if (this.#state !== 'waiting') return;
-    this.#timer?.cancel();
-    this.#state = 'dialling';
-    this.#ports.network.connect(this.address, connectTimeoutMs, this.#ports.tls ?? undefined).then(
-      (connection) => this.#connected(connection),
-      (error: unknown) => this.#dialFailed(error),
-    );
+    if (this.#state === 'waiting') this.#startAttempt();
+  }
+
+  /**
+   * Replaces the running attempt with one at another address, unless it is connected. After that attempt has failed, or
+   * its connection has ended, it dials `address` again.
+   */
+  dialAt(detour: Address): void {
+    if (this.#state === 'up' || this.#state === 'closed') return;
+    this.#handshake?.abandon();
+    this.#handshake = null;
+    this.detour = detour;
+    this.#startAttempt();
   }
 
   /** Checks immediately whether the peer is alive, because there is a sign that it is not. */
@@ -101,7 +122,8 @@ export class OutgoingPeerConnection {
     if (this.#isProbing) return;
     this.#isProbing = true;
     // Without TLS: the probe only shows whether the address accepts connections.
-    this.#ports.network.connect(this.address, connectTimeoutMs).then(
+    const isDetour = this.detour !== null;
+    this.#ports.network.connect(this.currentAddress, connectTimeoutMs).then(
       (connection) => {
         this.#isProbing = false;
         discardConnection(connection);
@@ -112,7 +134,7 @@ export class OutgoingPeerConnection {
         // The probe could not connect, so the open connection is probably broken too. Data on it would wait for TCP's
         // next retransmission, which may be minutes away.
         this.reconnect();
-        if (isRefused(error)) this.#events.connectionRefused();
+        if (isRefused(error) && !isDetour) this.#events.connectionRefused();
       },
     );
   }
@@ -151,6 +173,7 @@ export class OutgoingPeerConnection {
 
   close(): void {
     this.#state = 'closed';
+    this.#attempt++;
     this.#timer?.cancel();
     this.#handshake?.abandon();
     this.#connection?.destroy();
@@ -158,12 +181,20 @@ export class OutgoingPeerConnection {
     this.#clearPending();
   }
 
+  #startAttempt(): void {
+    this.#timer?.cancel();
+    this.#state = 'dialling';
+    const attempt = ++this.#attempt;
+    this.#ports.network.connect(this.currentAddress, connectTimeoutMs, this.#ports.tls ?? undefined).then(
+      (connection) => (attempt === this.#attempt ? this.#connected(connection) : discardConnection(connection)),
+      (error: unknown) => {
+        if (attempt === this.#attempt) this.#dialFailed(error);
+      },
+    );
+  }
+
   #connected(connection: Connection): void {
     const { clock, random, secret, local } = this.#ports;
-    if (this.#state === 'closed') {
-      discardConnection(connection);
-      return;
-    }
     const validateHello = (hello: PeerHello): HelloRefusal | null => this.#events.validate(hello, connection);
     const version = this.#helloVersion ?? helloVersionOf(local().levels);
     const handshake = new DialHandshake(local(), 'raft', secret, random.bytes(nonceBytes), validateHello, version);
@@ -190,6 +221,7 @@ export class OutgoingPeerConnection {
     this.#helloVersion = null;
     this.#state = 'up';
     this.#connection = connection;
+    this.run = result.hello.run;
     this.#upSinceMs = this.#ports.clock.monotonicMs();
     result.take({
       // Each side sends only on the connection that it dialled, so received bytes violate the protocol.
@@ -232,6 +264,7 @@ export class OutgoingPeerConnection {
     this.#connection = null;
     this.#clearPending();
     this.#state = 'waiting';
+    this.detour = null;
     if (this.#ports.clock.monotonicMs() - this.#upSinceMs >= stableMs) {
       this.#tries = 0;
       this.dial();
@@ -247,14 +280,14 @@ export class OutgoingPeerConnection {
   }
 
   #dialFailed(error: unknown): void {
-    if (this.#state === 'closed') return;
+    const isDetour = this.detour !== null;
     if (error instanceof NetworkError && error.code === 'untrusted') {
       this.#retryAfter(rejectedMs);
       this.#events.untrusted(error.message);
       return;
     }
     this.#retry();
-    if (isRefused(error)) this.#events.connectionRefused();
+    if (isRefused(error) && !isDetour) this.#events.connectionRefused();
   }
 
   #retry(): void {
@@ -265,6 +298,7 @@ export class OutgoingPeerConnection {
   #retryAfter(delayMs: number): void {
     if (this.#state === 'closed') return;
     this.#state = 'waiting';
+    this.detour = null;
     const { clock, random } = this.#ports;
     this.#timer = clock.setTimer(delayMs * (0.5 + random.fraction() / 2), () => this.dial());
   }

@@ -4,6 +4,8 @@ import { decodeHistory } from '../history.ts';
 import type { HelloMeeting, RefusalMeeting } from '../meetings/types.ts';
 import type { PeerProblem } from '../replicated-log-options.ts';
 import { ConnectionCheck } from './connection-check.ts';
+import { DetourFinder } from './detour-finder.ts';
+import type { DetourMemory } from './detour-file.ts';
 import { AcceptHandshake } from './handshake.ts';
 import { nonceBytes } from './peer-hello.ts';
 import type { ChannelKind, PeerHello, HelloRefusal } from './peer-hello.ts';
@@ -24,6 +26,7 @@ export interface PeerTransportOptions extends PeerPorts {
   /** Null: no listener. */
   readonly listen: Address | null;
   readonly log: Logger;
+  readonly detours: DetourMemory;
   /** A peer with more buffered bytes than this gets no entries. */
   readonly bufferedBytesMax: number;
 }
@@ -88,6 +91,8 @@ type AcceptedHandshake = Extract<HandshakeResult, { type: 'accepted' }>;
 interface Peer {
   readonly id: NodeId;
   outgoing: OutgoingPeerConnection;
+  /** Belongs to `outgoing`, and is replaced with it. */
+  detours: DetourFinder;
   incoming: IncomingPeerConnection | null;
   readonly check: ConnectionCheck;
   /** The highest feature level that it supports; messages of higher levels are not sent to it. */
@@ -154,6 +159,7 @@ export class PeerTransport {
       this.#peers.delete(id);
       peer.outgoing.close();
       peer.incoming?.drop();
+      this.#options.detours.forget(id);
       this.#problems.resolve(id);
     }
     for (const [id, address] of peers) {
@@ -162,7 +168,9 @@ export class PeerTransport {
         this.#addPeer(id, address).outgoing.dial();
       } else if (formatAddress(peer.outgoing.address) !== formatAddress(address)) {
         peer.outgoing.close();
+        this.#options.detours.forget(id);
         peer.outgoing = this.#makeOutgoing(id, address);
+        peer.detours = new DetourFinder(id, peer.outgoing, this.#options);
         peer.outgoing.dial();
       }
     }
@@ -190,7 +198,8 @@ export class PeerTransport {
   /** Null: the node is not a peer, or nothing is known to be wrong with the connections in either direction. */
   findProblem(id: NodeId): PeerProblem | null {
     const peer = this.#peers.get(id);
-    return peer?.check.findProblem(peer.outgoing.isUp, peer.incoming !== null) ?? null;
+    if (peer === undefined) return null;
+    return peer.check.findProblem(peer.outgoing.isUp, peer.incoming !== null) ?? peer.detours.problem;
   }
 
   /**
@@ -227,8 +236,10 @@ export class PeerTransport {
         this.send(peer.id, { type: 'alive' });
         peer.outgoing.flush();
       }
-      if (peer.outgoing.isUp) peer.check.tick(ms, peer.outgoing.address);
-      const incoming = peer.incoming;
+      const { outgoing, incoming } = peer;
+      const { isUp } = outgoing;
+      if (isUp) peer.check.tick(ms, outgoing.detour ?? outgoing.address);
+      if (!isUp || outgoing.detour !== null) peer.detours.tick(ms, incoming?.caller ?? null);
       if (incoming === null) {
         this.#awaitCall(peer, ms);
         continue;
@@ -259,7 +270,7 @@ export class PeerTransport {
    * Opens a connection to that member whose bytes the caller owns. Rejects when it does not lead or cannot be reached.
    */
   dialChannel(to: NodeId, kind: ChannelKind = 'sessions'): Promise<Connection> {
-    const address = this.#peers.get(to)?.outgoing.address;
+    const address = this.#peers.get(to)?.outgoing.currentAddress;
     if (address === undefined) return Promise.reject(new Error(`no member ${to} to open a channel to`));
     return dialChannel(this.#options, address, kind, (hello, connection) => this.#validate(hello, connection, to));
   }
@@ -297,7 +308,7 @@ export class PeerTransport {
       hasAnswered = true;
       const meeting = { type: 'inquiry', hello, expected: null, isPeer: false } as const;
       // A node that is not a peer is always refused.
-      return this.#authenticate(hello, connection) ?? this.#events.meet(meeting)!;
+      return authenticate(hello, connection, this.#options) ?? this.#events.meet(meeting)!;
     };
     const dialling = dialChannel({ ...this.#options, local: () => local }, address, 'sessions', validate);
     const isAbsent = await dialling.then(() => false, isRefused);
@@ -329,7 +340,9 @@ export class PeerTransport {
   #addPeer(id: NodeId, address: Address): Peer {
     const outgoing = this.#makeOutgoing(id, address);
     const initialState = { incoming: null, levelMax: 1, runs: [], original: null, hasDroppedEntries: false, idleMs: 0 };
-    const peer: Peer = { id, outgoing, check: new ConnectionCheck(this.#options), uncalledMs: null, ...initialState };
+    const detours = new DetourFinder(id, outgoing, this.#options);
+    const check = new ConnectionCheck(this.#options);
+    const peer: Peer = { id, outgoing, detours, check, uncalledMs: null, ...initialState };
     this.#peers.set(id, peer);
     return peer;
   }
@@ -343,13 +356,16 @@ export class PeerTransport {
         if (peer !== undefined) {
           peer.levelMax = hello.levels.max;
           peer.check.forgetRefusals();
+          peer.detours.connected();
           dropEarlierProcess(peer, hello);
         }
         this.#events.authenticated(hello);
         this.#events.reachable(id);
       },
       connectionRefused: () => {
-        this.#peers.get(id)?.check.forgetRefusals();
+        const peer = this.#peers.get(id);
+        peer?.check.forgetRefusals();
+        if (peer?.detours.mayBeStale(peer.incoming?.caller ?? null) === true) return;
         this.#events.connectionRefused(id);
       },
       rejected: (refusal, byPeer, answer) => {
@@ -398,14 +414,9 @@ export class PeerTransport {
     this.#unauthenticated.set(connection, run);
   }
 
-  #authenticate(hello: PeerHello, connection: Connection): HelloRefusal | null {
-    const names = this.#options.tls === null ? null : (connection.certifiedNames ?? []);
-    return authenticate(hello, names, this.#options.local());
-  }
-
   /** `expected`: the node that this node dialled; null for incoming connections. */
   #validate(hello: PeerHello, connection: Connection, expected: NodeId | null): HelloRefusal | null {
-    const unproven = this.#authenticate(hello, connection);
+    const unproven = authenticate(hello, connection, this.#options);
     if (unproven !== null) return unproven;
     const isPeer = this.#peers.has(hello.node) && !this.#events.hasLeft(hello.node);
     const refusal = this.#events.meet({ type: expected === null ? 'call' : 'answer', hello, expected, isPeer });
@@ -505,6 +516,8 @@ export class PeerTransport {
     this.#events.authenticated(hello);
     // The peer is running, so its listener is probably open: dial without waiting for the next attempt.
     peer.outgoing.dial();
+    // If the earlier process has vanished with its machine, nothing else closes the connection to it.
+    if (peer.outgoing.isUp && peer.outgoing.run !== hello.run) peer.outgoing.probe();
     result.take(incoming);
   }
 }

@@ -4,8 +4,7 @@ import { openDataDirectory } from '../data-directory.ts';
 import type { DataDirectory } from '../data-directory.ts';
 import { supportedLevels } from '../levels.ts';
 import { parsePeerAddress } from '../membership/member-directory.ts';
-import { authenticate } from '../peers/authenticate.ts';
-import { dialChannel } from '../peers/dial-channel.ts';
+import { tryHandshake } from '../peers/dial-channel.ts';
 import type { LocalIdentity, PeerHello } from '../peers/peer-hello.ts';
 import type { ReplicatedLogOptions, ReplicatedLogSettings } from '../replicated-log-options.ts';
 import type { Identity } from '../storage-types.ts';
@@ -142,7 +141,7 @@ function findRefusalIn(hello: PeerHello, { clusterId, takeover, leftBehind }: Id
   return isOfFirstSite ? `node ${hello.node} of the former members runs again` : null;
 }
 
-/** Ends the handshake before this node's proof, so that the other node learns nothing. Null: there is no answer. */
+/** The other node learns nothing. Null: there is no answer. */
 async function readHello(
   options: ReplicatedLogOptions,
   { broker, node, clusterId, state, incarnation }: Identity,
@@ -151,11 +150,5 @@ async function readHello(
   const unused = { about: '', levels: supportedLevels, level: 1, witness: false, run: '' };
   const local: LocalIdentity = { broker, node, clusterId, state, incarnation, ...unused };
   const { tls = null } = options;
-  let answer: PeerHello | null = null;
-  await dialChannel({ ...options, tls, local: () => local }, address, 'sessions', (hello, connection) => {
-    const names = tls === null ? null : (connection.certifiedNames ?? []);
-    if (authenticate(hello, names, local) === null) answer = hello;
-    return { code: 'not-ready', text: 'this node only asks' };
-  }).catch(() => {});
-  return answer;
+  return (await tryHandshake({ ...options, tls, local: () => local }, address)).hello;
 }

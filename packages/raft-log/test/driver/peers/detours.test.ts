@@ -1,0 +1,173 @@
+/** Members move to other machines, while their host names still lead to the old ones. */
+import { encodeText } from '@lockstep/kernel';
+import type { Address, Network, NodeId } from '@lockstep/kernel';
+import t from 'tap';
+
+import type { ReplicatedLogOptions } from '../../../src/driver/replicated-log-options.ts';
+import { Cluster } from '../cluster.ts';
+
+async function startCluster(seed: string, changes?: (name: string) => Partial<ReplicatedLogOptions>): Promise<Cluster> {
+  const cluster = new Cluster(seed, changes && { changes }).startAll();
+  await cluster.untilLed();
+  await cluster.commit('first');
+  await cluster.pass(2000);
+  return cluster;
+}
+
+interface Move {
+  /** The old machine keeps running, and so refuses connections. */
+  readonly refuses?: boolean;
+  readonly losesDisk?: boolean;
+  readonly changes?: Partial<ReplicatedLogOptions>;
+}
+
+/** Starts the member on the machine `NAME2`. */
+function move(cluster: Cluster, name: string, { refuses = false, losesDisk = false, changes = {} }: Move = {}): void {
+  const old = cluster.member(name).process.host;
+  cluster.kill(name);
+  if (!refuses) old.crash({ survival: 1, silent: true });
+  if (!losesDisk) cluster.world.host(`${name}2`).replaceDisk(old.device);
+  cluster.start(name, changes, `${name}2`);
+}
+
+function slaveOf(cluster: Cluster): string {
+  return cluster.names.find((name) => name !== cluster.leader)!;
+}
+
+function memberAt(cluster: Cluster, node: string, other: string) {
+  return cluster.member(node).log?.status.members.find(({ id }) => id === other);
+}
+
+/** Whether all members connect with each other in both directions within 3 s of simulated time. */
+function connectsSoon(cluster: Cluster): Promise<boolean> {
+  const isConnected = (one: string, other: string): boolean => {
+    const member = memberAt(cluster, one, other);
+    return member?.reachable === true && member.connectionProblem === undefined;
+  };
+  const pairs = cluster.names.flatMap((one) => cluster.names.map((other) => [one, other] as const));
+  return cluster.until(() => pairs.every(([one, other]) => isConnected(one, other)), 3000);
+}
+
+async function replicates(cluster: Cluster, text: string): Promise<boolean> {
+  await cluster.untilLed();
+  await cluster.commit(text);
+  return cluster.until(() => cluster.names.every((name) => cluster.texts(name).includes(text)), 1000);
+}
+
+async function hasFile(cluster: Cluster, name: string): Promise<boolean> {
+  let names: readonly string[] | null = null;
+  void cluster
+    .member(name)
+    .process.disk.list('.')
+    .then((listed) => (names = listed));
+  await cluster.until(() => names !== null);
+  return names!.includes('detours.json');
+}
+
+for (const how of [{}, { refuses: true }, { losesDisk: true }] satisfies Move[]) {
+  t.test(`a member that has moved does not wait for its name: ${JSON.stringify(how)}`, async (t) => {
+    const cluster = await startCluster('moved');
+    const leader = cluster.leader!;
+    const moved = slaveOf(cluster);
+    move(cluster, moved, how);
+    await cluster.pass(100);
+    t.ok(await connectsSoon(cluster));
+    t.ok(await replicates(cluster, 'second'));
+    const lines = cluster.member(leader).lines.join('\n');
+    t.match(lines, `has connected to it at ${moved}2:7000`);
+    t.notMatch(lines, /is back[^]*is down/, 'a refusal at the stale name does not end the running member');
+  });
+}
+
+t.test('members that are replaced one after the other find each other, and the new leader', async (t) => {
+  const cluster = await startCluster('rolling');
+  for (const name of cluster.names) {
+    move(cluster, name);
+    await cluster.pass(100);
+    t.ok(await connectsSoon(cluster), name);
+    t.ok(await replicates(cluster, `after ${name}`));
+  }
+  const leader = cluster.member(cluster.leader!).log!;
+  leader.onChannel((connection) => connection.start({ data() {}, drain() {}, end() {}, close() {} }));
+  const channel = cluster.member(slaveOf(cluster)).log!.dialChannel(cluster.leader as NodeId);
+  await cluster.pass(100);
+  t.equal((await channel).remote.host, `${cluster.leader}2`, 'a channel takes the detour too');
+});
+
+t.test('a detour ends when the name is right, and a death is then noticed at once', async (t) => {
+  const cluster = await startCluster('refreshed');
+  const leader = cluster.leader!;
+  const moved = slaveOf(cluster);
+  move(cluster, moved);
+  await cluster.pass(70_000);
+  t.ok(await hasFile(cluster, leader));
+  t.match(memberAt(cluster, leader, moved), {
+    alive: true,
+    connectionProblem: { isConnected: true, text: `it does not answer at ${moved}:7000, but only at ${moved}2:7000` },
+  });
+
+  cluster.world.wires.aliases.set(moved, `${moved}2`);
+  await cluster.pass(3000);
+  t.equal(memberAt(cluster, leader, moved)?.connectionProblem, undefined);
+  t.notOk(await hasFile(cluster, leader));
+  cluster.kill(moved);
+  await cluster.pass(200);
+  t.match(cluster.member(leader).lines.at(-1), `node ${moved} is down`);
+});
+
+t.test('a refusal at a detour does not prove that the member has died', async (t) => {
+  const cluster = await startCluster('refusal');
+  const { lines } = cluster.member(cluster.leader!);
+  const moved = slaveOf(cluster);
+  move(cluster, moved);
+  await cluster.pass(3000);
+  const known = lines.length;
+  cluster.kill(moved);
+  await cluster.pass(10_000);
+  t.notMatch(lines.slice(known).join('\n'), 'is down');
+});
+
+t.test('a process without the secret is not called', async (t) => {
+  const cluster = await startCluster('stranger');
+  const leader = cluster.leader!;
+  const moved = slaveOf(cluster);
+  move(cluster, moved, { changes: { secret: encodeText('wrong') } });
+  await cluster.pass(10_000);
+  t.equal(memberAt(cluster, leader, moved)?.reachable, false);
+  t.notMatch(cluster.member(moved).lines.join('\n'), 'refused a peer connection');
+});
+
+t.test('a copy of a data directory does not call the original members, once its detours are old', async (t) => {
+  const cluster = await startCluster('copy');
+  const [a, b] = cluster.names as [string, string];
+  move(cluster, b);
+  await cluster.pass(360_000);
+  move(cluster, a);
+  await cluster.pass(10_000);
+  t.equal(memberAt(cluster, a, b)?.reachable, false);
+});
+
+t.test('behind a sidecar, whose calls come from the own machine, only the configured address counts', async (t) => {
+  const cluster = new Cluster('sidecar');
+  for (const name of cluster.names) {
+    const local: Address = { host: '127.0.0.1', port: 1 };
+    const network: Network = {
+      connect: (address, timeoutMs) => cluster.member(name).process.network.connect(address, timeoutMs),
+      listen: (address, onConnection) =>
+        cluster
+          .member(name)
+          .process.network.listen(address, (connection) => onConnection(Object.assign(connection, { remote: local }))),
+    };
+    cluster.start(name, { network });
+  }
+  const leader = await cluster.untilLed();
+  await cluster.pass(2000);
+  const moved = slaveOf(cluster);
+  const { lines } = cluster.member(leader);
+  move(cluster, moved);
+  await cluster.pass(10_000);
+  t.equal(memberAt(cluster, leader, moved)?.reachable, false);
+  t.notMatch(lines.join('\n'), 'WARN', 'the leader does not take itself for the member');
+  cluster.world.wires.aliases.set(moved, `${moved}2`);
+  t.ok(await connectsSoon(cluster));
+});
