@@ -88,18 +88,19 @@ function availabilityAlarms({
     if (waiting.forMs < masterlessMs) return [];
     if (unreachedMaster !== null && !hasRival && lookups.length === 0)
       return isWitness ? [] : [noChannel(node, unreachedMaster, waiting)];
-    const alarm = isNew
-      ? notMember(node, holder, isWitness)
-      : noMajority(node, members, waiting, lookups.length > 0, isWitness);
+    const alarm =
+      uncalled(node, members, waiting, isNew) ??
+      (isNew ? notMember(node, holder, isWitness) : noMajority(node, members, waiting, lookups.length > 0, isWitness));
     const remedy = hasRival ? 'follow the alarm `two-takeovers`' : alarm.remedy;
     return [{ ...alarm, remedy, reason: [alarm.reason, ...lookups.map(({ reason }) => reason)].join('; ') }];
   }
   if (!isMaster) return [];
+  const risk = describeRisk(node, members);
   return members.flatMap(({ id, part, alive, lag, connectionProblem }): readonly AlarmCondition[] => {
     if (id === node || part === 'standby') return [];
     if (!alive) {
       const isDistrust = connectionProblem?.isDistrust === true;
-      const reason = `the master can't reach node ${id}${isDistrust ? `: ${connectionProblem.text}` : ''}`;
+      const reason = `the master can't reach node ${id}${isDistrust ? `: ${connectionProblem.text}` : ''}${risk}`;
       const remedy = isDistrust
         ? distrustRemedy
         : 'start it, or repair the network between them; if it never returns, remove it with `lockstep members remove`';
@@ -111,6 +112,36 @@ function availabilityAlarms({
       'if the number does not fall, its disk or network is too slow: compare them with those of the other nodes';
     return [{ code: 'member-behind', severity: 'warning', about: id, reason, remedy, afterMs: behindMs }];
   });
+}
+
+/** Returns the end of the reason of `member-down`; empty while the broker has a voter to spare. */
+function describeRisk(node: NodeId, members: readonly LogMemberStatus[]): string {
+  const { reached, missing, needed } = reachableVoters({ node, members });
+  // A member that has lost its disk has no vote until it has caught up.
+  const voting = members.filter(({ id, standing }) => reached.includes(id) && standing !== 'abstaining').length;
+  if (missing.length === 0 || voting > needed) return '';
+  return `; only ${voting} of ${reached.length + missing.length} voters are left, so one more failure or restart stops the broker`;
+}
+
+/**
+ * The alarm of a node that other members accept, but do not call. Such a node needs no `members add`, even if its disk
+ * is empty. Null: all of them call it, or too few of them run.
+ */
+function uncalled(
+  node: NodeId,
+  members: readonly LogMemberStatus[],
+  { forMs }: MasterWait,
+  isNew: boolean,
+): AlarmCondition | null {
+  const silent = members.filter(
+    ({ reachable, connectionProblem }) => reachable && connectionProblem?.isConnected === false,
+  );
+  const { reached, needed } = reachableVoters({ node, members });
+  if (silent.length === 0 || (!isNew && reached.length < needed)) return null;
+  const names = formatList(silent.map(({ id }) => id));
+  const reason = `node ${node} has had no master for ${formatDuration(forMs)}, and serves no clients: it connects to ${names}, but gets no connection in return`;
+  const remedy = `check that the address of ${node} in \`lockstep members\` leads to this machine, and that its peer port is open; after a move, name servers can return the old address for some time`;
+  return { code: 'no-majority', severity: 'critical', about: null, reason, remedy };
 }
 
 function noChannel(node: NodeId, master: NodeId, { forMs }: MasterWait): AlarmCondition {

@@ -68,3 +68,44 @@ t.test('a witness that is left alone advises a backup, because it cannot be rest
   t.match(alarms, [{ remedy: /lost for good, stop all nodes, restore a backup .* latest messages from the witness/ }]);
   t.end();
 });
+
+t.test('`member-down` says when one more failure would stop the broker', (t) => {
+  const reasonsWith = (changes: Readonly<Record<string, Partial<LogMemberStatus>>>): readonly string[] => {
+    const members = ['a', 'b', 'c', 'd', 'e'].map(
+      (id) => ({ id, part: 'voter', alive: true, standing: 'voter', lag: 0, ...changes[id] }) as LogMemberStatus,
+    );
+    const facts = { node: 'a' as NodeId, isMaster: true, isNew: false, members, removed: null, waiting: null };
+    return memberAlarms(facts).map(({ reason }) => reason);
+  };
+  const down = { alive: false };
+  const risk = '; only 3 of 5 voters are left, so one more failure or restart stops the broker';
+  t.same(reasonsWith({ e: down }), ["the master can't reach node e"]);
+  t.same(reasonsWith({ d: down, e: down }), [
+    `the master can't reach node d${risk}`,
+    `the master can't reach node e${risk}`,
+  ]);
+  t.same(reasonsWith({ d: { standing: 'abstaining' }, e: down }), [`the master can't reach node e${risk}`]);
+  t.same(reasonsWith({ d: { part: 'learner' }, e: { ...down, part: 'learner' } }), ["the master can't reach node e"]);
+  t.end();
+});
+
+t.test('a node that the members accept, but do not call, is told to check its address', (t) => {
+  const connectionProblem = { text: '', isDistrust: false, isConnected: false };
+  const members = ['a', 'b', 'c'].map(
+    (id) =>
+      ({
+        id,
+        part: 'voter',
+        reachable: true,
+        alive: true,
+        ...(id !== 'c' && { connectionProblem }),
+      }) as LogMemberStatus,
+  );
+  const waiting = { forMs: 60_000, closedInMs: null, clients: 0 };
+  for (const isNew of [true, false]) {
+    const [alarm] = memberAlarms({ node: 'c' as NodeId, isMaster: false, isNew, members, removed: null, waiting });
+    t.match(alarm, { code: 'no-majority', reason: /connects to a and b, but gets no connection in return/ });
+    t.notMatch(alarm!.remedy, /members add|restore/);
+  }
+  t.end();
+});
