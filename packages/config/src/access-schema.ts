@@ -9,6 +9,7 @@ import {
   bytesKey,
   countKey,
   flagKey,
+  idKey,
   matchingKey,
   valueKey,
   choiceKey,
@@ -41,6 +42,9 @@ export const listener = sectionKey('', {
   wss: addressKey('Address for STOMP over WebSocket and TLS, usually port 61615.').optional(),
   advertise: reachableAddressKey(
     "Address that clients get for fail-over. Set it behind a proxy or NAT. Default: the listener's address. A wildcard becomes this node's host name in `cluster.members`, or else the name of the machine.",
+  ).optional(),
+  network: idKey(
+    'A name for the network of the clients. A client gets for fail-over only the listeners with the same `network` as its own. Set it if some clients reach the nodes at other addresses than the rest.',
   ).optional(),
   anonymous: flagKey(
     'Accept clients without a login. Required beyond loopback if there are no `users`. Permissions for the groups `anonymous` and `*` apply to them.',

@@ -52,6 +52,8 @@ export interface ListenerSettings {
   readonly kind: ConfiguredListenerKind;
   readonly listen: Address;
   readonly advertise: Address | null;
+  /** Left out: the listener is in the network without a name. */
+  readonly network?: string;
   readonly anonymous: boolean;
   readonly proxyProtocol: boolean;
   readonly clientCertificates: 'none' | 'optional' | 'required';
@@ -427,11 +429,15 @@ function listenerSettings(
   index: number,
   absolute: (path: ConfigPath, text: string) => string,
 ): ListenerSettings {
-  const { anonymous, proxyProtocol, clientCertificates } = listener;
+  const { anonymous, proxyProtocol, clientCertificates, network } = listener;
   const kind = listenerKinds.find((one) => listener[one] !== undefined);
   const listen = kind === undefined ? undefined : listener[kind];
   assert(kind !== undefined && listen !== undefined, 'every listener has an address');
-  const others = { advertise: listener.advertise ?? null, origins: listener.origins ?? null };
+  const others = {
+    advertise: listener.advertise ?? null,
+    origins: listener.origins ?? null,
+    ...(network && { network }),
+  };
   const tls = listener.tls && certificatePaths(['listeners', index, 'tls'], listener.tls, absolute);
   return { kind, listen, anonymous, proxyProtocol, clientCertificates, ...others, ...(tls && { tls }) };
 }

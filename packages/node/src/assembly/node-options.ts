@@ -106,6 +106,8 @@ export interface ListenerOptions {
    * wildcard.
    */
   readonly advertise: Address | null;
+  /** The `failover` header has only the listeners of one network. Absent: the network without a name. */
+  readonly network?: string | undefined;
 }
 
 /** Accepts clients that use another protocol between TCP and STOMP. */

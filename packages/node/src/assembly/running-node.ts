@@ -120,6 +120,8 @@ export interface BoundListener {
   readonly kind: ListenerKind;
   readonly bound: Address;
   readonly advertised: Address;
+  /** See `ListenerOptions.network`. */
+  readonly network?: string;
 }
 
 export interface NodeMeasurements {

@@ -15,6 +15,7 @@ import type { IncomingLink, MasterQuestions, SessionIds } from '@lockstep/stomp-
 import { ClientListeners, formatAddresses } from './client-listeners.ts';
 import { advertisedAddress, failoverUri, listenerUris } from './failover-uri.ts';
 import { unfitFor } from '../status/node-status.ts';
+import type { ListenerGroup } from './failover-uri.ts';
 import type { OpenListeners } from './client-listeners.ts';
 import type { BrokerRunner } from '../runner/broker-runner.ts';
 import type { BrokerNodeOptions, ListenerKind, ListenerOptions } from '../assembly/node-options.ts';
@@ -58,6 +59,8 @@ export interface ClientServerParts {
   readonly onLink: (link: IncomingLink) => void;
 }
 
+const plainListener: ListenerGroup = { kind: 'stomp' };
+
 /** Serves this node's clients: the listeners, and a `StompConnection` for each client. */
 export class ClientServer {
   readonly connections: ConnectionCount;
@@ -72,7 +75,7 @@ export class ClientServer {
   readonly #restrictedUsers: RestrictedUsers;
   readonly #accessControls = new Map<ListenerOptions, AccessControl>();
   /** The failover URIs of this turn, in which many clients may connect. */
-  readonly #failovers = new Map<ListenerKind, string>();
+  readonly #failovers = new Map<ListenerGroup, string>();
   readonly #open = new Set<StompConnection>();
   /** Set while `finishConnections` waits. */
   #onClosed: ((connection: StompConnection) => void) | null = null;
@@ -125,7 +128,7 @@ export class ClientServer {
           guarded?.release();
           release();
         };
-        this.#serve(connection, onClosed, by.kind, guarded);
+        this.#serve(connection, onClosed, by, guarded);
       },
     });
     if (access === undefined) return;
@@ -239,21 +242,21 @@ export class ClientServer {
 
   get listeners(): readonly BoundListener[] {
     const { listeners, hostName } = this.#options;
-    return listeners.map(({ kind, listen, advertise }, i) => {
+    return listeners.map(({ kind, listen, advertise, network }, i) => {
       const bound = this.#listeners.addresses[i] ?? listen;
-      return { kind, bound, advertised: advertisedAddress(bound, advertise, hostName) };
+      return { kind, bound, advertised: advertisedAddress(bound, advertise, hostName), ...(network && { network }) };
     });
   }
 
-  /** The failover URI for clients of that kind of listener; by default of the first one. */
-  failover(kind: ListenerKind = this.#options.listeners[0]?.kind ?? 'stomp'): string {
-    return failoverUri(kind, listenerUris(this.listeners), this.#parts.otherListeners());
+  /** The failover URI for clients of that listener; by default of the first one. */
+  failover(listener: ListenerGroup = this.#options.listeners[0] ?? plainListener): string {
+    return failoverUri(listener, listenerUris(this.listeners), this.#parts.otherListeners());
   }
 
-  #failoverOfTurn(kind: ListenerKind): string {
+  #failoverOfTurn(listener: ListenerGroup): string {
     if (this.#failovers.size === 0) this.#options.clock.atTurnEnd(() => this.#failovers.clear());
-    const uri = this.#failovers.get(kind) ?? this.failover(kind);
-    this.#failovers.set(kind, uri);
+    const uri = this.#failovers.get(listener) ?? this.failover(listener);
+    this.#failovers.set(listener, uri);
     return uri;
   }
 
@@ -288,8 +291,9 @@ export class ClientServer {
    * `listener`: the listener whose failover URI the client gets; null for an operator. `access`: absent if the client
    * may do everything.
    */
-  #serve(connection: Connection, onClosed: () => void, listener: ListenerKind | null, access?: AccessControl): void {
-    const kind = listener ?? 'stomp';
+  #serve(connection: Connection, onClosed: () => void, listener: ListenerGroup | null, access?: AccessControl): void {
+    const group = listener ?? plainListener;
+    const { kind } = group;
     const { broker, limits, clock, log, version } = this.#options;
     const { runner, turns, sessionIds, statistics, master, onLink } = this.#parts;
     const session = sessionIds.next();
@@ -298,7 +302,7 @@ export class ClientServer {
       secrets: this.#secrets,
       isOperator: listener === null,
       usesTls: kind === 'stomps' || kind === 'wss',
-      self: { broker, server: `lockstep/${version}`, failover: () => this.#failoverOfTurn(kind) },
+      self: { broker, server: `lockstep/${version}`, failover: () => this.#failoverOfTurn(group) },
       limits,
       budget: this.budget,
       exchanges: this.#options.exchangeNames,

@@ -1,7 +1,7 @@
 import { formatAddress } from '@lockstep/kernel';
 import type { Address } from '@lockstep/kernel';
 
-import type { ListenerKind } from '../assembly/node-options.ts';
+import type { ListenerKind, ListenerOptions } from '../assembly/node-options.ts';
 import type { BoundListener } from '../assembly/running-node.ts';
 
 /**
@@ -18,14 +18,23 @@ const SCHEMES: Readonly<Record<ListenerKind, string>> = { stomp: 'tcp', stomps: 
 /** Maximum for the text that members exchange about each other. */
 const aboutBytesMax = 255;
 
+/** The listeners that can stand in for each other have the same kind and the same network. */
+export type ListenerGroup = Pick<ListenerOptions, 'kind' | 'network'>;
+
+/** Versions before 0.10.0 ignore a URI with this mark. */
+function networkMark(network: string | undefined): string {
+  return network === undefined ? '' : `${network}=`;
+}
+
 /**
- * Returns the URIs of a node's listeners, separated by commas. Other members pass them on to their clients. URIs that
- * do not fit are left out.
+ * Returns the URIs of a node's listeners, separated by commas, such as `tcp://a:61613,host=tcp://127.0.0.1:61613`. Other
+ * members pass them on to their clients. URIs that do not fit are left out.
  */
-export function listenerUris(listeners: readonly Pick<BoundListener, 'kind' | 'advertised'>[]): string {
+export function listenerUris(listeners: readonly Omit<BoundListener, 'bound'>[]): string {
   let about = '';
-  for (const { kind, advertised } of listeners) {
-    const longer = `${about}${about === '' ? '' : ','}${SCHEMES[kind]}://${formatAddress(advertised)}`;
+  for (const { kind, advertised, network } of listeners) {
+    const uri = `${networkMark(network)}${SCHEMES[kind]}://${formatAddress(advertised)}`;
+    const longer = about === '' ? uri : `${about},${uri}`;
     if (Buffer.byteLength(longer) > aboutBytesMax) continue;
     about = longer;
   }
@@ -33,12 +42,13 @@ export function listenerUris(listeners: readonly Pick<BoundListener, 'kind' | 'a
 }
 
 /**
- * Returns the failover URI for one kind of listener: every such listener of the logical broker, this node's first.
+ * Returns the failover URI for one group of listeners: every such listener of the logical broker, this node's first.
  * `own` and `others` come from `listenerUris`; an entry of `others` is null while that member has not been heard.
  * Empty if there is no such listener.
  */
-export function failoverUri(kind: ListenerKind, own: string, others: readonly (string | null)[]): string {
+export function failoverUri({ kind, network }: ListenerGroup, own: string, others: readonly (string | null)[]): string {
   const uris = [own, ...others].flatMap((about) => (about ?? '').split(','));
-  const ofKind = uris.filter((uri) => uri.startsWith(`${SCHEMES[kind]}://`));
-  return ofKind.length === 0 ? '' : `failover:(${ofKind.join(',')})`;
+  const mark = networkMark(network);
+  const ofGroup = uris.filter((uri) => uri.startsWith(`${mark}${SCHEMES[kind]}://`));
+  return ofGroup.length === 0 ? '' : `failover:(${ofGroup.map((uri) => uri.slice(mark.length)).join(',')})`;
 }

@@ -53,7 +53,7 @@ export class ClientTransports {
     // costs more for plain TCP than it saves.
     const isMoved = ({ kind }: ListenerSettings): boolean => clientThreads !== 'auto' || kind !== 'stomp';
     this.listeners = settings.listeners.map((listener, index) => {
-      const { kind, listen, advertise, anonymous } = listener;
+      const { kind, listen, advertise, network, anonymous } = listener;
       const transport = this.#createTransport(
         { ...layersOf(listener, settings), name: listenerSection(index) },
         isMoved(listener) ? this.threads : null,
@@ -63,7 +63,7 @@ export class ClientTransports {
           log.warn('rejected a client', { listener: `${kind} ${formatAddress(listen)}`, client, why });
         },
       );
-      return { kind, listen, advertise, anonymous, transport };
+      return { kind, listen, advertise, network, anonymous, transport };
     });
   }
 
