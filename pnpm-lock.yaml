@@ -740,9 +740,6 @@ importers:
       '@types/ws':
         specifier: ^8.18.2
         version: 8.18.2
-      ajv:
-        specifier: ^8.17.1
-        version: 8.20.0
       amqplib:
         specifier: ^2.4.4
         version: 2.4.4
@@ -4236,7 +4233,7 @@ snapshots:
   '@kubernetes-models/validate@4.0.0':
     dependencies:
       ajv: 8.20.0
-      ajv-formats: 2.1.1(ajv@8.20.0)
+      ajv-formats: 2.1.1
       ajv-formats-draft2019: 1.6.1(ajv@8.20.0)
       ajv-i18n: 4.2.0(ajv@8.20.0)
       is-cidr: 4.0.2
@@ -5325,8 +5322,8 @@ snapshots:
       smtp-address-parser: 1.1.1
       uri-js: 4.4.1
 
-  ajv-formats@2.1.1(ajv@8.20.0):
-    optionalDependencies:
+  ajv-formats@2.1.1:
+    dependencies:
       ajv: 8.20.0
 
   ajv-formats@3.0.1:

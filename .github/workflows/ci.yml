@@ -37,6 +37,21 @@ jobs:
           init-shell: none
       - run: bash .ci/run ${{ matrix.part }}
 
+  # On the runner itself, which has Docker and reaches a registry.
+  containers:
+    if: github.event_name != 'schedule'
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    strategy:
+      matrix:
+        part: [containers]
+    steps:
+      - uses: actions/checkout@v6
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 24
+      - run: bash .ci/run ${{ matrix.part }}
+
   tarball:
     runs-on: ubuntu-latest
     timeout-minutes: 15
@@ -112,4 +127,26 @@ jobs:
         uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
+      - run: bash .ci/run ${{ matrix.part }}
+
+  kubernetes:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-latest
+    timeout-minutes: 90
+    strategy:
+      matrix:
+        part: [kubernetes]
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          # The tests upgrade from the last release.
+          fetch-depth: 0
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 24
+      - uses: mamba-org/setup-micromamba@v3
+        with:
+          init-shell: none
+      - uses: helm/kind-action@v1
+      - run: echo "$HOME/.cache/lockstep/helm/bin" >> "$GITHUB_PATH"
       - run: bash .ci/run ${{ matrix.part }}

@@ -31,17 +31,18 @@ services:
     # The others use this image. Several builds with one tag would collide.
     build: { context: ../.., dockerfile: deploy/container/Dockerfile }
     environment: { <<: *environment, LOCKSTEP_NODE: a }
-    ports: ['127.0.0.1:61613:61613', '127.0.0.1:61614:61614', '127.0.0.1:8161:8161']
-    volumes: ['a:/var/lib/lockstep']
+    ports: ['127.0.0.1:61613:61713', '127.0.0.1:61614:61714', '127.0.0.1:8161:8161']
+    volumes: ['data-a:/var/lib/lockstep', './nodes/a.yaml:/etc/lockstep/lockstep.yaml:ro,z']
   b:
     <<: *node
     environment: { <<: *environment, LOCKSTEP_NODE: b }
-    ports: ['127.0.0.1:61623:61613', '127.0.0.1:61624:61614', '127.0.0.1:8162:8161']
-    volumes: ['b:/var/lib/lockstep']
+    ports: ['127.0.0.1:61623:61713', '127.0.0.1:61624:61714', '127.0.0.1:8162:8161']
+    volumes: ['data-b:/var/lib/lockstep', './nodes/b.yaml:/etc/lockstep/lockstep.yaml:ro,z']
   c:
     <<: *node
     environment: { <<: *environment, LOCKSTEP_NODE: c }
-    ports: ['127.0.0.1:61633:61613', '127.0.0.1:61634:61614', '127.0.0.1:8163:8161']
-    volumes: ['c:/var/lib/lockstep']
+    ports: ['127.0.0.1:61633:61713', '127.0.0.1:61634:61714', '127.0.0.1:8163:8161']
+    volumes: ['data-c:/var/lib/lockstep', './nodes/c.yaml:/etc/lockstep/lockstep.yaml:ro,z']
 
-volumes: { a: {}, b: {}, c: {} }
+# Compose reads a name of one letter as a drive of Windows.
+volumes: { data-a: {}, data-b: {}, data-c: {} }

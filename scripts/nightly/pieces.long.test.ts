@@ -64,7 +64,7 @@ t.test('each piece has a name of its own, which changes with its seeds and with 
   t.strictSame(namesFrom(input.firstSeed), [...names]);
   const others = new Set(namesFrom(900_000));
   const unchanged = new Set(pieces.filter(({ name }) => others.has(name)).map(({ part }) => part));
-  t.strictSame([...unchanged], ['full', 'platforms', 'versions', 'coverage', 'mutants']);
+  t.strictSame([...unchanged], ['full', 'platforms', 'kubernetes', 'versions', 'coverage', 'mutants']);
 });
 
 t.test('the batches of a simulation have each of its seeds once', async (t) => {

@@ -15,7 +15,17 @@ import {
 import type { Choice, Group } from '../testing/test-files.ts';
 
 /** In the order in which they run. The longest search comes last. */
-export const parts = ['full', 'platforms', 'versions', 'coverage', 'mutants', 'conversion', 'fuzz', 'seeds'] as const;
+export const parts = [
+  'full',
+  'platforms',
+  'kubernetes',
+  'versions',
+  'coverage',
+  'mutants',
+  'conversion',
+  'fuzz',
+  'seeds',
+] as const;
 export type Part = (typeof parts)[number];
 
 /** Test files, or a compiled script with its arguments and a guard against hanging. */
@@ -151,6 +161,7 @@ export function planPieces({ root, firstSeed, mutants, fuzzTargets }: PlanInput)
   const pieces: Readonly<Record<Part, readonly Unassigned[]>> = {
     full: piecesOf(chooseFull(root)),
     platforms: piecesOf([wholeSuite(root, 'platforms')]),
+    kubernetes: piecesOf([wholeSuite(root, 'kubernetes')]),
     versions: piecesOf(chooseVersions(root)),
     coverage: [{ name: 'pnpm coverage', script: ['scripts/build/coverage.js'], secondsMax: 3 * 3600 }],
     mutants: [...piecesOf([singleParts]), ...mutants.map((name) => testPiece(wholeBrokers, { MUTANT: name }))],

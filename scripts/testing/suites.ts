@@ -69,6 +69,8 @@ const unitSettings = {
   env: { SHORT_RUN: '1' },
 };
 
+const engineSettings = { needs: ['tarball'], fileSecondsMax: 3600, jobsMax: 1, env: {} } as const;
+
 /**
  * A suite of tests that start brokers and clients as processes. These tests often wait for elections and alarms, and
  * further files run meanwhile.
@@ -130,7 +132,7 @@ export const suites: readonly [Suite, ...Suite[]] = [
   processSuite('cluster', inTest('cluster', 'deploy'), {
     slowest: named('cluster', 'alarms', 'bad-input', 'belonging', 'restore', 'settings', 'surviving-clients'),
   }),
-  processSuite('package', [...inTest('package'), ...named('deploy', 'image')], {
+  processSuite('package', inTest('package'), {
     needs: ['tarball'],
     // It installs the package with the machine's Node.js, and then tries the other versions itself.
     node: undefined,
@@ -139,6 +141,8 @@ export const suites: readonly [Suite, ...Suite[]] = [
     fileSecondsMax: 3600,
   }),
   processSuite('embedded', inTest('embedded'), { needs: ['tarball'] }),
+  // The nodes run in the image, and take fixed ports of the machine.
+  { name: 'containers', folders: inTest('containers'), ...engineSettings, slowest: inTest('containers') },
   processSuite('logins', inTest('logins')),
   processSuite('federation', inTest('federation'), {
     slowest: named('federation', 'activemq', 'rabbitmq'),
@@ -155,6 +159,7 @@ export const suites: readonly [Suite, ...Suite[]] = [
 
   // Only the nightly run has the remaining suites.
   processSuite('platforms', inTest('platforms'), { needs: ['tarball'], fileSecondsMax: 1800, node: undefined }),
+  { name: 'kubernetes', folders: inTest('kubernetes'), ...engineSettings },
   { name: 'mutants', folders: inTest('mutants'), fileSecondsMax: 4 * 3600, env: {} },
   // One search takes more than a gigabyte.
   { name: 'models', folders: inTest('models'), fileSecondsMax: 3600, jobsMax: 1, env: {} },

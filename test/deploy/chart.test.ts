@@ -1,4 +1,4 @@
-/** Renders the Helm chart. `kubernetes.test.ts` runs its pods. */
+/** Renders the Helm chart. `test/kubernetes` runs its pods. */
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -116,6 +116,31 @@ t.test('the WebSocket listener can have a certificate of its own', async (t) => 
   t.same(pod.volumes!.at(-1), { name: 'websocket-tls', secret: { secretName: 'public' } });
   t.notMatch(renderChart('shop', { webSocketTls: null }), 'websocket', 'the values of an earlier chart');
 });
+
+t.test(
+  'a host name in `advertise` gets the port of its Service, and Helm refuses what a node would refuse',
+  async (t) => {
+    const advertised = (values: object): unknown => {
+      const [file] = Object.values(renderOne<IConfigMap>(values, 'config.yaml', 'ConfigMap').data!);
+      return (parse(file!) as { listeners: readonly { advertise: string }[] }).listeners.map(
+        ({ advertise }) => advertise,
+      );
+    };
+    const advertise = { stomp: 'shop.example', ws: 'shop.example' };
+    t.strictSame(advertised({ advertise }), ['shop.example:61613', 'shop.example:61614']);
+    t.strictSame(advertised({ advertise, webSocketService: { enabled: true } }), [
+      'shop.example:61613',
+      'shop.example:443',
+    ]);
+    t.strictSame(advertised({ advertise: { stomp: '[2001:db8::1]', ws: '192.0.2.1:65535' } }), [
+      '[2001:db8::1]:61613',
+      '192.0.2.1:65535',
+    ]);
+    t.throws(() => advertised({ advertise, service: { type: 'NodePort' } }), /advertise.stomp needs a port/);
+    for (const ws of ['wss://shop.example', 'shop.example:0', 'shop.example:65536', 'shop.example/ws', '2001:db8::1'])
+      t.throws(() => advertised({ advertise: { ws } }), /advertise.ws/, ws);
+  },
+);
 
 t.test('the Service for WebSocket publishes no other port', async (t) => {
   const published = (values: object): unknown =>

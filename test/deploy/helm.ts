@@ -1,8 +1,11 @@
 import { execFileSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
 
+import { releasedCommits } from '../harness/released-build.ts';
+import type { ReleasedVersion } from '../harness/released-build.ts';
+import { runCommand } from '../package/run-command.ts';
 import { root } from './manifests.ts';
 
 /** `.ci/run` installs Helm there. */
@@ -51,6 +54,17 @@ export function packChart(directory: string, tag: string = `v${chartVersion}`, c
   };
   execFileSync('bash', ['.ci/release', 'pack-chart'], { cwd: clone, env, stdio: 'pipe' });
   return join(directory, `lockstep-${tag.slice(1)}.tgz`);
+}
+
+/** Packs the chart of a released version from the repository's history, and returns its path. */
+export async function packReleasedChart(directory: string, version: ReleasedVersion): Promise<string> {
+  const clone = mkdtempSync(join(directory, 'released-'));
+  const files = ['.ci', 'deploy', 'package.json'];
+  await runCommand(['git', 'archive', `--output=${clone}/source.tar`, releasedCommits[version], ...files], {
+    cwd: root,
+  });
+  await runCommand(['tar', '-xf', 'source.tar'], { cwd: clone });
+  return packChart(directory, `v${version}`, clone);
 }
 
 /** A chart can read only its own files, so it has a copy of the alert rules. */

@@ -1,8 +1,7 @@
-/** Compares the files in `deploy` with the schemas of Kubernetes, the Prometheus Operator and Compose. */
+/** Compares the files in `deploy` with the schemas of Kubernetes and the Prometheus Operator. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { Ajv } from 'ajv';
 import { Service } from 'kubernetes-models/v1';
 import t from 'tap';
 import { parse } from 'yaml';
@@ -49,21 +48,4 @@ t.test('names and ports match between the manifests', async (t) => {
     t.ok(ports.has(String(port)), `${port}`);
   const nodes = services.find(({ metadata }) => metadata?.name === serviceName);
   t.match(nodes?.spec, { clusterIP: 'None', publishNotReadyAddresses: true });
-});
-
-t.test('compose.yaml matches the schema of Compose', async (t) => {
-  const text = readFileSync(join(root, 'deploy/container/compose.yaml'), 'utf8');
-  const schema = JSON.parse(readFileSync(join(root, 'test/deploy/schemas/compose-spec.json'), 'utf8')) as object;
-  // Ajv knows the version of JSON Schema by its older URL.
-  const $schema = 'http://json-schema.org/draft-07/schema#';
-  const validate = new Ajv({ strict: false, validateFormats: false }).compile({ ...schema, $schema });
-  const file = parse(text, { merge: true }) as { readonly services: Readonly<Record<string, object>> };
-  t.ok(validate(file), JSON.stringify(validate.errors));
-  t.same(Object.keys(file.services), ['a', 'b', 'c']);
-  t.equal(
-    Object.values(file.services).filter((service) => 'build' in service).length,
-    1,
-    'one service builds the image',
-  );
-  t.notOk(validate({ services: { a: { imaje: 'lockstep' } } }), 'the schema refuses a misspelt field');
 });

@@ -10,8 +10,6 @@ import { Guide } from '../harness/guide.ts';
 import { blocksOf, commandsIn, inlineCodeOf, printed, printedBlock } from '../harness/manual.ts';
 
 const output = 'It is an example of output.';
-const noEngine =
-  'The tests have no container engine. test/deploy/image.nightly.test.ts imitates the build and the container.';
 
 /** The code blocks that no test runs: the page, a text in the block, and the reason. */
 const notRun: readonly (readonly [page: string, text: string, reason: string])[] = [
@@ -30,9 +28,6 @@ const notRun: readonly (readonly [page: string, text: string, reason: string])[]
   ['operate/settings', 'secret: lyon', 'It needs a second broker with TLS and users.'],
   ['operate/takeover', 'would take over', output],
   ['operate/site-return', 'would be imported', output],
-  ['start/containers', 'docker build', noEngine],
-  ['start/containers', 'docker run', noEngine],
-  ['start/containers', 'docker compose', 'The tests have no container engine. They check the file against its schema.'],
 ];
 
 const root = join(import.meta.dirname, '../../..');

@@ -1,17 +1,7 @@
-import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
+import { cpSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { findNode, runCommand } from '../package/run-command.ts';
-
-/** What an image says about its containers. */
-export interface ImageConfig {
-  readonly User: string;
-  readonly Entrypoint: readonly string[];
-  readonly Cmd: readonly string[];
-  readonly Volumes: Readonly<Record<string, object>>;
-  /** The first word of `Test` is `CMD`, and the others are the command. */
-  readonly Healthcheck: { readonly Test: readonly string[] };
-}
 
 /** The release of Debian on which `node:24-slim` is built. */
 const debianRelease = 'bookworm';
@@ -21,12 +11,12 @@ const certificatesFile = '/usr/local/share/registry-certificates.pem';
 /** Buildah with a folder of its own for images and containers. It needs root, but no daemon, and pulls no image. */
 export class ImageStore {
   /** The command line of Buildah, up to its subcommand. */
-  readonly command: readonly string[];
+  readonly #command: readonly string[];
   readonly #folder: string;
 
   constructor(folder: string) {
     this.#folder = folder;
-    this.command = ['buildah', `--root=${folder}/images`, `--runroot=${folder}/state`, '--storage-driver=vfs'];
+    this.#command = ['buildah', `--root=${folder}/images`, `--runroot=${folder}/state`, '--storage-driver=vfs'];
   }
 
   /**
@@ -58,25 +48,16 @@ export class ImageStore {
   }
 
   /** Builds the image `name` from a Dockerfile, whose path is relative to the folder `context`. */
-  async build(name: string, dockerfile: string, context: string): Promise<ImageConfig> {
+  async build(name: string, dockerfile: string, context: string): Promise<void> {
     // Only Docker's format keeps the health check.
     const options = ['--isolation=chroot', '--pull-never', '--format=docker'];
     await this.#buildah('build', ...options, `--tag=${name}`, `--file=${join(context, dockerfile)}`, context);
-    const description = await this.#buildah('inspect', '--type=image', name);
-    return (JSON.parse(description) as { readonly Docker: { readonly config: ImageConfig } }).Docker.config;
   }
 
-  /** Returns the name of a new container. */
-  createContainer(image: string): Promise<string> {
-    return this.#buildah('from', '--pull-never', image);
-  }
-
-  /** Returns the folder of a new volume. As in Docker, it begins as a copy of the container's folder, with its owner. */
-  async createVolume(container: string, path: string): Promise<string> {
-    const volume = join(this.#folder, 'volumes', container);
-    mkdirSync(volume, { recursive: true });
-    await this.#run('cp', '--archive', `${await this.#buildah('mount', container)}${path}/.`, volume);
-    return volume;
+  /** Runs a command in a new container, and returns its output. */
+  async run(image: string, command: readonly string[]): Promise<string> {
+    const container = await this.#buildah('from', '--pull-never', image);
+    return this.#buildah('run', '--isolation=chroot', container, '--', ...command);
   }
 
   /** Returns the address from which apt gets Debian's packages. */
@@ -88,7 +69,7 @@ export class ImageStore {
   }
 
   #buildah(...args: readonly string[]): Promise<string> {
-    return this.#run(...this.command, ...args);
+    return this.#run(...this.#command, ...args);
   }
 
   async #run(...command: readonly string[]): Promise<string> {

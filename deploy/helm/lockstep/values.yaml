@@ -6,7 +6,8 @@ imagePullSecrets: []
 # Keeps the feature level from rising, so that `helm rollback` can undo an upgrade. See docs/operate/upgrades.md.
 holdFeatureLevel: false
 
-# The founding members. Later, also add or remove each node with `lockstep members`.
+# The founding members. To change their number later, follow docs/operate/kubernetes.md, because an operator must also add or
+# remove each member.
 replicas: 3
 
 # An existing secret with the keys `users` (as in LOCKSTEP_USERS) and `secret` (which the members share).
@@ -35,7 +36,8 @@ webSocketTls:
   certKey: tls.crt
   keyKey: tls.key
 
-# The addresses that clients get for fail-over, as HOST:PORT. Empty: each node's name in this namespace.
+# The addresses that clients get for fail-over, as HOST:PORT, or as HOST for the port of the Service. Empty: each node's name in
+# this namespace.
 advertise:
   stomp: ''
   ws: ''

@@ -44,6 +44,17 @@ securityContext:
   capabilities: { drop: [ALL] }
 {{- end }}
 
+{{/* Takes a key of `advertise`, its value, and the type and port of its Service. Returns HOST:PORT. */}}
+{{- define "lockstep.advertised" -}}
+{{- if regexMatch ":[0-9]+$" .address }}
+{{- .address }}
+{{- else if eq (toString .type) "NodePort" }}
+{{- fail (printf "advertise.%s needs a port, because Kubernetes chooses that of a NodePort: write %s:PORT" .key .address) }}
+{{- else }}
+{{- printf "%s:%d" .address (int .port) }}
+{{- end }}
+{{- end }}
+
 {{/* The configuration file of the nodes. */}}
 {{- define "lockstep.config" -}}
 {{- $name := .Release.Name }}
@@ -59,8 +70,18 @@ securityContext:
 {{- $key := printf "/etc/lockstep-websocket-tls/%s" (.Values.webSocketTls.keyKey | default "tls.key") }}
 {{- $ws = dict "wss" "0.0.0.0:61614" "tls" (dict "cert" $cert "key" $key) }}
 {{- end }}
-{{- with .Values.advertise.stomp }}{{ $_ := set $stomp "advertise" . }}{{ end }}
-{{- with .Values.advertise.ws }}{{ $_ := set $ws "advertise" . }}{{ end }}
+{{- with .Values.advertise.stomp }}
+{{- $listener := dict "key" "stomp" "address" . "type" $.Values.service.type "port" 61613 }}
+{{- $_ := set $stomp "advertise" (include "lockstep.advertised" $listener) }}
+{{- end }}
+{{- with .Values.advertise.ws }}
+{{- $listener := dict "key" "ws" "address" . "type" $.Values.service.type "port" 61614 }}
+{{- if ($.Values.webSocketService).enabled }}
+{{- $_ := set $listener "type" $.Values.webSocketService.type }}
+{{- $_ := set $listener "port" ($.Values.webSocketService.port | default 443) }}
+{{- end }}
+{{- $_ := set $ws "advertise" (include "lockstep.advertised" $listener) }}
+{{- end }}
 {{- $cluster := dict "listen" "0.0.0.0:61619" "members" $members }}
 {{- $config := dict "data" "/var/lib/lockstep" "listeners" (list $stomp $ws) "admin" "0.0.0.0:8161" "cluster" $cluster }}
 {{- if or $tls.enabled (hasKey .Values.config "admin") }}

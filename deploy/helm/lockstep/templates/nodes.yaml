@@ -12,7 +12,8 @@ spec:
   serviceName: {{ .Release.Name }}-nodes
   # The first node becomes ready only when a second one runs. Updates still replace one node at a time.
   podManagementPolicy: Parallel
-  updateStrategy: { type: RollingUpdate }
+  # Without `partition`, a pod that is deleted during an update can return in its old version.
+  updateStrategy: { type: RollingUpdate, rollingUpdate: { partition: 0 } }
   selector: { matchLabels: { {{ include "lockstep.label" . }} } }
   template:
     metadata:

@@ -1,16 +1,15 @@
-/** Installs, upgrades and rolls back the packed chart at a real API server. `deploy/kubernetes.test.ts` runs its pods. */
-import { mkdirSync, readFileSync } from 'node:fs';
+/** Sets each value of the packed chart at a real API server. The pods are admitted, but have no image. `guide.test.ts` runs pods. */
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import t from 'tap';
 import { parse } from 'yaml';
 
-import { packChart, releasedImage } from '../deploy/helm.ts';
-import { newestRelease, releasedCommits } from '../harness/released-build.ts';
+import { Engine } from '../containers/engine.ts';
+import { packChart, packReleasedChart, releasedImage } from '../deploy/helm.ts';
+import { newestRelease } from '../harness/released-build.ts';
 import { until } from '../harness/until.ts';
-import { root, runCommand } from '../package/run-command.ts';
-import { ControlPlane } from './control-plane.ts';
-import { makePrivateHost } from './private-host.ts';
+import { root } from '../package/run-command.ts';
 
 // The suite's runner limits the time of this file.
 t.setTimeout(0);
@@ -26,6 +25,9 @@ const switches = {
   secretName: 'logins',
   tls: { enabled: true, secretName: 'certificate', certKey: 'tls.crt', keyKey: 'tls.key' },
   advertise: { stomp: 'shop.example:61613', ws: 'shop.example:61614' },
+  webSocketTls: { secretName: 'public' },
+  webSocketService: { enabled: true },
+  holdFeatureLevel: true,
   config: { admin: { operatorsOnly: true } },
   restartOnChange: false,
   env: [{ name: 'LOCKSTEP_SECRETS_LYON', value: 'x' }],
@@ -41,47 +43,52 @@ const switches = {
 };
 const everything = { ...switches, storage, settingsJob: { secretName: 'administrator' } };
 
-const host = await makePrivateHost(t);
-const plane = await ControlPlane.start(host);
-const chart = packChart(host.folder);
-await plane.kubectl(['label', 'namespace', 'default', 'pod-security.kubernetes.io/enforce=restricted']);
-for (const kind of ['ServiceMonitor', 'PrometheusRule']) await defineKind(kind);
+const engine = new Engine(t);
+const chart = packChart(engine.folder);
+
+t.before(async () => {
+  await engine.startDocker();
+  await engine.startKubernetes(['lockstep']);
+  await engine.run(`kubectl label namespace ${engine.name} pod-security.kubernetes.io/enforce=restricted`);
+  for (const kind of ['ServiceMonitor', 'PrometheusRule']) await defineKind(kind);
+});
 
 /** Accepts any content. `deploy/chart.test.ts` checks these objects against the schemas of the Prometheus Operator. */
 async function defineKind(kind: string): Promise<void> {
   const [plural, group] = [`${kind.toLowerCase()}s`, 'monitoring.coreos.com'];
   const schema = { openAPIV3Schema: { type: 'object', 'x-kubernetes-preserve-unknown-fields': true } };
   const versions = [{ name: 'v1', served: true, storage: true, schema }];
-  await plane.kubectl(['apply', '--filename=-'], {
+  const definition = {
     apiVersion: 'apiextensions.k8s.io/v1',
     kind: 'CustomResourceDefinition',
     metadata: { name: `${plural}.${group}` },
     spec: { group, scope: 'Namespaced', names: { kind, plural }, versions },
-  });
-  await plane.kubectl(['wait', '--for=condition=Established', `crd/${plural}.${group}`]);
+  };
+  await engine.run('kubectl apply --filename=-', JSON.stringify(definition));
+  await engine.run(`kubectl wait --for=condition=Established crd/${plural}.${group}`);
 }
 
-async function packEarlierChart(): Promise<string> {
-  const clone = join(host.folder, 'earlier');
-  mkdirSync(clone);
-  await runCommand(['git', 'archive', `--output=${clone}/source.tar`, releasedCommits[newestRelease]], { cwd: root });
-  await runCommand(['tar', '-xf', 'source.tar'], { cwd: clone });
-  return packChart(host.folder, `v${newestRelease}`, clone);
+/** The Job for the settings is left out, because it would wait for a broker. */
+function helm(args: readonly string[], values?: object): Promise<string> {
+  const command = `helm ${args.join(' ')} --no-hooks`;
+  return values === undefined ? engine.run(command) : engine.run(`${command} --values=-`, JSON.stringify(values));
+}
+
+async function list(kinds: string, release: string): Promise<readonly Record<string, unknown>[]> {
+  const answer = await engine.run(`kubectl get ${kinds} --selector=app.kubernetes.io/name=${release} --output=json`);
+  return (JSON.parse(answer) as { readonly items: readonly Record<string, unknown>[] }).items;
 }
 
 /** What the server has stored for a release, without what changes with each write. */
 async function objectsOf(release: string): Promise<readonly object[]> {
   const kinds = 'statefulsets,services,configmaps,secrets,poddisruptionbudgets,servicemonitors,prometheusrules';
-  const objects = await plane.list<Record<string, unknown>>(kinds, `app.kubernetes.io/name=${release}`);
+  const objects = await list(kinds, release);
   return objects.map(({ kind, spec, data }) => ({ kind, spec, data }));
 }
 
 /** The server validates a pod more strictly than its template. */
 async function awaitPods(release: string, count: number): Promise<void> {
-  await until(
-    `${count} pods`,
-    async () => (await plane.list('pods', `app.kubernetes.io/name=${release}`)).length === count,
-  );
+  await until(`${count} pods`, async () => (await list('pods', release)).length === count);
 }
 
 t.test('this test has every value of the chart', async (t) => {
@@ -90,36 +97,35 @@ t.test('this test has every value of the chart', async (t) => {
 });
 
 t.test('an upgrade sets each switch, and a rollback takes it back', async (t) => {
-  await plane.helm(['install', 'shop', chart]);
+  await helm(['install', 'shop', chart]);
   await awaitPods('shop', 3);
   const installed = await objectsOf('shop');
   for (const [name, value] of Object.entries(switches)) {
-    await plane.helm(['upgrade', 'shop', chart], { [name]: value });
+    await helm(['upgrade', 'shop', chart], { [name]: value });
     t.strictNotSame(await objectsOf('shop'), installed, `${name} is set`);
-    await plane.helm(['rollback', 'shop']);
+    await helm(['rollback', 'shop']);
     t.strictSame(await objectsOf('shop'), installed, `${name} is taken back`);
   }
-  await t.rejects(plane.helm(['upgrade', 'shop', chart], { storage }), /Forbidden/, 'storage cannot be changed');
-  await plane.helm(['rollback', 'shop']);
+  await t.rejects(helm(['upgrade', 'shop', chart], { storage }), /Forbidden/, 'storage cannot be changed');
+  await helm(['rollback', 'shop']);
   t.strictSame(await objectsOf('shop'), installed);
 });
 
 t.test('an installation with all switches gets its pods, and leaves its volumes when it is removed', async (t) => {
-  t.equal(await plane.helm(['install', 'bank', chart], everything), 1, 'a job applies the settings');
+  await helm(['install', 'bank', chart], everything);
   await awaitPods('bank', everything.replicas);
-  await plane.helm(['uninstall', 'bank']);
+  await helm(['uninstall', 'bank']);
   await awaitPods('bank', 0);
-  t.equal((await plane.list('persistentvolumeclaims', 'app.kubernetes.io/name=bank')).length, everything.replicas);
+  t.equal((await list('persistentvolumeclaims', 'bank')).length, everything.replicas);
 });
 
-t.test(`a release of ${newestRelease} is upgraded and rolled back, each time with its settings`, async (t) => {
-  // The server refuses the chart of 0.6.0 with `restore` and without `image`.
-  const values = { ...everything, image: '', restore: false };
-  t.equal(await plane.helm(['install', 'mill', await packEarlierChart()], values), 1);
+t.test(`a release of ${newestRelease} with all switches is upgraded and rolled back`, async (t) => {
+  const values = { ...everything, image: '' };
+  await helm(['install', 'mill', await packReleasedChart(engine.folder, newestRelease)], values);
   const installed = await objectsOf('mill');
   t.notMatch(JSON.stringify(installed), releasedImage);
-  t.equal(await plane.helm(['upgrade', 'mill', chart, '--reuse-values']), 1);
+  await helm(['upgrade', 'mill', chart, '--reuse-values']);
   t.match(JSON.stringify(await objectsOf('mill')), releasedImage);
-  t.equal(await plane.helm(['rollback', 'mill']), 1);
+  await helm(['rollback', 'mill']);
   t.strictSame(await objectsOf('mill'), installed);
 });
