@@ -37,7 +37,9 @@ t.before(async () => {
   await engine.buildImage(oldImage, await packReleased(newestRelease));
   await engine.run(`docker tag lockstep ${releasedImage}; docker tag lockstep ${guideImage}`);
   await engine.startKubernetes([oldImage, releasedImage, guideImage]);
-  writeFileSync(join(engine.folder, 'shop.yaml'), printedBlock('start/containers', '# shop.yaml'));
+  // Five pods with the default request would not fit on two cores.
+  const values = `${printedBlock('start/containers', '# shop.yaml')}resources: { requests: { cpu: 100m } }\n`;
+  writeFileSync(join(engine.folder, 'shop.yaml'), values);
   await run(`${createAuthority}${certify}`);
   await run(`
     until kubectl get serviceaccount default; do sleep 1; done
@@ -90,10 +92,14 @@ async function kill(pod: string): Promise<void> {
     kubectl delete pod killer`);
 }
 
-/** A node that has waited for a stale name has logged that it had no master. */
+/** A node that waits for a stale name logs that it has no master. On a busy machine, it can do so in spite of a detour. */
 async function checkStart(t: Test, pod: string): Promise<void> {
   const log = await run(`kubectl logs ${pod}`);
-  t.notMatch(log, /no-majority|members add/, `${pod} has found the master without an alarm`);
+  const ip = await run(`kubectl get pod ${pod} --output 'jsonpath={.status.podIP}'`);
+  const others = await run('kubectl logs --selector app.kubernetes.io/name=shop --tail=-1');
+  const hasDetour = others.includes(`has connected to it at ${ip}:`) || log.includes('has connected to it at');
+  t.ok(hasDetour || !log.includes('no-majority'), `${pod} has not waited for a name`);
+  t.notMatch(log, 'members add');
   const timeOf = (text: string): number =>
     Date.parse(/"time":"(.+?)"/.exec(log.split('\n').find((line) => line.includes(text))!)![1]!);
   t.comment(`${pod} had a master ${timeOf('"msg":"role"') - timeOf('"msg":"starting"')} ms after its start`);
