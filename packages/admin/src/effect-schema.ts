@@ -50,6 +50,18 @@ const accessChange = z.object({
   text,
 });
 
+const sideEffect = z.object({
+  kind: z
+    .enum(['right', 'key', 'unreached'])
+    .describe(
+      '`right`: groups lose rights. `key`: destinations lose keys of their policy. `unreached`: a new entry matches destinations to which an earlier entry applies.',
+    ),
+  groups: z.array(z.string()).describe('The first 50 groups; `*`: all that the entries do not name'),
+  keys: z.array(z.string()).describe('The rights, or the keys of the policy'),
+  destinations: z.array(z.string()).describe('The first ten names and patterns; empty: a whole host, or the broker'),
+  text,
+});
+
 export const effectSchema: z.ZodType<SettingsEffect> = z.object({
   queues: countSchema('Queues that get another policy or other permissions'),
   clients: countSchema(
@@ -73,6 +85,10 @@ export const effectSchema: z.ZodType<SettingsEffect> = z.object({
   losses: z
     .object({ items: z.array(loss), count: countSchema('Number of losses, listed or not') })
     .describe('Queues that lose messages: the 20 largest losses'),
+  sideEffects: z
+    .object({ items: z.array(sideEffect), count: countSchema('Number of side effects, listed or not') })
+    .describe('The first 50 things that the change takes away from groups and destinations, or fails to give them'),
+  takesAway: z.boolean().describe('Whether it has `sideEffects` or `losses`, so that a person should confirm it'),
   examined: z.string().exactOptional().describe('What `clients` is based on, if users, permissions or hosts change'),
   text,
 });

@@ -8,7 +8,7 @@ import { CommandError, exitCodes, jsonText, printError } from '@lockstep/platfor
 
 import { adminUrlOf, askAdmin } from './admin-client.ts';
 import type { AdminFlags } from './admin-client.ts';
-import { printChange, requestChange } from './admin/settings.ts';
+import { confirmPlan, mayAsk, needsConfirmation, printChange, requestChange } from './admin/settings.ts';
 import { BlockSender } from './block-sender.ts';
 import { checkExport, isDamagedExport, refuseHostRemoval } from './offline/check-export.ts';
 import type { CheckedExport, CheckExportFlags } from './offline/check-export.ts';
@@ -23,7 +23,9 @@ import { hasLog, hasLogOrState, readHead } from './reconcile/log-file.ts';
 import { reconcileWith } from './reconcile/reconcile.ts';
 import { describeDetails } from './reconcile/report.ts';
 
-export interface ImportRunningFlags extends AdminFlags, CheckExportFlags {}
+export interface ImportRunningFlags extends AdminFlags, CheckExportFlags {
+  readonly yes?: boolean;
+}
 
 const doubles = 'so messages that the broker has already are then there twice';
 
@@ -182,12 +184,20 @@ async function importMissing(
 }
 
 /**
- * Checks the settings before any message is imported. A dry run accepts the removal of a virtual host with messages,
- * but the real change refuses it, so this function checks that case itself.
+ * Checks the settings before any message is imported. On a terminal, it asks if they take something away.
  * @throws CommandError
  */
 async function checkSettings(settings: object, flags: ImportRunningFlags): Promise<void> {
-  const { differences } = await requestChange('/api/v1/settings', settings, flags, { dryRun: true });
+  const plan = await requestChange('/api/v1/settings', settings, flags, { dryRun: true });
+  await checkHostRemovals(plan, flags);
+  if (!mayAsk(flags) || !needsConfirmation(plan, flags)) return;
+  await confirmPlan(plan, flags);
+  // The answer may have taken long, and holds only for the settings that were in force before it.
+  await requestChange('/api/v1/settings', settings, flags, { dryRun: true, baseRevision: plan.revision });
+}
+
+/** A dry run accepts the removal of a virtual host with messages, but the real change refuses it. @throws CommandError */
+async function checkHostRemovals({ differences }: ChangeResult, flags: ImportRunningFlags): Promise<void> {
   const removed = differences.filter(({ section, change }) => section === 'virtualHosts' && change === 'removed');
   if (removed.length === 0) return;
   const hosts = (await askAdmin(adminUrlOf(flags), 'GET', '/api/v1/hosts')) as readonly ListedHost[];

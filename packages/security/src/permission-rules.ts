@@ -265,6 +265,11 @@ export class PermissionRules {
       : this.#candidatesFor(destination).find((one) => patternFor(one, user)?.covers(destination));
   }
 
+  /** Returns the entry that applies to a name, and for `A::Q` also that of `A`; undefined: no entry matches. */
+  entriesFor(user: string | null, destination: string): readonly (PermissionRule | undefined)[] {
+    return this.#namesOf(user, destination).map((name) => this.#ruleFor(user, name));
+  }
+
   /** Returns the permissions that each rule grants to the user, in order of precedence, with `{user}` replaced. */
   permissionsOf({ user, groups }: Grantee & { readonly user: string }): readonly GrantedPermission[] {
     return this.#rules.map((rule) => {

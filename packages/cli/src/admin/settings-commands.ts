@@ -20,7 +20,8 @@ function addChange(group: Command, usage: string, description: string): Command 
     .command(usage)
     .description(description)
     .option('--base-revision <n>', 'refuse the change unless this is still the latest revision')
-    .option('--dry-run', 'show the differences and their effect, and change nothing');
+    .option('--dry-run', 'show the differences and their effect, and change nothing')
+    .option('--yes', 'do not ask');
 }
 
 const allowOpen = [
@@ -32,7 +33,6 @@ const keepAliases = [
   '--keep-aliases',
   'keep the values of `host` that clients have sent as aliases of the default host',
 ] as const;
-const yes = ['--yes', 'do not ask'] as const;
 
 function addDocumentCommands(program: Command): void {
   const settings = addJsonCommand(
@@ -48,7 +48,6 @@ function addDocumentCommands(program: Command): void {
   act(
     addChange(settings, 'apply [file]', 'replace the settings with those in a file, on all nodes at once')
       .option('--revision <n>', 'apply this earlier revision instead of a file')
-      .option(...yes)
       .option(...force)
       .option(...allowOpen),
     (commands, flags, [file]) => commands.applySettings(file, flags),
@@ -68,9 +67,7 @@ function addDocumentCommands(program: Command): void {
       settings,
       'adopt [file]',
       "copy the entries of a node's configuration file into the settings (default: the file of the node at --admin)",
-    )
-      .option(...yes)
-      .option(...allowOpen),
+    ).option(...allowOpen),
     (commands, flags, [file]) => commands.adoptSettings(file, flags),
   );
 }
@@ -130,7 +127,6 @@ function addHostCommands(program: Command): void {
     addChange(hosts, 'add <name> [key=value...]', 'add a virtual host')
       .option(...group)
       .option(...keepAliases)
-      .option(...yes)
       .addHelpText('after', '\nExample: lockstep hosts add shop groups=shop,ops maxConnections=500 maxBytes=10GiB'),
     (commands, flags, [name, ...pairs]) =>
       commands.setEntry('virtualHosts', name!, withGroups(pairs, flags), flags, 'add'),
@@ -155,9 +151,7 @@ function addHostCommands(program: Command): void {
     .description('list the values of `host` in CONNECT that lead to the default host');
   act(aliases, (commands, flags) => commands.listAliases(flags));
   act(
-    addChange(aliases, 'add <alias...>', 'add aliases of the default host')
-      .option(...keepAliases)
-      .option(...yes),
+    addChange(aliases, 'add <alias...>', 'add aliases of the default host').option(...keepAliases),
     (commands, flags, names) => commands.changeAliases('add', names, flags),
   );
   act(addChange(aliases, 'remove <alias>', 'remove an alias of the default host'), (commands, flags, names) =>
@@ -198,9 +192,6 @@ function addPatternCommands(
   act(name === 'permissions' ? remove.option(...allowOpen) : remove, (commands, flags, [match]) =>
     commands.removeEntry(section, match!, flags),
   );
-  if (name !== 'policies') return;
-  for (const change of group.commands.filter((command) => command.name() !== 'list'))
-    change.option('--yes', 'on a terminal, do not ask before messages are destroyed');
 }
 
 /** Adds the commands for the settings of a running broker. */

@@ -9,7 +9,7 @@ import type { UserView } from '@lockstep/security';
 
 import { adminUrlOf, askAdmin } from '../admin-client.ts';
 import { readPassword } from '../passwd.ts';
-import { askOnTerminal, confirmChange, printChange, readNumberFlag, readSettings, requestChange } from './settings.ts';
+import { askOnTerminal, confirmLosses, mayAsk, readNumberFlag, readSettings, requestChange } from './settings.ts';
 import type { SettingsFlags } from './settings.ts';
 
 const entriesPath = '/api/v1/settings/entries';
@@ -20,24 +20,19 @@ type Edit = Omit<EntryEdit, 'section'> & {
 };
 
 /**
- * Sends the change of one entry. On a terminal, it first asks the user if the change would destroy messages, or refuse
- * values of `host` that clients have sent. In a script, it asks nothing.
+ * Sends the change of one entry. On a terminal, it first asks the user if the change would take something away, or
+ * refuse values of `host` that clients have sent. In a script, it asks nothing.
  */
 async function edit(change: Edit, flags: SettingsFlags): Promise<void> {
-  const asks = process.stdin.isTTY && flags.yes !== true && flags.dryRun !== true;
   const addsNames = change.action === 'add' && (change.section === 'virtualHosts' || change.section === 'hosts');
   let aliases = change.aliases ?? [];
-  if (asks ? addsNames || change.section === 'destinations' : flags.keepAliases === true) {
+  if (flags.keepAliases === true || (addsNames && mayAsk(flags))) {
     const { effect } = await requestChange(entriesPath, change, flags, { dryRun: true });
-    if (asks && effect.destroyed > 0) return void (await confirmChange(entriesPath, change, flags));
     // A node of an earlier version sends no `aliases`.
     const { aliases: sent = [] } = effect as Partial<SettingsEffect>;
     if (sent.length > 0 && (flags.keepAliases === true || (await offerAliases(sent)))) aliases = [...aliases, ...sent];
   }
-  printChange(
-    await requestChange(entriesPath, { ...change, aliases: aliases.length > 0 ? aliases : undefined }, flags),
-    flags,
-  );
+  await confirmLosses(entriesPath, { ...change, aliases: aliases.length > 0 ? aliases : undefined }, flags);
 }
 
 async function offerAliases(sent: readonly string[]): Promise<boolean> {

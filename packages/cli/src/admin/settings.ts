@@ -38,6 +38,7 @@ const changeMs = 40_000;
  * must not hang.
  */
 const pipedAnswerMs = 10_000;
+const conflictStatus = 409;
 
 /** @throws CommandError */
 export function readNumberFlag(flag: string, text: string, least = 0): number {
@@ -130,10 +131,59 @@ export async function confirmChange(path: string, body: object, flags: SettingsF
   if (flags.yes === true || flags.dryRun === true) return printChange(await requestChange(path, body, flags), flags);
   const plan = await requestChange(path, body, flags, { dryRun: true });
   if (plan.differences.length === 0) return printChange(plan, flags);
-  printPlan(plan, flags.json === true ? printError : printText);
+  return applyIfConfirmed(path, body, flags, plan);
+}
+
+/** Like `confirmChange`, but it asks only on a terminal, and only if the change takes something away. */
+export async function confirmLosses(path: string, body: object, flags: SettingsFlags): Promise<ChangeResult> {
+  if (!mayAsk(flags)) return printChange(await requestChange(path, body, flags), flags);
+  let plan = await requestChange(path, body, flags, { dryRun: true });
+  while (!needsConfirmation(plan, flags)) {
+    const { revision } = plan;
+    try {
+      return printChange(await requestChange(path, body, flags, { baseRevision: revision }), flags);
+    } catch (error) {
+      if (!(error instanceof CommandError && error.cause === conflictStatus)) throw error;
+      // After somebody else's change, the same command can take something away.
+      plan = await requestChange(path, body, flags, { dryRun: true });
+      if (plan.revision === revision) throw error;
+    }
+  }
+  return applyIfConfirmed(path, body, flags, plan);
+}
+
+/** Whether a person is there to answer questions, and has not turned them off. */
+export function mayAsk({ yes, dryRun }: Pick<SettingsFlags, 'yes' | 'dryRun'>): boolean {
+  return process.stdin.isTTY && yes !== true && dryRun !== true;
+}
+
+/** A node of an earlier version sends no `takesAway`, and perhaps no `losses`. */
+export function needsConfirmation({ effect }: ChangeResult, flags: SettingsFlags): boolean {
+  const { takesAway = false, losses } = effect as Partial<SettingsEffect>;
+  // Without `--force`, the broker refuses this change, so there is nothing to confirm.
+  if (flags.force !== true && losses?.items.some(({ key }) => key === 'virtualHosts') === true) return false;
+  // Nobody sees a question in a redirected standard error. Only destroyed messages are worth that wait.
+  return effect.destroyed > 0 || (takesAway && process.stderr.isTTY);
+}
+
+/** Shows the preview, and asks. @throws CommandError unless the answer is yes */
+export async function confirmPlan(plan: ChangeResult, flags: SettingsFlags): Promise<void> {
+  const isOutputHidden = process.stdin.isTTY && !process.stdout.isTTY;
+  printPlan(plan, flags.json === true || isOutputHidden ? printError : printText);
   if (!/^y(?:es)?$/i.test((await askOnTerminal('apply these changes? [y/N] '))?.trim() ?? ''))
     throw new CommandError(exitCodes.failed, 'nothing was changed: answer y, or add --yes');
+}
+
+async function applyIfConfirmed(
+  path: string,
+  body: object,
+  flags: SettingsFlags,
+  plan: ChangeResult,
+): Promise<ChangeResult> {
+  await confirmPlan(plan, flags);
   const result = await requestChange(path, body, flags, { baseRevision: plan.revision });
+  // Some warnings arise only when the change is made.
+  for (const warning of result.warnings) if (!plan.warnings.includes(warning)) printError(`warning: ${warning}`);
   printText(flags.json === true ? jsonText(result) : describeOutcome(result));
   return result;
 }

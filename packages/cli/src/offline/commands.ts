@@ -37,6 +37,43 @@ export function addRestoreCommand(program: Command): void {
     });
 }
 
+function addImportCommand(program: Command): void {
+  withAdmin(program.command('import'))
+    .description(
+      'import the messages of a backup or export into a running broker, or into the data directory of a stopped broker with a single member; imports all of them or none',
+    )
+    .usage('[options] [data] <file>')
+    .argument(
+      '<data>',
+      'the data directory, created if it is missing (default: import into the running broker at --admin)',
+    )
+    .argument('[file]', 'a file written by `lockstep backup` or `lockstep export`')
+    .option(
+      '--queue <name>',
+      'import all messages of the file into this queue, instead of the queues that they came from',
+    )
+    .option('--only <queue>', 'import only the messages of this queue')
+    .option('--partial', 'omit messages that are damaged in the file instead of refusing the import')
+    .option(
+      '--settings',
+      'also replace the settings of the broker (users, permissions, policies, exchanges, links) with those in the file',
+    )
+    .option('--allow-open', 'with --settings: allow settings that remove the last user, all permissions or everything')
+    .option('--yes', 'with --settings: do not ask before the settings of a running broker take something away')
+    .option('--broker <id>', 'for a new directory: id of the logical broker (default: lockstep)')
+    .option('--node <id>', 'for a new directory: id of the node (default: a)')
+    .option('--json', 'print one line of JSON')
+    .action(async (data: string, file: string | undefined, flags: ImportFlags & AdminFlags) => {
+      if (file === undefined) {
+        const { importIntoRunning, warnOfFullHosts } = await import('../import-running.ts');
+        await importIntoRunning(data, flags);
+        return warnOfFullHosts(flags);
+      }
+      const { importMessages } = await import('./import.ts');
+      await importMessages(data, file, flags);
+    });
+}
+
 /** Adds commands that work on the data directory of a stopped node. */
 export function addOfflineCommands(program: Command): void {
   program
@@ -64,39 +101,7 @@ export function addOfflineCommands(program: Command): void {
       const { exportMessages } = await import('./export.ts');
       await exportMessages(data, file, flags);
     });
-  withAdmin(program.command('import'))
-    .description(
-      'import the messages of a backup or export into a running broker, or into the data directory of a stopped broker with a single member; imports all of them or none',
-    )
-    .usage('[options] [data] <file>')
-    .argument(
-      '<data>',
-      'the data directory, created if it is missing (default: import into the running broker at --admin)',
-    )
-    .argument('[file]', 'a file written by `lockstep backup` or `lockstep export`')
-    .option(
-      '--queue <name>',
-      'import all messages of the file into this queue, instead of the queues that they came from',
-    )
-    .option('--only <queue>', 'import only the messages of this queue')
-    .option('--partial', 'omit messages that are damaged in the file instead of refusing the import')
-    .option(
-      '--settings',
-      'also replace the settings of the broker (users, permissions, policies, exchanges, links) with those in the file',
-    )
-    .option('--allow-open', 'with --settings: allow settings that remove the last user, all permissions or everything')
-    .option('--broker <id>', 'for a new directory: id of the logical broker (default: lockstep)')
-    .option('--node <id>', 'for a new directory: id of the node (default: a)')
-    .option('--json', 'print one line of JSON')
-    .action(async (data: string, file: string | undefined, flags: ImportFlags & AdminFlags) => {
-      if (file === undefined) {
-        const { importIntoRunning, warnOfFullHosts } = await import('../import-running.ts');
-        await importIntoRunning(data, flags);
-        return warnOfFullHosts(flags);
-      }
-      const { importMessages } = await import('./import.ts');
-      await importMessages(data, file, flags);
-    });
+  addImportCommand(program);
   program
     .command('repair')
     .description('discard damaged data of a broker with a single member, so that it can start')

@@ -1,11 +1,10 @@
 // What a change of the settings does to users whom it does not name.
-import { defaultHost, escapeControls, isDurableQueue, suggestName } from '@lockstep/kernel';
+import { defaultHost, isDurableQueue, suggestName } from '@lockstep/kernel';
 import type { Steps } from '@lockstep/kernel';
-import { formatList } from '@lockstep/node';
 import { ANONYMOUS_GROUP, EVERY_GROUP, hasLogins, HostPermissions } from '@lockstep/security';
 import type { SecuritySettings } from '@lockstep/security';
 
-const namedMax = 10;
+import { formatSome } from './side-effects.ts';
 
 export function findAccessWarnings(before: SecuritySettings, after: SecuritySettings): readonly string[] {
   const known = findIneffectiveRestrictions(before);
@@ -140,9 +139,4 @@ function listUsedGroups({ users, permissions, virtualHosts = [] }: SecuritySetti
   );
   const joined = [...users, ...virtualHosts].flatMap(({ groups }) => groups);
   return new Set([...granted, ...joined, ANONYMOUS_GROUP, EVERY_GROUP]);
-}
-
-function formatSome(names: readonly string[]): string {
-  const more = names.length > namedMax ? [`${names.length - namedMax} more`] : [];
-  return escapeControls(formatList([...names.slice(0, namedMax), ...more]));
 }

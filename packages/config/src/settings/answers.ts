@@ -52,6 +52,22 @@ export interface AccessChange {
   readonly text: string;
 }
 
+/** Something that a change takes away, or fails to give, although the operator has not asked for that. */
+export interface SideEffect {
+  /**
+   * `right`: groups lose rights. `key`: destinations lose keys of their policy. `unreached`: a new entry matches
+   * destinations to which an earlier entry applies.
+   */
+  readonly kind: 'right' | 'key' | 'unreached';
+  /** The first few groups; empty for a policy. `*`: all groups that the entries do not name. */
+  readonly groups: readonly string[];
+  /** The rights, or the keys of the policy. */
+  readonly keys: readonly string[];
+  /** The first few names and patterns; empty: a virtual host or the broker as a whole. */
+  readonly destinations: readonly string[];
+  readonly text: string;
+}
+
 /** What a change of the settings would do to the queues and clients that exist now. */
 export interface SettingsEffect {
   /** Queues that get another policy or other permissions. */
@@ -75,6 +91,9 @@ export interface SettingsEffect {
   /** The largest changes of policies, and the number of all changes. */
   readonly policies: { readonly items: readonly PolicyChange[]; readonly count: number };
   readonly losses: { readonly items: readonly MessageLoss[]; readonly count: number };
+  readonly sideEffects: { readonly items: readonly SideEffect[]; readonly count: number };
+  /** Whether the change has side effects or losses of messages, so that a person should confirm it. */
+  readonly takesAway: boolean;
   /** Example: `12 queues change, 3 connected clients lose access`. */
   readonly text: string;
   /** What `clients` is based on; absent: users, permissions and hosts stay as they are. */

@@ -1,4 +1,5 @@
 import type { SettingsRevision } from '@lockstep/core';
+import { everyHost } from '@lockstep/kernel';
 import type { Clock } from '@lockstep/kernel';
 import { formatList } from '@lockstep/node';
 import type { RunningNode, SettingsCheck } from '@lockstep/node';
@@ -144,7 +145,7 @@ async function planChange(
   warnings.push(
     ...(await checkHostChanges(node.services.hostRemovals, hosts, request.force === true || request.dryRun)),
   );
-  const { effect, missing, flows } = await findEffect(node, ports.clock, text, [before, after]);
+  const { effect, missing, flows } = await findEffect(node, ports.clock, document, [before, after]);
   warnings.push(...findAccessWarnings(before.security, after.security), ...flows);
   const links = differences.length === 0 ? [] : ((await node.services.links.list()) ?? []);
   warnings.push(...findLinkWarnings(before, after, links));
@@ -202,7 +203,12 @@ function checkAdministrators(before: SecuritySettings, after: SecuritySettings, 
       return ['only users of the directory or the issuer can administer the broker: add one for emergencies'];
     const remedy =
       "a user with a password needs a group that has `admin` in the permission with match: '>', and must not be restricted";
-    throw new SettingsRefusal('refused', `nobody could administer the broker with these settings: ${remedy}`);
+    const [old, fresh] = [before, after].map((one) => one.permissions?.find(isRuleOfBroker));
+    const hint =
+      old?.host === everyHost && fresh !== undefined && fresh.host === undefined
+        ? ". The administrators are in the entry with host '*': to change that entry, add --host '*'"
+        : '';
+    throw new SettingsRefusal('refused', `nobody could administer the broker with these settings: ${remedy}${hint}`);
   }
   const names = formatList(administrators.slice(0, 5).map(({ name }) => name));
   if (!hasLogins(before)) return [`clients and commands need a login with these settings; administrators: ${names}`];

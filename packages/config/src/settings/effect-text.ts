@@ -89,7 +89,8 @@ export function formatKey(change: Omit<PolicyChange['keys'][number], 'text'>, ol
 }
 
 /** The lines below the summary. The answer of an older node has none. */
-export function effectLines({ policies, losses, access, examined }: Partial<SettingsEffect>): readonly string[] {
+export function effectLines(effect: Partial<SettingsEffect>): readonly string[] {
+  const { policies, losses, access, examined, sideEffects } = effect;
   const more = (list: { readonly items: readonly unknown[]; readonly count: number } | undefined, what: string) =>
     list === undefined || list.count === list.items.length
       ? []
@@ -102,5 +103,8 @@ export function effectLines({ policies, losses, access, examined }: Partial<Sett
     ...(access?.items ?? []).map(({ text }) => `  ${text}`),
     ...more(access, 'effects on clients'),
     ...(examined === undefined ? [] : [`  ${examined}`]),
+    ...((sideEffects?.count ?? 0) === 0 ? [] : ['side effects:']),
+    ...(sideEffects?.items ?? []).map(({ text }) => `  ${text}`),
+    ...more(sideEffects, 'side effects'),
   ].map(escapeControls);
 }

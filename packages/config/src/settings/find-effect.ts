@@ -1,16 +1,25 @@
 import { isDeepStrictEqual } from 'node:util';
 
 import type { QueueStatus } from '@lockstep/core';
-import { qualifiedTopicOf, queueOfNamedSubscription, runInTurns, unqualifiedQueueOf } from '@lockstep/kernel';
+import {
+  defaultHost,
+  qualifiedTopicOf,
+  queueOfNamedSubscription,
+  runInTurns,
+  unqualifiedQueueOf,
+} from '@lockstep/kernel';
 import type { Clock, Steps } from '@lockstep/kernel';
 import { DestinationPolicies, queuePages } from '@lockstep/node';
 import type { RunningNode } from '@lockstep/node';
 import { findWithOtherRules, HostPermissions } from '@lockstep/security';
 
 import type { NodeSettings } from '../load-config.ts';
+import type { SettingsDocument } from '../settings-document.ts';
 import { findStrandedSubscriptions } from './access-warnings.ts';
 import type { AccessChange, SettingsEffect } from './answers.ts';
+import { entriesOf } from './differences.ts';
 import { examinedAccess, formatAccessChange, formatLoss, summarizeEffect } from './effect-text.ts';
+import { findPermissionSideEffects } from './permission-side-effects.ts';
 import { PolicyChanges } from './policy-changes.ts';
 
 type Compared = Pick<NodeSettings, 'security' | 'destinations'>;
@@ -19,6 +28,7 @@ type EffectNode = Pick<RunningNode, 'services'>;
 
 const listedPoliciesMax = 20;
 const listedAccessMax = 50;
+const listedSideEffectsMax = 50;
 const listedFlowsMax = 20;
 /** The order in the list. Kinds that are rare and easy to overlook come first. */
 const accessOrder: readonly AccessChange['kind'][] = [
@@ -38,7 +48,7 @@ const accessOrder: readonly AccessChange['kind'][] = [
 export async function findEffect(
   node: EffectNode,
   clock: Clock,
-  document: string,
+  document: SettingsDocument,
   [before, after]: readonly [Compared, Compared],
 ): Promise<{
   readonly effect: SettingsEffect;
@@ -51,13 +61,18 @@ export async function findEffect(
   const mayRestrict = isAccessChange && after.security.restricted !== undefined;
   const all = isPolicyChange || isPermissionChange || mayRestrict ? await listQueues(node) : [];
   const names = all.map(({ name }) => name);
-  const changes = new PolicyChanges(before.destinations, after.destinations);
-  const policies = isPolicyChange ? await runInTurns(clock, changes.find(all)) : [];
+  const changes = new PolicyChanges(before.destinations, after.destinations, entriesOf(document, 'destinations'));
+  const hosts = listKeptHosts(before, after);
+  const policies = isPolicyChange ? await runInTurns(clock, changes.find(all, hosts)) : [];
+  const ofPermissions = isAccessChange
+    ? await runInTurns(clock, findPermissionSideEffects([before.security, after.security], hosts, names))
+    : [];
+  const sideEffects = [...ofPermissions, ...changes.sideEffects];
   const withOtherPermissions = await runInTurns(
     clock,
     findWithOtherRules(names, before.security.permissions, after.security.permissions),
   );
-  const found = await node.services.effects.find(document, [before.destinations, after.destinations]);
+  const found = await node.services.effects.find(JSON.stringify(document), [before.destinations, after.destinations]);
   const { clients, disconnected, aliases, missing } = found;
   const { destroyed, deadLettered, isEstimate, losses, count } = found.losses;
   const filtered = losses.filter(({ key }) => key === 'links').map(({ queue }) => queue);
@@ -77,6 +92,8 @@ export async function findEffect(
     access: { items: access.map((one) => ({ ...one, text: formatAccessChange(one) })), count: found.access.length },
     policies: { items: policies.slice(0, listedPoliciesMax), count: policies.length },
     losses: { items: losses.map((loss) => ({ ...loss, text: formatLoss(loss) })), count },
+    sideEffects: { items: sideEffects.slice(0, listedSideEffectsMax), count: sideEffects.length },
+    takesAway: sideEffects.length + count > 0,
     text: summarizeEffect(queues, clients, found.losses),
     ...(isAccessChange && { examined: examinedAccess }),
   };
@@ -86,6 +103,12 @@ export async function findEffect(
     ? await runInTurns(clock, findStrandedSubscriptions(names, ownerOf, [before.security, after.security]))
     : [];
   return { effect, missing, flows: [...flows, ...stranded] };
+}
+
+/** The hosts that exist before and after a change. */
+function listKeptHosts(before: Compared, after: Compared): readonly string[] {
+  const old = new Set(before.security.virtualHosts?.map(({ name }) => name));
+  return [defaultHost, ...(after.security.virtualHosts ?? []).map(({ name }) => name).filter((name) => old.has(name))];
 }
 
 /**

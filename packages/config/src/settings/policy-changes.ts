@@ -1,19 +1,25 @@
-import { allQueues, defaultHost, everyHost, inHost, isForwardQueue } from '@lockstep/kernel';
+import { defaultHost, everyHost, hostOf, inHost, isForwardQueue } from '@lockstep/kernel';
 import { isDeepStrictEqual } from 'node:util';
 
-import { hasWildcard, policyDestinationOf, policyKeyNames, policyKeys } from '@lockstep/core';
+import { policyDestinationOf, policyKeyNames, policyKeys } from '@lockstep/core';
 import type { QueueStatus } from '@lockstep/core';
 import type { Steps } from '@lockstep/kernel';
 import { DestinationPolicies } from '@lockstep/node';
 import type { DestinationRule } from '@lockstep/node';
 
 import { defaultRule, formatWithUnit } from './policy-in-force.ts';
-import type { PolicyChange } from './answers.ts';
+import type { PolicyChange, SideEffect } from './answers.ts';
+import type { SettingsEntry } from './differences.ts';
 import { formatKey, formatQueues } from './effect-text.ts';
+import { PolicySideEffects } from './policy-side-effects.ts';
+import { findProbes, idOfEntry } from './probes.ts';
+import type { Probe } from './probes.ts';
 
 type Rule = DestinationRule | undefined;
 
 const namedQueuesMax = 10;
+/** The cost of a destination in the units of `Steps`, without the search for its entries. */
+const destinationCost = 10;
 
 interface Group extends Omit<PolicyChange, 'text'> {
   count: number;
@@ -28,30 +34,49 @@ export class PolicyChanges {
   readonly #after: DestinationPolicies;
   /** By the entries before and after. */
   readonly #groups = new Map<Rule, Map<Rule, Group>>();
+  readonly #sideEffects: PolicySideEffects;
 
-  constructor(before: readonly DestinationRule[], after: readonly DestinationRule[]) {
+  /** `written`: see `PolicySideEffects`. */
+  constructor(
+    before: readonly DestinationRule[],
+    after: readonly DestinationRule[],
+    written: readonly SettingsEntry[] = [],
+  ) {
+    this.#sideEffects = new PolicySideEffects(before, after, written);
     this.#before = new DestinationPolicies(before);
     this.#after = new DestinationPolicies(after);
   }
 
+  /** Complete when `find` has ended. */
+  get sideEffects(): readonly SideEffect[] {
+    return this.#sideEffects.list();
+  }
+
   /**
    * Returns the changes, those with the most queues first. An edited entry is listed even if no queue matches it yet.
+   * `hosts`: those that exist before and after the change. Only they can have side effects.
    */
-  *find(queues: readonly Pick<QueueStatus, 'name' | 'topic'>[]): Steps<readonly PolicyChange[]> {
+  *find(
+    queues: readonly Pick<QueueStatus, 'name' | 'topic'>[],
+    hosts: readonly string[] = [defaultHost],
+  ): Steps<readonly PolicyChange[]> {
     const [old, fresh] = [this.#before.rules, this.#after.rules];
-    const cost = 1 + old.length + fresh.length;
+    const cost = destinationCost + old.length + 2 * fresh.length;
+    const kept = new Set(hosts);
     const [oldTexts, freshTexts] = [old, fresh].map((rules) => new Set(rules.map((rule) => JSON.stringify(rule))));
     const edited = [
       ...fresh.filter((rule) => !oldTexts!.has(JSON.stringify(rule))),
       ...old.filter((rule) => !freshTexts!.has(JSON.stringify(rule))),
     ];
     const collectors = new Set(edited.flatMap((rule) => ((rule.topics ?? []).length > 0 ? [nameOf(rule)] : [])));
-    for (const rule of edited) {
-      if (!isForwardQueue(rule.match) || !hasWildcard(rule.match)) this.#groupOf(nameOf(rule));
+    const allHosts = new Set([...hosts, ...edited.map(({ host = defaultHost }) => host)]);
+    allHosts.delete(everyHost);
+    for (const probe of yield* findProbes(old, fresh, [...allHosts])) {
+      this.#examine(probe, kept);
       yield cost;
     }
     for (const { name, topic } of queues) {
-      const group = this.#groupOf(policyDestinationOf(name, topic));
+      const group = this.#examine({ name: policyDestinationOf(name, topic), label: name }, kept);
       if (group.keys.length > 0 || collectors.has(name)) this.queues.add(name);
       if (++group.count <= namedQueuesMax) group.queues.push(name);
       yield cost;
@@ -63,8 +88,9 @@ export class PolicyChanges {
       .map((group) => ({ ...group, text: formatQueues(group) }));
   }
 
-  #groupOf(destination: string): Group {
-    const [old, fresh] = [this.#before.ruleOf(destination), this.#after.ruleOf(destination)];
+  #examine(probe: Probe, keptHosts: ReadonlySet<string>): Group {
+    const [old, fresh] = [this.#before.ruleOf(probe.name), this.#after.ruleOf(probe.name)];
+    if (keptHosts.has(hostOf(probe.name))) this.#sideEffects.examine(probe, old, fresh);
     const byEntry = this.#groups.get(old) ?? new Map<Rule, Group>();
     this.#groups.set(old, byEntry);
     const group = byEntry.get(fresh) ?? {
@@ -80,7 +106,7 @@ export class PolicyChanges {
 }
 
 function nameOf({ host = defaultHost, match }: DestinationRule): string {
-  return host === everyHost ? match : inHost(host, match === '>' && host !== defaultHost ? allQueues : match);
+  return host === everyHost ? match : inHost(host, match);
 }
 
 function compareKeys(oldRule: Rule, freshRule: Rule): PolicyChange['keys'] {
@@ -88,7 +114,7 @@ function compareKeys(oldRule: Rule, freshRule: Rule): PolicyChange['keys'] {
     { ...defaultRule, ...oldRule },
     { ...defaultRule, ...freshRule },
   ];
-  const isOtherEntry = oldRule !== undefined && freshRule !== undefined && old.match !== fresh.match;
+  const isOtherEntry = oldRule !== undefined && freshRule !== undefined && idOfEntry(old) !== idOfEntry(fresh);
   return policyKeyNames
     .filter((key) => policyKeys[key].scope === 'all' || ![old, fresh].some(({ match }) => isForwardQueue(match)))
     .filter((key) => !isDeepStrictEqual(old[key], fresh[key]))

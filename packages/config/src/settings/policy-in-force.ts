@@ -105,7 +105,7 @@ export function formatWithUnit(name: PolicyKeyName, value: PolicyValue): string 
 }
 
 /** Whether the description of a destination's policy has the key. `rule`: the entry that matches the destination. */
-function isListed(name: PolicyKeyName, destination: string, rule: DestinationRule | undefined): boolean {
+export function isListed(name: PolicyKeyName, destination: string, rule: DestinationRule | undefined): boolean {
   const { scope } = policyKeys[name];
   if (isForwardQueue(destination)) return scope === 'all';
   switch (scope) {

@@ -152,8 +152,8 @@ interface ReviewProps extends ChangeResult {
   readonly onKeep: ((aliases: readonly string[]) => void) | null;
 }
 
-function isHarmful({ clients, access, destroyed, deadLettered }: ChangeResult['effect']): boolean {
-  return clients + access.count + destroyed + deadLettered > 0;
+function isHarmful({ clients, access, takesAway }: ChangeResult['effect']): boolean {
+  return takesAway || clients + access.count > 0;
 }
 
 /** Begins with what cannot be undone. */

@@ -29,12 +29,17 @@ export function ReviewGroup({ title, tone, count, children }: GroupProps): JSX.E
   );
 }
 
-/** The messages that a change removes, and the clients that it concerns. */
-export function Harm({ losses, access }: ChangeResult['effect']): JSX.Element {
+/** The messages that a change removes, its side effects, and the clients that it concerns. */
+export function Harm({ losses, sideEffects, access }: ChangeResult['effect']): JSX.Element {
   return (
     <>
       <ReviewGroup title="Queues that lose messages" tone="bad" count={losses.count}>
         {losses.items.map(({ text }) => `${text}.`)}
+      </ReviewGroup>
+      <ReviewGroup title="Side effects" tone="warn" count={sideEffects.count}>
+        {sideEffects.items.map(({ text }) => (
+          <Sentence key={text} text={text} />
+        ))}
       </ReviewGroup>
       <ReviewGroup title="Clients and links" tone="warn" count={access.count}>
         {access.items.map(({ text }) => (
