@@ -177,7 +177,7 @@ export function adminServer(options: AdminOptions): TypedServer {
     const policies = options.policies ?? new DestinationPolicies([]);
     addQueueRoutes(nodeServer, policies, exchanges);
     addQueueAdminRoutes(nodeServer);
-    addHostRoutes(nodeServer);
+    addHostRoutes(nodeServer, policies);
     addExchangeRoute(nodeServer, exchanges, policies);
     addClientRoutes(nodeServer);
     addBackupRoutes(nodeServer, options.settings);

@@ -41,8 +41,14 @@ export interface ListedHost {
   readonly administers: boolean;
 }
 
+/** An item of `GET /api/v1/queues`. */
+export interface QueueRow extends QueueStatus {
+  /** Only in a page: the `match` of the policy that applies; null: none does. */
+  readonly policyMatch?: string | null;
+}
+
 /** An item of `GET /api/v1/hosts/queues`. Its names are those that the clients of its host use. */
-export interface HostQueue extends QueueStatus {
+export interface HostQueue extends QueueRow {
   readonly host: string;
 }
 

@@ -176,6 +176,34 @@ t.test('the review of the first virtual host names the clients that it would ref
   await page.getByRole('combobox', { name: 'Virtual host' }).waitFor();
 });
 
+t.test('the review names the rights and keys that a narrower entry takes away', async (t) => {
+  await opened.go('permissions');
+  await opened.press('Add a permission…');
+  t.match(
+    await review(page, { match: '/queue/orders.new', read: 'billing' }),
+    /Side effects.*The groups shop and ops lose read and write for \/queue\/orders\.new/s,
+  );
+  await opened.press('Cancel');
+  await opened.go('policies');
+  await opened.press('Add a policy…');
+  t.match(
+    await review(page, { match: '/queue/orders.new', maxDeliveries: '3' }),
+    /Side effects.*\/queue\/orders\.new loses maxMessages \(5 messages\)/s,
+  );
+  await opened.press('Cancel');
+});
+
+t.test('the lists show the policy of each queue, and the version of each node', async (t) => {
+  await opened.go('queues');
+  t.match(await page.getByRole('row', { name: /^orders\.paid/ }).innerText(), '/queue/orders.>');
+  t.match(await page.getByRole('row', { name: /^full/ }).innerText(), '/queue/full');
+  await opened.go('nodes');
+  const { version } = await until('the status', () => cluster.status(master));
+  const cells = page.getByRole('table', { name: 'Nodes' }).getByRole('cell', { name: version, exact: true });
+  await cells.nth(1).waitFor();
+  t.equal(await cells.count(), 2);
+});
+
 t.test('the pages and the review are accessible, and fit a phone', async (t) => {
   const phone = await logIn(looks['phone, dark']);
   for (const place of ['users', 'permissions', 'revisions', 'policies']) {

@@ -109,7 +109,7 @@ t.test('the selector offers the hosts of the user, and the pages show only the s
     await ann.page.getByRole('link', { name: 'Queues', exact: true }).click();
     await showsRow(ann, 'Queues', /^clicks.*\tlag 0\t1 reader$/);
     await showsRow(ann, 'Queues', /^log.*\tlag 2\t1 reader$/);
-    await showsRow(ann, 'Queues', /^orders\t1\t\d+ (s|min)\t/);
+    await showsRow(ann, 'Queues', /^orders\tdefault\t1\t\d+ (s|min)\t/);
     await ann.page.getByRole('link', { name: 'clicks' }).click();
     await ann.page.locator('.figures div', { hasText: /^Readers1$/ }).waitFor();
     await ann.page.locator('.explain li').first().waitFor();

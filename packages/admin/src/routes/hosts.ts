@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import type { QueueStatus } from '@lockstep/core';
 import { defaultHost, hostOf } from '@lockstep/kernel';
+import type { DestinationPolicies } from '@lockstep/node';
 
 import type { HostConnections, HostQueue, ListedHost } from '../answer-types.ts';
 import { countSchema, listAnswer, missingMembersHeader, nodeIdSchema, streamList } from '../answers.ts';
@@ -8,7 +9,7 @@ import { plainQueue } from '../hosts/host-view.ts';
 import { listQuery } from '../inputs.ts';
 import type { TypedServer } from '../typed-server.ts';
 import { visibleQueues, visibleQueuesPage } from '../visible.ts';
-import { hostQueueSchema } from './queues.ts';
+import { hostQueueSchema, withPolicies } from './queues.ts';
 
 const host: z.ZodType<ListedHost> = z
   .object({
@@ -51,7 +52,7 @@ function withHost(queue: QueueStatus): HostQueue {
   return { ...plainQueue(queue), host: hostOf(queue.name) };
 }
 
-export function addHostRoutes(server: TypedServer): void {
+export function addHostRoutes(server: TypedServer, policies: DestinationPolicies): void {
   server.get('/api/v1/hosts', { schema }, ({ node, access }) => {
     const ofBroker = access.denies('manage', null) === null;
     return node.services.hosts
@@ -63,7 +64,7 @@ export function addHostRoutes(server: TypedServer): void {
     const { queueAdmin } = node.services;
     if (query !== null) {
       const page = await visibleQueuesPage(queueAdmin, access, query);
-      return reply.send({ ...page, items: page.items.map(withHost) });
+      return reply.send(await withPolicies({ ...page, items: page.items.map(withHost) }, policies));
     }
     const pages = async function* (): AsyncGenerator<HostQueue[], void> {
       for await (const items of visibleQueues(queueAdmin, access)) yield items.map(withHost);

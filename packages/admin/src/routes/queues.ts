@@ -2,15 +2,25 @@ import type { FastifyRequest } from 'fastify';
 import { z } from 'zod';
 import { describePolicy, matchingKey, policySchema } from '@lockstep/config';
 import type { PolicyInForce } from '@lockstep/config';
-import { findDenied, isHiddenTopic, splitComposite } from '@lockstep/core';
+import { findDenied, isHiddenTopic, policyDestinationOf, splitComposite } from '@lockstep/core';
 import type { Plan, QueueStatus } from '@lockstep/core';
-import { inHost, isDurableQueue, isTopicBacklog, plainName, qualifiedTopicOf, queueNamed } from '@lockstep/kernel';
-import type { ExchangeNames } from '@lockstep/kernel';
+import {
+  defaultHost,
+  inHost,
+  isDurableQueue,
+  isTopicBacklog,
+  plainName,
+  qualifiedTopicOf,
+  queueNamed,
+  runInTurns,
+} from '@lockstep/kernel';
+import type { ExchangeNames, Steps } from '@lockstep/kernel';
 import { parseDestination } from '@lockstep/node';
-import type { DestinationPolicies, MessagesPage, QueueAdminView } from '@lockstep/node';
+import type { DestinationPolicies, MessagesPage, Page, QueueAdminView } from '@lockstep/node';
+import { NodeClock } from '@lockstep/platform';
 
 import { accountSchema } from '../account-schema.ts';
-import type { HostQueue } from '../answer-types.ts';
+import type { HostQueue, QueueRow } from '../answer-types.ts';
 import { countSchema, nodeIdSchema, listAnswer, streamList } from '../answers.ts';
 import { refuseCrossOriginRequests } from '../guards.ts';
 import { numberFrom, queueName, listQuery, inputOf } from '../inputs.ts';
@@ -62,10 +72,19 @@ const status = {
   destroyedPerSecond: z.number().exactOptional().describe('Those of them that were destroyed'),
 };
 
-const queueStatus: z.ZodType<QueueStatus> = z.object(status).meta({ id: 'Queue', description: 'Summary of a queue' });
+const row = {
+  ...status,
+  policyMatch: z
+    .string()
+    .nullable()
+    .exactOptional()
+    .describe('Only in a page: `match` of the entry of `destinations` that applies; null: none does'),
+};
+
+const queueStatus: z.ZodType<QueueRow> = z.object(row).meta({ id: 'Queue', description: 'Summary of a queue' });
 
 export const hostQueueSchema: z.ZodType<HostQueue> = z
-  .object({ ...status, host: z.string().describe('Its virtual host; `/`: the default one') })
+  .object({ ...row, host: z.string().describe('Its virtual host; `/`: the default one') })
   .meta({ id: 'HostQueue' });
 
 const queueView: z.ZodType<QueueAdminView & { readonly policy: PolicyInForce }> = z
@@ -154,6 +173,25 @@ const messages = {
   answers: { 200: messagesPage },
 };
 
+/** Adds `policyMatch` to each row. The names are plain, and belong to the row's own `host` if it has one. */
+export function withPolicies<Row extends QueueStatus & { readonly host?: string }>(
+  page: Page<Row>,
+  policies: DestinationPolicies,
+  ofPage: string = defaultHost,
+): Promise<Page<Row & QueueRow>> {
+  function* findPolicies(): Steps<Page<Row & QueueRow>> {
+    const cost = 1 + policies.rules.length;
+    const items: (Row & QueueRow)[] = [];
+    for (const queue of page.items) {
+      const destination = inHost(queue.host ?? ofPage, policyDestinationOf(queue.name, queue.topic));
+      items.push({ ...queue, policyMatch: policies.ruleOf(destination)?.match ?? null });
+      yield cost;
+    }
+    return { ...page, items };
+  }
+  return runInTurns(new NodeClock(), findPolicies());
+}
+
 /** Adds the routes for queues and their messages. Every node accepts them and asks the master. */
 export function addQueueRoutes(
   server: TypedServer,
@@ -164,8 +202,12 @@ export function addQueueRoutes(
     const host = hostOfRequest(request);
     return describePolicy(policies, inHost(host, name), topic && inHost(host, topic));
   };
-  server.get('/api/v1/queues', { schema: listSchema }, async ({ query: listRequest, access, node }, reply) => {
-    if (listRequest !== null) return reply.send(await visibleQueuesPage(node.services.queueAdmin, access, listRequest));
+  server.get('/api/v1/queues', { schema: listSchema }, async (request, reply) => {
+    const { query, access, node } = request;
+    if (query !== null) {
+      const page = await visibleQueuesPage(node.services.queueAdmin, access, query);
+      return reply.send(await withPolicies(page, policies, hostOfRequest(request)));
+    }
     return reply.type('application/json').send(streamList(visibleQueues(node.services.queueAdmin, access)));
   });
 

@@ -20,6 +20,13 @@ import { Role } from './nodes-at-a-glance.tsx';
 const columns: readonly Column<MemberWithRole>[] = [
   { key: 'id', title: 'Node', value: ({ id }) => id, cell: ({ id }) => <b>{id}</b> },
   { key: 'role', title: 'Role', value: ({ role }) => role, cell: (member) => <Role member={member} /> },
+  {
+    key: 'version',
+    title: 'Version',
+    isMinor: true,
+    value: ({ version }) => version ?? null,
+    cell: ({ version }) => version ?? <Count value={null} />,
+  },
   { key: 'address', title: 'Peer address', isWide: true, isMinor: true, cell: ({ address }) => address },
   {
     key: 'match',

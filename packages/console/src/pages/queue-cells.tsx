@@ -1,6 +1,6 @@
 import type { JSX } from 'preact';
 
-import type { QueueStatus } from '@lockstep/admin/types';
+import type { QueueRow, QueueStatus } from '@lockstep/admin/types';
 import {
   bareName,
   isDurableQueue,
@@ -17,7 +17,7 @@ import { knowsConsumers } from '../standing.ts';
 import { currentHost, hostHref } from '../virtual-host.ts';
 
 /** In a list of all virtual hosts, a queue has its host. */
-export type ListedQueue = QueueStatus & { readonly host?: string };
+export type ListedQueue = QueueRow & { readonly host?: string };
 
 export function idOfQueue({ host, name }: ListedQueue): string {
   return `${host} ${name}`;

@@ -23,6 +23,14 @@ import { confirmRetryAll } from './queue/actions.tsx';
 
 const columns: readonly Column<ListedQueue>[] = [
   nameColumn,
+  {
+    key: 'policy',
+    title: 'Policy',
+    isMinor: true,
+    isExtra: true,
+    cell: ({ policyMatch }) =>
+      policyMatch ? <span title={policyMatch}>{policyMatch}</span> : <span class="quiet">default</span>,
+  },
   depthColumn,
   oldestColumn,
   { key: 'inPerSecond', title: 'In/s', isNumber: true, value: ({ inPerSecond }) => inPerSecond, format: rateText },

@@ -22,6 +22,8 @@ export interface Column<Item> {
   readonly letters?: number;
   /** Hidden on a phone. */
   readonly isMinor?: boolean;
+  /** Kept narrow, and hidden unless the window is wide, so that it leaves room for the names. */
+  readonly isExtra?: boolean;
   /** Whether the column takes the remaining width. If it is the first one, it has the names of the rows. */
   readonly isWide?: boolean;
   /** Whether the column has addresses, whose ends tell them apart. They are never truncated on a phone. */
@@ -157,11 +159,12 @@ function tooltipOf<Item>({ value }: Column<Item>, item: Item): string | undefine
   return typeof text === 'string' && text.length > wholeLettersMax ? text : undefined;
 }
 
-function classOf<Item>({ key, isNumber, isMinor, isWide, isAddress }: Column<Item>): string {
+function classOf<Item>({ key, isNumber, isMinor, isExtra, isWide, isAddress }: Column<Item>): string {
   if (isAddress === true) return 'address';
   return [
     isNumber === true ? 'number' : isWide !== true && 'text',
     isMinor === true && 'minor',
+    isExtra === true && 'extra',
     isWide === true && 'wide',
     key === 'actions' && 'buttons-cell',
   ]
