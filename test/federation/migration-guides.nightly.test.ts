@@ -52,8 +52,8 @@ class GuideRunner {
     return readFileSync(join(this.#directory, 'shop', name), 'utf8');
   }
 
-  writeSettings(yaml: string): void {
-    writeFileSync(join(this.#directory, 'shop/broker.yaml'), yaml);
+  writeSettings(yaml: string, name = 'broker.yaml'): void {
+    writeFileSync(join(this.#directory, 'shop', name), yaml);
   }
 
   async run(commands: string): Promise<string> {
@@ -190,9 +190,13 @@ async function testGuide(
     publisher.say('SEND\ndestination:/topic/news\n\nnews\0');
     return subscriber.bodies.includes('news');
   });
-  const apply = guide.next('lockstep settings apply');
-  runner.writeSettings(settings.slice(0, settings.indexOf('links:')));
-  await runner.run(apply);
+  const [show, apply] = [guide.next('lockstep settings show'), guide.next('lockstep settings apply')];
+  const replaceLinks = async (links: string): Promise<void> => {
+    await runner.run(show);
+    runner.writeSettings(runner.read('current.yaml').replace(/^links:\n(?: .*\n)*/m, '') + links, 'current.yaml');
+    await runner.run(`echo y | ${apply}`);
+  };
+  await replaceLinks('');
   await until('the link to be gone', async () => (await runner.links())?.length === 0);
   const fetched = (bodies: readonly string[]): readonly string[] =>
     bodies.filter((body) => /^(?:backlog|there) /.test(body));
@@ -205,8 +209,8 @@ async function testGuide(
   consumerClient.say('DISCONNECT\nreceipt:left\n\n\0');
   await consumerClient.receipt('left');
   const returning = await produce(await clientOf(runner.server, 'web'), 'back', (count) => count === 10);
-  runner.writeSettings(settings.replace('drain:', 'static:').replace('    duplex: true\n', ''));
-  await runner.run(apply);
+  const links = settings.slice(settings.indexOf('links:'));
+  await replaceLinks(links.replace('drain:', 'static:').replace('    duplex: true\n', ''));
   await until('all messages to leave', async () => (await runner.depth(orders)) === 0);
   const there = await Collector.of(await clientOf(old, 'billing'), orders);
   await until('all messages at the old broker', () => there.messages.length >= returning.length);

@@ -203,6 +203,8 @@ export async function formatFiles(broker: ConvertedBroker, old: OldBroker): Prom
     entries === ''
       ? ''
       : `# Enable these links after the move, and add their passcodes to \`secrets\` of each node:\n${toComment(entries)}`;
-  files.set('broker.yaml', `# The settings of the broker: lockstep settings apply broker.yaml\n${text}${later}`);
+  const head = `# The settings of the broker: lockstep settings apply broker.yaml
+# For later changes, begin with \`lockstep settings show\`: this file would undo all changes since.`;
+  files.set('broker.yaml', `${head}\n${text}${later}`);
   return files;
 }
