@@ -12,7 +12,7 @@ import type { SideEffect } from './answers.ts';
 import { findProbes, idOfEntry } from './probes.ts';
 import type { Probe } from './probes.ts';
 import { formatEntry, formatSome, SideEffectCases } from './side-effects.ts';
-import type { Finding } from './side-effects.ts';
+import type { SideEffectDraft } from './side-effects.ts';
 
 type Compared = Pick<SecuritySettings, 'permissions' | 'virtualHosts' | 'restricted'>;
 
@@ -120,7 +120,7 @@ class RightsComparison {
     if (user !== null && ![...old, ...fresh].some((entry) => entry?.match.includes(USER_PLACEHOLDER))) return;
     const variant = `${host} ${isNamedQueue(name)} ${user === null}`;
     const lost = this.cases.of([...old, ...fresh], `loses ${old.length} ${variant}`);
-    lost.findings ??= yield* this.#findLost(user, name, old, fresh);
+    lost.drafts ??= yield* this.#findLost(user, name, old, fresh);
     lost.add(label);
     const [applied] = fresh;
     // An operator who adds both entries has chosen their order.
@@ -129,7 +129,7 @@ class RightsComparison {
       if (!appliesToHost(entry, host) || pattern?.covers(plain) !== true) continue;
       if (user === null && entry.match.includes(USER_PLACEHOLDER)) continue;
       const missed = this.cases.of([entry, applied], `misses ${variant}`);
-      missed.findings ??= yield* this.#findMissed(user, name, entry, applied);
+      missed.drafts ??= yield* this.#findMissed(user, name, entry, applied);
       missed.add(label);
     }
   }
@@ -139,7 +139,7 @@ class RightsComparison {
     name: string,
     old: readonly (PermissionRule | undefined)[],
     fresh: readonly (PermissionRule | undefined)[],
-  ): Steps<readonly Finding[]> {
+  ): Steps<readonly SideEffectDraft[]> {
     const losses = yield* findLosses(groupsIn([...old, ...fresh]), user, (who) => {
       const [had, has] = [rightsOf(this.#before, who, name), rightsOf(this.#after, who, name)];
       const lost = rights.filter((right) => had[right] && !has[right]);
@@ -168,7 +168,7 @@ class RightsComparison {
     name: string,
     added: PermissionRule,
     applied: PermissionRule,
-  ): Steps<readonly Finding[]> {
+  ): Steps<readonly SideEffectDraft[]> {
     const named = groupsIn([added]);
     const missed: { readonly group: string; readonly right: Right }[] = [];
     for (const group of named) {
@@ -181,7 +181,7 @@ class RightsComparison {
     if (missed.length === 0) return [];
     const groups = [...new Set(missed.map(({ group }) => group))];
     const keys = rights.filter((one) => missed.some(({ right }) => right === one));
-    const describe: Finding['describe'] = (names) =>
+    const describe: SideEffectDraft['describe'] = (names) =>
       `the new ${formatEntry(added)} does not reach ${names}: ${formatEntry(applied)} applies first. Grant ${formatList(keys)} to ${formatSome(groups)} there too`;
     return [{ kind: 'unreached', groups: groups.slice(0, listedGroupsMax), keys, describe }];
   }

@@ -10,7 +10,7 @@ import { defaultRule, formatWithUnit, isListed } from './policy-in-force.ts';
 import { idOfEntry } from './probes.ts';
 import type { Probe } from './probes.ts';
 import { formatEntry, SideEffectCases } from './side-effects.ts';
-import type { Finding } from './side-effects.ts';
+import type { SideEffectDraft } from './side-effects.ts';
 
 type Rule = DestinationRule | undefined;
 
@@ -52,7 +52,7 @@ export class PolicySideEffects {
     const kind = prefixOf(plain);
     if (old !== undefined) {
       const lost = this.#cases.of([old, fresh], `loses ${kind}`);
-      lost.findings ??= this.#findLost(name, old, fresh);
+      lost.drafts ??= this.#findLost(name, old, fresh);
       lost.add(label);
     }
     // An operator who adds both entries has chosen their order.
@@ -61,7 +61,7 @@ export class PolicySideEffects {
     for (const [added, { covers }] of this.#added) {
       if (!appliesToHost(added, host) || !covers(plain)) continue;
       const missed = this.#cases.of([added, fresh], `misses ${kind}`);
-      missed.findings ??= findMissed(name, added, fresh);
+      missed.drafts ??= findMissed(name, added, fresh);
       missed.add(label);
     }
   }
@@ -75,22 +75,22 @@ export class PolicySideEffects {
     return [...this.#cases.list(), ...collectors];
   }
 
-  #findLost(name: string, old: DestinationRule, fresh: Rule): readonly Finding[] {
+  #findLost(name: string, old: DestinationRule, fresh: Rule): readonly SideEffectDraft[] {
     if (fresh !== undefined && idOfEntry(old) === idOfEntry(fresh)) return [];
     const written = fresh === undefined ? undefined : this.#added.get(fresh)?.written;
     const keys = keysThatDiffer(name, old, fresh).filter((key) => written?.[key] === undefined);
     if (keys.length === 0) return [];
     const instead = fresh === undefined ? 'the defaults apply' : `${formatEntry(fresh)} applies`;
     const remedy = written === undefined ? '' : ', and inherits nothing. Repeat the keys to keep them';
-    const describe: Finding['describe'] = (names, isPlural) =>
+    const describe: SideEffectDraft['describe'] = (names, isPlural) =>
       `${names} ${isPlural ? 'lose' : 'loses'} ${formatValues(old, keys)}: ${instead} instead of ${formatEntry(old)}${remedy}`;
     return [{ kind: 'key', groups: [], keys, describe }];
   }
 }
 
-function findMissed(name: string, added: DestinationRule, applied: DestinationRule): readonly Finding[] {
+function findMissed(name: string, added: DestinationRule, applied: DestinationRule): readonly SideEffectDraft[] {
   const keys = keysThatDiffer(name, added, applied);
-  const describe: Finding['describe'] = (names) =>
+  const describe: SideEffectDraft['describe'] = (names) =>
     `the new ${formatEntry(added)} does not reach ${names}: ${formatEntry(applied)} applies first. Set ${formatValues(added, keys)} there too`;
   return keys.length === 0 ? [] : [{ kind: 'unreached', groups: [], keys, describe }];
 }

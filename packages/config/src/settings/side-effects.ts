@@ -8,18 +8,18 @@ import type { PatternEntry } from './probes.ts';
 const namedMax = 10;
 
 /** A side effect, apart from the destinations that have it. */
-export interface Finding extends Pick<SideEffect, 'kind' | 'groups' | 'keys'> {
+export interface SideEffectDraft extends Pick<SideEffect, 'kind' | 'groups' | 'keys'> {
   readonly describe: (destinations: string, isPlural: boolean) => string;
 }
 
 /** Destinations that have the same entries, and so the same side effects. */
 class Case {
   /** Null until the first destination is examined. */
-  findings: readonly Finding[] | null = null;
+  drafts: readonly SideEffectDraft[] | null = null;
   readonly labels: Set<string> = new Set();
 
   add(label: string): void {
-    if (this.findings!.length > 0) this.labels.add(label);
+    if (this.drafts!.length > 0) this.labels.add(label);
   }
 }
 
@@ -28,7 +28,7 @@ export class SideEffectCases {
   readonly #cases = new Map<string, Case>();
   readonly #numbers = new Map<object | undefined, number>();
 
-  /** `variant`: all else on which the findings depend. */
+  /** `variant`: all else on which the drafts depend. */
   of(entries: readonly (object | undefined)[], variant: string): Case {
     for (const entry of entries) if (!this.#numbers.has(entry)) this.#numbers.set(entry, this.#numbers.size);
     const key = `${entries.map((entry) => this.#numbers.get(entry)).join()} ${variant}`;
@@ -38,12 +38,12 @@ export class SideEffectCases {
   }
 
   list(): readonly SideEffect[] {
-    return [...this.#cases.values()].flatMap(({ findings, labels }) => {
-      if (findings === null || labels.size === 0) return [];
+    return [...this.#cases.values()].flatMap(({ drafts, labels }) => {
+      if (drafts === null || labels.size === 0) return [];
       const destinations: string[] = [];
       for (const label of labels) if (destinations.push(label) === namedMax) break;
       const names = formatSome(destinations, labels.size);
-      return findings.map(({ describe, ...rest }) => ({
+      return drafts.map(({ describe, ...rest }) => ({
         ...rest,
         destinations,
         text: describe(names, labels.size > 1),
