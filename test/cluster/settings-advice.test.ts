@@ -150,7 +150,7 @@ t.test('after a conversion', async (t) => {
   await t.test('a page of queues has the policies of their own hosts', async (t) => {
     await run('lockstep policies set /queue/parked maxMessages=5 --host staging');
     const policiesAt = async (path: string): Promise<readonly unknown[]> => {
-      const answer = await cluster.ask(node, `/api/v1/${path}limit=9&search=parked`);
+      const answer = await cluster.ask(node, `/api/v1/${path}with=policy&search=parked`);
       const { items } = (await answer.json()) as { items: readonly { policyMatch: unknown }[] };
       return items.map(({ policyMatch }) => policyMatch);
     };

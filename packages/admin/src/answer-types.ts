@@ -43,7 +43,7 @@ export interface ListedHost {
 
 /** An item of `GET /api/v1/queues`. */
 export interface QueueRow extends QueueStatus {
-  /** Only in a page: the `match` of the policy that applies; null: none does. */
+  /** Only for `with=policy`: the `match` of the policy that applies; null: none does. */
   readonly policyMatch?: string | null;
 }
 

@@ -111,13 +111,9 @@ const rowsMax = 1000;
 const rowsDefault = 100;
 const searchLengthMax = 1000;
 
-/**
- * Schema of the query that selects a page. Parses to null when the request has no parameters, and the answer is the
- * complete list.
- */
-export function listQuery(list: keyof typeof sortFields): z.ZodType<ListQuery | null> {
+function pageKeys(list: keyof typeof sortFields) {
   const fields = sortFields[list];
-  const query = inputOf({
+  return {
     limit: numberFrom(1, rowsMax, `Rows per page (default: ${rowsDefault})`).optional(),
     after: matchingKey(
       'the `next` of the previous page',
@@ -134,11 +130,34 @@ export function listQuery(list: keyof typeof sortFields): z.ZodType<ListQuery | 
       (given) => fields.includes(given.replace(/^-/, '')),
       `Sort field (default: ${fields[0]})${fields.includes('growth') ? '; `growth` is `inPerSecond` minus `outPerSecond`, and `work` is the due messages plus the recent failures of a failing queue' : ''}`,
     ).optional(),
-  });
-  return query.transform((values) => {
-    if (Object.keys(values).length === 0) return null;
-    const { limit = rowsDefault, after = null, search = '', sort = fields[0]! } = values;
-    const descending = sort.startsWith('-');
-    return { limit, after, search, sort: descending ? sort.slice(1) : sort, descending };
-  });
+  };
 }
+
+function toListQuery(
+  list: keyof typeof sortFields,
+  values: z.output<z.ZodObject<ReturnType<typeof pageKeys>>>,
+): ListQuery {
+  const { limit = rowsDefault, after = null, search = '', sort = sortFields[list][0]! } = values;
+  const descending = sort.startsWith('-');
+  return { limit, after, search, sort: descending ? sort.slice(1) : sort, descending };
+}
+
+/**
+ * Schema of the query that selects a page. Parses to null when the request has no parameters, and the answer is the
+ * complete list.
+ */
+export function listQuery(list: keyof typeof sortFields): z.ZodType<ListQuery | null> {
+  return inputOf(pageKeys(list)).transform((values) =>
+    Object.keys(values).length === 0 ? null : toListQuery(list, values),
+  );
+}
+
+/** Like `listQuery`, for queues. Their policies cost a search for each row, so a request must ask for them. */
+export const queueListQuery: z.ZodType<{ readonly page: ListQuery; readonly hasPolicies: boolean } | null> = inputOf({
+  ...pageKeys('queues'),
+  with: matchingKey('policy', (given) => given === 'policy', '`policy` adds `policyMatch` to each row').optional(),
+}).transform((values) =>
+  Object.keys(values).length === 0
+    ? null
+    : { page: toListQuery('queues', values), hasPolicies: values.with === 'policy' },
+);

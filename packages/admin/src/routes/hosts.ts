@@ -6,7 +6,7 @@ import type { DestinationPolicies } from '@lockstep/node';
 import type { HostConnections, HostQueue, ListedHost } from '../answer-types.ts';
 import { countSchema, listAnswer, missingMembersHeader, nodeIdSchema, streamList } from '../answers.ts';
 import { plainQueue } from '../hosts/host-view.ts';
-import { listQuery } from '../inputs.ts';
+import { queueListQuery } from '../inputs.ts';
 import type { TypedServer } from '../typed-server.ts';
 import { visibleQueues, visibleQueuesPage } from '../visible.ts';
 import { hostQueueSchema, withPolicies } from './queues.ts';
@@ -30,7 +30,7 @@ const schema = { summary: 'The virtual hosts that the user may use', answers: { 
 const queues = {
   summary: 'The queues of all virtual hosts that the user may use',
   description: 'As `/api/v1/queues`, with the host of each.',
-  querystring: listQuery('queues'),
+  querystring: queueListQuery,
   answers: { 200: listAnswer(hostQueueSchema) },
 };
 
@@ -63,8 +63,9 @@ export function addHostRoutes(server: TypedServer, policies: DestinationPolicies
   server.get('/api/v1/hosts/queues', { schema: queues }, async ({ query, node, access }, reply) => {
     const { queueAdmin } = node.services;
     if (query !== null) {
-      const page = await visibleQueuesPage(queueAdmin, access, query);
-      return reply.send(await withPolicies({ ...page, items: page.items.map(withHost) }, policies));
+      const found = await visibleQueuesPage(queueAdmin, access, query.page);
+      const page = { ...found, items: found.items.map(withHost) };
+      return reply.send(query.hasPolicies ? await withPolicies(page, policies) : page);
     }
     const pages = async function* (): AsyncGenerator<HostQueue[], void> {
       for await (const items of visibleQueues(queueAdmin, access)) yield items.map(withHost);

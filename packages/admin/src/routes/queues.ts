@@ -23,7 +23,7 @@ import { accountSchema } from '../account-schema.ts';
 import type { HostQueue, QueueRow } from '../answer-types.ts';
 import { countSchema, nodeIdSchema, listAnswer, streamList } from '../answers.ts';
 import { refuseCrossOriginRequests } from '../guards.ts';
-import { numberFrom, queueName, listQuery, inputOf } from '../inputs.ts';
+import { numberFrom, queueName, queueListQuery, inputOf } from '../inputs.ts';
 import type { AdminNode, TypedServer } from '../typed-server.ts';
 import { sees, visibleQueues, visibleQueuesPage } from '../visible.ts';
 import { hostOfRequest } from '../hosts/scopes.ts';
@@ -78,7 +78,7 @@ const row = {
     .string()
     .nullable()
     .exactOptional()
-    .describe('Only in a page: `match` of the entry of `destinations` that applies; null: none does'),
+    .describe('Only for `with=policy`: `match` of the entry of `destinations` that applies; null: none does'),
 };
 
 const queueStatus: z.ZodType<QueueRow> = z.object(row).meta({ id: 'Queue', description: 'Summary of a queue' });
@@ -141,7 +141,7 @@ const listSchema = {
   summary: 'The queues',
   description:
     'Queues for which the user has any permission, without those that are empty, unused and not paused. The answer is the master’s, or without a master this node’s, which does not know the consumers.',
-  querystring: listQuery('queues'),
+  querystring: queueListQuery,
   answers: { 200: listAnswer(queueStatus) },
 };
 
@@ -205,8 +205,8 @@ export function addQueueRoutes(
   server.get('/api/v1/queues', { schema: listSchema }, async (request, reply) => {
     const { query, access, node } = request;
     if (query !== null) {
-      const page = await visibleQueuesPage(node.services.queueAdmin, access, query);
-      return reply.send(await withPolicies(page, policies, hostOfRequest(request)));
+      const page = await visibleQueuesPage(node.services.queueAdmin, access, query.page);
+      return reply.send(query.hasPolicies ? await withPolicies(page, policies, hostOfRequest(request)) : page);
     }
     return reply.type('application/json').send(streamList(visibleQueues(node.services.queueAdmin, access)));
   });

@@ -57,7 +57,12 @@ export function QueuePages({ title, one, kind, columns, none, children }: QueueP
   const usualSort = { key: largest?.key ?? 'name', isDescending: largest !== undefined };
   const { key, isDescending } = sortOf(title, usualSort);
   const search = route.value.query['search'] ?? '';
-  const query = { limit: String(rowsMax), search: `${kind} ${search}`, sort: `${isDescending ? '-' : ''}${key}` };
+  const query = {
+    limit: String(rowsMax),
+    search: `${kind} ${search}`,
+    sort: `${isDescending ? '-' : ''}${key}`,
+    ...(columns.some((column) => column.key === 'policy') && { with: 'policy' }),
+  };
   const asked = `api/v1/${showsAllHosts() ? 'hosts/' : ''}queues?${new URLSearchParams(query).toString()}`;
   /** Start of each page up to the current one, and the search to which they belong. */
   const [turned, setTurned] = useState<{ readonly asked: string; readonly after: readonly string[] }>({
