@@ -1,14 +1,15 @@
 import { z } from 'zod';
 import type { QueueStatus } from '@lockstep/core';
 import { defaultHost, hostOf } from '@lockstep/kernel';
+import type { DestinationPolicies } from '@lockstep/node';
 
 import type { HostConnections, HostQueue, ListedHost } from '../answer-types.ts';
 import { countSchema, listAnswer, missingMembersHeader, nodeIdSchema, streamList } from '../answers.ts';
 import { plainQueue } from '../hosts/host-view.ts';
-import { listQuery } from '../inputs.ts';
+import { queueListQuery } from '../inputs.ts';
 import type { TypedServer } from '../typed-server.ts';
 import { visibleQueues, visibleQueuesPage } from '../visible.ts';
-import { hostQueueSchema } from './queues.ts';
+import { hostQueueSchema, withPolicies } from './queues.ts';
 
 const host: z.ZodType<ListedHost> = z
   .object({
@@ -29,7 +30,7 @@ const schema = { summary: 'The virtual hosts that the user may use', answers: { 
 const queues = {
   summary: 'The queues of all virtual hosts that the user may use',
   description: 'As `/api/v1/queues`, with the host of each.',
-  querystring: listQuery('queues'),
+  querystring: queueListQuery,
   answers: { 200: listAnswer(hostQueueSchema) },
 };
 
@@ -51,7 +52,7 @@ function withHost(queue: QueueStatus): HostQueue {
   return { ...plainQueue(queue), host: hostOf(queue.name) };
 }
 
-export function addHostRoutes(server: TypedServer): void {
+export function addHostRoutes(server: TypedServer, policies: DestinationPolicies): void {
   server.get('/api/v1/hosts', { schema }, ({ node, access }) => {
     const ofBroker = access.denies('manage', null) === null;
     return node.services.hosts
@@ -62,8 +63,9 @@ export function addHostRoutes(server: TypedServer): void {
   server.get('/api/v1/hosts/queues', { schema: queues }, async ({ query, node, access }, reply) => {
     const { queueAdmin } = node.services;
     if (query !== null) {
-      const page = await visibleQueuesPage(queueAdmin, access, query);
-      return reply.send({ ...page, items: page.items.map(withHost) });
+      const found = await visibleQueuesPage(queueAdmin, access, query.page);
+      const page = { ...found, items: found.items.map(withHost) };
+      return reply.send(query.hasPolicies ? await withPolicies(page, policies) : page);
     }
     const pages = async function* (): AsyncGenerator<HostQueue[], void> {
       for await (const items of visibleQueues(queueAdmin, access)) yield items.map(withHost);
