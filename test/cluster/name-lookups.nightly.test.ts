@@ -46,11 +46,6 @@ t.test('members find each other although lookups are slow or fail', async (t) =>
   await cluster.kill(b);
   cluster.revive(b);
   t.match(await alarm(cluster, a, 'name-lookup', cluster.hostOf(b.id)), /last address \(127\.0\.0\.1\) stays in use/);
-  await t.resolves(cluster.settled(), 'b reaches the others at the addresses from which they call');
-
-  // Now no node knows an address.
-  for (const node of [a, b]) await cluster.kill(node);
-  for (const node of [a, b]) cluster.revive(node);
   const reason = await alarm(cluster, b, 'no-majority', null);
   t.match(reason, /lookup of the host name a\.\S+ fails with EAI_AGAIN/);
   t.notMatch(reason, /recover/);

@@ -6,6 +6,8 @@ import type { DetourMemory, Whereabouts } from './detour-file.ts';
 import { tryHandshake } from './dial-channel.ts';
 import type { PeerPorts } from './handshake-run.ts';
 import type { OutgoingPeerConnection } from './outgoing-peer-connection.ts';
+import type { PeerHello } from './peer-hello.ts';
+import { Succession } from './succession.ts';
 
 /** The host name gets this much time before a detour is tried. It usually leads to the peer. */
 const headStartMs = 300;
@@ -28,6 +30,7 @@ interface DetourPorts extends PeerPorts {
  * connection stays.
  *
  * - The address comes from an accepted connection, so only an authenticated member can supply it.
+ * - The caller must be the successor of the process that this node has known (`Succession`).
  * - A detour leads to the process that has called, and to no other. Behind NAT, a proxy or a sidecar, the trial finds
  *   nothing or another node. It has no effects, and the attempts at the name go on beside it.
  * - A member whose configured address is an IP address gets no detour. It moves only by an operator's command.
@@ -37,6 +40,7 @@ export class DetourFinder {
   readonly #outgoing: OutgoingPeerConnection;
   readonly #ports: DetourPorts;
   readonly #hasName: boolean;
+  readonly #succession: Succession;
   /** The process that has last answered at the host name. */
   #namedRun = '';
   /** Infinite while a trial runs. */
@@ -47,6 +51,7 @@ export class DetourFinder {
     this.#peer = peer;
     this.#outgoing = outgoing;
     this.#ports = ports;
+    this.#succession = new Succession(ports.clock);
     this.#hasName = !isIpAddress(outgoing.address.host);
   }
 
@@ -63,12 +68,19 @@ export class DetourFinder {
    * `caller`: that of the open incoming connection; null: there is none.
    */
   mayBeStale(caller: Whereabouts | null): boolean {
-    return caller !== null && this.#detourTo(caller) !== null && caller.run !== this.#namedRun;
+    if (caller === null || caller.run === this.#namedRun) return false;
+    return this.#detourTo(caller) !== null && this.#succession.isSuccessor(caller.run);
+  }
+
+  /** See `Succession.noteCall`. */
+  noteCall(hello: PeerHello): void {
+    this.#succession.noteCall(hello);
   }
 
   /** Called when the outgoing connection has been accepted. */
-  connected(): void {
+  connected(hello: PeerHello): void {
     const { address, detour, run } = this.#outgoing;
+    this.#succession.noteConnected(hello);
     this.#detourMs = 0;
     if (detour === null) return this.#confirmName();
     this.#ports.detours.remember(this.#peer, { host: detour.host, run });
@@ -84,7 +96,9 @@ export class DetourFinder {
       this.#runWhenDue(ms, () => this.#tryName());
       return;
     }
-    const whereabouts = caller ?? this.#ports.detours.recall(this.#peer);
+    this.#succession.noteLost();
+    const isSuccessor = caller !== null && this.#succession.isSuccessor(caller.run);
+    const whereabouts = isSuccessor ? caller : this.#ports.detours.recall(this.#peer);
     const detour = whereabouts && this.#detourTo(whereabouts);
     if (whereabouts === null || detour === null || this.#outgoing.detour !== null) this.#restartHeadStart();
     else this.#runWhenDue(ms, () => this.#tryDetour(detour, whereabouts.run));

@@ -1,5 +1,6 @@
 import type { Address, Connection, Timer } from '@lockstep/kernel';
 import { NetworkError } from '@lockstep/kernel';
+import { tryHandshake } from './dial-channel.ts';
 import { DialHandshake } from './handshake.ts';
 import { helloVersionOf, nonceBytes } from './peer-hello.ts';
 import type { PeerHello, HelloVersion, HelloRefusal } from './peer-hello.ts';
@@ -137,6 +138,13 @@ export class OutgoingPeerConnection {
         if (isRefused(error) && !isDetour) this.#events.connectionRefused();
       },
     );
+  }
+
+  /** Connects again unless the process of the open connection still answers at its address. Never rejects. */
+  async verifyProcess(): Promise<void> {
+    const { run } = this;
+    const { hello } = await tryHandshake(this.#ports, this.currentAddress);
+    if (this.run === run && hello?.run !== run) this.reconnect();
   }
 
   /**

@@ -356,7 +356,7 @@ export class PeerTransport {
         if (peer !== undefined) {
           peer.levelMax = hello.levels.max;
           peer.check.forgetRefusals();
-          peer.detours.connected();
+          peer.detours.connected(hello);
           dropEarlierProcess(peer, hello);
         }
         this.#events.authenticated(hello);
@@ -425,8 +425,10 @@ export class PeerTransport {
     const misfit = refusal === null ? (this.#events.misfit?.(hello) ?? null) : null;
     if (misfit !== null) return { code: 'node', text: misfit };
     if (refusal !== null || expected !== null) return refusal;
-    if (hello.kind === 'raft') return this.#detectDuplicate(hello, connection.remote);
-    return this.#events.acceptsChannels() ? null : { code: 'not-leading', text: 'it does not lead' };
+    if (hello.kind !== 'raft')
+      return this.#events.acceptsChannels() ? null : { code: 'not-leading', text: 'it does not lead' };
+    this.#peers.get(hello.node)?.detours.noteCall(hello);
+    return this.#detectDuplicate(hello, connection.remote);
   }
 
   /**
@@ -517,7 +519,7 @@ export class PeerTransport {
     // The peer is running, so its listener is probably open: dial without waiting for the next attempt.
     peer.outgoing.dial();
     // If the earlier process has vanished with its machine, nothing else closes the connection to it.
-    if (peer.outgoing.isUp && peer.outgoing.run !== hello.run) peer.outgoing.probe();
+    if (peer.outgoing.isUp && peer.outgoing.run !== hello.run) void peer.outgoing.verifyProcess();
     result.take(incoming);
   }
 }

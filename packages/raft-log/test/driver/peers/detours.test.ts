@@ -2,6 +2,7 @@
 import { encodeText } from '@lockstep/kernel';
 import type { Address, Network, NodeId } from '@lockstep/kernel';
 import t from 'tap';
+import type { Test } from 'tap';
 
 import type { ReplicatedLogOptions } from '../../../src/driver/replicated-log-options.ts';
 import { Cluster } from '../cluster.ts';
@@ -125,6 +126,67 @@ t.test('a refusal at a detour does not prove that the member has died', async (t
   cluster.kill(moved);
   await cluster.pass(10_000);
   t.notMatch(lines.slice(known).join('\n'), 'is down');
+});
+
+for (const losesDisk of [true, false]) {
+  /** Replaces b, and repoints its name. Returns a function that starts the former machine with its outdated data. */
+  const replace = async (t: Test, cluster: Cluster): Promise<() => void> => {
+    move(cluster, 'b', { losesDisk });
+    const former = cluster.world.host('b3');
+    former.replaceDisk(cluster.world.host('b').device.crashClone(1, cluster.world.simulation.random.fork('copy')));
+    cluster.world.wires.aliases.set('b', 'b2');
+    await cluster.pass(100);
+    t.ok(await connectsSoon(cluster), 'the connections to the vanished machine are replaced');
+    await cluster.pass(10_000);
+    return () => {
+      const real = cluster.member('b');
+      cluster.start('b', {}, 'b3');
+      cluster.members.set('b', real);
+    };
+  };
+  const tookDetour = (cluster: Cluster): boolean => cluster.logText().includes('connected to it at b3');
+  const withDisk = losesDisk ? 'a replaced disk' : 'the original of a copied disk';
+
+  t.test(`a former machine with ${withDisk} stays out while the member is cut off or restarts`, async (t) => {
+    const cluster = await startCluster('former');
+    (await replace(t, cluster))();
+    await cluster.pass(10_000);
+    cluster.world.wires.isolate('b2');
+    await cluster.pass(20_000);
+    t.notOk(tookDetour(cluster), 'cut off');
+    cluster.world.wires.healAll();
+    await cluster.pass(5000);
+    cluster.kill('b');
+    await cluster.pass(10_000);
+    t.notOk(tookDetour(cluster), 'stopped');
+    cluster.kill('c');
+    cluster.start('c');
+    await cluster.pass(10_000);
+    t.notOk(tookDetour(cluster), 'for a node that has restarted');
+  });
+
+  t.test(`a former machine with ${withDisk} stays out if it starts while the member is down`, async (t) => {
+    const cluster = await startCluster('former');
+    const startFormer = await replace(t, cluster);
+    cluster.kill('b');
+    // In the first minutes, a copy cannot be told from a member that has moved again.
+    await cluster.pass(losesDisk ? 1000 : 16 * 60_000);
+    startFormer();
+    await cluster.pass(10_000);
+    t.notOk(tookDetour(cluster));
+  });
+}
+
+t.test('a member that has lost its disk can move again', async (t) => {
+  const cluster = await startCluster('twice');
+  move(cluster, 'b', { losesDisk: true });
+  await cluster.pass(5000);
+  const { host } = cluster.member('b').process;
+  cluster.kill('b');
+  cluster.world.host('b3').replaceDisk(host.device);
+  cluster.start('b', {}, 'b3');
+  await cluster.pass(100);
+  t.ok(await connectsSoon(cluster));
 });
 
 t.test('a process without the secret is not called', async (t) => {

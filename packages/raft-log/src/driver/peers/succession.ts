@@ -1,0 +1,63 @@
+import type { Clock } from '@lockstep/kernel';
+
+import type { PeerHello } from './peer-hello.ts';
+
+/** A successor can call before this node has noticed that the connection to the earlier process is dead. */
+const noticeMsMax = 3000;
+/** Long enough for an orchestrator to replace a lost machine. */
+const absenceMsMax = 15 * 60_000;
+const callersMax = 8;
+
+/**
+ * Tells whether a process that calls as a peer is the successor of the process to which this node was last connected.
+ *
+ * A host name also keeps a former machine out. Suppose that b has been replaced, its name leads to the new machine, and
+ * the old machine starts again with its outdated log. It can call, but nobody sends to it, so it neither votes nor
+ * confirms entries. With a detour it would do both, and a second majority could form. So a successor
+ *
+ * - has the disk of the earlier process, or an empty one,
+ * - has not called while the earlier process was still connected, and
+ * - follows it within `absenceMsMax`.
+ *
+ * A node that has never been connected to the peer in its own process knows no successor.
+ */
+export class Succession {
+  readonly #clock: Pick<Clock, 'monotonicMs'>;
+  #connected: Pick<PeerHello, 'run' | 'incarnation'> | null = null;
+  /** Null while the connection is open. */
+  #lostAtMs: number | null = null;
+  /** The time of each process's first call, by run. -Infinity: it cannot be the successor. */
+  readonly #firstCalls = new Map<string, number>();
+
+  constructor(clock: Pick<Clock, 'monotonicMs'>) {
+    this.#clock = clock;
+  }
+
+  noteConnected({ run, incarnation }: PeerHello): void {
+    this.#connected = { run, incarnation };
+    this.#lostAtMs = null;
+    for (const caller of this.#firstCalls.keys()) this.#firstCalls.set(caller, -Infinity);
+  }
+
+  /** May be called repeatedly. */
+  noteLost(): void {
+    this.#lostAtMs ??= this.#clock.monotonicMs();
+  }
+
+  /** An authenticated process has called, whether it was accepted or refused as a second one. */
+  noteCall({ run, state, incarnation }: PeerHello): void {
+    if (this.#firstCalls.has(run)) return;
+    const hasFittingDisk = state === 'blank' || incarnation === this.#connected?.incarnation;
+    this.#firstCalls.set(run, hasFittingDisk ? this.#clock.monotonicMs() : -Infinity);
+    const [oldest] = this.#firstCalls.keys();
+    if (this.#firstCalls.size > callersMax) this.#firstCalls.delete(oldest!);
+  }
+
+  /** The earlier process itself counts too, because its address can change while it runs. */
+  isSuccessor(run: string): boolean {
+    const nowMs = this.#clock.monotonicMs();
+    const lostAtMs = this.#lostAtMs ?? nowMs;
+    if (this.#connected === null || nowMs - lostAtMs > absenceMsMax) return false;
+    return run === this.#connected.run || (this.#firstCalls.get(run) ?? -Infinity) >= lostAtMs - noticeMsMax;
+  }
+}
