@@ -29,8 +29,8 @@ export class SampleStore {
   readonly #bytesMax: number;
   /** Oldest first, without overlaps. */
   #samples: Sample[] = [];
-  /** Names of the files that exist. */
-  readonly #files = new Set<string>();
+  /** The files that exist, by name. */
+  readonly #files = new Map<string, Pick<Sample, 'fromMs' | 'toMs'>>();
 
   constructor(disk: Disk, bytesMax: number) {
     this.#disk = disk;
@@ -48,7 +48,7 @@ export class SampleStore {
       const sample = await unlessDiskFails(() => this.#read(name));
       if (sample !== null && fileNameOf(sample) === name) {
         found.push(sample);
-        this.#files.add(name);
+        this.#files.set(name, { fromMs: sample.fromMs, toMs: sample.toMs });
       } else await unlessDiskFails(() => this.#disk.remove(`${directory}/${name}`));
     }
     // After a crash, a merged sample can exist beside its parts.
@@ -73,7 +73,7 @@ export class SampleStore {
 
   /**
    * Makes the files equal to the samples. New files take at most `spareBytes` of the disk, and the samples that do not
-   * fit wait for a later call. Calls must not overlap.
+   * fit wait for a later call. Until then, the files from which such a sample was merged stay. Calls must not overlap.
    */
   async save(spareBytes: number): Promise<void> {
     const wanted = new Map(this.#samples.map((sample) => [fileNameOf(sample), sample]));
@@ -86,8 +86,9 @@ export class SampleStore {
         await this.#write(name, sample);
       }
     });
-    for (const name of this.#files) {
-      if (wanted.has(name)) continue;
+    const unsaved = [...wanted].filter(([name]) => !this.#files.has(name)).map(([, sample]) => sample);
+    for (const [name, { fromMs, toMs }] of this.#files) {
+      if (wanted.has(name) || unsaved.some((merged) => merged.fromMs <= fromMs && toMs <= merged.toMs)) continue;
       await unlessDiskFails(() => this.#disk.remove(`${directory}/${name}`));
       this.#files.delete(name);
     }
@@ -154,7 +155,7 @@ export class SampleStore {
     } finally {
       await file.close();
     }
-    this.#files.add(name);
+    this.#files.set(name, { fromMs: sample.fromMs, toMs: sample.toMs });
   }
 }
 

@@ -165,6 +165,26 @@ t.test(
   },
 );
 
+t.test('the files of samples stay until the disk has room for the sample that merges them', async (t) => {
+  const world = new SimWorld(1);
+  const { clock, disk } = world.host('a').start();
+  const rows = await runInTurns(clock, encodeRows(new Map([[5, { ...noFigures, inPerSecond: 4 }]])));
+  const store = new SampleStore(disk, 1e6);
+  const add = async (fromMs: number, toMs: number, spareBytes: number): Promise<readonly string[]> => {
+    await runInTurns(clock, store.add({ fromMs, toMs, isComplete: false, rows }));
+    await store.save(spareBytes);
+    return (await disk.list('samples')).toSorted();
+  };
+  await world.simulation.run(async () => {
+    await add(0, 10_000, Infinity);
+    const parts = await add(10_000, 20_000, Infinity);
+    t.same(await add(20_000, 2 * hourMs, 0), parts);
+    t.match(store.samples[0], { fromMs: 0, toMs: 20_000 });
+    const later = await add(2 * hourMs, 2 * hourMs + 10_000, Infinity);
+    t.same(later, ['0-20000', '20000-7200000', '7200000-7210000']);
+  });
+});
+
 t.test('destroyed and moved messages are not consumed, also in merged and copied samples', async (t) => {
   const nodes = new Nodes();
   nodes.queues = (seconds) => {
