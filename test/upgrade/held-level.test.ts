@@ -100,6 +100,21 @@ for (const version of isShortRun ? (['0.7.0'] as const) : (['0.7.0', '0.8.0'] as
     await endLoad();
   });
 
+t.test('`members remove` says first that the level rises without the only holder', async (t) => {
+  const cluster = await start(t, { build: await buildReleased('0.7.0') });
+  const [a, b, c] = cluster.nodes as [ProcessNode, ProcessNode, ProcessNode];
+  for (const node of cluster.nodes) await restart(cluster, node, node === a ? holding : {});
+  const remove = (id: string) => lockstep('members', 'remove', id, '--admin', `http://127.0.0.1:${b.adminPort}`);
+  t.match(await remove(c.id), { code: 0, stdout: /^node c is leaving/ });
+  await until('the removal', async () => (await cluster.status(b))?.members.length === 2);
+  const { stdout } = await until('the next removal', async () => {
+    const result = await remove(a.id);
+    return result.code === 0 && result;
+  });
+  t.match(stdout, /^warning: only node a holds feature level 8\. .* can then no longer be undone.*\nnode a is leaving/);
+  await until('the rise', async () => (await levelAt(cluster, b)) === supportedLevels.max);
+});
+
 t.test('without the hold, the level rises, and 0.7.0 refuses the data', async (t) => {
   const released = { build: await buildReleased('0.7.0') };
   const cluster = await start(t, released, isShortRun ? 1 : 3);

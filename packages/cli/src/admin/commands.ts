@@ -180,6 +180,7 @@ export function addMemberCommands(program: Command): void {
     );
   change('remove', '<id>', 'id of the member', 'remove a member; the master transfers mastership first')
     .argument('[others...]', 'members that leave in the same step, such as a witness')
+    .option('--yes', 'do not ask, even if the feature level can then rise')
     .action(async (id: string, others: string[], _flags: ChangeFlags, command: Command) =>
       (await import('./members.ts')).removeMembers([id, ...others], command.optsWithGlobals<ChangeFlags>()),
     );

@@ -1,16 +1,19 @@
 import { idAllowed, idPattern, parseAddress } from '@lockstep/config';
 import { formatAddress } from '@lockstep/kernel';
+import { formatList } from '@lockstep/node';
 import type { MembersAnswer, MemberWithRole, NodeStatus } from '@lockstep/node';
 import { CommandError, exitCodes, jsonText, printText, textTable } from '@lockstep/platform/program';
 
 import { adminUrlOf, askAdmin } from '../admin-client.ts';
 import type { AdminFlags } from '../admin-client.ts';
+import { askOnTerminal } from './settings.ts';
 import { memberColumns, memberRow, showOrWatch } from './status.ts';
 import type { StatusFlags } from './status.ts';
 
 export interface ChangeFlags extends AdminFlags {
   readonly witness?: boolean;
   readonly standby?: boolean;
+  readonly yes?: boolean;
 }
 
 const remarks: Partial<Record<MemberWithRole['part'], string>> = { joining: ', will vote', leaving: ', leaving' };
@@ -60,10 +63,43 @@ export async function addMember(member: string, flags: ChangeFlags): Promise<voi
   );
 }
 
+/** Returns the warning if the feature level can rise without these members; otherwise null. */
+async function describeLevelRise(
+  ids: readonly string[],
+  { node, version, featureLevel }: NodeStatus,
+  listMembers: () => Promise<MembersAnswer>,
+): Promise<string | null> {
+  if (featureLevel === undefined) return null;
+  const { inUse, supported, heldBy } = featureLevel;
+  if (heldBy.some((id) => !ids.includes(id))) return null;
+  const effect =
+    'and an upgrade can then no longer be undone. To prevent that, first set LOCKSTEP_HOLD_FEATURE_LEVEL=true on a member that stays, and restart it';
+  if (heldBy.length > 0) {
+    // A node that stays keeps the level from rising beyond its own version.
+    if (inUse >= supported && !ids.includes(node)) return null;
+    const holders = heldBy.length === 1 ? `node ${heldBy[0]} holds` : `nodes ${formatList(heldBy)} hold`;
+    return `only ${holders} feature level ${inUse}. After the removal the level can rise, ${effect}`;
+  }
+  if (inUse >= supported) return null;
+  // A member that is older or down also keeps the level from rising.
+  const staying = (await listMembers()).members.filter(({ id }) => !ids.includes(id));
+  if (staying.some((member) => member.version !== version)) return null;
+  return `all members that stay support feature level ${supported}. After the removal the level rises from ${inUse}, ${effect}`;
+}
+
 export async function removeMembers(given: readonly string[], flags: ChangeFlags): Promise<void> {
   const ids = given.map(checkedId);
   const url = adminUrlOf(flags);
   const before = (await askAdmin(url, 'GET', '/api/v1/status')) as NodeStatus;
+  const listMembers = async (): Promise<MembersAnswer> =>
+    (await askAdmin(url, 'GET', '/api/v1/members')) as MembersAnswer;
+  const rise = await describeLevelRise(ids, before, listMembers);
+  if (rise !== null) {
+    printText(`warning: ${rise}`);
+    const asks = process.stdin.isTTY && flags.yes !== true;
+    if (asks && !/^y(?:es)?$/i.test((await askOnTerminal('remove anyway? [y/N] '))?.trim() ?? ''))
+      throw new CommandError(exitCodes.failed, 'no member was removed: answer y, or add --yes');
+  }
   await askAdmin(url, 'DELETE', `/api/v1/members/${ids.join(',')}`);
   for (const id of ids)
     printText(
