@@ -22,7 +22,7 @@ export type { AnswerQuestion, MemberQuestions, QuestionOutcome } from './driver/
 export { configurationLevel, supportedLevels } from './driver/levels.ts';
 export type { ChannelHandler } from './driver/cluster/cluster.ts';
 export type { LeaderTerm } from './driver/cluster/election-logger.ts';
-export type { DiskPressure, DiskState, DiskUsage } from './driver/disk-limits/disk-limits.ts';
+export type { DiskMeasurement, DiskPressure, DiskState, DiskUsage } from './driver/disk-limits/disk-limits.ts';
 export { reserveFileName } from './driver/disk-limits/reserved-disk.ts';
 export { LogDamageError } from './driver/loop/peer-reads.ts';
 export { DivergenceError } from './node/index.ts';

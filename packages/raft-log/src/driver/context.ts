@@ -84,6 +84,7 @@ export class DriverContext {
       log,
       disk,
       ownBytes: () => storage.diskBytes,
+      snapshotBytes: () => storage.snapshot?.bytes ?? 0,
       isWitness: isWitness(options, storage),
       failed: this.fail,
     });

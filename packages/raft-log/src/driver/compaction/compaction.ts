@@ -11,6 +11,11 @@ export interface DurableSnapshot {
   readonly live: LivePositions;
 }
 
+/** A leader's snapshot that has arrived intact and is not installed, since its records need room first (ADR 0065). */
+export interface OfferedSnapshot extends DurableSnapshot {
+  readonly isOffered: true;
+}
+
 /** Size of a store file beyond its records: header and trailer, and a table row per record. */
 const fileOverheadBytes = 64;
 const recordOverheadBytes = 8;
@@ -29,7 +34,7 @@ interface Counted {
 export class Compaction {
   readonly #context: DriverContext;
   readonly #throttle: Throttle;
-  readonly #repair: (positions: readonly number[]) => Promise<void>;
+  readonly #repair: (positions: readonly number[]) => void;
   /**
    * The last count of each file's live records. Dead records stay dead, so a file whose count is unchanged has the same
    * live records, and their bytes need not be summed again.
@@ -37,8 +42,11 @@ export class Compaction {
   #counted = new Map<number, Counted>();
   #skippedUntilMs = new Map<number, number>();
 
-  /** `repair` fetches intact copies of live records from other members, and resolves when nothing more can be done. */
-  constructor(context: DriverContext, throttle: Throttle, repair: (positions: readonly number[]) => Promise<void>) {
+  /**
+   * `repair` begins to fetch intact copies of live records from other members. Compaction does not wait for it, because
+   * the copies may need the room that the next step makes.
+   */
+  constructor(context: DriverContext, throttle: Throttle, repair: (positions: readonly number[]) => void) {
     this.#context = context;
     this.#throttle = throttle;
     this.#repair = repair;
@@ -48,22 +56,25 @@ export class Compaction {
    * Rewrites or removes some files. Returns false when there was nothing to do. Rejects with StoppedError, or with an
    * error that makes the disk unusable.
    * @param snapshot the newest one on disk. Only records that are dead in it may go, because a start begins with it.
+   * With an offered one, compaction frees all that it can, at full speed.
    */
-  async step(snapshot: DurableSnapshot): Promise<boolean> {
+  async step(snapshot: DurableSnapshot | OfferedSnapshot): Promise<boolean> {
     const { storage, log, settings } = this.#context;
-    assert(snapshot.index <= (storage.snapshot?.index ?? 0), 'compaction relies only on a snapshot that is on disk');
+    const isOffered = 'isOffered' in snapshot;
+    const isOnDisk = snapshot.index <= (storage.snapshot?.index ?? 0);
+    assert(isOffered || isOnDisk, 'compaction relies on a snapshot of this node only when it is on disk');
     const uses = await this.#count(snapshot);
-    const plan = planRewrite(uses, settings.segmentBytes);
+    const plan = planRewrite(uses, settings.segmentBytes, isOffered);
     if (plan === null) return false;
     if (this.#context.options.checksInvariants === true) this.#checkNeeded(snapshot, plan.ids);
-    const rate = this.#rate(uses);
+    const rate = isOffered ? Infinity : this.#rate(uses);
     try {
       const isWantedHere = (position: number): boolean => isRecordNeeded(snapshot, position);
       const pace = (done: number): Promise<void> => this.#throttle.pace(done, rate);
       const { damaged, kept, bytes } = await storage.records.rewrite(plan.ids, isWantedHere, pace);
       if (damaged.length > 0) {
         this.#skipForNow(plan.ids);
-        await this.#repair(damaged);
+        this.#repair(damaged);
         return true;
       }
       log.debug('compacted', { why: plan.why, files: plan.ids.length, kept, bytes });
@@ -76,9 +87,13 @@ export class Compaction {
     }
   }
 
-  /** The snapshot decides which records stay. Asserts that the current state refers to none of the records that go. */
+  /**
+   * The snapshot decides which records stay. Asserts that the current state refers to none of the records that go,
+   * unless the state is older than the snapshot.
+   */
   #checkNeeded(snapshot: DurableSnapshot, ids: readonly number[]): void {
-    const { storage, live } = this.#context;
+    const { storage, live, appliedIndex } = this.#context;
+    if ('isOffered' in snapshot && appliedIndex < snapshot.index) return;
     const isLiveAndDropped = (position: number): boolean => live.has(position) && !isRecordNeeded(snapshot, position);
     for (const id of ids) assert(storage.records.recordBytes(id, isLiveAndDropped) === 0, 'no live record is deleted');
   }

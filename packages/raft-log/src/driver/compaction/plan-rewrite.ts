@@ -40,8 +40,13 @@ export function sumOf(uses: readonly RecordFileUsage[], field: 'bytes' | 'liveBy
  *
  * These steps keep the record store near `compactionThreshold`: while the files exceed `compactionThreshold`, on
  * average less than two thirds of a file is live, so rewriting the sparsest one frees at least a third of its bytes.
+ * `isThorough`: each file that is worth a rewrite gets one, also below the threshold.
  */
-export function planRewrite(uses: readonly RecordFileUsage[], segmentBytes: number): RewritePlan | null {
+export function planRewrite(
+  uses: readonly RecordFileUsage[],
+  segmentBytes: number,
+  isThorough = false,
+): RewritePlan | null {
   const dead = uses.filter(({ liveBytes }) => liveBytes === 0);
   // Removing a dead file needs no rewrite.
   if (dead.length > 0) return { why: 'dead', ids: dead.map(({ id }) => id) };
@@ -49,7 +54,7 @@ export function planRewrite(uses: readonly RecordFileUsage[], segmentBytes: numb
   // A file with damage is not to be trusted, so it is replaced. By now, its damaged records have been fetched into
   // other files.
   if (damaged !== undefined) return { why: 'damaged', ids: [damaged.id] };
-  if (sumOf(uses, 'bytes') > compactionThreshold(uses, segmentBytes)) {
+  if (isThorough || sumOf(uses, 'bytes') > compactionThreshold(uses, segmentBytes)) {
     const sparsest = indexOfSparsest(uses);
     if (sparsest !== null) return { why: 'sparse', ids: withNeighbours(uses, sparsest, segmentBytes) };
   }

@@ -1,7 +1,7 @@
 import type { DriverContext } from '../context.ts';
 import type { IoPace, RecordDamage } from '../storage-types.ts';
 import { Compaction, isRecordNeeded } from './compaction.ts';
-import type { DurableSnapshot } from './compaction.ts';
+import type { DurableSnapshot, OfferedSnapshot } from './compaction.ts';
 import { StoppedError, Throttle } from './throttle.ts';
 
 /** A new snapshot wakes compaction. Without a new snapshot, compaction retries the skipped files after this pause. */
@@ -21,6 +21,10 @@ export class StoreMaintenance {
   readonly #scrubThrottle: Throttle;
   readonly #pauses: Throttle;
   #hasWork = true;
+  /** See `makeRoomFor`. */
+  #offered: OfferedSnapshot | null = null;
+  /** Called when compaction has nothing more to do. */
+  readonly #idleWaiters: (() => void)[] = [];
   #abortRepairs: () => void = () => {};
   #done: Promise<unknown> = Promise.resolve();
 
@@ -59,6 +63,17 @@ export class StoreMaintenance {
     this.#pauses.wake();
   }
 
+  /**
+   * Deletes the records that a leader's verified snapshot no longer lists, although this node's older state may refer
+   * to them (ADR 0065). Resolves when nothing more can be deleted, and never once the log has stopped.
+   */
+  makeRoomFor({ index, live }: DurableSnapshot): Promise<void> {
+    if (this.#context.settings.compactionBytesPerSecond <= 0) return Promise.resolve();
+    if (index > (this.#offered?.index ?? 0)) this.#offered = { index, live, isOffered: true };
+    this.wake();
+    return new Promise((resolve) => this.#idleWaiters.push(resolve));
+  }
+
   /** Resolves when all work has ended. Interrupted work is left as after a crash. */
   async stop(): Promise<void> {
     this.#compactionThrottle.stop();
@@ -70,13 +85,24 @@ export class StoreMaintenance {
 
   async #compact(): Promise<void> {
     if (this.#context.settings.compactionBytesPerSecond <= 0) return;
-    const compaction = new Compaction(this.#context, this.#compactionThrottle, this.#repair);
+    // A repair rejects only when the maintenance has stopped.
+    const repair = (positions: readonly number[]): void => void this.#repair(positions).catch(() => {});
+    const compaction = new Compaction(this.#context, this.#compactionThrottle, repair);
     await this.#pauses.sleep(firstLookMs);
     for (;;) {
       this.#hasWork = false;
-      while (await compaction.step(this.#durableSnapshot()));
-      if (!this.#hasWork) await this.#pauses.sleep(lookAgainMs);
+      while (await compaction.step(this.#newestSnapshot()));
+      if (this.#hasWork) continue;
+      for (const resolve of this.#idleWaiters.splice(0)) resolve();
+      await this.#pauses.sleep(lookAgainMs);
     }
+  }
+
+  /** An offered snapshot counts even if its transfer has failed, because a dead record never becomes live again. */
+  #newestSnapshot(): DurableSnapshot | OfferedSnapshot {
+    const own = this.#durableSnapshot();
+    if (this.#offered !== null && this.#offered.index <= own.index) this.#offered = null;
+    return this.#offered ?? own;
   }
 
   /**
@@ -98,7 +124,7 @@ export class StoreMaintenance {
       }
       await this.#report(await storage.reader.checkLog(pace));
       for (const { id } of storage.records.files) {
-        const snapshot = this.#durableSnapshot();
+        const snapshot = this.#newestSnapshot();
         await this.#report(await storage.records.check(id, (position) => isRecordNeeded(snapshot, position), pace));
       }
     }

@@ -22,6 +22,12 @@ export interface DiskUsage {
   readonly totalBytes: number;
 }
 
+/** What a member tells the leader about its disk. `freeBytes` includes the reserve. */
+export interface DiskMeasurement extends DiskUsage {
+  /** The free space that the member needs to go on with the log until records are released. Absent in 0.9.0. */
+  readonly drainBytes?: number;
+}
+
 /** The disk space that the node may use, as of the latest check, in bytes. */
 interface DiskRoom {
   /**
@@ -41,6 +47,8 @@ export interface DiskLimitsPorts {
   readonly disk: ReservedDisk;
   /** Size of the node's own files without the reserve. */
   readonly ownBytes: () => number;
+  /** Size of the newest snapshot's file. */
+  readonly snapshotBytes: () => number;
   /** The limits of a witness slow and refuse nothing, so it does not log that they do. */
   readonly isWitness?: boolean;
   readonly failed: (error: unknown) => void;
@@ -62,6 +70,11 @@ const ampleFactor = 64;
 const allocateFactor = 2;
 const allocateBytesPerSecond = 64 * 1024 * 1024;
 
+/**
+ * Until files can be deleted, a member needs this multiple of the reserve's size, and room for a second snapshot: two
+ * segments for the log, and one for compaction.
+ */
+const drainFactor = 1.5;
 /** Compaction needs this part of the reserve's size for a new file. */
 const compactionShare = 0.75;
 /**
@@ -110,11 +123,23 @@ export class DiskLimits {
    * Measures the disk now. `freeBytes` includes the reserve, so it is what the node can write before it must stop. Null:
    * the size of the disk is unknown.
    */
-  async measure(): Promise<DiskUsage | null> {
-    const { disk, ownBytes } = this.#ports;
+  async measure(): Promise<DiskMeasurement | null> {
+    const { disk, ownBytes, snapshotBytes } = this.#ports;
     const { totalBytes, freeBytes } = await disk.space();
     if (totalBytes === Infinity) return null;
-    return { ownBytes: ownBytes(), freeBytes: freeBytes + (disk.isAllocated ? disk.reserveBytes : 0), totalBytes };
+    const drainBytes = drainFactor * disk.reserveBytes + snapshotBytes();
+    return { ownBytes: ownBytes(), freeBytes: freeBytes + disk.heldBytes, totalBytes, drainBytes };
+  }
+
+  /** Whether the node stays below its hard limit with this many more bytes, and then has room for a compaction. */
+  async hasRoomFor(bytes: number): Promise<boolean> {
+    const { disk, ownBytes } = this.#ports;
+    const { hardLimitBytes } = this.#options;
+    const { totalBytes, freeBytes } = await disk.space();
+    if (this.#state.pressure === 'hard' || ownBytes() + bytes > (hardLimitBytes ?? Infinity)) return false;
+    if (totalBytes === Infinity) return true;
+    const unusedBytes = hardLimitBytes === null ? (1 - limitShare.hard) * totalBytes : 0;
+    return freeBytes - bytes >= Math.max(unusedBytes, compactionShare * disk.reserveBytes);
   }
 
   /** Checks the disk now and then every second. */

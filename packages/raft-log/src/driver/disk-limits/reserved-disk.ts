@@ -19,6 +19,7 @@ export class ReservedDisk implements Disk {
   readonly #log: Logger;
   #isAllocated: boolean;
   #isCompressible = false;
+  #fileBytes: number;
   #releasing: Promise<void> | null = null;
   #allocating: Promise<boolean> | null = null;
   /** Counts releases of the reserve. An allocation in progress aborts when it changes. */
@@ -28,7 +29,7 @@ export class ReservedDisk implements Disk {
   private constructor(disk: Disk, log: Logger, bytes: number, isAllocated: boolean) {
     this.#disk = disk;
     this.#log = log;
-    this.reserveBytes = bytes;
+    this.reserveBytes = this.#fileBytes = bytes;
     this.#isAllocated = isAllocated;
   }
 
@@ -36,7 +37,9 @@ export class ReservedDisk implements Disk {
   static async open(disk: Disk, log: Logger, bytes: number): Promise<ReservedDisk> {
     const reserved = new ReservedDisk(disk, log, bytes, (await disk.list('.')).includes(reserveFileName));
     // An unreadable reserve still takes its space.
-    if (reserved.#isAllocated) reserved.#isCompressible = await beginsWithZeros(disk).catch(() => false);
+    const found = reserved.#isAllocated ? await inspectReserve(disk).catch(() => null) : null;
+    reserved.#isCompressible = found?.beginsWithZeros ?? false;
+    reserved.#fileBytes = found?.bytes ?? bytes;
     return reserved;
   }
 
@@ -51,6 +54,11 @@ export class ReservedDisk implements Disk {
   /** Whether the reserve is allocated. */
   get isAllocated(): boolean {
     return this.#isAllocated;
+  }
+
+  /** The space that a release frees. A reserve from the time before the disk was enlarged is below `reserveBytes`. */
+  get heldBytes(): number {
+    return this.#isAllocated ? this.#fileBytes : 0;
   }
 
   /** Sets the listener that is called when the reserve has just been released. */
@@ -92,6 +100,7 @@ export class ReservedDisk implements Disk {
       }
       await this.#disk.rename(temporaryName, reserveFileName);
       this.#isAllocated = true;
+      this.#fileBytes = this.reserveBytes;
       return true;
     } catch (error) {
       await this.#disk.remove(temporaryName);
@@ -184,13 +193,13 @@ function noiseAt(offset: number, length: number): Uint8Array {
   return new Uint8Array(words.buffer, 0, length);
 }
 
-async function beginsWithZeros(disk: Disk): Promise<boolean> {
+async function inspectReserve(disk: Disk): Promise<{ readonly bytes: number; readonly beginsWithZeros: boolean }> {
   const start = new Uint8Array(16);
   const file = await disk.open(reserveFileName, 'read');
   try {
     await file.read(start, 0);
+    return { bytes: await file.size(), beginsWithZeros: start.every((byte) => byte === 0) };
   } finally {
     await file.close();
   }
-  return start.every((byte) => byte === 0);
 }

@@ -117,10 +117,15 @@ export class RecordFetcher {
    * are on disk. A record counts as unavailable only after `leader` has said that it has no copy. Rejects when the disk
    * is full.
    */
-  download(missing: LiveSet, live: LivePositions, leader: NodeId): Promise<DownloadResult> {
+  download(
+    missing: LiveSet,
+    live: LivePositions,
+    leader: NodeId,
+    makeRoom?: Download['makeRoom'],
+  ): Promise<DownloadResult> {
     return new Promise((resolve, reject) => {
       const result = { completeAt: 0, lacking: [], records: 0, bytes: 0 };
-      this.#download = { open: missing, live, leader, cursor: 1, result, resolve, reject };
+      this.#download = { open: missing, live, leader, makeRoom, cursor: 1, result, resolve, reject };
       this.#proceed();
     });
   }
@@ -331,9 +336,12 @@ export class RecordFetcher {
       (this.#repairs.size > 0 && this.#unwritten.some(isAwaited));
     if (this.#unwritten.length === 0 || !isDue) return;
     const answers = this.#unwritten.splice(0);
+    const writtenBytes = this.#unwrittenBytes;
     this.#unwrittenBytes = 0;
     this.#isWriting = true;
     try {
+      if (this.#download?.makeRoom !== undefined) await this.#download.makeRoom(writtenBytes);
+      if (this.#context.isStopped) return;
       for (const file of arrangeInFiles(answers.flatMap(({ runs }) => runs)))
         await this.#context.storage.addRecordBatches(file);
       if (this.#context.isStopped) return;

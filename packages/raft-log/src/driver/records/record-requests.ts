@@ -43,6 +43,8 @@ export interface Download {
   readonly open: LiveSet;
   readonly live: LivePositions;
   readonly leader: NodeId;
+  /** Awaited before this many bytes are written. */
+  readonly makeRoom: ((bytes: number) => Promise<void>) | undefined;
   /** Positions below this one have been handed to the request loop. */
   cursor: number;
   readonly result: DownloadResult;

@@ -1,5 +1,6 @@
 import { isOutOfSpace } from '@lockstep/kernel';
 import type { NodeId } from '@lockstep/kernel';
+import type { StoreMaintenance } from '../compaction/store-maintenance.ts';
 import type { DriverContext } from '../context.ts';
 import { LiveSet } from '../live-set.ts';
 import type { SnapshotMessage, SnapshotOffer, SnapshotPiece } from '../peers/messages.ts';
@@ -28,16 +29,20 @@ interface Incoming {
   readonly receiver: SnapshotReceiver;
   /** The file is complete, and the live records are being fetched. */
   hasFile: boolean;
+  /** The records that the snapshot no longer lists are deleted, or are being deleted. */
+  hasMadeRoom: boolean;
 }
 
 /**
  * Receives a snapshot: first its file, piece by piece, then the live records that this node lacks. Until both are
  * complete, this node's own state is unchanged, so it keeps its vote. An interrupted transfer resumes when the same
  * member offers the same snapshot again; when another snapshot replaces it, the records received so far are still used.
+ * If the disk has no room for the new records, the old ones that the snapshot no longer lists are deleted first.
  */
 export class SnapshotDownload {
   readonly #context: DriverContext;
   readonly #fetcher: RecordFetcher;
+  readonly #maintenance: Pick<StoreMaintenance, 'makeRoomFor'>;
   readonly #levelLogger: LevelLogger;
   readonly #onArrived: (snapshot: DownloadedSnapshot) => void;
   #incoming: Incoming | null = null;
@@ -50,11 +55,13 @@ export class SnapshotDownload {
   constructor(
     context: DriverContext,
     fetcher: RecordFetcher,
+    maintenance: Pick<StoreMaintenance, 'makeRoomFor'>,
     levelLogger: LevelLogger,
     onArrived: (snapshot: DownloadedSnapshot) => void,
   ) {
     this.#context = context;
     this.#fetcher = fetcher;
+    this.#maintenance = maintenance;
     this.#levelLogger = levelLogger;
     this.#onArrived = onArrived;
   }
@@ -122,7 +129,7 @@ export class SnapshotDownload {
     this.#context.log.info(
       `too far behind for the log: receiving a snapshot of ${offer.bytes} bytes (up to entry ${offer.index}) from node ${from}${there}`,
     );
-    this.#incoming = { from, offer, receiver, hasFile: false };
+    this.#incoming = { from, offer, receiver, hasFile: false, hasMadeRoom: false };
     if (await this.#refuseUnreadable(this.#incoming)) return;
     this.#context.send(from, { type: 'snapshotWant', index: offer.index, offset: receiver.offset });
   }
@@ -183,7 +190,7 @@ export class SnapshotDownload {
       this.#levelLogger.checkOwnNode(missing.size, [...others, from]);
     }
     const startedMs = clock.monotonicMs();
-    const result = await this.#fetcher.download(missing, live, from);
+    const result = await this.#downloadRecords(incoming, missing, live);
     if (context.isStopped || this.#incoming !== incoming) return;
     const { records, bytes, lacking } = result;
     if (records > 0) {
@@ -198,6 +205,30 @@ export class SnapshotDownload {
     // The download stays busy until the snapshot's new owner calls `concluded`.
     this.#isBusy = true;
     this.#onArrived({ receiver, from, term: incoming.offer.term, restore, live, ...result });
+  }
+
+  async #downloadRecords(incoming: Incoming, missing: LiveSet, live: LiveSet): Promise<DownloadResult> {
+    const makeRoom = async (bytes: number): Promise<void> => {
+      if (incoming.hasMadeRoom || (await this.#context.diskLimits.hasRoomFor(bytes))) return;
+      await this.#deleteUnlisted(incoming, live);
+    };
+    try {
+      return await this.#fetcher.download(missing, live, incoming.from, makeRoom);
+    } catch (error) {
+      // A quota, or a disk of unknown size, shows only now that it is full. The next attempt finds more room.
+      if (isOutOfSpace(error) && !incoming.hasMadeRoom) void this.#deleteUnlisted(incoming, live);
+      throw error;
+    }
+  }
+
+  async #deleteUnlisted(incoming: Incoming, live: LiveSet): Promise<void> {
+    const { raft, appliedIndex, storage, log } = this.#context;
+    const { index, term } = incoming.receiver;
+    incoming.hasMadeRoom = true;
+    // Terms never fall within a log, so such a snapshot contradicts this node's history. Its installation says so.
+    if (term < (raft?.termAt(appliedIndex) ?? 0) || storage.records.files.length === 0) return;
+    log.info(`disk space is short: deleting the records that the snapshot of entry ${index} no longer lists`);
+    await this.#maintenance.makeRoomFor({ index, live: live.freeze() });
   }
 
   /** The disk is full; the leader tries again later. */

@@ -57,7 +57,6 @@ export class Snapshots {
     this.#fetcher = new RecordFetcher(context);
     this.#server = new RecordServer(context, this.isWitness, (positions) => void repair(positions));
     this.#sender = new SnapshotSender(context, (peer, index, delivered) => this.#onSent(peer, index, delivered));
-    this.#download = new SnapshotDownload(context, this.#fetcher, this.#levelLogger, (one) => this.#onArrived(one));
     this.#retention = new LogRetention({
       clock,
       matchIndex: (peer) => raft.status.peers.find(({ id }) => id === peer)?.matchIndex ?? null,
@@ -68,6 +67,9 @@ export class Snapshots {
       this.#reportSnapshot();
     });
     this.#maintenance = new StoreMaintenance(context, () => this.taker.kept, repair);
+    this.#download = new SnapshotDownload(context, this.#fetcher, this.#maintenance, this.#levelLogger, (one) =>
+      this.#onArrived(one),
+    );
     storage.setLogRetention(() => this.#heldIndex);
     this.#maintenance.start();
     // A node without other members applies its whole log before it searches for missing records. After a repair, the

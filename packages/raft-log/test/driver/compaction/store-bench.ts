@@ -92,7 +92,9 @@ export class StoreBench {
     this.compaction = new Compaction(
       Object.defineProperty(context, 'live', { get: () => this.live }),
       new Throttle(immediateClock),
-      (positions) => Promise.reject(new Error(`damaged: ${positions.join(', ')}`)),
+      (positions) => {
+        throw new Error(`damaged: ${positions.join(', ')}`);
+      },
     );
   }
 

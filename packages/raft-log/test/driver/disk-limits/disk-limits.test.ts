@@ -39,6 +39,7 @@ class Bench {
         log,
         disk: this.disk,
         ownBytes: () => this.ownBytes,
+        snapshotBytes: () => 0,
         failed: (error) => (this.failure = error),
       },
     );
