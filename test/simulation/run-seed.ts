@@ -204,11 +204,11 @@ export function findDifference(cluster: SimCluster): string | null {
 }
 
 /**
- * The errors that producers get while the disk of the master or of a needed witness is full, or while the master's disk
+ * The errors that producers get while the disk of the master or of a needed voter is full, or while the master's disk
  * is so small that streams or backlogs exceed their share.
  */
 export const fullDiskError: RegExp =
-  /: (the disk is (full|more than 90 % full)|the disk of a witness is nearly full; consuming frees no space|streams take 50% of the disk|backlogs of links take their share of the disk); try again later$/;
+  /: (the disk is (full|full on a slave that the majority needs|more than 90 % full)|the disk of a witness is nearly full; consuming frees no space|streams take 50% of the disk|backlogs of links take their share of the disk); try again later$/;
 
 function checkWorkload({ histories, errors, faults, redeliveredAfterAck }: Workload, diskWasFull: boolean): void {
   for (const one of histories) checkDeliveries(one);

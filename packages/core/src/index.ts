@@ -82,7 +82,7 @@ export { deadLetterErrorBytesMax, joinDeadLetterReason, splitDeadLetterReason } 
 export { featureLevels } from './model/features.ts';
 export type { Feature } from './model/features.ts';
 export type { DeclarationsOutcome } from './model/requests.ts';
-export { isTemporaryRefusal, witnessLimit } from './model/refusals.ts';
+export { isTemporaryRefusal, slavesLimit, witnessLimit } from './model/refusals.ts';
 export type { SettingsRevision } from './state/settings-history.ts';
 export { storedFormats } from './model/stored-formats.ts';
 export type { DamagedImports } from './model/commands/damaged-imports.ts';

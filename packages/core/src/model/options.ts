@@ -119,9 +119,10 @@ export interface BrokerOptions {
   readonly diskRoom: () => DiskRoom;
   /**
    * Returns the reason why messages can't be stored, with the name of the exceeded limit; null: they can. Called on the
-   * master for each message.
+   * master for each message. `pendingBytes`: the size of that message, and of the admitted ones that are not applied
+   * yet.
    */
-  readonly sendsRefused: () => string | null;
+  readonly sendsRefused: (pendingBytes: number) => string | null;
   /**
    * On the master: the log must not grow, because a witness that keeps all of it is running out of space. Unlike with
    * `sendsRefused` alone, that also bars messages that the state does not keep, or that replace others.

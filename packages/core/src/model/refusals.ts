@@ -44,6 +44,9 @@ function shortenName(destination: string): string {
 /** The `limit` of `storeFull` for `BrokerOptions.isWitnessFull`. */
 export const witnessLimit = 'the disk of a witness is nearly full; consuming frees no space';
 
+/** The `limit` of `storeFull` while too few slaves have room. */
+export const slavesLimit = 'the disk is full on a slave that the majority needs';
+
 /** `limit`: the exceeded limit, at most 65 bytes. */
 export function storeFull(destination: string, limit: string): Refusal {
   return { code: 'store-full', message: `${shortenName(destination)}: ${limit}; try again later` };

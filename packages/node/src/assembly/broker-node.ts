@@ -81,7 +81,7 @@ export class BrokerNode implements RunningNode {
       log: () => this.log,
       runner: () => this.#runner,
       settings: () => this.appliedSettings,
-      isWitnessFull: () => this.#services?.witnessDisks.isFull === true,
+      voterDisks: () => this.#services?.voterDisks ?? null,
       onTopicDrop: this.#topicDrops.count,
     };
     this.#broker = createNodeBroker(options, ports);

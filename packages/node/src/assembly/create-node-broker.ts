@@ -1,5 +1,5 @@
-import { Broker, defaultBrokerOptions, defaultPolicyOf, retainsMessages, witnessLimit } from '@lockstep/core';
-import type { SettingsRevision, TopicDropListener } from '@lockstep/core';
+import { Broker, defaultBrokerOptions, defaultPolicyOf, retainsMessages } from '@lockstep/core';
+import type { BrokerOptions, SettingsRevision, TopicDropListener } from '@lockstep/core';
 import type { ReplicatedLog } from '@lockstep/raft-log';
 import { advisoryMessage, isSentToDeclaredQueue, schedulesDeletedBy, messageFilter } from '@lockstep/stomp-server';
 
@@ -7,6 +7,7 @@ import { storeWarningShare } from '../alarms/limit-alarms.ts';
 import type { AppliedSettings } from '../settings/applied-settings.ts';
 import { DestinationPolicies } from '../settings/destination-policies.ts';
 import type { NodeLimits } from '../limits/node-limits.ts';
+import type { VoterDisks } from '../master/voter-disks.ts';
 import type { BrokerRunner, BrokerRunnerOptions } from '../runner/broker-runner.ts';
 import type { BrokerNodeOptions, NodeAccess } from './node-options.ts';
 import { createDestructionLog } from '../watch/destruction-log.ts';
@@ -20,7 +21,8 @@ export interface NodeBrokerPorts {
   /** Asserts that the log is open. */
   readonly log: () => ReplicatedLog;
   readonly runner: () => BrokerRunner;
-  readonly isWitnessFull: () => boolean;
+  /** Null until the log is open. */
+  readonly voterDisks: () => VoterDisks | null;
   readonly onTopicDrop: TopicDropListener;
   readonly settings: () => AppliedSettings;
 }
@@ -95,13 +97,7 @@ export function createNodeBroker(options: BrokerNodeOptions, ports: NodeBrokerPo
     storeBytesMax: options.journal.hardLimitBytes ?? Infinity,
     ...limits.broker,
     memoryShare: () => runner().memory.share,
-    diskRoom: () => openedLog()?.disk.room ?? defaultBrokerOptions.diskRoom(),
-    isWitnessFull: ports.isWitnessFull,
-    sendsRefused: () => {
-      if (ports.isWitnessFull()) return witnessLimit;
-      const state = openedLog()?.disk.state;
-      return state?.pressure === 'hard' ? state.reason : null;
-    },
+    ...diskOptionsOf(ports),
     servingNodes: () => [options.node, ...(openedLog()?.otherStateHolders ?? [])],
     topicBacklogBytesMax: options.limits.topicBacklogBytes,
     onTopicDrop: ports.onTopicDrop,
@@ -127,4 +123,30 @@ export function memoryOptionsOf(
   const isStateFull = (): boolean =>
     Math.max(replica.indexBytes / indexBytesMax, replica.state.costs.all.heapBytes / heapBytesMax) > storeWarningShare;
   return { output: limits.output, memory: { limit: limits.memory, gauge, countNodes, isStateFull, releaseCaches } };
+}
+
+/** Combines the limits of this node's disk with the room of the other voters. */
+function diskOptionsOf({
+  openedLog,
+  voterDisks,
+}: NodeBrokerPorts): Pick<BrokerOptions, 'diskRoom' | 'isWitnessFull' | 'sendsRefused'> {
+  let own = defaultBrokerOptions.diskRoom();
+  let combined = own;
+  return {
+    diskRoom() {
+      const measured = openedLog()?.disk.room ?? own;
+      // A new object renews the allowance of `spareBytes`, so there is one only for each measurement of the own disk.
+      if (measured === own) return combined;
+      own = measured;
+      combined = { ...own, spareBytes: Math.min(own.spareBytes, voterDisks()?.spareBytes ?? Infinity) };
+      return combined;
+    },
+    isWitnessFull: () => voterDisks()?.isWitnessFull === true,
+    sendsRefused(pendingBytes) {
+      const disks = voterDisks();
+      const state = openedLog()?.disk.state;
+      if (state?.pressure === 'hard' && disks?.isWitnessFull !== true) return state.reason;
+      return disks?.refusalOf(pendingBytes) ?? null;
+    },
+  };
 }

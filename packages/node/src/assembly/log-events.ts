@@ -91,7 +91,9 @@ export class LogEvents {
   #handleLeadership(leadership: LeadershipState): void {
     const { role } = this.#parts;
     role.setLeadership(leadership);
-    if (!leadership.leading) this.#services?.witnessDisks.clear();
+    // A new master asks for the others' room at once, because their clients' SENDs arrive before its first check.
+    if (leadership.role === 'leader') this.#services?.voterDisks.check();
+    else this.#services?.voterDisks.clear();
     this.#services?.work.notifyProgress();
     this.#services?.hostRemovals.continue();
     this.#services?.handover.update();

@@ -10,7 +10,7 @@ import type { BrokerRunner } from '../runner/broker-runner.ts';
 import type { NodeStatus, Readiness } from '../status/status-types.ts';
 import type { TopicDrops } from '../watch/topic-drops.ts';
 import type { HostLimits } from '../limits/host-limits.ts';
-import type { WitnessDisks } from '../master/witness-disks.ts';
+import type { VoterDisks } from '../master/voter-disks.ts';
 
 /** The parts of a node from which its services are made. */
 export interface NodeParts {
@@ -18,7 +18,7 @@ export interface NodeParts {
   readonly log: ReplicatedLog;
   readonly broker: Broker;
   readonly requests: NodeRequests;
-  readonly witnessDisks: WitnessDisks;
+  readonly voterDisks: VoterDisks;
   readonly runner: BrokerRunner;
   readonly appliedSettings: AppliedSettings;
   /** See `readMemberUsers`. */

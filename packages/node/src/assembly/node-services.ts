@@ -3,7 +3,7 @@ import type { LogMemberStatus } from '@lockstep/raft-log';
 import { createAdminServices } from '../admin/create-admin-services.ts';
 import type { AdminServices } from '../admin/create-admin-services.ts';
 import { DiskHandover } from '../master/disk-handover.ts';
-import { WitnessDisks } from '../master/witness-disks.ts';
+import { VoterDisks } from '../master/voter-disks.ts';
 import { createExplainer } from '../explain/create-explainer.ts';
 import type { Explainer } from '../explain/explainer.ts';
 import { LoginProbe } from '../members/login-probe.ts';
@@ -24,7 +24,7 @@ export interface NodeServices extends AdminServices, NodeLinking, Monitoring {
   readonly explainer: Explainer;
   readonly publisher: OperatorPublisher;
   readonly handover: DiskHandover;
-  readonly witnessDisks: WitnessDisks;
+  readonly voterDisks: VoterDisks;
   /** Null: the node has no access control. */
   readonly memberUsers: MemberUsers | null;
   /** Stops the requests that the services send to other members. */
@@ -32,7 +32,7 @@ export interface NodeServices extends AdminServices, NodeLinking, Monitoring {
 }
 
 /** Creates the services of a node whose log is open. */
-export function createNodeServices(node: Omit<NodeParts, 'requests' | 'witnessDisks'>): NodeServices {
+export function createNodeServices(node: Omit<NodeParts, 'requests' | 'voterDisks'>): NodeServices {
   const { options, log, serve } = node;
   const members = (): readonly LogMemberStatus[] => log.status.members;
   const requests = new NodeRequests({
@@ -45,8 +45,8 @@ export function createNodeServices(node: Omit<NodeParts, 'requests' | 'witnessDi
     node.runner.masterService.handleLostChannel(member);
     return true;
   });
-  const witnessDisks = watchWitnessDisks({ ...node, requests });
-  const parts = { ...node, requests, witnessDisks };
+  const voterDisks = watchVoterDisks({ ...node, requests });
+  const parts = { ...node, requests, voterDisks };
   const linking = createNodeLinking(parts);
   const explainer: Explainer = createExplainer(parts, linking.nodeLinks, (queue) => watch.history.trendOf(queue));
   const watch = createMonitoring(parts, linking, explainer);
@@ -69,7 +69,7 @@ export function createNodeServices(node: Omit<NodeParts, 'requests' | 'witnessDi
     hosts: node.hostLimits,
     requests,
     handover,
-    witnessDisks,
+    voterDisks,
     memberUsers: users,
     explainer,
     stop() {
@@ -83,12 +83,14 @@ export function createNodeServices(node: Omit<NodeParts, 'requests' | 'witnessDi
   };
 }
 
-function watchWitnessDisks({ options, log, requests, runner }: Omit<NodeParts, 'witnessDisks'>): WitnessDisks {
+function watchVoterDisks({ options, log, requests, runner }: Omit<NodeParts, 'voterDisks'>): VoterDisks {
   requests.diskUsage.serve(async () => (await log.disk.measure()) ?? 'none');
-  const disks = new WitnessDisks({
+  const disks = new VoterDisks({
     clock: options.clock,
     raft: () => log.raft,
-    measure: (witness) => requests.diskUsage.ask(witness),
+    isDead: (member) => log.dead.has(member),
+    appliedBytes: () => runner.appliedBytes,
+    measure: (member) => requests.diskUsage.ask(member),
   });
   runner.masterService.onCheck = () => disks.check();
   return disks;

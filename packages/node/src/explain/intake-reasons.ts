@@ -1,4 +1,4 @@
-import { witnessLimit } from '@lockstep/core';
+import { slavesLimit, witnessLimit } from '@lockstep/core';
 import { policyDestinationOf } from '@lockstep/core';
 import type { DestinationPolicy, QueueDetails, QueueStatus, ReachedBound } from '@lockstep/core';
 
@@ -24,7 +24,7 @@ export function describeForwardShare({ limit, host }: ReachedBound): { reason: s
   };
 }
 
-/** Null for a full disk, whose reason `intakeReasons` takes from the state of the disk. */
+/** Null for a full disk of the master, whose reason `intakeReasons` takes from the state of the disk. */
 function boundReason(bound: ReachedBound, intake: IntakeUsage): Reason | null {
   const { storeBytes, storeBytesMax, indexBytes, indexBytesMax } = intake;
   const { limit, host } = bound;
@@ -57,9 +57,9 @@ function boundReason(bound: ReachedBound, intake: IntakeUsage): Reason | null {
       return { code, text, limit };
     }
     case 'disk-full': {
-      if (!bound.refusal.message.includes(witnessLimit)) return null;
-      const text = `SENDs are refused: ${witnessLimit}. \`lockstep alarms\` names the remedy`;
-      return { code, text, why: witnessLimit };
+      const why = [witnessLimit, slavesLimit].find((one) => bound.refusal.message.includes(one));
+      if (why === undefined) return null;
+      return { code, text: `SENDs are refused: ${why}. \`lockstep alarms\` names the remedy`, why };
     }
   }
 }

@@ -25,8 +25,8 @@ export interface DiskHandoverPorts extends AskingNode {
 }
 
 /**
- * Transfers mastership from a full or slow disk to a member whose disk has space. SENDs are refused only while the
- * master's own disk is full.
+ * Transfers mastership from a full or slow disk to a member whose disk has space. A master with a full disk
+ * refuses SENDs even if a majority has room.
  */
 export class DiskHandover {
   readonly #ports: DiskHandoverPorts;

@@ -1,7 +1,7 @@
 import type { ComparisonQuery, LossForecast, QueueStatus, SettingsRevision, StreamReading } from '@lockstep/core';
 import { arrayOf, either, exactly, isCount, isFlag, isNodeId, isNumber, isText, orNull } from '@lockstep/kernel';
 import type { NodeId } from '@lockstep/kernel';
-import type { DiskUsage, LogMemberStatus } from '@lockstep/raft-log';
+import type { DiskMeasurement, LogMemberStatus } from '@lockstep/raft-log';
 
 import type { NodeEffects } from '../admin/effect-types.ts';
 import type { ListQuery, Page } from '../admin/paging.ts';
@@ -269,9 +269,9 @@ export class NodeRequests extends RequestRouter {
     check.isDiskPressure,
   );
   /** See `DiskReport.measure`. */
-  readonly diskUsage: NodeRequest<[], DiskUsage | 'none'> = this.toNode(
+  readonly diskUsage: NodeRequest<[], DiskMeasurement | 'none'> = this.toNode(
     fixedAt('diskUsage'),
-    either(check.isDiskUsage, exactly('none')),
+    either(check.isDiskMeasurement, exactly('none')),
   );
   /** Null: the node does not know the broker's settings yet, which may bring it users. */
   readonly hasUsers: NodeRequest<[], { readonly hasUsers: boolean | null }> = this.toNode(

@@ -28,7 +28,7 @@ import {
   withSomeFields,
 } from '@lockstep/kernel';
 import type { JsonCheck } from '@lockstep/kernel';
-import type { DiskUsage } from '@lockstep/raft-log';
+import type { DiskMeasurement } from '@lockstep/raft-log';
 
 import type { ComparisonOutcome } from '../admin/comparison-types.ts';
 import type { AccessEffect, NodeEffects } from '../admin/effect-types.ts';
@@ -366,10 +366,11 @@ export const isClock: JsonCheck<admin.ClockView> = withFields<admin.ClockView>({
 });
 export const isClockRequest: JsonCheck<admin.ClockRequest> = withFields({ force: isFlag });
 export const isClockOutcome: JsonCheck<admin.ClockOutcome> = outcomeWith('byMs');
-export const isDiskUsage: JsonCheck<DiskUsage> = withFields<DiskUsage>({
+export const isDiskMeasurement: JsonCheck<DiskMeasurement> = withFields<DiskMeasurement>({
   ownBytes: isNumber,
   freeBytes: isNumber,
   totalBytes: isNumber,
+  drainBytes: orAbsent(isNumber),
 });
 export const isDiskPressure: JsonCheck<{ readonly pressure: string }> = withFields({ pressure: isText });
 export const isHasUsers: JsonCheck<{ readonly hasUsers: boolean | null }> = withFields({ hasUsers: orNull(isFlag) });

@@ -66,6 +66,8 @@ export class BrokerRunner implements BrokerPort {
   readonly masterService: MasterService;
   readonly memory: MemoryPressure;
   isStarting = true;
+  /** The size of all commands that this process has applied. */
+  appliedBytes = 0;
   readonly #options: BrokerRunnerOptions;
   readonly #broker: Broker;
   readonly #delivery: EffectDelivery;
@@ -270,6 +272,7 @@ export class BrokerRunner implements BrokerPort {
     let applied = 0;
     while (applied < commands.length && this.#broker.replica.changeCount < changesLimit) {
       const { position, payload } = commands[applied++]!;
+      this.appliedBytes += payload.length;
       this.#broker.apply(position, payload, records, this.#effects);
     }
     this.#stallDetector.notifyProgress();

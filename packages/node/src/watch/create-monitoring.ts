@@ -10,7 +10,7 @@ import { createWaitingClientsCheck, stallAlarm, SubscriberAlarms } from '../alar
 import { ConnectionAlarms } from '../alarms/connection-alarms.ts';
 import { LargestQueues } from '../alarms/largest-queues.ts';
 import { createMemoryCheck } from '../memory/memory-alarm.ts';
-import { diskAlarms, createClientLimitChecks, storeAlarms } from '../alarms/limit-alarms.ts';
+import { createClientLimitChecks, storeAlarms } from '../alarms/limit-alarms.ts';
 import {
   backlogAlarms,
   endedSubscriptionAlarms,
@@ -23,7 +23,7 @@ import {
 import { memberAlarms } from '../alarms/member-alarms.ts';
 import { QueueAlarms } from '../alarms/queue-alarms.ts';
 import { UserAlarms } from '../alarms/user-alarms.ts';
-import { fillingWitnessAlarms, witnessDiskAlarms } from '../alarms/witness-alarms.ts';
+import { diskAlarms, fillingWitnessAlarms, fullSlaveAlarms, witnessDiskAlarms } from '../alarms/disk-alarms.ts';
 import type { AlarmCheck } from '../alarms/types.ts';
 import type { Explainer } from '../explain/explainer.ts';
 import { BrokerHistory } from '../history/broker-history.ts';
@@ -128,7 +128,7 @@ function createAlarms(
       () => lostEndAlarms(log.status),
       lookups,
       createSpaceCheck(parts),
-      () => parts.witnessDisks.filling.flatMap((witness) => fillingWitnessAlarms(witness, log.status.members)),
+      () => parts.voterDisks.filling.flatMap((witness) => fillingWitnessAlarms(witness, log.status.members)),
       ...createClientLimitChecks(clock, clientLimits, limits),
       createMemoryCheck(clock, runner.memory, () => broker.replica.state.costs.memoryBytes),
       () => parts.hostLimits.findAlarms(broker.master?.admission ?? null),
@@ -165,7 +165,7 @@ function createAlarmRegistry({ options, log, requests, runner }: NodeParts): Ala
   });
 }
 
-function createSpaceCheck({ options, log, broker }: NodeParts): AlarmCheck {
+function createSpaceCheck({ options, log, broker, voterDisks }: NodeParts): AlarmCheck {
   const largest = new LargestQueues(options.clock, broker.status);
   return () => {
     if (log.isWitness) return witnessDiskAlarms(log.disk.state);
@@ -182,7 +182,9 @@ function createSpaceCheck({ options, log, broker }: NodeParts): AlarmCheck {
     });
     // While SENDs are refused for a full store, the disk's alarm that they are slowed would mislead.
     const isRefusing = ofStore.some(({ code }) => code === 'store-full');
-    const findings = [...(isRefusing ? [] : diskAlarms(log.disk.state, broker.isMaster)), ...ofStore];
+    const role = !broker.isMaster ? 'slave' : log.otherStateHolders.length === 0 ? 'alone' : 'master';
+    const ofDisk = isRefusing ? [] : diskAlarms(log.disk.state, role);
+    const findings = [...ofDisk, ...fullSlaveAlarms(voterDisks.fullSlaves), ...ofStore];
     return log.level >= featureLevels.stallAlarms ? largest.addTo(findings) : findings;
   };
 }

@@ -249,12 +249,12 @@ export class CostAdmission {
 
   /** True if the store accepts no message that makes it grow. */
   get isStoreFull(): boolean {
-    return this.#state.costs.all.storeBytes >= this.#options.storeBytesMax || this.#options.sendsRefused() !== null;
+    return this.#state.costs.all.storeBytes >= this.#options.storeBytesMax || this.diskRefusal !== null;
   }
 
   /** See `BrokerOptions.sendsRefused`. */
   get diskRefusal(): string | null {
-    return this.#options.sendsRefused();
+    return this.#refusalOfDisks(0);
   }
 
   get areStreamsFull(): boolean {
@@ -310,7 +310,7 @@ export class CostAdmission {
     if (ofHost !== null) return ofHost;
     const ofBroker = this.#findExceeded(broker, cost.all, kind === 'received');
     if (ofBroker !== null) return this.#reached(broker, ofBroker, storeFull(destination, brokerLimits[ofBroker]!));
-    const ofDisk = cost.writtenBytes === 0 ? null : options.sendsRefused();
+    const ofDisk = cost.writtenBytes === 0 ? null : this.#refusalOfDisks(cost.writtenBytes);
     if (ofDisk !== null && !this.#fitsOnFullDisk(cost, kind))
       return this.#reached(broker, 'disk', storeFull(destination, ofDisk));
     const ofForwards = cost.passing === null ? null : this.#findBoundOfForwards(cost);
@@ -331,7 +331,7 @@ export class CostAdmission {
       resource === 'disk' ? 'the disk' : resource === 'bytes' ? 'maxBytes' : limitNameOf(this.#options, resource);
     const host = hostOwnerOf(owner)?.name ?? null;
     const measure = (): number => {
-      if (resource === 'disk') return this.#options.sendsRefused() === null ? 0 : 1;
+      if (resource === 'disk') return this.diskRefusal === null ? 0 : 1;
       // `measure` runs later, when the host's limit may have changed, so the host is looked up again.
       let current = owner;
       if (host !== null)
@@ -408,6 +408,10 @@ export class CostAdmission {
     return makesRoom && this.#spentBytes + writtenBytes <= this.#options.diskRoom().spareBytes;
   }
 
+  #refusalOfDisks(writtenBytes: number): string | null {
+    return this.#options.sendsRefused(this.reservations.costs.all.storeBytes + writtenBytes);
+  }
+
   get #spentBytes(): number {
     return this.#spent.room === this.#options.diskRoom() ? this.#spent.bytes : 0;
   }
@@ -445,7 +449,7 @@ export class CostAdmission {
   }
 
   #noteWritten({ writtenBytes }: NetCost): void {
-    if (this.#options.sendsRefused() !== null)
+    if (this.#refusalOfDisks(writtenBytes) !== null)
       this.#spent = { room: this.#options.diskRoom(), bytes: this.#spentBytes + writtenBytes };
   }
 

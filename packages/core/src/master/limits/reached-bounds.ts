@@ -4,7 +4,7 @@ import type { Owner, Resource } from './bounds.ts';
 /** A bound for which the admission refuses a request. */
 export interface ReachedBound {
   readonly owner: Owner['kind'];
-  /** `disk`: the master's disk is full. */
+  /** `disk`: the disk of the master, or of a voter that the majority needs, is full. */
   readonly resource: Resource | 'disk';
   /** The virtual host that is the owner, or contains it; null: there is none. */
   readonly host: string | null;

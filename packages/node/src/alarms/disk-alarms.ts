@@ -1,7 +1,7 @@
 import type { DiskState, LogMemberStatus } from '@lockstep/raft-log';
 
 import { formatByteCount, formatList } from '../explain/wording.ts';
-import type { FillingWitness } from '../master/witness-disks.ts';
+import type { FillingWitness, FullSlaves } from '../master/voter-disks.ts';
 import { withSurplusWitnesses } from '../members/member-request.ts';
 import type { AlarmCondition } from './types.ts';
 
@@ -9,6 +9,42 @@ import type { AlarmCondition } from './types.ts';
 const warningShare = 1 / 3;
 
 const largerDisk = 'stop the witness, and move its data to a larger disk';
+
+const fewerMessages = 'let consumers catch up, purge messages that are not needed';
+
+/** A node's alarms for the limits of its own disk. Only those of the master affect clients. */
+export function diskAlarms(
+  { pressure, reason }: DiskState,
+  role: 'alone' | 'master' | 'slave',
+): readonly AlarmCondition[] {
+  if (pressure === 'none' || reason === null) return [];
+  const effect = pressure === 'hard' ? 'SENDs are refused' : 'SENDs are slowed';
+  const outlook =
+    pressure === 'hard' ? '; as a slave, it will stop if its space runs out while a majority has room' : '';
+  const where = role === 'alone' ? '' : ' on every node with this alarm, since each node stores all messages';
+  return [
+    {
+      code: pressure === 'hard' ? 'disk-full' : 'disk-filling',
+      severity: pressure === 'hard' ? 'critical' : 'warning',
+      about: null,
+      reason:
+        role === 'slave' ? `${reason}: if this node becomes the master, ${effect}${outlook}` : `${effect}: ${reason}`,
+      remedy: `${fewerMessages}, or give the data directory more disk space (\`journal.softLimitBytes\`, \`journal.hardLimitBytes\`)${where}; a node needs four times \`journal.segmentBytes\` of free space`,
+      isLogged: true,
+    },
+  ];
+}
+
+/** The master's alarms for the slaves because of which it refuses SENDs. */
+export function fullSlaveAlarms(slaves: FullSlaves | null): readonly AlarmCondition[] {
+  if (slaves === null) return [];
+  const { full, absent } = slaves;
+  const disks = `${full.length === 1 ? 'the disk of node' : 'the disks of nodes'} ${formatList(full)}`;
+  const reason = `SENDs are refused: no majority has room, because ${disks} ${full.length === 1 ? 'is' : 'are'} nearly full`;
+  const others = absent.length === 0 ? '' : `bring back ${formatList(absent)}, `;
+  const remedy = `${fewerMessages}, ${others}or enlarge ${disks}`;
+  return full.map((about) => ({ code: 'disk-full', severity: 'critical', about, reason, remedy }));
+}
 
 /** The master's alarms for a witness that keeps the log for absent members. */
 export function fillingWitnessAlarms(
