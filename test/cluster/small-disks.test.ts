@@ -117,7 +117,12 @@ async function enlargeFirstDisk(t: Test, options: ProcessClusterOptions): Promis
   await backlog.checkRefusalAndDrain(t, a, 'enlarge the disks of nodes b and c');
 }
 
-async function replaceBacklog(t: Test, options: ProcessClusterOptions, isInterrupted: boolean): Promise<void> {
+/** With `afterKill`, the slave is killed while it makes room, and this function prepares its next start. */
+async function replaceBacklog(
+  t: Test,
+  options: ProcessClusterOptions,
+  afterKill?: (slave: ProcessNode) => void,
+): Promise<void> {
   const backlog = await Backlog.start(t, options);
   const { cluster } = backlog;
   const [a, , c] = cluster.nodes as [ProcessNode, ProcessNode, ProcessNode];
@@ -135,9 +140,10 @@ async function replaceBacklog(t: Test, options: ProcessClusterOptions, isInterru
   await backlog.drain(t, a);
   await fill();
   cluster.revive(c);
-  if (isInterrupted) {
+  if (afterKill !== undefined) {
     await cluster.logged(c, /deleting the records that the snapshot of entry \d+ no longer lists/);
     await cluster.kill(c);
+    afterKill(c);
     cluster.revive(c);
   }
   await caughtUp();
@@ -149,7 +155,7 @@ async function replaceBacklog(t: Test, options: ProcessClusterOptions, isInterru
 if (mayMount()) {
   t.test('only the first of three full disks is enlarged', (t) => enlargeFirstDisk(t, {}));
 
-  t.test('a slave catches up with a backlog that has replaced its own', (t) => replaceBacklog(t, {}, false));
+  t.test('a slave catches up with a backlog that has replaced its own', (t) => replaceBacklog(t, {}));
 } else {
   t.test('three nodes store and deliver a backlog', async (t) => {
     const backlog = await Backlog.start(t);
@@ -169,7 +175,7 @@ if (mayMount() && !isShortRun) {
     await backlog.checkRefusalAndDrain(t, a, 'enlarge the disks of nodes b and c');
   });
 
-  t.test('the slave is killed while it deletes the old backlog', (t) => replaceBacklog(t, {}, true));
+  t.test('the slave is killed while it deletes the old backlog', (t) => replaceBacklog(t, {}, () => {}));
 
   t.test('slaves of version 0.9.0 are kept from ending, too', async (t) => {
     const build = await buildReleased('0.9.0');
@@ -178,6 +184,15 @@ if (mayMount() && !isShortRun) {
 
   t.test('a slave catches up with a master of version 0.9.0', async (t) => {
     const build = await buildReleased('0.9.0');
-    await replaceBacklog(t, { launch: (id) => (id === 'c' ? {} : { build }) }, false);
+    await replaceBacklog(t, { launch: (id) => (id === 'c' ? {} : { build }) });
+  });
+
+  t.test('a slave that has begun to delete the old backlog goes back to version 0.9.0', async (t) => {
+    const build = await buildReleased('0.9.0');
+    await replaceBacklog(t, { launch: (id) => (id === 'c' ? {} : { build }) }, (slave) => {
+      slave.launch = { build };
+      // That version needs room for what is left of the old backlog, too.
+      resize(slave, 2 * diskMebibytes);
+    });
   });
 }
