@@ -4,9 +4,8 @@ import { RxStomp } from '@stomp/rx-stomp';
 import { WebSocket } from 'ws'; // Node.js only: browsers have WebSocket
 
 const nodes = ['ws://127.0.0.1:61614', 'ws://127.0.0.1:61624', 'ws://127.0.0.1:61634'];
-const unconfirmed = new Map(); // bodies by duplicate-id, in the order in which they were sent
+const unconfirmed = new Map(); // messages by duplicate-id, in the order in which they were sent
 let attempts = Math.floor(Math.random() * nodes.length);
-let inputEnded = false;
 
 const stomp = new RxStomp();
 stomp.configure({
@@ -18,29 +17,32 @@ stomp.configure({
 });
 stomp.stompErrors$.subscribe(({ headers }) => console.error(headers.message));
 
-function endIfDone() {
-  if (inputEnded && unconfirmed.size === 0) void stomp.deactivate();
+function send({ destination, body, id }) {
+  stomp.publish({ destination, body, headers: { 'duplicate-id': id, receipt: id } });
 }
 
-function send(id, body) {
-  stomp.publish({ destination: '/queue/orders', body, headers: { 'duplicate-id': id, receipt: id } });
+/** Resolves when the message's RECEIPT arrives. The broker stores one message per duplicate-id. */
+function sendOnce(destination, body) {
+  return new Promise((resolve) => {
+    const message = { destination, body, id: randomUUID(), resolve };
+    unconfirmed.set(message.id, message);
+    if (stomp.connected()) send(message);
+  });
 }
 
-// After each reconnect, repeat what has no RECEIPT. The broker stores one message per duplicate-id.
+// After each reconnect, repeat what has no RECEIPT.
 stomp.connected$.subscribe(() => {
-  for (const [id, body] of unconfirmed) send(id, body);
+  for (const message of unconfirmed.values()) send(message);
 });
 stomp.unhandledReceipts$.subscribe(({ headers }) => {
-  console.log('stored', unconfirmed.get(headers['receipt-id']));
+  unconfirmed.get(headers['receipt-id'])?.resolve();
   unconfirmed.delete(headers['receipt-id']);
-  endIfDone();
 });
 stomp.activate();
 
+let last;
 for await (const line of createInterface({ input: process.stdin })) {
-  const id = randomUUID();
-  unconfirmed.set(id, line);
-  if (stomp.connected()) send(id, line);
+  last = sendOnce('/queue/orders', line).then(() => console.log('stored', line));
 }
-inputEnded = true;
-endIfDone();
+await last; // the RECEIPTs arrive in order
+await stomp.deactivate();

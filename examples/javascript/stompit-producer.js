@@ -2,35 +2,36 @@ import { randomUUID } from 'node:crypto';
 import { createInterface } from 'node:readline';
 import { stayConnected } from './stompit-connect.js';
 
-const unconfirmed = new Map(); // bodies by duplicate-id, in the order in which they were sent
+const unconfirmed = new Map(); // messages by duplicate-id, in the order in which they were sent
 let connection = null;
-let inputEnded = false;
 
-function endIfDone() {
-  if (inputEnded && unconfirmed.size === 0) connection?.disconnect(() => process.exit());
-}
-
-function send(id, body) {
+function send({ destination, body, id, resolve }) {
   const onReceipt = () => {
     unconfirmed.delete(id);
-    console.log('stored', body);
-    endIfDone();
+    resolve();
   };
-  connection.send({ destination: '/queue/orders', 'duplicate-id': id }, { onReceipt }).end(body);
+  connection.send({ destination, 'duplicate-id': id }, { onReceipt }).end(body);
 }
 
-// After each reconnect, repeat what has no RECEIPT. The broker stores one message per duplicate-id.
+/** Resolves when the message's RECEIPT arrives. The broker stores one message per duplicate-id. */
+function sendOnce(destination, body) {
+  return new Promise((resolve) => {
+    const message = { destination, body, id: randomUUID(), resolve };
+    unconfirmed.set(message.id, message);
+    if (connection !== null) send(message);
+  });
+}
+
+// After each reconnect, repeat what has no RECEIPT.
 stayConnected((client) => {
   client.once('error', () => (connection = null));
   connection = client;
-  for (const [id, body] of unconfirmed) send(id, body);
-  endIfDone();
+  for (const message of unconfirmed.values()) send(message);
 });
 
+let last;
 for await (const line of createInterface({ input: process.stdin })) {
-  const id = randomUUID();
-  unconfirmed.set(id, line);
-  if (connection !== null) send(id, line);
+  last = sendOnce('/queue/orders', line).then(() => console.log('stored', line));
 }
-inputEnded = true;
-endIfDone();
+await last; // the RECEIPTs arrive in order
+process.exit();

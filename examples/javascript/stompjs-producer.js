@@ -4,9 +4,8 @@ import { Client } from '@stomp/stompjs';
 import { WebSocket } from 'ws'; // Node.js only: browsers have WebSocket
 
 const nodes = ['ws://127.0.0.1:61614', 'ws://127.0.0.1:61624', 'ws://127.0.0.1:61634'];
-const unconfirmed = new Map(); // bodies by duplicate-id, in the order in which they were sent
+const unconfirmed = new Map(); // messages by duplicate-id, in the order in which they were sent
 let attempts = Math.floor(Math.random() * nodes.length);
-let inputEnded = false;
 
 const client = new Client({
   webSocketFactory: () => new WebSocket(nodes[attempts++ % nodes.length], 'v12.stomp'),
@@ -17,29 +16,32 @@ const client = new Client({
   onStompError: ({ headers }) => console.error(headers.message),
 });
 
-function endIfDone() {
-  if (inputEnded && unconfirmed.size === 0) void client.deactivate();
+function send({ destination, body, id }) {
+  client.publish({ destination, body, headers: { 'duplicate-id': id, receipt: id } });
 }
 
-function send(id, body) {
-  client.publish({ destination: '/queue/orders', body, headers: { 'duplicate-id': id, receipt: id } });
+/** Resolves when the message's RECEIPT arrives. The broker stores one message per duplicate-id. */
+function sendOnce(destination, body) {
+  return new Promise((resolve) => {
+    const message = { destination, body, id: randomUUID(), resolve };
+    unconfirmed.set(message.id, message);
+    if (client.connected) send(message);
+  });
 }
 
-// After each reconnect, repeat what has no RECEIPT. The broker stores one message per duplicate-id.
+// After each reconnect, repeat what has no RECEIPT.
 client.onConnect = () => {
-  for (const [id, body] of unconfirmed) send(id, body);
+  for (const message of unconfirmed.values()) send(message);
 };
 client.onUnhandledReceipt = ({ headers }) => {
-  console.log('stored', unconfirmed.get(headers['receipt-id']));
+  unconfirmed.get(headers['receipt-id'])?.resolve();
   unconfirmed.delete(headers['receipt-id']);
-  endIfDone();
 };
 client.activate();
 
+let last;
 for await (const line of createInterface({ input: process.stdin })) {
-  const id = randomUUID();
-  unconfirmed.set(id, line);
-  if (client.connected) send(id, line);
+  last = sendOnce('/queue/orders', line).then(() => console.log('stored', line));
 }
-inputEnded = true;
-endIfDone();
+await last; // the RECEIPTs arrive in order
+await client.deactivate();

@@ -1,4 +1,4 @@
-# A connection to the next node. Its calls die after an ERROR, or if the node is gone or silent.
+# A connection to the next node. Its calls die with "STOMP: ..." after an ERROR, or if the node is gone or silent.
 package Broker;
 use strict;
 use warnings;
@@ -20,12 +20,19 @@ sub new {
 }
 
 sub receive_frame {
-    my $frame = shift->SUPER::receive_frame or die "the connection is lost\n";
-    die $frame->headers->{message}, "\n" if $frame->command eq 'ERROR';
+    my ($self) = @_;
+    my $frame = $self->SUPER::receive_frame or die "STOMP: the connection is lost\n";
+    die 'STOMP: ', $frame->headers->{message}, "\n" if $frame->command eq 'ERROR';
     return $frame;
 }
 
 # The library would connect again without a pause, also in the middle of a transaction.
-sub _reconnect { die "the connection is lost\n" }
+sub _reconnect { die "STOMP: the connection is lost\n" }
+
+# The library reports its own failures here.
+sub _logdie {
+    my ($self, $reason) = @_;
+    die 'STOMP: ', $reason =~ s/STOMP: //r, "\n";
+}
 
 1;

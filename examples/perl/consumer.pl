@@ -1,3 +1,4 @@
+#!/usr/bin/perl
 use strict;
 use warnings;
 use FindBin;
@@ -13,9 +14,10 @@ sub consume {
         print $frame->body, "\n";    # process the message, then acknowledge it
         $stomp->ack({ frame => $frame, subscription => 'orders' });
     }
+    return;
 }
 
-$| = 1;
+STDOUT->autoflush;
 while (1) {
     eval { consume(Broker->new) };
     warn $@;

@@ -1,3 +1,4 @@
+#!/usr/bin/perl
 use strict;
 use warnings;
 use FindBin;
@@ -5,21 +6,29 @@ use lib $FindBin::Bin;
 use Broker;
 use Time::HiRes 'time';
 
-my $stomp;
+my $idle;    # the connection, while no call is using it
+
+sub CLONE { undef $idle; return }    # a new thread must not share it
 
 # Repeats the SEND until its RECEIPT arrives. The broker stores one message per duplicate-id.
 sub send_once {
-    my ($destination, $body) = @_;
-    my %message = (destination => $destination, body => $body, 'duplicate-id' => join('-', $$, time, rand));
+    my ($destination, $body, $id) = @_;
+    my %message = (destination => $destination, body => $body, 'duplicate-id' => $id // join('-', $$, time, rand));
+    # An interrupted call does not put its connection back, so that no other call gets the late RECEIPT.
+    my $stomp = $idle;
+    undef $idle;
     until (eval { ($stomp //= Broker->new)->send_with_receipt(\%message) }) {
+        die $@ if $@ && $@ !~ /^STOMP: /;    # the application's own exception, such as a time limit
         warn $@;
         undef $stomp;    # closes the connection
         sleep 1;
     }
+    $idle = $stomp;
+    return;
 }
 
-$| = 1;
-while (my $line = <STDIN>) {
+STDOUT->autoflush;
+while (my $line = <>) {
     chomp $line;
     send_once('/queue/orders', $line);
     print "stored $line\n";

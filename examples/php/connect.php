@@ -1,4 +1,5 @@
 <?php
+
 ini_set('stomp.default_read_timeout_sec', '10');
 
 /** Connects to the next node, or throws a StompException. */

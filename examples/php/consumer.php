@@ -1,4 +1,5 @@
 <?php
+
 require __DIR__ . '/connect.php';
 
 function consume(Stomp $stomp): void

@@ -1,16 +1,21 @@
 <?php
+
 require __DIR__ . '/connect.php';
 
 /** Repeats the SEND until its RECEIPT arrives. The broker stores one message per duplicate-id. */
-function send_once(string $destination, string $body): void
+function send_once(string $destination, string $body, ?string $id = null): void
 {
-    static $stomp = null;
-    $id = bin2hex(random_bytes(16));
+    static $idle = []; // by process: a fork must not share a connection
+    $id ??= bin2hex(random_bytes(16));
+    // An interrupted call does not put its connection back, so that no other call gets the late RECEIPT.
+    $stomp = $idle[getmypid()] ?? null;
+    unset($idle[getmypid()]);
     while (true) {
         try {
             $stomp ??= connect_to_broker();
             $stomp->setReadTimeout(32); // a SEND to a full queue gets its ERROR after 30 s
             check($stomp, $stomp->send($destination, $body, ['duplicate-id' => $id, 'receipt' => $id]));
+            $idle[getmypid()] = $stomp;
             return;
         } catch (StompException $error) {
             error_log($error->getMessage());

@@ -1,6 +1,7 @@
 import contextlib
 import sys
 import time
+
 import broker
 
 while True:

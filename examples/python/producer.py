@@ -1,25 +1,29 @@
+import collections
+import os
 import sys
 import time
 import uuid
+
 import broker
 
-session = None
+idle = collections.defaultdict(list)  # sessions that no call is using, by process: a fork must not share them
 
 
-def send_once(destination, body):
+def send_once(destination, body, message_id=None):
     """Repeats the SEND until its RECEIPT arrives. The broker stores one message per duplicate-id."""
-    global session
-    message_id = str(uuid.uuid4())
+    message_id = message_id or str(uuid.uuid4())
+    try:
+        session = idle[os.getpid()].pop()
+    except IndexError:
+        session = None
     while True:
         try:
             session = session or broker.Session()
-            session.connection.send(destination, body, headers={"duplicate-id": message_id}, receipt=message_id)
-            session.receive()  # the RECEIPT
+            session.send(destination, body, {"duplicate-id": message_id, "receipt": message_id})
+            idle[os.getpid()].append(session)
             return
-        except broker.failures as error:
-            print(repr(error), file=sys.stderr)
-            if session:
-                session.close()
+        except ConnectionError as error:
+            print(error, file=sys.stderr)
             session = None
             time.sleep(1)
 

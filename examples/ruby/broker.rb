@@ -1,13 +1,17 @@
+# frozen_string_literal: true
+
 require 'stomp'
 
-# A connection to the next node. Its calls raise an error after an ERROR, or if the node is gone or silent.
+# A connection to the next node. Its calls raise an IOError after an ERROR, or if the node is gone or silent.
 class Broker < Stomp::Connection
   HOSTS = [61613, 61623, 61633].map { |port| { host: '127.0.0.1', port: port, login: 'shop', passcode: 'secret' } }
   HOSTS.shuffle!
 
   def initialize
-    super(hosts: HOSTS.rotate!.take(1), reliable: false, connect_timeout: 5, connread_timeout: 5,
-          connect_headers: { 'accept-version' => '1.2', 'host' => 'localhost', 'heart-beat' => '10000,10000' })
+    watch do
+      super(hosts: HOSTS.rotate!.take(1), reliable: false, connect_timeout: 5, connread_timeout: 5,
+            connect_headers: { 'accept-version' => '1.2', 'host' => 'localhost', 'heart-beat' => '10000,10000' })
+    end
     check(connection_frame)
   end
 
@@ -35,13 +39,18 @@ class Broker < Stomp::Connection
 
   # Waits for the block as long as the node sends heart-beats.
   def watch(&block)
-    thread = Thread.new(&block)
-    thread.report_on_exception = false
-    until thread.join(1)
-      raise IOError, 'the node is silent' unless hb_received
-    end
+    thread = Thread.new { as_io_error(&block) }
+    (raise IOError, 'the node is silent' if hb_received == false) until thread.join(1)
     thread.value
   ensure
-    thread.kill
+    thread&.kill
+  end
+
+  # The library's errors have no common class, by which a caller could tell them from its own.
+  def as_io_error
+    Thread.current.report_on_exception = false
+    yield
+  rescue StandardError => e
+    raise IOError, e.message
   end
 end

@@ -1,3 +1,5 @@
+# frozen_string_literal: true
+
 require_relative 'broker'
 
 $stdout.sync = true

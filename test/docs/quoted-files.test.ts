@@ -34,7 +34,10 @@ t.test('docs/ quotes every file in examples/, except those of whole applications
   const files = readdirSync(join(root, 'examples'), { recursive: true, withFileTypes: true })
     .filter((entry) => entry.isFile() && !entry.parentPath.includes('node_modules'))
     .map((entry) => join(entry.parentPath, entry.name).slice(root.length + 1))
-    .filter((file) => !/(?:package\.json|go\.mod)$/.test(file) && !/^examples\/(?:chat|job-service)\//.test(file));
+    .filter(
+      (file) =>
+        !/(?:package\.json|go\.(?:mod|sum))$/.test(file) && !/^examples\/(?:chat|job-service|spring)\//.test(file),
+    );
   t.same(
     files.filter((file) => !quoted.has(file)),
     [],

@@ -3,13 +3,14 @@ package broker
 
 import (
 	"net"
+	"sync/atomic"
 	"time"
 
 	"github.com/go-stomp/stomp/v3"
 )
 
 var nodes = []string{"127.0.0.1:61613", "127.0.0.1:61623", "127.0.0.1:61633"}
-var attempts = time.Now().Nanosecond() / 1000 // spreads the programs over the nodes
+var attempts = uint32(time.Now().Nanosecond() / 1000) // spreads the programs over the nodes
 
 // The library checks no heart-beats while it writes, so each write needs a time limit.
 type timedSocket struct{ net.Conn }
@@ -21,8 +22,8 @@ func (socket timedSocket) Write(bytes []byte) (int, error) {
 
 // Connect connects to the next node.
 func Connect() (*stomp.Conn, error) {
-	attempts++
-	socket, err := net.DialTimeout("tcp", nodes[attempts%len(nodes)], 5*time.Second)
+	node := nodes[atomic.AddUint32(&attempts, 1)%uint32(len(nodes))]
+	socket, err := net.DialTimeout("tcp", node, 5*time.Second)
 	if err != nil {
 		return nil, err
 	}

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"context"
 	"crypto/rand"
 	"encoding/hex"
 	"fmt"
@@ -13,10 +14,15 @@ import (
 	"github.com/go-stomp/stomp/v3"
 )
 
-var connection *stomp.Conn
+// At most eight calls send at the same time, and each has a connection for itself.
+var turns = make(chan struct{}, 8)
+var idle = make(chan *stomp.Conn, cap(turns))
 
 func send(destination, id, body string) (err error) {
-	if connection == nil {
+	var connection *stomp.Conn
+	select {
+	case connection = <-idle:
+	default:
 		if connection, err = broker.Connect(); err != nil {
 			return err
 		}
@@ -25,31 +31,50 @@ func send(destination, id, body string) (err error) {
 		stomp.SendOpt.Receipt, stomp.SendOpt.Header("duplicate-id", id))
 	if err != nil {
 		connection.MustDisconnect()
-		connection = nil
+		return err
 	}
-	return err
+	idle <- connection
+	return nil
 }
 
-// sendOnce repeats the SEND until its RECEIPT arrives. The broker stores one message per duplicate-id.
-func sendOnce(destination, body string) {
+// sendOnce repeats the SEND until its RECEIPT arrives, or ctx ends. The broker stores one message per id.
+func sendOnce(ctx context.Context, destination, id, body string) error {
+	stored := make(chan struct{})
+	go func() { // the library's calls cannot be interrupted
+		turns <- struct{}{}
+		defer func() { <-turns }()
+		for ctx.Err() == nil {
+			err := send(destination, id, body)
+			if err == nil {
+				close(stored)
+				return
+			}
+			log.Print(err)
+			time.Sleep(time.Second)
+		}
+	}()
+	select {
+	case <-stored:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+func newID() string {
 	id := make([]byte, 16)
 	if _, err := rand.Read(id); err != nil {
 		log.Fatal(err)
 	}
-	for {
-		err := send(destination, hex.EncodeToString(id), body)
-		if err == nil {
-			return
-		}
-		log.Print(err)
-		time.Sleep(time.Second)
-	}
+	return hex.EncodeToString(id)
 }
 
 func main() {
 	lines := bufio.NewScanner(os.Stdin)
 	for lines.Scan() {
-		sendOnce("/queue/orders", lines.Text())
+		if err := sendOnce(context.Background(), "/queue/orders", newID(), lines.Text()); err != nil {
+			log.Fatal(err)
+		}
 		fmt.Println("stored", lines.Text())
 	}
 	if err := lines.Err(); err != nil {

@@ -10,7 +10,6 @@ import { ProcessCluster } from '../../harness/process-cluster.ts';
 import type { ProcessNode } from '../../harness/process-cluster.ts';
 import { access, adminLogin, clientLogin } from '../../harness/secured-setup.ts';
 import { until } from '../../harness/until.ts';
-import { libraries } from './libraries.ts';
 import type { Library, Role } from './libraries.ts';
 import { Program, socketsOf } from './program.ts';
 
@@ -28,7 +27,7 @@ export interface StartOptions {
   readonly roles?: readonly Role[];
   readonly kind?: QueueKind;
   readonly passcode?: string;
-  /** Changes the source of a consumer. */
+  /** Changes the source of each program's main file. */
   readonly edit?: (source: string, library: Library, queue: string) => string;
 }
 
@@ -49,22 +48,24 @@ export class Deployment {
   readonly first: ProcessNode;
   /** The test's own client, at the last node. */
   readonly client: Client;
+  readonly #libraries: readonly Library[];
   readonly #programs: Program[] = [];
 
-  private constructor(cluster: ProcessCluster, client: Client) {
+  private constructor(cluster: ProcessCluster, client: Client, libraries: readonly Library[]) {
     this.cluster = cluster;
     this.first = cluster.nodes[0]!;
     this.client = client;
+    this.#libraries = libraries;
   }
 
-  static async start(t: Test, settings: object = {}): Promise<Deployment> {
+  static async start(t: Test, libraries: readonly Library[], settings: object = {}): Promise<Deployment> {
     const config = JSON.stringify({ ...access, destinations, ...settings });
     const cluster = await ProcessCluster.start({ config, login: adminLogin });
     await lead(cluster, cluster.nodes[0]!);
     const uri = `failover:(${cluster.uriOf(cluster.nodes[2]!)})?updateURIsSupported=false&maxReconnectDelay=1000`;
-    const deployment = new Deployment(cluster, await connect(uri, clientLogin));
+    const deployment = new Deployment(cluster, await connect(uri, clientLogin), libraries);
     t.teardown(async () => {
-      for (const { child } of deployment.#programs) child.kill('SIGKILL');
+      for (const program of deployment.#programs) program.kill();
       await Promise.allSettled([deployment.client.close()]);
       await cluster.stop(!t.passing());
     });
@@ -73,7 +74,7 @@ export class Deployment {
 
   /** Starts the programs of all libraries. */
   startPrograms({ roles = ['consumer', 'producer'], ...options }: StartOptions = {}): readonly Program[] {
-    return libraries.flatMap((library) => roles.map((role) => this.#startProgram(library, role, options)));
+    return this.#libraries.flatMap((library) => roles.map((role) => this.#startProgram(library, role, options)));
   }
 
   /** Starts the programs with one message each. The other nodes refuse them until each has tried the first node. */
@@ -81,11 +82,10 @@ export class Deployment {
     const filter = PacketFilter.refuse(clientPortsOf(...this.cluster.nodes.slice(1)));
     const programs = this.startPrograms(options);
     await this.give(programs, 'first');
-    const ports = clientPortsOf(this.first);
     let missing = programs;
     await until('all programs to try the first node', async () => {
-      const sockets = await socketsOf(missing);
-      missing = missing.filter((_, i) => !sockets[i]!.some(({ remotePort }) => ports.includes(remotePort)));
+      const sockets = await socketsOf(missing, clientPortsOf(this.first));
+      missing = missing.filter((_, i) => sockets[i]!.length === 0);
       return missing.length === 0;
     });
     if (this.cluster.isRunning(this.first)) await Promise.all(programs.map(async (one) => one.catchesUp()));
@@ -124,7 +124,7 @@ export class Deployment {
     const queue = `/queue/${name}`;
     const original = join(examples, library.folder);
     const copy = join(this.cluster.directory, name);
-    cpSync(original, copy, { recursive: true, filter: (path) => basename(path) !== 'node_modules' });
+    cpSync(original, copy, { recursive: true, filter: (path) => !['node_modules', 'target'].includes(basename(path)) });
     for (const entry of readdirSync(copy, { recursive: true, withFileTypes: true })) {
       if (!entry.isFile()) continue;
       const file = join(entry.parentPath, entry.name);
@@ -136,7 +136,7 @@ export class Deployment {
         .replace('shop', clientLogin.login)
         .replace('secret', passcode)
         .replace('/queue/orders', queue);
-      const isEdited = edit !== undefined && file.endsWith(library.command('consumer').at(-1)!);
+      const isEdited = edit !== undefined && file === join(copy, library.file(role));
       writeFileSync(file, isEdited ? edit(source, library, queue) : source);
     }
     const modules = join(original, 'node_modules');

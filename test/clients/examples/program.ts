@@ -1,14 +1,16 @@
 import { execFile, spawn } from 'node:child_process';
 import type { ChildProcessWithoutNullStreams } from 'node:child_process';
+import { readFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { promisify } from 'node:util';
 
 import { until } from '../../harness/until.ts';
 import type { Library, Role } from './libraries.ts';
 
-/** A running example program, which has a queue for itself. */
+/** A running example program, which has a queue and a process group for itself. */
 export class Program {
   readonly name: string;
+  readonly library: Library;
   readonly role: Role;
   readonly queue: string;
   readonly child: ChildProcessWithoutNullStreams;
@@ -21,15 +23,26 @@ export class Program {
 
   constructor(library: Library, role: Role, queue: string, folder: string) {
     this.name = `the ${role} of ${library.name}`;
+    this.library = library;
     this.role = role;
     this.queue = queue;
-    this.child = spawn('env', ['-u', 'NODE_OPTIONS', ...library.command(role)], { cwd: folder });
+    const command = library.command(library.file(role));
+    this.child = spawn('env', ['-u', 'NODE_OPTIONS', ...command], { cwd: folder, detached: true });
     this.child.stdin.on('error', ({ message }) => this.errors.push(message));
     createInterface({ input: this.child.stderr }).on('line', (line) => this.errors.push(line));
     createInterface({ input: this.child.stdout }).on('line', (line) => {
       this.done.push(line.replace(/^stored /, ''));
       this.onDone();
     });
+  }
+
+  /** Ends the program, and the processes that it has started. */
+  kill(): void {
+    try {
+      process.kill(-this.child.pid!, 'SIGKILL');
+    } catch {
+      // All have ended.
+    }
   }
 
   /** Like `until`, but rejects when the program ends, and adds its last errors. */
@@ -56,13 +69,28 @@ export interface Socket {
   readonly remotePort: number;
 }
 
-/** Returns the sockets of each program that are connected or connecting. */
-export async function socketsOf(programs: readonly Program[]): Promise<readonly (readonly Socket[])[]> {
+/** Returns the group of a process; null if it has ended. */
+function groupOf(pid: string): number | null {
+  try {
+    return Number(/\) \S+ \d+ (\d+)/.exec(readFileSync(`/proc/${pid}/stat`, 'utf8'))![1]);
+  } catch {
+    return null;
+  }
+}
+
+/** Returns the sockets of each program that are connected or connecting to one of these ports. */
+export async function socketsOf(
+  programs: readonly Program[],
+  ports: readonly number[],
+): Promise<readonly (readonly Socket[])[]> {
   const { stdout } = await promisify(execFile)('ss', ['-Htnp', 'state', 'established', 'state', 'syn-sent']);
-  const rows = [...stdout.matchAll(/:(\d+) +\S+:(\d+) +users:.*?pid=(\d+)/g)];
+  const rows = [...stdout.matchAll(/:(\d+) +\S+:(\d+) +users:.*?pid=(\d+)/g)]
+    .filter((row) => ports.includes(Number(row[2])))
+    .map((row) => ({ socket: { localPort: Number(row[1]), remotePort: Number(row[2]) }, group: groupOf(row[3]!) }));
   return programs.map(({ child }) =>
     rows
-      .filter((row) => Number(row[3]) === child.pid)
-      .map((row) => ({ localPort: Number(row[1]), remotePort: Number(row[2]) })),
+      .filter(({ group }) => group === child.pid)
+      .map(({ socket }) => socket)
+      .toSorted((a, b) => a.localPort - b.localPort),
   );
 }

@@ -1,5 +1,6 @@
 /** Adds to an example consumer what docs/clients/workers.md advises for workers. */
 import { withAsyncHandler } from './libraries.ts';
+import type { Library } from './libraries.ts';
 
 export interface WorkerOptions {
   readonly queue: string;
@@ -19,6 +20,8 @@ interface Additions {
 }
 
 const awaitGate = `while (!(await import('node:fs')).existsSync('GATE')) await new Promise((on) => setTimeout(on, 50));`;
+/** The application serves the files of the cluster's directory too. */
+const awaitGateInPage = `while (!(await fetch('/gate')).ok) await new Promise((on) => setTimeout(on, 250));`;
 const inJavaScript = {
   ackHeader: "ack: 'client-individual'",
   header: (name: string, value: string) => `'${name}': '${value}'`,
@@ -26,17 +29,18 @@ const inJavaScript = {
 const withArrow = (name: string, value: string): string => `'${name}' => '${value}'`;
 
 /** As in docs/clients/stompjs.md. */
-const stompjsJob = (client: string): string => `
+const stompjsJob = (client: string, wait = awaitGate): string => `
   const socket = ${client}.webSocket;
-  ${awaitGate}
+  ${wait}
   if (!${client}.connected || ${client}.webSocket !== socket) return;
   const transaction = ${client}.begin();
   ${client}.publish({ destination: 'RESULTS', body: message.body, headers: { transaction: transaction.id } });
   message.ack({ transaction: transaction.id });
   transaction.commit();`;
 
+/** By the name of a library, or by its folder. */
 const additions: Readonly<Record<string, Additions>> = {
-  'stomp.py': {
+  python: {
     ackHeader: 'ack="client-individual"',
     header: (name, value) => `**{"${name}": "${value}"}`,
     ack: 'connection.ack(frame.headers["ack"])',
@@ -59,7 +63,7 @@ const additions: Readonly<Record<string, Additions>> = {
       broker.ack(message.headers['ack'], transaction: 'job')
       broker.commit('job')`,
   },
-  'Net::Stomp': {
+  perl: {
     ackHeader: "ack => 'client-individual'",
     header: withArrow,
     ack: "$stomp->ack({ frame => $frame, subscription => 'orders' });",
@@ -69,7 +73,7 @@ const additions: Readonly<Record<string, Additions>> = {
       $stomp->ack({ frame => $frame, subscription => 'orders', transaction => 'job' });
       $stomp->send_frame(Net::Stomp::Frame->new({ command => 'COMMIT', headers => { transaction => 'job' } }));`,
   },
-  'php-stomp': {
+  php: {
     ackHeader: "'ack' => 'client-individual'",
     header: withArrow,
     ack: "check($stomp, $stomp->ack($frame->headers['message-id'], ['subscription' => 'orders']));",
@@ -78,6 +82,19 @@ const additions: Readonly<Record<string, Additions>> = {
       @$stomp->send('RESULTS', $frame->body, ['transaction' => 'job']);
       @$stomp->ack($frame->headers['message-id'], ['subscription' => 'orders', 'transaction' => 'job']);
       @$stomp->commit('job');`,
+  },
+  go: {
+    ackHeader: 'stomp.AckClientIndividual',
+    header: (name, value) => `stomp.SubscribeOpt.Header("${name}", "${value}")`,
+    ack: 'connection.Ack(message)',
+    job: `func() error {
+      for _, err := os.Stat("GATE"); err != nil; _, err = os.Stat("GATE") { time.Sleep(50 * time.Millisecond) }
+      transaction, err := connection.BeginWithError()
+      if err != nil { return err }
+      if err := transaction.Send("RESULTS", "text/plain", message.Body); err != nil { return err }
+      if err := transaction.Ack(message); err != nil { return err }
+      return transaction.Commit()
+    }()`,
   },
   stompit: {
     ...inJavaScript,
@@ -90,15 +107,18 @@ const additions: Readonly<Record<string, Additions>> = {
   },
   stompjs: { ...inJavaScript, ack: 'message.ack();', job: stompjsJob('client') },
   'rx-stomp': { ...inJavaScript, ack: 'message.ack();', job: stompjsJob('stomp.stompClient') },
+  spring: { ...inJavaScript, ack: 'message.ack();', job: stompjsJob('client', awaitGateInPage) },
 };
 
 /** Returns the program with `lockstep-worker:true`, and with a transaction that sends each job's body as its result. */
-export function asWorker(library: string, source: string, { queue, gate, ackTimeoutMs }: WorkerOptions): string {
-  const { ackHeader, header, ack, job } = additions[library]!;
+export function asWorker(library: Library, source: string, { queue, gate, ackTimeoutMs }: WorkerOptions): string {
+  const { ackHeader, header, ack, job } = additions[library.name] ?? additions[library.folder]!;
   const headers = [ackHeader, header('lockstep-worker', 'true'), header('max-deliveries', '0')];
   if (ackTimeoutMs > 0) headers.push(header('ack-timeout', String(ackTimeoutMs)));
-  if (!source.includes(ackHeader) || !source.includes(ack)) throw new Error(`the example of ${library} has changed`);
+  if (!source.includes(ackHeader) || !source.includes(ack))
+    throw new Error(`the example of ${library.name} has changed`);
   return withAsyncHandler(source)
+    .replace('\t"log"', '$&; "os"') // the job in Go needs this import
     .replace(ackHeader, headers.join(', '))
-    .replace(ack, () => job.replace('GATE', gate).replace('RESULTS', `${queue}-results`));
+    .replace(ack, () => job.replaceAll('GATE', gate).replace('RESULTS', `${queue}-results`));
 }
