@@ -34,7 +34,18 @@ export interface PlanInput {
 }
 
 /** The suites that the gate runs in short, in part, or not at all. */
-const fullSuites = ['federation', 'upgrade', 'chaos', 'package', 'cluster', 'browser', 'clients', 'turns', 'models'];
+const fullSuites = [
+  'federation',
+  'upgrade',
+  'chaos',
+  'package',
+  'cluster',
+  'browser',
+  'spring',
+  'clients',
+  'turns',
+  'models',
+];
 /** Runs the random searches within one process in full length. */
 const searches: Suite = {
   name: 'searches',

@@ -155,6 +155,8 @@ export const suites: readonly [Suite, ...Suite[]] = [
 
   // Only the nightly run has the remaining suites.
   processSuite('platforms', inTest('platforms'), { needs: ['tarball'], fileSecondsMax: 1800, node: undefined }),
+  // Each of its events starts Java and Chromium.
+  processSuite('spring', named('browser/spring', 'contract'), { fileSecondsMax: 3600 }),
   { name: 'mutants', folders: inTest('mutants'), fileSecondsMax: 4 * 3600, env: {} },
   // One search takes more than a gigabyte.
   { name: 'models', folders: inTest('models'), fileSecondsMax: 3600, jobsMax: 1, env: {} },

@@ -68,11 +68,15 @@ export class Chromium {
     return new Chromium(child, profile, devTools);
   }
 
-  /** Opens a page, and resolves when it has loaded. */
-  async open(url: string): Promise<Page> {
+  /** Opens a page, and resolves when it has loaded. `script` runs before the page's own scripts. */
+  async open(url: string, script?: string): Promise<Page> {
     const { targetId } = (await this.call('Target.createTarget', { url: 'about:blank' })) as { targetId: string };
     const attached = (await this.call('Target.attachToTarget', { targetId, flatten: true })) as { sessionId: string };
     const page = new Page(this, attached.sessionId);
+    if (script !== undefined) {
+      await this.call('Page.enable', {}, attached.sessionId);
+      await this.call('Page.addScriptToEvaluateOnNewDocument', { source: script }, attached.sessionId);
+    }
     await page.load(url);
     return page;
   }

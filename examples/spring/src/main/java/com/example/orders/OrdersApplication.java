@@ -1,0 +1,13 @@
+package com.example.orders;
+
+import org.springframework.boot.SpringApplication;
+import org.springframework.boot.autoconfigure.SpringBootApplication;
+
+/** Serves two pages, and relays their STOMP frames to Lockstep. */
+@SpringBootApplication
+public class OrdersApplication {
+
+  public static void main(String[] arguments) {
+    SpringApplication.run(OrdersApplication.class, arguments);
+  }
+}
