@@ -42,7 +42,7 @@ export function fullSlaveAlarms(slaves: FullSlaves | null): readonly AlarmCondit
   const disks = `${full.length === 1 ? 'the disk of node' : 'the disks of nodes'} ${formatList(full)}`;
   const reason = `SENDs are refused: no majority has room, because ${disks} ${full.length === 1 ? 'is' : 'are'} nearly full`;
   const others = absent.length === 0 ? '' : `bring back ${formatList(absent)}, `;
-  const remedy = `${fewerMessages}, ${others}or enlarge ${disks}`;
+  const remedy = `${fewerMessages}, ${others}or enlarge ${disks}; a slave needs eight times \`journal.segmentBytes\` beside its messages`;
   return full.map((about) => ({ code: 'disk-full', severity: 'critical', about, reason, remedy }));
 }
 
