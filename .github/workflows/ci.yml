@@ -31,7 +31,7 @@ jobs:
           # Tests of upgrades build the released versions.
           fetch-depth: 0
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - if: matrix.part == 'federation' || matrix.part == 'cluster'
+      - if: matrix.part == 'federation' || matrix.part == 'cluster' || matrix.part == 'clients'
         uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
