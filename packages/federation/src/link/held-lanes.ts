@@ -1,5 +1,6 @@
 import { DestinationIndex, splitComposite } from '@lockstep/core';
 
+import { LanePace } from './lane-pace.ts';
 import type { ReconnectDelay } from './reconnect-timer.ts';
 
 /** The messages of one destination for one broker, on one link (ADR 0061). */
@@ -64,6 +65,9 @@ interface Hold extends Lane {
   pauseMs: number;
   retryMs: number;
   refusedMs: number;
+  readonly pace: LanePace;
+  /** The refusal that has stopped the lane, until its pause is chosen; null: there is none. */
+  refusal: { readonly atMs: number; readonly wasRetry: boolean } | null;
 }
 
 /**
@@ -76,7 +80,7 @@ interface Hold extends Lane {
  *   -       0          The lane pauses for a second.
  *   1       1          The retry is stored.
  *   2       2          Both are stored.
- *   3       4          The last one is refused. The lane pauses for a second, and continues with rounds of 1, 2, 4.
+ *   3       4          The last one is refused. The lane pauses again (`LanePace`), and continues with rounds of 1, 2, 4.
  *
  * A topic that feeds several full queues is in several lanes. Its messages wait while any of them is held, and count
  * towards the rounds of all.
@@ -132,24 +136,28 @@ export class HeldLanes {
 
   #refuse(hold: Hold, destination: string, isOnlyAddressee: boolean, nowMs: number): void {
     hold.refusedMs = nowMs;
+    hold.pace.noteRefused();
     // Of several messages that were in flight together, only the first refusal counts.
     if (hold.round === 0) return;
     hold.refusedDestination = destination;
     const wasRetry = hold.round === 1 || this.#roundMax === 0;
     // A copy for several brokers does not show which of them lacks room. Their separate retries will show it, so they
     // need no long pause.
-    if (isOnlyAddressee)
-      hold.pauseMs = Math.max(this.#pause.ms, Math.min(wasRetry ? hold.pauseMs * 2 : 0, this.#pause.msMax));
+    if (isOnlyAddressee) hold.refusal = { atMs: nowMs, wasRetry };
     else hold.pauseMs = Math.min(hold.pauseMs, this.#pause.ms);
     if (!wasRetry) hold.resumedRound = hold.round === Infinity ? 2 : Math.max(2, hold.round >> 1);
-    hold.retryMs = nowMs + hold.pauseMs;
+    // `advance` chooses the pause when it knows how many messages were stored.
+    hold.retryMs = nowMs + (isOnlyAddressee ? this.#pause.ms : hold.pauseMs);
     hold.round = 0;
     this.#stop(hold);
   }
 
   /** The link has chosen a message of the destination. */
   spend(destination: string, addressee: string): void {
-    for (const hold of this.#findAll(destination, addressee)) if (--hold.left === 0) this.#stop(hold);
+    for (const hold of this.#findAll(destination, addressee)) {
+      hold.pace.noteSent();
+      if (--hold.left === 0) this.#stop(hold);
+    }
   }
 
   /** Whether the link must choose no message of the destination now. `advance` reports when a lane's hold ends. */
@@ -195,6 +203,7 @@ export class HeldLanes {
       // A chosen message that was gone before its binding gets no number, so `last` can fall.
       if (awaited.series === transfers.series && transfers.settled < Math.min(awaited.last, transfers.last)) break;
       this.#settling.delete(hold);
+      choosePause(hold);
       if (hold.round > 0 || hold.pauseMs === 0) released.push(this.#beginRound(hold));
       else {
         this.#pausing.add(hold);
@@ -213,7 +222,8 @@ export class HeldLanes {
   list(nowMs: number): readonly RefusedLane[] {
     return [...this.#all()]
       .filter(
-        ({ round, pauseMs, retryMs }) => pauseMs > 0 && (round === 0 || (round === 1 && retryMs + staleMs > nowMs)),
+        ({ round, pauseMs, refusal, retryMs }) =>
+          (pauseMs > 0 || refusal !== null) && (round === 0 || (round === 1 && retryMs + staleMs > nowMs)),
       )
       .map(({ refusedDestination: destination, addressee, retryMs, topics }) => ({
         destination,
@@ -310,7 +320,8 @@ export class HeldLanes {
     const topics = destination === refusedDestination ? null : splitComposite(destination);
     const lane = { destination, addressee, topics, refusedDestination };
     const rounds = { round: Infinity, left: Infinity, resumedRound: 2 };
-    const hold = { pauseMs: 0, retryMs: nowMs, refusedMs: nowMs, ...lane, ...rounds };
+    const pauses = { pauseMs: 0, retryMs: nowMs, refusedMs: nowMs, pace: new LanePace(this.#pause), refusal: null };
+    const hold = { ...lane, ...rounds, ...pauses };
     for (const topic of topics ?? []) this.#shared.add(topic, hold);
     this.#holds.set(addressee, (this.#holds.get(addressee) ?? new Map<string, Hold>()).set(destination, hold));
     this.dueMs = Math.min(this.dueMs, nowMs + this.#pause.msMax);
@@ -329,4 +340,12 @@ export class HeldLanes {
   *#all(): Iterable<Hold> {
     for (const holds of this.#holds.values()) yield* holds.values();
   }
+}
+
+function choosePause(hold: Hold): void {
+  if (hold.refusal === null) return;
+  const { atMs, wasRetry } = hold.refusal;
+  hold.refusal = null;
+  hold.pauseMs = hold.pace.nextPause(hold.pauseMs, wasRetry, atMs);
+  hold.retryMs = atMs + hold.pauseMs;
 }

@@ -99,6 +99,8 @@ export class Site implements ConnectionPort {
   readonly redelivered: Set<number> = new Set();
   /** The indexes in `given` of the messages that followed a gap. */
   readonly gaps: Set<number> = new Set();
+  /** The tags of the messages in `given`. */
+  readonly tags: number[] = [];
   /** The latest delivery. */
   last: Delivery | null = null;
   /** The missed topic messages that it has counted, as `topic cause subscriber`. */
@@ -348,6 +350,7 @@ export class Site implements ConnectionPort {
     if (delivery.redelivered) this.redelivered.add(this.given.length);
     if (delivery.isGap === true) this.gaps.add(this.given.length);
     this.given.push(`${session} ${decoder.decode(message.body)}`);
+    this.tags.push(tag);
     this.last = delivery;
     if (session.startsWith('hoarder')) return;
     this.ask({ type: 'settle', session, settlement: { subscription, outcome: 'ack', tags: [tag] } });
