@@ -23,6 +23,7 @@ import type { DeadLetter } from './model/effects.ts';
 import { describeDeadLetter } from './state/queues/dead-letter-origins.ts';
 import { describeBoundCopy } from './state/messages/live-messages.ts';
 import type { ReplicatedLinkState } from './state/links/replicated-link-state.ts';
+import type { FullIdHistory } from './state/messages/duplicate-ids.ts';
 import type { ReplicatedState } from './state/replicated-state.ts';
 import type { Imbalance, QueueAccount } from './model/queue-account.ts';
 import { lostConnectionsIn } from './state/messages/message-chunk.ts';
@@ -290,6 +291,11 @@ export class StatusReader {
   /** See `DuplicateIds.windowMs`. */
   get duplicateWindowMs(): number {
     return this.#ports.state().duplicateIds.windowMs(this.#ports.wallMs());
+  }
+
+  /** See `DuplicateIds.listFull`. */
+  get fullIdHistories(): readonly FullIdHistory[] {
+    return this.#ports.state().duplicateIds.listFull(this.#ports.wallMs());
   }
 
   /**

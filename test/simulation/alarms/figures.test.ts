@@ -169,3 +169,24 @@ t.test('the metrics tell the retention of a stream from a loss, and the log repo
     { length: 1, 0: /remote-temp-queue/ },
   );
 });
+
+t.test('a warning lasts while duplicate ids are pushed out within 30 s, and its advice suffices', async (t) => {
+  /** Sends 20 ids a second for that time. Returns the warning at its end, and half a minute later. */
+  const send = async (duplicates: object, seconds: number) => {
+    const [site] = await SimulatedSite.start({ name: 'duplicates', nodes: 1, file: { duplicates } });
+    const client = await connectTo(site, 0);
+    for (let i = 0; i < 20 * seconds; i++) {
+      client.say(sendFrames('/queue/a', 1, `duplicate-id:${i}\n`));
+      await site.pass(50);
+    }
+    const find = async () => (await listAlarms(site, 0)).find(({ code }) => code === 'duplicate-window');
+    const during = await find();
+    await site.pass(32_000);
+    return [during, await find()];
+  };
+  const [alarm, later] = await send({ ids: 210 }, 14);
+  t.match(alarm, { severity: 'warning', about: null, reason: /only 10 s/, remedy: /ids to 760 .* about 5\d.* KiB/ });
+  t.equal(later, undefined);
+  t.same(await send({ ids: 760 }, 42), [undefined, undefined]);
+  t.same(await send({ ids: 210, age: '5s' }, 14), [undefined, undefined], 'ids that end by their age raise none');
+});

@@ -50,6 +50,7 @@ export type AlarmCode =
   | 'clients-wait'
   | 'dead-letters'
   | 'counts-differ'
+  | 'duplicate-window'
   | 'clock-jump'
   | 'clock-differs'
   | 'event-loop'
@@ -111,7 +112,7 @@ export type AlarmCheck = () => readonly AlarmCondition[];
 
 /** Returns the virtual host that an alarm concerns; null: it concerns the broker. */
 export function hostOfAlarm({ code, about }: Pick<AlarmCondition, 'code' | 'about'>): string | null {
-  if (code === 'host-full' || code === 'host-connections-full') return about;
+  if (code === 'host-full' || code === 'host-connections-full' || code === 'duplicate-window') return about;
   return about !== null && hasPrefix(about) ? hostOf(about) : null;
 }
 

@@ -8,6 +8,7 @@ import { AlarmService } from '../alarms/alarm-service.ts';
 import { ClockAlarms, clockDifferenceAlarms } from '../alarms/clock-alarms.ts';
 import { createWaitingClientsCheck, stallAlarm, SubscriberAlarms } from '../alarms/client-alarms.ts';
 import { ConnectionAlarms } from '../alarms/connection-alarms.ts';
+import { duplicateAlarms } from '../alarms/duplicate-alarms.ts';
 import { LargestQueues } from '../alarms/largest-queues.ts';
 import { createMemoryCheck } from '../memory/memory-alarm.ts';
 import { diskAlarms, createClientLimitChecks, storeAlarms } from '../alarms/limit-alarms.ts';
@@ -133,6 +134,7 @@ function createAlarms(
       createMemoryCheck(clock, runner.memory, () => broker.replica.state.costs.memoryBytes),
       () => parts.hostLimits.findAlarms(broker.master?.admission ?? null),
       () => accounts.check(),
+      () => duplicateAlarms(broker),
       () => linkAlarms(links.local),
       () => backlogAlarms(backlogs.local),
       () => endedSubscriptionAlarms(backlogs.endedSubscriptions),

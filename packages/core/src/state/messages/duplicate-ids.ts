@@ -35,6 +35,18 @@ export interface DuplicateLimits {
   readonly ageMs: number;
 }
 
+/** The ids of a virtual host that has reached `idsMax`, so that each new id pushes an older one out. */
+export interface FullIdHistory {
+  readonly host: string;
+  /** How far back its duplicates are detected. */
+  readonly windowMs: number;
+  /** The rate at which its ids have come. */
+  readonly idsPerSecond: number;
+}
+
+/** Ids that come together have one timestamp, so a shorter time shows no rate. */
+const rateSpanMsMin = 10;
+
 /**
  * An id is outdated only at this multiple of `ageMs`. The margin is for SENDs that are still on their way, whose
  * timestamps are earlier than the master's time.
@@ -91,10 +103,25 @@ export class DuplicateIds {
   windowMs(nowMs: number): number {
     const { idsMax, ageMs } = this.#limits;
     if (idsMax === 0) return 0;
-    let windowMs = ageMs;
-    for (const ids of this.#byHost.values())
-      if (ids.length >= idsMax) windowMs = Math.min(windowMs, nowMs - ids.oldestTimestampMs);
-    return Math.max(0, windowMs);
+    return this.listFull(nowMs).reduce((shortestMs, { windowMs }) => Math.min(shortestMs, windowMs), ageMs);
+  }
+
+  /** Lists the virtual hosts that forget ids before these have reached `ageMs`. */
+  listFull(nowMs: number): readonly FullIdHistory[] {
+    const { idsMax, ageMs } = this.#limits;
+    const full: FullIdHistory[] = [];
+    for (const [host, ids] of this.#byHost) {
+      if (idsMax === 0 || ids.length < idsMax) continue;
+      const windowMs = Math.max(0, nowMs - ids.oldestTimestampMs);
+      const spanMs = Math.max(rateSpanMsMin, ids.timestampAt(ids.length - 1) - ids.oldestTimestampMs);
+      if (windowMs < ageMs) full.push({ host, windowMs, idsPerSecond: (ids.length * 1000) / spanMs });
+    }
+    return full;
+  }
+
+  /** The average memory of an id; NaN: there is none. */
+  get bytesPerId(): number {
+    return this.#costs.duplicateIdBytes / this.length;
   }
 
   /** Remembers the id of a new message; false: the message is a duplicate. */
