@@ -14,7 +14,8 @@ t.setTimeout(0);
 const exporter = new InMemorySpanExporter();
 new NodeTracerProvider({ spanProcessors: [new SimpleSpanProcessor(exporter)] }).register();
 const tracer = openTelemetry.trace.getTracer('test');
-const cluster = await ProcessCluster.start({ nodes: 1 });
+const config = 'destinations: [{ match: /queue/refuses, maxMessages: 1, whenFull: reject }]';
+const cluster = await ProcessCluster.start({ nodes: 1, config });
 const client = await connect(cluster.failoverUri, { openTelemetry });
 const worker = await connect(cluster.failoverUri, { openTelemetry });
 const plain = await connect(cluster.failoverUri);
@@ -102,14 +103,40 @@ t.test('requests, batches, transactions and subscriptions continue the trace', a
     await transaction.commit();
   });
   for await (const message of await worker.subscribe('/queue/b')) if (message.text() === 'last') break;
-  t.same(await readPaths(7), [
+  t.same(await readPaths(8), [
     'GET',
+    'GET > commit',
     'GET > create /queue/b',
     'GET > create /queue/b > receive /queue/b',
     'GET > send /queue/ask',
     'GET > send /queue/ask > process /queue/ask',
     'GET > send /queue/b',
     'GET > send /queue/b > receive /queue/b',
+  ]);
+});
+
+t.test('`onError` and a refused COMMIT are in the trace of their job', async (t) => {
+  const onError = (): void => tracer.startSpan('report').end();
+  const commit = async (): Promise<void> => {
+    const transaction = worker.begin();
+    transaction.send('/queue/refuses', 'result');
+    await transaction.commit();
+  };
+  await worker.work('/queue/commits', commit, { attempts: 1, onError });
+  await worker.respond('/queue/throws', () => Promise.reject(new RangeError('no')), { onError });
+  await plain.send('/queue/refuses', 'fills the queue');
+  for (const name of ['commits', 'throws']) await client.send(`/queue/${name}`, '');
+  const job = 'send /queue/commits > process /queue/commits (refused)';
+  const request = 'send /queue/throws > process /queue/throws (RangeError)';
+  t.same(await readPaths(8), [
+    'send /queue/commits',
+    job,
+    `${job} > commit (refused)`,
+    `${job} > create /queue/refuses`,
+    `${job} > report`,
+    'send /queue/throws',
+    request,
+    `${request} > report`,
   ]);
 });
 

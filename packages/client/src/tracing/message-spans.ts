@@ -27,6 +27,8 @@ export class MessageSpans {
   readonly #describeBroker: () => Attributes;
   /** The open spans of handlers. */
   readonly #processing = new WeakMap<ReceivedMessage, Span>();
+  /** The context in which the handler of each message has run. */
+  readonly #handlerContexts = new WeakMap<ReceivedMessage, TraceContext>();
 
   constructor(api: OpenTelemetry, describeBroker: () => Attributes) {
     this.#api = api;
@@ -43,21 +45,41 @@ export class MessageSpans {
     // The client itself reports invalid options.
     if (typeof options !== 'object' || options === null) return send(options);
     const { span, traced } = this.#startOutgoing('send', destination, options);
-    try {
-      return await send(traced);
-    } catch (error) {
-      markFailed(span, error);
-      throw error;
-    } finally {
-      span.end();
-    }
+    return runInSpan(span, () => send(traced));
   }
 
-  /** For a message that a transaction sends later. Returns the options with the trace. */
-  create<Options extends WithHeaders>(destination: string, options: Options): Options {
+  /**
+   * For the COMMIT of a transaction. `parts`: the contexts of the messages that it sends or settles. Without an active
+   * span, the COMMIT joins the trace of the first of them.
+   */
+  commit(parts: readonly TraceContext[], commit: () => Promise<void>): Promise<void> {
+    const { context, trace } = this.#api;
+    const traced = parts.filter((part) => trace.getSpanContext(part) !== undefined);
+    const active = context.active();
+    const parent = trace.getSpanContext(active) === undefined ? (traced[0] ?? active) : active;
+    const attributes = { ...this.#describeBroker(), 'messaging.operation.name': 'commit' };
+    const links = traced.map((part) => ({ context: trace.getSpanContext(part)! }));
+    return runInSpan(this.#tracer.startSpan('commit', { kind: spanKinds.client, attributes, links }, parent), commit);
+  }
+
+  /** The context of the message's handler, or else that of its sender. */
+  contextOf(message: ReceivedMessage): TraceContext {
+    return this.#handlerContexts.get(message) ?? this.#extract(message.headers);
+  }
+
+  /** Runs a callback of the program in the trace of the message. */
+  runInTraceOf(message: ReceivedMessage, callback: () => void): void {
+    this.#api.context.with(this.contextOf(message), callback);
+  }
+
+  /** For a message that a transaction sends later. Returns the options with the trace, and the span's context. */
+  create<Options extends WithHeaders>(
+    destination: string,
+    options: Options,
+  ): { traced: Options; context: TraceContext } {
     const { span, traced } = this.#startOutgoing('create', destination, options);
     span.end();
-    return traced;
+    return { traced, context: this.#api.trace.setSpan(this.#api.context.active(), span) };
   }
 
   /** For a message that the program takes from a subscription. */
@@ -72,8 +94,10 @@ export class MessageSpans {
   ): Promise<unknown> {
     const { span, parent } = this.#startIncoming('process', message);
     this.#processing.set(message, span);
+    const context = this.#api.trace.setSpan(parent, span);
+    this.#handlerContexts.set(message, context);
     try {
-      const result = await this.#api.context.with(this.#api.trace.setSpan(parent, span), () => handler(message));
+      const result = await this.#api.context.with(context, () => handler(message));
       const failure = findFailure(message);
       if (failure !== null) this.failProcessing(message, failure);
       else if (this.#processing.delete(message)) span.end();
@@ -143,6 +167,18 @@ export class MessageSpans {
       { kind, attributes, links },
       parent,
     );
+  }
+}
+
+/** Calls `run` at once, and ends the span with its outcome. */
+async function runInSpan<Result>(span: Span, run: () => Promise<Result>): Promise<Result> {
+  try {
+    return await run();
+  } catch (error) {
+    markFailed(span, error);
+    throw error;
+  } finally {
+    span.end();
   }
 }
 

@@ -5,7 +5,7 @@ import { MessageSpans } from './message-spans.ts';
 import { toOpenTelemetry } from './open-telemetry.ts';
 import type * as api from '../api.ts';
 import type { JobClient } from '../jobs/job-client.ts';
-import type { Attributes } from './open-telemetry.ts';
+import type { Attributes, TraceContext } from './open-telemetry.ts';
 
 /** Opens a client, and wraps it if the options have `openTelemetry`. @throws StompClientError */
 export async function openWithTracing(
@@ -43,8 +43,9 @@ function traceClient(client: api.StompClient, spans: MessageSpans): api.StompCli
     request: (destination, body, options = {}) =>
       spans.send(destination, options, (traced) => client.request(destination, body, traced)),
     work: async (destination, handler, options = {}) =>
-      client.work(destination, traceHandler(handler, spans), traceTimeouts(options, spans)),
-    respond: (destination, handler, options) => client.respond(destination, traceHandler(handler, spans), options),
+      client.work(destination, traceHandler(handler, spans), traceErrors('work', options, spans)),
+    respond: async (destination, handler, options = {}) =>
+      client.respond(destination, traceHandler(handler, spans), traceErrors('respond', options, spans)),
     subscribe: async (destination, options) => traceSubscription(await client.subscribe(destination, options), spans),
     read: async (destination, options) => traceSubscription(await client.read(destination, options), spans),
     begin: () => traceTransaction(client.begin(), spans),
@@ -68,14 +69,20 @@ function traceHandler<Message extends api.ReceivedMessage>(
   return typeof handler === 'function' ? (message) => spans.process(message, handler) : handler;
 }
 
-/** A handler that exceeds `timeoutMs` may never return, so the worker's report ends its span. */
-function traceTimeouts<Data>(options: api.WorkOptions<Data>, spans: MessageSpans): api.WorkOptions<Data> {
-  checkOptions('work', options);
+/**
+ * Runs `onError` in the trace of the job. A handler that exceeds `timeoutMs` may never return, so the worker's report
+ * also ends its span.
+ */
+function traceErrors<
+  Message extends api.ReceivedMessage,
+  Options extends { onError?(error: unknown, job: Message): void },
+>(call: 'work' | 'respond', options: Options, spans: MessageSpans): Options {
+  checkOptions(call, options);
   return {
     ...options,
-    onError(error: unknown, job) {
+    onError(error: unknown, job: Message) {
       if (error instanceof StompClientError && error.code !== 'refused') spans.failProcessing(job, error);
-      options.onError?.(error, job);
+      spans.runInTraceOf(job, () => options.onError?.(error, job));
     },
   };
 }
@@ -99,11 +106,22 @@ function traceSubscription<Data>(
 }
 
 function traceTransaction(transaction: api.ClientTransaction, spans: MessageSpans): api.ClientTransaction {
+  const parts: TraceContext[] = [];
   return {
-    send: (destination, body, options = {}) => transaction.send(destination, body, spans.create(destination, options)),
-    ack: (message) => transaction.ack(message),
-    nack: (message, options) => transaction.nack(message, options),
-    commit: () => transaction.commit(),
+    send(destination, body, options = {}) {
+      const { traced, context } = spans.create(destination, options);
+      transaction.send(destination, body, traced);
+      parts.push(context);
+    },
+    ack(message) {
+      transaction.ack(message);
+      parts.push(spans.contextOf(message));
+    },
+    nack(message, options) {
+      transaction.nack(message, options);
+      parts.push(spans.contextOf(message));
+    },
+    commit: () => spans.commit(parts, () => transaction.commit()),
     abort: () => transaction.abort(),
   };
 }
