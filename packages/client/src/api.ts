@@ -372,7 +372,7 @@ export interface JobHandle<Result = unknown> {
   /**
    * Makes the job fail with the code `cancelled`: no attempt starts afterwards, and the signal of a running one aborts.
    * The job also leaves its queue, if the user may read and write that queue. Resolves to false if the job has ended
-   * otherwise.
+   * otherwise, unless an operator has moved its dead letter back to the queue.
    */
   cancel(): Promise<boolean>;
 }

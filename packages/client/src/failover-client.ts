@@ -108,6 +108,11 @@ export abstract class FailoverClient implements Omit<api.StompClient, keyof api.
   /** Called when `isConnected` has changed, before any frame is repeated, and when `close` waits no longer for jobs. */
   protected abstract noteChange(isClosing: boolean): void;
 
+  /** Returns the error that the program gets for a lost connection. */
+  protected explainLoss(error: StompClientError): StompClientError {
+    return error;
+  }
+
   /** Resolves when connected. */
   async openFirst(): Promise<this> {
     const { signal } = this.#options;
@@ -473,8 +478,9 @@ export abstract class FailoverClient implements Omit<api.StompClient, keyof api.
     else this.#connection?.resume();
   }
 
-  #handleLoss(error: StompClientError): void {
+  #handleLoss(cause: StompClientError): void {
     if (this.#isClosed || this.#connection === null) return;
+    const error = this.explainLoss(cause);
     this.#connection = null;
     this.#tokenRenewal?.stop();
     this.#abandoned.clear();

@@ -89,6 +89,26 @@ t.test('after a freeze, the client keeps a connection that answers, and soon lea
   t.ok(bench.nowMs - startMs < 4000);
 });
 
+t.test(
+  'the error of a connection that is lost after a blocked event loop names the block, and what helps',
+  async (t) => {
+    const bench = new ClientBench();
+    const one = await bench.broker('one');
+    const errors: Error[] = [];
+    await bench.connect(FAILOVER, { onDisconnected: (error) => errors.push(error) });
+    for (const blockedMs of [25_000, 0]) {
+      bench.frozenMs += blockedMs;
+      one.session.refuse({ message: 'No heart-beat for 20000 ms' });
+      await bench.pass(1000);
+    }
+    t.match(errors[0], {
+      message: /^No heart-beat for 20000 ms; .* blocked for at least 2\d{4} ms/,
+      advice: /worker threads/,
+    });
+    t.equal(errors[1]!.message, 'No heart-beat for 20000 ms');
+  },
+);
+
 t.test('a schedule never reaches a broker that would take it for a message', async (t) => {
   const bench = new ClientBench();
   const [one, two] = [await bench.broker('one'), await bench.broker('two')];

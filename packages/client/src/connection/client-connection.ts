@@ -3,7 +3,7 @@ import type { ClientCommand, Command, Frame, StompVersion } from '@lockstep/stom
 
 import { CLOSED_EARLY, StompClientError, WrongPortError } from './client-error.ts';
 import { LookupError } from './host-lookups.ts';
-import { describeEndpoint } from './streams.ts';
+import { describeEndpoint, setInputTimer } from './streams.ts';
 import type { BrokerAddress } from './broker-uri.ts';
 import type { FrameSource, ReceivedFrame } from './client-parser.ts';
 import type { BrokerEndpoint, ClientClock, ClientStream, StreamHandlers } from './streams.ts';
@@ -217,7 +217,7 @@ export class ClientConnection<Parsed extends ReceivedFrame = Frame> {
         this.destroy();
         reject(error);
       };
-      const timer = clock.setTimer(connectTimeoutMs, () => {
+      const timer = setInputTimer(clock, connectTimeoutMs, () => {
         const lacksToken = typeof passcode === 'function' && this.token === null;
         const silent = lacksToken
           ? 'connect: the function in passcode did not return'
@@ -302,7 +302,12 @@ export class ClientConnection<Parsed extends ReceivedFrame = Frame> {
     const negotiate = (ours: number, theirs: number | undefined): number =>
       ours && theirs ? Math.max(ours, theirs) : 0;
     const agreedBeats = { sendMs: negotiate(heartBeatMs, wants), receiveMs: negotiate(heartBeatMs, sends) };
-    this.#heartBeats = new HeartBeats(agreedBeats, clock, {
+    const timers = {
+      monotonicMs: () => clock.monotonicMs(),
+      setTimer: (delayMs: number, callback: () => void) => clock.setTimer(delayMs, callback),
+      setInputTimer: (delayMs: number, callback: () => void) => setInputTimer(clock, delayMs, callback),
+    };
+    this.#heartBeats = new HeartBeats(agreedBeats, timers, {
       sendHeartBeat: () => {
         if (this.#isCongested) return;
         this.#writer.heartBeat();

@@ -63,3 +63,19 @@ export interface ClientStream {
   /** Discards buffered data and closes immediately. */
   destroy(): void;
 }
+
+/**
+ * Like `setTimer`, for a time limit on the broker's answer. After a blocked event loop, timers run before the input that
+ * has arrived meanwhile, so the callback waits until the loop has read that input.
+ */
+export function setInputTimer(clock: ClientClock, delayMs: number, callback: () => void): ClientTimer {
+  let isCancelled = false;
+  const expire = (): void => void (isCancelled || callback());
+  const timer = clock.setTimer(delayMs, () => clock.atTurnEnd(() => clock.atTurnEnd(expire)));
+  return {
+    cancel() {
+      isCancelled = true;
+      timer.cancel();
+    },
+  };
+}

@@ -10,6 +10,7 @@ import { HandlerRuns } from './handler-runs.ts';
 import { JobKeys } from './job-keys.ts';
 import { JobStates } from './job-states.ts';
 import { commitWithRecords, findOpenRun, settleInBatch } from './own-settlements.ts';
+import { RetriedJobs } from './retried-jobs.ts';
 import { isLastingRefusal, StateStream } from './state-stream.ts';
 import { StateSubscriptions } from './state-subscriptions.ts';
 import { SubmittedJob } from './submitted-job.ts';
@@ -213,8 +214,13 @@ export class JobClient extends FailoverClient implements api.StompClient {
     return this.#runs.attemptOf(handler, options, report);
   }
 
+  protected override explainLoss(error: StompClientError): StompClientError {
+    return this.#wakeCheck?.explain(error) ?? error;
+  }
+
   protected noteChange(isClosing: boolean): void {
     this.#wakeCheck?.stop();
+    this.#wakeCheck = null;
     if (isClosing) {
       this.#runs.handleClosing();
       this.#stateSubscriptions.handleClosing();
@@ -251,7 +257,8 @@ export class JobClient extends FailoverClient implements api.StompClient {
     let states = this.#states.get(queue);
     if (states === undefined) {
       const keys = new JobKeys(queue, this, this.#runtime.clock);
-      states = new JobStates(new StateStream(queue, this, this.#runtime, this.#stateSubscriptions), keys, {
+      const stream = new StateStream(queue, this, this.#runtime, this.#stateSubscriptions);
+      states = new JobStates(stream, keys, new RetriedJobs(queue, this, this.#stateSubscriptions), {
         cancelled: () => this.#runs.handleCancellations(),
         closed: () => this.#states.delete(queue),
       });

@@ -8,6 +8,7 @@ import { RecordBatches } from './record-batches.ts';
 import type { HeaderList } from '../connection/client-connection.ts';
 import type { JobKeys } from './job-keys.ts';
 import type { RecordBatch } from './record-batches.ts';
+import type { RetriedJobs } from './retried-jobs.ts';
 import type { StateStream } from './state-stream.ts';
 
 export interface JobStatesEvents {
@@ -27,6 +28,7 @@ const NO_RECORD = 'null';
 export class JobStates {
   readonly stream: StateStream;
   readonly keys: JobKeys;
+  readonly retried: RetriedJobs;
   /** First records and cancellations are repeated after a fail-over. */
   readonly additions: RecordBatches;
   readonly #cancellations: RecordBatches;
@@ -44,10 +46,11 @@ export class JobStates {
   #wasUsed = true;
   #keptUntilMs = 0;
 
-  constructor(stream: StateStream, keys: JobKeys, events: JobStatesEvents) {
+  constructor(stream: StateStream, keys: JobKeys, retried: RetriedJobs, events: JobStatesEvents) {
     const { clock } = stream.runtime;
     this.stream = stream;
     this.keys = keys;
+    this.retried = retried;
     this.#events = events;
     this.additions = new RecordBatches(clock, (body) => this.#send(body));
     this.#cancellations = new RecordBatches(clock, (body) => this.#send(body, [[CANCELS, 'true']]));

@@ -70,8 +70,13 @@ export class SubmittedJob<Result> implements JobHandle<Result> {
         await states.cancel(this.id, true);
         return true;
       }
-      const { state, error } = await firstOf(this.#follow(undefined, 'recorded'));
-      if (state === 'done' || state === 'failed' || firstOffsetOf(this.id) === null) return error === CANCELLATION;
+      let status = await firstOf(this.#follow(undefined, 'recorded'));
+      if (isFinalStatus(status) || firstOffsetOf(this.id) === null) return status.error === CANCELLATION;
+      if (status.state === 'failed' && !(await states.retried.isInQueue(this.id))) {
+        // A worker may have started the job again during the search.
+        status = await firstOf(this.#follow(undefined, 'recorded'));
+        if (!isUnderWay(status)) return status.error === CANCELLATION;
+      }
       await states.cancel(this.id, false);
       if (!isDelayed) await states.keys.remove(this.id);
     } finally {

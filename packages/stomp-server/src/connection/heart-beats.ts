@@ -13,7 +13,10 @@ export interface HeartBeat {
   readonly receiveMs: number;
 }
 
-type HeartBeatClock = Pick<Clock, 'monotonicMs' | 'setTimer'>;
+interface HeartBeatClock extends Pick<Clock, 'monotonicMs' | 'setTimer'> {
+  /** Replaces `setTimer` in the check for silence. */
+  readonly setInputTimer?: Clock['setTimer'];
+}
 
 export interface HeartBeatActions {
   /** Called when nothing has been sent for half of the promised interval, or until shortly before its end. */
@@ -88,7 +91,7 @@ export class HeartBeats {
   #startReceiveTimer(remainingMs: number): void {
     const delayMs = Math.min(remainingMs, timerMsMax);
     const dueMs = this.#clock.monotonicMs() + delayMs;
-    this.#receiveTimer = this.#clock.setTimer(delayMs, () => {
+    const check = (): void => {
       const nowMs = this.#clock.monotonicMs();
       // If the timer fires much too late, the process was suspended. Input from that time has yet to be read, so that
       // time does not count as silence.
@@ -96,6 +99,7 @@ export class HeartBeats {
       const silentMs = nowMs - this.#receivedMs;
       if (silentMs < this.#silenceMsMax) return this.#startReceiveTimer(this.#silenceMsMax - silentMs);
       this.#actions.onSilent(silentMs);
-    });
+    };
+    this.#receiveTimer = this.#clock.setInputTimer?.(delayMs, check) ?? this.#clock.setTimer(delayMs, check);
   }
 }
