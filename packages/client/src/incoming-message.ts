@@ -40,6 +40,9 @@ export interface SourceSubscription {
 /** Marks a request that its caller has sent before. Brokers do not pass on a sender's `redelivered`. */
 export const REPEATED_REQUEST = 'request-repeated';
 
+export const RELEASE: NackOptions = { headers: { action: 'release' } };
+const FORGET: NackOptions = { headers: { action: 'forget' } };
+
 const headBytes = 512;
 const utf8 = new TextDecoder();
 const CONFIRMED = Promise.resolve(true);
@@ -152,6 +155,18 @@ export class IncomingMessage implements Job {
   /** The connection that delivered it is gone. */
   get isStale(): boolean {
     return !this.#settler.isCurrent(this.epoch);
+  }
+
+  /**
+   * The NACK that gives up this delivery after the broker has taken it back; null: none is sent. It shows the broker
+   * that a worker which has timed out is free again.
+   *
+   * A broker before 0.10.0 knows only `release`, which would also return a new delivery that it crosses, and let later
+   * jobs of the group overtake it. After a lease, new deliveries follow the notice at once, so such a broker gets no NACK.
+   */
+  get answerToRevocation(): NackOptions | null {
+    if (this.#settler.broker.knowsForget) return FORGET;
+    return this.hasLostTurn ? null : RELEASE;
   }
 
   get signal(): AbortSignal {

@@ -1,5 +1,4 @@
 import { isTemporaryError, StompClientError } from './connection/client-error.ts';
-import { RELEASE } from './message-stream.ts';
 import type { ClientWorker, NackOptions } from './api.ts';
 import type { HandlerTurns } from './handler-turns.ts';
 import type { IncomingMessage } from './incoming-message.ts';
@@ -162,12 +161,11 @@ export class JobWorker implements ClientWorker {
 }
 
 /**
- * The outcome of a job that has neither finished nor failed. After an acknowledgement timeout, a NACK shows the broker
- * that this worker is free again. No NACK is sent if the job has come again, because the NACK would apply to that later
- * delivery.
+ * The outcome of a job that has neither finished nor failed. No NACK is sent if the job has come again, because the NACK
+ * would name that later delivery.
  */
 export function outcomeOfUnfinished(job: IncomingMessage): HandlerOutcome {
-  return job.isRevoked && !job.isSuperseded && !job.isStale ? RELEASE : 'left';
+  return job.isRevoked && !job.isSuperseded && !job.isStale ? (job.answerToRevocation ?? 'left') : 'left';
 }
 
 function settle(message: IncomingMessage, outcome: HandlerOutcome): Promise<boolean> | null {

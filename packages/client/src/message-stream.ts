@@ -1,6 +1,7 @@
 import { Backlog } from './backlog.ts';
+import { RELEASE } from './incoming-message.ts';
 import type { StompClientError } from './connection/client-error.ts';
-import type { ClientSubscription, NackOptions, ReceivedMessage, SubscribeOptions } from './api.ts';
+import type { ClientSubscription, ReceivedMessage, SubscribeOptions } from './api.ts';
 import type { ClientClock, ClientTimer } from './connection/streams.ts';
 import type { IncomingMessage, SourceSubscription } from './incoming-message.ts';
 
@@ -25,7 +26,6 @@ export interface MessageStreamEvents {
 export type AcknowledgedBy = NonNullable<SubscribeOptions['ack']> | 'worker' | 'subscription';
 
 const DONE = { done: true, value: undefined } as const;
-export const RELEASE: NackOptions = { headers: { action: 'release' } };
 /** How long a stopped subscription waits for the jobs that outlast its loop. Kubernetes gives a pod as long to stop. */
 const settleWaitMs = 30_000;
 
@@ -297,16 +297,21 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
   }
 
   /**
-   * Marks the messages that an acknowledgement timeout has taken from this worker. A buffered message gets its NACK
-   * only when its turn comes: an earlier NACK could cross a copy that the broker is sending now.
+   * Marks the messages that an acknowledgement timeout or the end of a lease has taken from this worker. A buffered
+   * message gets its NACK only when its turn comes, because most are replaced by copies before that.
    */
   #markRevoked(notice: IncomingMessage): void {
     const ackIds = new Set(notice.text().split('\n'));
+    const isLease = notice.headers.get('revoked-by') === 'lease';
     for (const backlog of [...this.#groups.values(), this.#messages])
-      for (const message of backlog.all) message.isRevoked ||= ackIds.has(message.ackId);
+      for (const message of backlog.all) {
+        if (!ackIds.has(message.ackId)) continue;
+        message.isRevoked = true;
+        message.hasLostTurn ||= isLease;
+      }
     for (const job of this.#jobs) {
       if (!ackIds.has(job.ackId)) continue;
-      job.hasLostTurn ||= notice.headers.get('revoked-by') === 'lease';
+      job.hasLostTurn ||= isLease;
       if (job.hasLostTurn) job.markRevoked();
       else this.#abortIfSurplus(job);
     }
@@ -329,7 +334,7 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
 
   /**
    * Takes a message out of the buffer. Returns false if the message must not run, because a copy has replaced it, it is
-   * settled, or a timeout has taken it from the worker.
+   * settled, or the broker has taken it from the worker.
    */
   #leaveBuffer(message: IncomingMessage): boolean {
     this.#bufferedBytes -= message.size;
@@ -338,8 +343,10 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
     const copies = this.#copies.size === 0 ? undefined : this.#copies.get(message.ackId);
     if (copies?.last === message) this.#copies.delete(message.ackId);
     if (copies !== undefined && (copies.last !== message || copies.isSettled)) return false;
-    if (message.isRevoked) message.nack(RELEASE).catch(() => {});
-    return !message.isRevoked;
+    if (!message.isRevoked) return true;
+    const answer = message.answerToRevocation;
+    if (answer !== null) message.nack(answer).catch(() => {});
+    return false;
   }
 
   /**

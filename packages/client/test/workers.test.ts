@@ -221,6 +221,22 @@ t.test('a worker releases the buffered jobs that it has lost, and runs those tha
   t.equal(one.frames[1]!.header('action'), 'release');
 });
 
+t.test('after a lease, a worker sends no NACK that could return a new delivery', async (t) => {
+  for (const [server, actions] of [
+    ['lockstep/0.10.0', ['ACK undefined', 'NACK forget']],
+    ['lockstep/0.9.0', ['ACK undefined']],
+  ] as const) {
+    const { bench, one, jobs, subscribe, deliver } = await startWorker({ prefetch: 2 }, FAILOVER, server);
+    await deliver(one, ['1', '2'], { JMSXGroupID: 'g' });
+    one.session.deliver(subscribe.header('id')!, 'revoked', 'ack-1\nack-2', { 'revoked-by': 'lease' });
+    await bench.pass(100);
+    jobs.get('1')!.end();
+    await bench.pass(100);
+    const said = one.frames.map((frame) => `${frame.command} ${frame.header('action')}`);
+    t.same([[...jobs.keys()], said], [['1'], actions], server);
+  }
+});
+
 t.test('a job that fails after its acknowledgement timeout releases its next delivery', async (t) => {
   const { bench, one, jobs, deliver } = await startWorker({}, FAILOVER, 'lockstep/0.6.0');
   await deliver(one, ['1']);

@@ -1,7 +1,7 @@
 import { checkMs } from '../check-arguments.ts';
 import { HandlerError, StompClientError } from '../connection/client-error.ts';
+import { RELEASE } from '../incoming-message.ts';
 import { outcomeOfUnfinished } from '../job-worker.ts';
-import { RELEASE } from '../message-stream.ts';
 import { messageOfError } from '../outgoing-message.ts';
 import { CANCELLATION } from './job-records.ts';
 import { HandlerRun, RecordedRun } from './handler-run.ts';

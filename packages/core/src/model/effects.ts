@@ -80,6 +80,12 @@ export type Effect =
       readonly redelivered: boolean;
       /** Number of this delivery: the counted deliveries before it plus one. */
       readonly deliveryCount: number;
+      /** When the message expires in its queue; 0: never. Absent: its attributes tell. */
+      readonly expiresAtMs?: number;
+      /** True only for a worker: the message leaves its queue if this delivery fails. */
+      readonly isLast?: boolean | undefined;
+      /** Only for a worker: the acknowledgement timeout that applies to this delivery; 0: none. */
+      readonly ackTimeoutMs?: number | undefined;
       /** Present for a reader of a stream. True: messages that it has not read were removed. */
       readonly isGap?: boolean;
       /** Present for a reader of a stream, which gets it as the message's id. */
@@ -145,6 +151,9 @@ export interface StoredDelivery extends MessageReference {
   readonly expiresAtMs: number;
   readonly redelivered: boolean;
   readonly deliveryCount: number;
+  /** See `deliver`. Absent: it is a local copy. */
+  readonly isLast?: boolean;
+  readonly ackTimeoutMs?: number;
   /** See `deliver`. `Edge.confirmDelivery` sets both. */
   isGap?: boolean | undefined;
   offset?: number | undefined;

@@ -188,7 +188,19 @@ export function readMessage(record: Uint8Array, reference: MessageReference): Me
 export function toDelivery(delivery: StoredDelivery, record: Uint8Array): Extract<Effect, { type: 'deliver' }> {
   const { session, subscription, tag, redelivered, deliveryCount } = delivery;
   const message = new StoredMessage(delivery, record);
-  const { isGap, offset = delivery.position } = delivery;
-  if (isGap === undefined) return { type: 'deliver', session, subscription, tag, message, redelivered, deliveryCount };
+  const { isGap, offset = delivery.position, expiresAtMs, isLast, ackTimeoutMs } = delivery;
+  if (isGap === undefined)
+    return {
+      type: 'deliver',
+      session,
+      subscription,
+      tag,
+      message,
+      redelivered,
+      deliveryCount,
+      expiresAtMs,
+      isLast,
+      ackTimeoutMs,
+    };
   return { type: 'deliver', session, subscription, tag, message, redelivered, deliveryCount, isGap, offset };
 }

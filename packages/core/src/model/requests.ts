@@ -82,6 +82,11 @@ export interface Settlement {
   /** Why the consumer has failed, for messages that become dead letters. It needs the feature `deadLetterErrors`. */
   readonly error?: string;
   /**
+   * With `return`, outside of transactions: the client drops deliveries that a `revoked` effect has named. Their
+   * messages have returned already, so later deliveries of them stay open.
+   */
+  readonly isRevoked?: true;
+  /**
    * Tags of the `deliver` effects. An `ack` without tags tells the master that the client is not stalled, but still
    * works through deliveries that the broker has taken back.
    */

@@ -134,7 +134,7 @@ export const brokerFrames: readonly (readonly [frame: string, headers: readonly 
       ['delivery-count', 'Number of deliveries, including this one.'],
       [
         'lockstep-last-delivery',
-        'With `lockstep-worker`: `true` if `delivery-count` has reached its limit. Never for dead letters, streams and plain topic subscriptions.',
+        'With `lockstep-worker`: `true` if the message leaves its queue when this delivery fails, because it has reached its limit of deliveries. Never for dead letters, streams and plain topic subscriptions.',
       ],
       ['lockstep-ack-timeout', 'With `lockstep-worker`: the acknowledgement timeout in milliseconds, if there is one.'],
       ['timestamp', "When the broker received the message, in milliseconds since 1970, or the sender's own timestamp."],

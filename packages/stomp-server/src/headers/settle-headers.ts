@@ -4,7 +4,7 @@ import type { NackAction } from '@lockstep/core';
 import type { HeaderTable } from './header-rule.ts';
 
 export interface NackHeaders {
-  readonly action: NackAction | 'release' | 'postpone' | null;
+  readonly action: NackAction | 'release' | 'postpone' | 'forget' | null;
   readonly delayMs: number | null;
   readonly isRequeued: boolean;
   readonly error: string | null;
@@ -23,8 +23,8 @@ export const drainHeaders: HeaderTable<{ readonly drains: boolean }> = {
 export const nackHeaders: HeaderTable<NackHeaders> = {
   action: optionalHeader(
     'action',
-    choiceType(['requeue', 'delay', 'dead-letter', 'discard', 'release', 'postpone']),
-    'Return the message to its place in the queue (the default), return it after `delay`, move it to the dead letters, or discard it. `release` returns it at once, and counts no delivery. `postpone` does the same after `delay`.',
+    choiceType(['requeue', 'delay', 'dead-letter', 'discard', 'release', 'postpone', 'forget']),
+    'Return the message to its place in the queue (the default), return it after `delay`, move it to the dead letters, or discard it. `release` returns it at once, and counts no delivery. `postpone` does the same after `delay`. `forget` answers the [notice `revoked`](../clients/workers.md#acknowledgement-timeout), also in a transaction at once, and has no effect on a delivery that the notice has not listed.',
   ),
   delayMs: optionalHeader(
     'delay',

@@ -166,7 +166,7 @@ export const subscribeHeaders: HeaderTable<SubscribeHeaders> = {
     'lockstep-worker',
     booleanType,
     false,
-    'Asks for `lockstep-last-delivery`, and for a MESSAGE with `message-id:revoked` when an acknowledgement timeout returns messages. Release the jobs that you have not started. With `revoked-by:lease`, the node was cut off and another consumer takes over: stop the running jobs too. See [workers](../clients/workers.md#acknowledgement-timeout), and the effect on [crashes and timeouts](deliveries.md).',
+    'Asks for `lockstep-last-delivery`, and for a MESSAGE with `message-id:revoked` when an acknowledgement timeout returns messages. Answer the jobs that you have not started with `action:forget`. With `revoked-by:lease`, the node was cut off and another consumer takes over: stop the running jobs too. See [workers](../clients/workers.md#acknowledgement-timeout), and the effect on [crashes and timeouts](deliveries.md).',
   ),
   queueType: optionalHeader(
     'x-queue-type',

@@ -294,6 +294,15 @@ export class QueueSubscription {
       for (const [i, position] of group.positions.entries()) if (lost.has(position)) group.counts[i] = returned;
   }
 
+  /** Removes those of the messages from the ledger that were revoked, and have not come again. */
+  forgetReturned(positions: readonly number[]): void {
+    for (const position of positions) {
+      if (this.ledger.get(position) !== returned) continue;
+      this.ledger.delete(position);
+      this.#repeated?.delete(position);
+    }
+  }
+
   /** Whether the message was revoked after the arrival of a delivery that carries this value of `revocations`. */
   isRevokedSince(revocations: number, position: number): boolean {
     return revocations < (this.revokedAt?.get(position) ?? this.#allRevokedAt);

@@ -2,6 +2,7 @@ import { isClientDestination } from '../../model/destinations/client-id.ts';
 import { isAuxiliaryKey } from '../../model/declaration-encoding.ts';
 import type { BrokerEffect, StoredDelivery } from '../../model/effects.ts';
 import { unpackDelivery } from '../../model/packed-delivery.ts';
+import { isLastDelivery } from '../../state/queues/last-delivery.ts';
 import type { Queue } from '../../state/queues/queue.ts';
 import type { SubscriptionDetails } from '../../model/status.ts';
 import { isInMemory } from '../../protocol/messages.ts';
@@ -312,8 +313,15 @@ export class QueueSubscriptions {
         expiresAtMs: list.expiresAtMs,
         redelivered: comesLate || redelivered,
         deliveryCount,
+        isLast: consumer.isWorker && this.#isLast(consumer, queue, deliveryCount),
+        ackTimeoutMs: consumer.isWorker && consumer.acknowledges ? (consumer.attributes?.ackTimeoutMs ?? 0) : 0,
       });
     }
+  }
+
+  #isLast({ destination, attributes }: QueueSubscription, { list }: Queue, deliveryCount: number): boolean {
+    const policy = this.#context.options.policyOf(destination);
+    return isLastDelivery(destination, list, deliveryCount, policy, attributes?.maxDeliveries ?? policy.maxDeliveries);
   }
 
   /** Delivers a message from a master of an earlier version, if the subscription is open. */

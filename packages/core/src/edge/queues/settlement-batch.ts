@@ -51,6 +51,12 @@ export class SettlementBatch {
     return group !== null;
   }
 
+  /** See `Settlement.isRevoked`. Nothing goes through the log, where it could meet a later delivery. */
+  forgetRevoked(consumer: QueueSubscription, positions: readonly number[]): void {
+    consumer.forgetReturned(positions);
+    this.#reportLate(consumer);
+  }
+
   /**
    * The client has settled a delivery that it had already lost, for example by a timeout. Tells the master, which would
    * otherwise take the client for stalled: the client must work through the lost deliveries before it reaches those

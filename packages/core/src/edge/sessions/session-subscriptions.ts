@@ -329,6 +329,11 @@ export class SessionSubscriptions {
 
   /** Settles messages. True: some of the settlements go through the log. */
   settle(session: EdgeSession, settlement: Settlement): boolean {
+    if (settlement.isRevoked === true) {
+      for (const [consumer, positions] of this.#splitSettlement(session, settlement))
+        this.#parts.settlements.forgetRevoked(consumer, positions);
+      return false;
+    }
     const subscription = this.of(session).get(settlement.subscription);
     if (subscription?.kind === 'queue') return this.#parts.settlements.add(subscription, settlement, settlement.tags);
     let isLogged = false;

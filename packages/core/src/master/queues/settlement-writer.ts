@@ -11,6 +11,7 @@ import type { ConsumerAttributes } from '../../model/consumer-attributes.ts';
 import type { MasterPorts } from '../master-ports.ts';
 import { hasFeature } from '../../model/features.ts';
 import type { LeaveReason } from '../../model/queue-account.ts';
+import { isLastDelivery, lacksDeadLetter } from '../../state/queues/last-delivery.ts';
 
 /**
  * A consumer can give an error text when it rejects a message. New dead letters keep this text while less than this
@@ -133,10 +134,7 @@ export class SettlementWriter {
     return positions.filter((position) => list?.find(position) === true && list.holder === 0 && !list.wasDelivered);
   }
 
-  /**
-   * A dead letter never moves again automatically, and neither does a message in the dead-letter queue itself. Lost
-   * connections can make a dead letter, but they do not count towards the destruction of a message.
-   */
+  /** A lost connection never destroys a message. */
   #decide(
     destination: string,
     position: number,
@@ -151,11 +149,9 @@ export class SettlementWriter {
       decisions.requeued.push(position);
       return;
     }
-    const { deadLetterQueue } = terms.policy;
-    const stays = list.deadLetter !== null || destination === deadLetterQueue;
-    const wouldBeDestroyed = deadLetterQueue === null || list.found.isNonPersistent;
-    const deliveries = wouldBeDestroyed ? list.count - list.found.lostConnections + 1 : list.count + 1;
-    if (!stays && !(wouldBeDestroyed && isLost) && deliveries >= terms.maxDeliveries) {
+    const wouldBeDestroyed = lacksDeadLetter(list, terms.policy);
+    const isLast = isLastDelivery(destination, list, list.count + 1, terms.policy, terms.maxDeliveries);
+    if (isLast && !(wouldBeDestroyed && isLost)) {
       (wouldBeDestroyed ? decisions.discarded : decisions.dead).push(position);
       return;
     }

@@ -1,5 +1,5 @@
 import { isComposite } from '@lockstep/core';
-import { assert, isTopic, plainName, quoteForError, TransitMap } from '@lockstep/kernel';
+import { assert, plainName, quoteForError, TransitMap } from '@lockstep/kernel';
 import { HeaderSearch } from '../../codec/index.ts';
 import { EndedSubscriptionIds, DeliveredIds, VoidDeliveries } from './delivered-ids.ts';
 import { toExchangeAddress } from '../names/exchange-destinations.ts';
@@ -52,7 +52,7 @@ export class Deliveries {
   readonly byAckId: TransitMap<string, UnacknowledgedMessage> = new TransitMap();
   readonly #deliveredIds = new DeliveredIds();
   readonly #voidDeliveries = new VoidDeliveries();
-  readonly #broker: Pick<BrokerPort, 'appliedPosition' | 'policyOf'>;
+  readonly #broker: Pick<BrokerPort, 'appliedPosition'>;
   readonly #endedIds = new EndedSubscriptionIds();
   /** Subscriptions with `ack:auto` that have messages in the writer. */
   readonly #withWritten: Subscription[] = [];
@@ -75,7 +75,7 @@ export class Deliveries {
   constructor(
     writer: FrameWriter,
     temporary: TemporaryDestinations,
-    broker: Pick<BrokerPort, 'appliedPosition' | 'policyOf'>,
+    broker: Pick<BrokerPort, 'appliedPosition'>,
     hidden: HiddenTopics,
   ) {
     this.#hidden = hidden;
@@ -214,30 +214,8 @@ export class Deliveries {
     const destination = address ?? this.#temporary.toClientName(plainName(topic ?? delivery.message.destination));
     if (subscription.source === 'copies' && !subscription.isBrowser)
       return writeSharedFrame(this.#writer, delivery, messageId, subscription.id, shownAckId, destination);
-    writeMessageFrame(
-      this.#writer,
-      delivery,
-      messageId,
-      subscription.id,
-      shownAckId,
-      destination,
-      subscription.isBrowser,
-      subscription.worker !== null && this.#isLast(delivery, subscription.worker.maxDeliveries),
-      this.#ackTimeoutOf(subscription, delivery),
-    );
-  }
-
-  /** The acknowledgement timeout that a MESSAGE names; Infinity: none. Only workers learn it. */
-  #ackTimeoutOf({ worker, mode }: Subscription, { message, offset }: Delivery): number {
-    if (worker === null || mode === 'auto' || offset !== undefined) return Infinity;
-    return Math.min(worker.ackTimeoutMs, this.#broker.policyOf(plainName(message.destination)).ackTimeout);
-  }
-
-  /** Whether the message leaves its queue if this delivery fails. A dead letter and a stream's message never do. */
-  #isLast({ message, deliveryCount, offset }: Delivery, ownMax: number | null): boolean {
-    const isInQueue = message.queue !== undefined || !isTopic(message.destination);
-    if (!isInQueue || message.deadLetter !== null || offset !== undefined) return false;
-    return deliveryCount >= (ownMax ?? this.#broker.policyOf(plainName(message.destination)).maxDeliveries);
+    const { id, isBrowser } = subscription;
+    writeMessageFrame(this.#writer, delivery, messageId, id, shownAckId, destination, isBrowser);
   }
 
   /**
@@ -246,9 +224,11 @@ export class Deliveries {
    */
   reportRevoked({ subscription: number, tags, cause }: Extract<Effect, { type: 'revoked' }>): void {
     const subscription = this.#byNumber.get(number);
-    if (!subscription?.worker || subscription.isDraining) return;
+    if (subscription?.isWorker !== true || subscription.isDraining) return;
     const lost = new Set(tags);
-    const ids = [...subscription.all()].flatMap((held) => (lost.has(held.tag) ? [held.ackValue] : []));
+    const revoked = [...subscription.all()].filter(({ tag }) => lost.has(tag));
+    for (const held of revoked) held.isRevoked = true;
+    const ids = revoked.map(({ ackValue }) => ackValue);
     writeRevocation(this.#writer, subscription, ids, cause);
   }
 

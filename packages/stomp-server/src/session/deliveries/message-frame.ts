@@ -63,10 +63,8 @@ export function writeMessageFrame(
   ackId: string | null,
   destination: string = plainName(delivery.message.destination),
   isBrowser: boolean = false,
-  isLast: boolean = false,
-  ackTimeoutMs: number = Infinity,
 ): void {
-  const { message } = delivery;
+  const { message, isLast = false, ackTimeoutMs = 0 } = delivery;
   const { version } = writer;
   const { body } = message;
   writer.begin('MESSAGE');
@@ -78,11 +76,12 @@ export function writeMessageFrame(
   if (version === '1.2' || hasCountedBody(message.envelope)) writer.number(CONTENT_LENGTH, body.length);
   writer.headerBlock(deliveryLines(delivery));
   if (isLast) writer.header('lockstep-last-delivery', 'true');
-  if (ackTimeoutMs !== Infinity) writer.number('lockstep-ack-timeout', Math.ceil(ackTimeoutMs));
+  if (ackTimeoutMs > 0) writer.number('lockstep-ack-timeout', Math.ceil(ackTimeoutMs));
   if (delivery.isGap !== undefined) writer.header(STREAM_OFFSET, messageId);
   if (delivery.isGap === true) writer.header('gap', 'true');
-  // A dead letter no longer expires.
-  const expiresAtMs = message.deadLetter === null ? (message.attributes?.expiresAtMs ?? 0) : 0;
+  // A dead letter no longer expires, not even after an operator has returned it to its queue.
+  const hasLostExpiry = message.deadLetter !== null || (delivery.redelivered && delivery.expiresAtMs === 0);
+  const expiresAtMs = hasLostExpiry ? 0 : (message.attributes?.expiresAtMs ?? 0);
   if (expiresAtMs !== 0) writer.number('expires', expiresAtMs);
   if (message.attributes?.key !== undefined) writer.header('lockstep-message-key', message.attributes.key.name);
   const { schedulePosition = 0 } = message;

@@ -14,6 +14,7 @@ import type { SettlementAction } from '../transactions/transaction.ts';
 
 const ACK: SettlementAction = { outcome: 'ack' };
 const AUTO_ACK: SettlementAction = { outcome: 'auto-ack' };
+const FORGET: SettlementAction = { outcome: 'return', isRevoked: true };
 
 /** Consecutive frames that do the same to messages of one subscription. */
 interface SettlementRun {
@@ -39,6 +40,7 @@ export class SettleHandler {
   nack(frame: Frame): FrameError | null {
     const action = readNackAction(frame, this.#context);
     if (action instanceof FrameError) return action;
+    if (action === FORGET) return this.#forget(frame);
     const text = frame.header('error');
     return this.#settle(frame, text === undefined ? action : { ...action, ...toSettlementError(this.#context, text) });
   }
@@ -91,6 +93,21 @@ export class SettleHandler {
     // after their redelivery.
     if (isAlone && transaction !== null && held.subscription.hasOpenBefore(held)) transaction.addVoidSettlement();
     return this.#settleUpTo(frame, action, transaction, held, isAlone);
+  }
+
+  /**
+   * The client drops a delivery that the broker has taken back. The frame may have crossed a new delivery of the same
+   * message, which stays open: if it returned to the queue, later messages of its group would overtake it.
+   */
+  #forget(frame: Frame): FrameError | null {
+    const held = this.#context.deliveries.find(frame);
+    if (held instanceof FrameError) return held;
+    if (typeof held === 'string' || held.transaction !== null) return this.#confirm(frame, null);
+    if (held.isRevoked) return this.#settleUpTo(frame, FORGET, null, held, true);
+    this.submitAcks();
+    // An empty settlement shows the master that the client has not stalled.
+    this.#submit(frame.command, ACK, { subscription: held.subscription, tags: [], receipts: [] });
+    return this.#confirm(frame, null);
   }
 
   /** Handles a frame that names a void delivery: see `Deliveries.find`. */
@@ -181,6 +198,7 @@ function readNackAction(frame: Frame, { broker }: SessionContext): SettlementAct
   const { action, delayMs, isRequeued } = asked;
   const outcome = action ?? (isRequeued ? 'requeue' : 'dead-letter');
   if (outcome === 'release') return { outcome: 'return' };
+  if (outcome === 'forget') return FORGET;
   if (outcome === 'dead-letter' || outcome === 'discard') return { outcome };
   if (outcome === 'postpone' && !broker.hasFeature('postponements')) {
     const message = `NACK: action postpone needs feature level ${featureLevels.postponements}`;

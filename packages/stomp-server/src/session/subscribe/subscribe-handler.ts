@@ -184,11 +184,7 @@ export class SubscribeHandler {
     if (exchanges !== undefined && exchanges.length > 0) added.exchanges = exchanges;
     if (added.isCumulative) added.stamp = stampOf(this.#context.id, subscription);
     added.showsTopics = showsTopics;
-    if (parsed.isWorker && source !== 'copies')
-      added.worker = {
-        maxDeliveries: attributes?.maxDeliveries ?? null,
-        ackTimeoutMs: attributes?.ackTimeoutMs || Infinity,
-      };
+    added.isWorker = parsed.isWorker === true;
     added.hasUnnamedTopics = splitComposite(destination).some((one) => hasWildcard(one) || isDurableQueue(one));
     added.checks = parsed.checks;
     this.submitUnsubscribes('all');

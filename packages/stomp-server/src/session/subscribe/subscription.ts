@@ -26,6 +26,8 @@ export interface UnacknowledgedMessage {
   readonly repeated: boolean;
   /** The id of the open transaction in which it was acknowledged, or null. */
   transaction: string | null;
+  /** The broker has taken this delivery back, and has told the client. */
+  isRevoked: boolean;
   /** It has been settled, or delivered again: no ACK finds it. */
   isRemoved: boolean;
   /** Its neighbours in the subscription's order of delivery. */
@@ -86,8 +88,8 @@ export class Subscription {
   hasEnded = false;
   /** The client has subscribed to topics and consumes the queue that collects them, so MESSAGE names the topic. */
   showsTopics = false;
-  /** Null unless the client has asked for `lockstep-worker`. `maxDeliveries` null: the policy's limit applies. */
-  worker: { readonly maxDeliveries: number | null; readonly ackTimeoutMs: number } | null = null;
+  /** The client has asked for `lockstep-worker`. */
+  isWorker = false;
   /** True if the subscription can get messages of topics that it does not name, as through a pattern. */
   hasUnnamedTopics = false;
   /**
@@ -169,6 +171,7 @@ export class Subscription {
       firstOrder: before?.firstOrder ?? order,
       repeated: before !== undefined,
       transaction: null,
+      isRevoked: false,
       isRemoved: false,
       previous: this.#last,
       next: null,

@@ -7,7 +7,7 @@ import type { StompLimits } from '../limits.ts';
 import type { UnacknowledgedMessage, Subscription } from '../subscribe/subscription.ts';
 
 /** How an ACK or a NACK settles messages. */
-export type SettlementAction = Pick<Settlement, 'outcome' | 'delayMs' | 'error'>;
+export type SettlementAction = Pick<Settlement, 'outcome' | 'delayMs' | 'error' | 'isRevoked'>;
 
 type SettlementGroup = SettlementAction & { readonly subscription: number; readonly tags: number[] };
 
