@@ -16,7 +16,7 @@ type Named = Pick<Alarm, 'code' | 'about' | 'connection' | 'queues'>;
 /** Returns the virtual host that an alarm concerns; null: the broker. `plainHost`: the host of plain names. */
 export function virtualHostOf({ code, about }: Named, plainHost: string): string | null {
   if (about === null) return null;
-  if (code.startsWith('host-')) return about;
+  if (code.startsWith('host-') || code === 'duplicate-window') return about;
   return kindOf(about) === null ? null : hostOfName(about, plainHost);
 }
 
