@@ -23,7 +23,11 @@ t.test('the alarms say which disks must grow', async (t) => {
   t.notMatch(diskAlarms(full, 'alone')[0]?.remedy, 'every node');
   const [b, c] = ['b', 'c'] as [NodeId, NodeId];
   t.match(fullSlaveAlarms({ full: [b, c], absent: [] }), [
-    { code: 'disk-full', about: 'b', remedy: /needed, or enlarge the disks of nodes b and c; a slave needs eight times/ },
+    {
+      code: 'disk-full',
+      about: 'b',
+      remedy: /needed, or enlarge the disks of nodes b and c; a slave needs eight times/,
+    },
     { code: 'disk-full', about: 'c' },
   ]);
   t.match(fullSlaveAlarms({ full: [b], absent: [c] })[0]?.remedy, 'bring back c, or enlarge the disk of node b');
