@@ -7,7 +7,7 @@ import { tryHandshake } from './dial-channel.ts';
 import type { PeerPorts } from './handshake-run.ts';
 import type { OutgoingPeerConnection } from './outgoing-peer-connection.ts';
 import type { PeerHello } from './peer-hello.ts';
-import { Succession } from './succession.ts';
+import { SuccessorCheck } from './successor-check.ts';
 
 /** The host name gets this much time before a detour is tried. It usually leads to the peer. */
 const headStartMs = 300;
@@ -30,7 +30,7 @@ interface DetourPorts extends PeerPorts {
  * connection stays.
  *
  * - The address comes from an accepted connection, so only an authenticated member can supply it.
- * - The caller must be the successor of the process that this node has known (`Succession`).
+ * - The caller must be the successor of the process that this node has known (`SuccessorCheck`).
  * - A detour leads to the process that has called, and to no other. Behind NAT, a proxy or a sidecar, the trial finds
  *   nothing or another node. It has no effects, and the attempts at the name go on beside it.
  * - A member whose configured address is an IP address gets no detour. It moves only by an operator's command.
@@ -40,7 +40,7 @@ export class DetourFinder {
   readonly #outgoing: OutgoingPeerConnection;
   readonly #ports: DetourPorts;
   readonly #hasName: boolean;
-  readonly #succession: Succession;
+  readonly #successors: SuccessorCheck;
   /** The process that has last answered at the host name. */
   #namedRun = '';
   /** Infinite while a trial runs. */
@@ -51,7 +51,7 @@ export class DetourFinder {
     this.#peer = peer;
     this.#outgoing = outgoing;
     this.#ports = ports;
-    this.#succession = new Succession(ports.clock);
+    this.#successors = new SuccessorCheck(ports.clock);
     this.#hasName = !isIpAddress(outgoing.address.host);
   }
 
@@ -69,18 +69,18 @@ export class DetourFinder {
    */
   mayBeStale(caller: Whereabouts | null): boolean {
     if (caller === null || caller.run === this.#namedRun) return false;
-    return this.#detourTo(caller) !== null && this.#succession.isSuccessor(caller.run);
+    return this.#detourTo(caller) !== null && this.#successors.isSuccessor(caller.run);
   }
 
-  /** See `Succession.noteCall`. */
+  /** See `SuccessorCheck.noteCall`. */
   noteCall(hello: PeerHello): void {
-    this.#succession.noteCall(hello);
+    this.#successors.noteCall(hello);
   }
 
   /** Called when the outgoing connection has been accepted. */
   connected(hello: PeerHello): void {
     const { address, detour, run } = this.#outgoing;
-    this.#succession.noteConnected(hello);
+    this.#successors.noteConnected(hello);
     this.#detourMs = 0;
     if (detour === null) return this.#confirmName();
     this.#ports.detours.remember(this.#peer, { host: detour.host, run });
@@ -96,8 +96,8 @@ export class DetourFinder {
       this.#runWhenDue(ms, () => this.#tryName());
       return;
     }
-    this.#succession.noteLost();
-    const isSuccessor = caller !== null && this.#succession.isSuccessor(caller.run);
+    this.#successors.noteLost();
+    const isSuccessor = caller !== null && this.#successors.isSuccessor(caller.run);
     const whereabouts = isSuccessor ? caller : this.#ports.detours.recall(this.#peer);
     const detour = whereabouts && this.#detourTo(whereabouts);
     if (whereabouts === null || detour === null || this.#outgoing.detour !== null) this.#restartHeadStart();

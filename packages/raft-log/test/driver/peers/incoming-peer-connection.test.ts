@@ -11,6 +11,7 @@ const local = (): LocalIdentity => ({ node: 'a', state: 'founded', clusterId: 'x
 t.test('data from a busy peer is read in limited portions, one per turn', async (t) => {
   const calls: string[] = [];
   const connection = {
+    remote: { host: 'b', port: 1 },
     pause: () => void calls.push('pause'),
     resume: () => void calls.push('resume'),
     destroy: () => {},

@@ -21,7 +21,7 @@ const callersMax = 8;
  *
  * A node that has never been connected to the peer in its own process knows no successor.
  */
-export class Succession {
+export class SuccessorCheck {
   readonly #clock: Pick<Clock, 'monotonicMs'>;
   #connected: Pick<PeerHello, 'run' | 'incarnation'> | null = null;
   /** Null while the connection is open. */
