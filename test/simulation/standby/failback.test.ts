@@ -393,7 +393,10 @@ t.test('so does a delayed message, if its topic reaches the changed subscription
 t.test('a retained message comes once from a witness alone, and then from all nodes', async (t) => {
   const drill = await Drill.open({ sizes: [3, 1], hasWitnesses: true });
   drill.sites.cutLine();
-  await drill.say(...sends('/topic/history', ['first']), ...sends('/queue/filler', ['x'.repeat(20_000)]));
+  await drill.say(...sends('/topic/history', ['first']));
+  // The witness learns that all nodes have this message, so the snapshot that the filler causes removes it from its log.
+  await drill.sites.pass(1000);
+  await drill.say(...sends('/queue/filler', ['x'.repeat(20_000)]));
   await drill.say(...sends('/topic/history', ['second']));
   const files = await drill.takeOver();
   await drill.say(...sends('/topic/history', ['new']));

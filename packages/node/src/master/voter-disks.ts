@@ -17,8 +17,11 @@ const standstillMs = 1000;
 const firstAnswersMs = 250;
 /** The time between two checks while the log does not grow. */
 const idleCheckMs = 2000;
-/** A slave is asked again after this time, or when the log has grown by this share of the slave's room. */
-const askAgain = { ms: 1000, share: 1 / 8 } as const;
+/**
+ * A slave is asked again after `ms`, or when the log has grown by this share of the slave's room. While the slave has
+ * room and the log does not grow, it is asked after `idleMs`.
+ */
+const askAgain = { ms: 1000, idleMs: 10_000, share: 1 / 8 } as const;
 /** How long a refusal is reported if smaller messages would still fit. */
 const refusalReportMs = 60_000;
 
@@ -57,7 +60,8 @@ export interface FullSlaves {
 /** A member's last answer. Its amounts are infinite if the member does not know the size of its disk, or is too old. */
 interface Report {
   readonly atMs: number;
-  /** `VoterDisksPorts.appliedBytes` when the answer arrived. */
+  /** The end of the master's log, and `VoterDisksPorts.appliedBytes`, when the answer arrived. */
+  readonly lastIndex: number;
   readonly appliedBytes: number;
   readonly ownBytes: number;
   /** How much more the member can store before it counts as full. */
@@ -208,8 +212,9 @@ export class VoterDisks {
 
   #isDue(slave: NodeId, atMs: number): boolean {
     const report = this.#reports.get(slave);
-    if (report === undefined || atMs - report.atMs >= askAgain.ms) return true;
-    return this.#ports.appliedBytes() - report.appliedBytes >= askAgain.share * report.leftBytes;
+    if (report === undefined) return true;
+    if (this.#ports.appliedBytes() - report.appliedBytes >= askAgain.share * report.leftBytes) return true;
+    return atMs - report.atMs >= (this.#checked.lastIndex === report.lastIndex ? askAgain.idleMs : askAgain.ms);
   }
 
   /** Without an answer, the member's last one stays in force. */
@@ -227,7 +232,12 @@ export class VoterDisks {
         : raft.configuration.witnesses.includes(member)
           ? roomOfWitness(reply)
           : roomOfSlave(reply, this.#reports.get(member)?.leftBytes === 0);
-    this.#reports.set(member, { ...room, atMs: clock.monotonicMs(), appliedBytes: appliedBytes() });
+    this.#reports.set(member, {
+      ...room,
+      atMs: clock.monotonicMs(),
+      lastIndex: raft.lastIndex,
+      appliedBytes: appliedBytes(),
+    });
     this.#evaluate(raft.status);
   }
 }
