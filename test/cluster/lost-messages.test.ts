@@ -43,6 +43,8 @@ t.test('the preview of a limit names the messages that it destroys', async (t) =
     '    maxMessages: 1000 messages → 10 messages',
     '    whenFull: wait → drop-oldest',
     '  /queue/q has 500 messages: 490 messages are destroyed to meet maxMessages',
+    'side effects:',
+    '  /queue/q loses maxDeliveries (10 deliveries): entry /queue/q applies instead of entry /queue/>, and inherits nothing. Repeat the keys to keep them',
   ]);
   t.match(await run(...change), /490 messages are destroyed.*revision 2 is in force/s);
   await until('the trimmed queue', async () => (await metricsOf()).includes('queue_messages{queue="/queue/q"} 10\n'));
