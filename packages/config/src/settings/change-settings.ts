@@ -203,7 +203,8 @@ function checkAdministrators(before: SecuritySettings, after: SecuritySettings, 
       return ['only users of the directory or the issuer can administer the broker: add one for emergencies'];
     const remedy =
       "a user with a password needs a group that has `admin` in the permission with match: '>', and must not be restricted";
-    const [old, fresh] = [before, after].map((one) => one.permissions?.find(isRuleOfBroker));
+    const old = before.permissions?.find(isRuleOfBroker);
+    const fresh = after.permissions?.find(isRuleOfBroker);
     const hint =
       old?.host === everyHost && fresh !== undefined && fresh.host === undefined
         ? ". The administrators are in the entry with host '*': to change that entry, add --host '*'"

@@ -52,7 +52,8 @@ export function* findPermissionSideEffects(
 
 /** The groups that `virtualHosts` no longer admits to a host that stays. */
 function* findLostHosts(before: Compared, after: Compared): Steps<readonly SideEffect[]> {
-  const [old, fresh] = [new HostPermissions(before), new HostPermissions(after)];
+  const old = new HostPermissions(before);
+  const fresh = new HostPermissions(after);
   const found: SideEffect[] = [];
   for (const { name, groups } of fresh.virtualHosts.values()) {
     const earlier = old.virtualHosts.get(name)?.groups ?? groups;
@@ -89,7 +90,8 @@ class RightsComparison {
 
   /** The losses of `admin` and `watch` for the whole broker. */
   *findOfBroker(): Steps<readonly SideEffect[]> {
-    const [old, fresh] = [this.#before, this.#after];
+    const old = this.#before;
+    const fresh = this.#after;
     const losses = yield* findLosses(groupsIn(this.#entries.filter(isRuleOfBroker)), null, (who) => {
       if (old.administersBroker(who)) return fresh.administersBroker(who) ? [] : ['admin'];
       return old.seesBroker(who) && !fresh.seesBroker(who) ? ['watch'] : [];
@@ -113,7 +115,8 @@ class RightsComparison {
 
   /** `user`: the user for whom `{user}` stands; null: all others. */
   *#examineFor(user: string | null, { name, label }: Probe): Steps {
-    const [host, plain] = [hostOf(name), plainName(name)];
+    const host = hostOf(name);
+    const plain = plainName(name);
     const old = this.#before.rulesOf(host)!.entriesFor(user, plain);
     const fresh = this.#after.rulesOf(host)!.entriesFor(user, plain);
     yield 2 * lookUpCost + this.#added.length;
@@ -141,7 +144,8 @@ class RightsComparison {
     fresh: readonly (PermissionRule | undefined)[],
   ): Steps<readonly SideEffectDraft[]> {
     const losses = yield* findLosses(groupsIn([...old, ...fresh]), user, (who) => {
-      const [had, has] = [rightsOf(this.#before, who, name), rightsOf(this.#after, who, name)];
+      const had = rightsOf(this.#before, who, name);
+      const has = rightsOf(this.#after, who, name);
       const lost = rights.filter((right) => had[right] && !has[right]);
       // `create` and `watch` go without saying when the rights that they come with are lost.
       const isImplied = { create: !has.read && !has.write, watch: had.read || had.write || had.admin };
@@ -189,8 +193,10 @@ class RightsComparison {
 
 /** `watch`: the client sees the destination, by whichever right. */
 function rightsOf(permissions: HostPermissions, who: Grantee, name: string): Readonly<Record<Right, boolean>> {
-  const [rules, plain] = [permissions.rulesOf(hostOf(name))!, plainName(name)];
-  const [read, write] = [rules.grants(who, 'read', plain), rules.grants(who, 'write', plain)];
+  const rules = permissions.rulesOf(hostOf(name))!;
+  const plain = plainName(name);
+  const read = rules.grants(who, 'read', plain);
+  const write = rules.grants(who, 'write', plain);
   const admin = rules.isAdmin(who, plain);
   const seesAll = permissions.seesBroker(who) || rules.isWatcher(who, null) || rules.isAdmin(who, null);
   return {

@@ -60,7 +60,8 @@ export class PolicyChanges {
     queues: readonly Pick<QueueStatus, 'name' | 'topic'>[],
     hosts: readonly string[] = [defaultHost],
   ): Steps<readonly PolicyChange[]> {
-    const [old, fresh] = [this.#before.rules, this.#after.rules];
+    const old = this.#before.rules;
+    const fresh = this.#after.rules;
     const cost = destinationCost + old.length + 2 * fresh.length;
     const kept = new Set(hosts);
     const [oldTexts, freshTexts] = [old, fresh].map((rules) => new Set(rules.map((rule) => JSON.stringify(rule))));
@@ -89,7 +90,8 @@ export class PolicyChanges {
   }
 
   #examine(probe: Probe, keptHosts: ReadonlySet<string>): Group {
-    const [old, fresh] = [this.#before.ruleOf(probe.name), this.#after.ruleOf(probe.name)];
+    const old = this.#before.ruleOf(probe.name);
+    const fresh = this.#after.ruleOf(probe.name);
     if (keptHosts.has(hostOf(probe.name))) this.#sideEffects.examine(probe, old, fresh);
     const byEntry = this.#groups.get(old) ?? new Map<Rule, Group>();
     this.#groups.set(old, byEntry);

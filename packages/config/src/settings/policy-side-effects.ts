@@ -22,7 +22,7 @@ interface AddedEntry {
 
 /**
  * Finds the keys that destinations lose because another entry applies to them, and the destinations that a new entry
- * does not reach. The edit of a key within its entry is no side effect.
+ * does not reach. The edit of a key within its entry is not a side effect.
  */
 export class PolicySideEffects {
   readonly #added = new Map<DestinationRule, AddedEntry>();
