@@ -212,8 +212,9 @@ t.test('the removal of a host takes back the messages that are bound to its link
 
 t.test('without force, a host is removed only if none of its late messages is confirmed', async (t) => {
   const outcomes = new Set<boolean>();
-  for (const queue of [1, 62, 98]) {
-    const removal = { ...edit('remove', 'virtualHosts', 'shop', {}, { force: false }), queue };
+  // The number `queue` of the step decides when the late messages come.
+  for (const [node, queue] of [0, 1, 2].flatMap((one) => [1, 62, 98].map((delay) => [one, delay] as const))) {
+    const removal = { ...edit('remove', 'virtualHosts', 'shop', {}, { force: false }), node, queue };
     const { said } = await play(t, { nodes: 3, virtualHosts: [shop], clients: {}, steps: [removal] });
     outcomes.add(/< 409 virtual host shop has/.test(said));
   }
