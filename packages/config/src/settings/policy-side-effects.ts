@@ -35,15 +35,14 @@ export class PolicySideEffects {
     after: readonly DestinationRule[],
     written: readonly SettingsEntry[],
   ) {
-    const [oldIds, freshIds] = [before, after].map((rules) => new Set(rules.map(idOfEntry)));
+    const oldIds = new Set(before.map(idOfEntry));
+    const freshIds = new Set(after.map(idOfEntry));
     for (const [place, rule] of after.entries()) {
-      if (oldIds!.has(idOfEntry(rule))) continue;
+      if (oldIds.has(idOfEntry(rule))) continue;
       const pattern = parsePolicyPattern(rule.match, rule.glob === true)!;
       this.#added.set(rule, { covers: (name) => pattern.covers(name), written: written[place] ?? {} });
     }
-    this.#removedCollectors = before.filter(
-      (rule) => (rule.topics ?? []).length > 0 && !freshIds!.has(idOfEntry(rule)),
-    );
+    this.#removedCollectors = before.filter((rule) => (rule.topics ?? []).length > 0 && !freshIds.has(idOfEntry(rule)));
   }
 
   /** `old`, `fresh`: the entries that apply to the probe before and after the change. */

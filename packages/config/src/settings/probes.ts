@@ -41,7 +41,8 @@ export function* findProbes(
   after: readonly PatternEntry[],
   hosts: readonly string[],
 ): Steps<readonly Probe[]> {
-  const [old, fresh] = [before, after].map((entries) => new ByHost(entries, (ofHost) => ofHost));
+  const old = new ByHost(before, (ofHost) => ofHost);
+  const fresh = new ByHost(after, (ofHost) => ofHost);
   const probes = new Map<string, Probe>();
   let overlaps = 0;
   for (const host of hosts) {
@@ -49,7 +50,7 @@ export function* findProbes(
       const label = inHost(host, pattern);
       probes.set(label, { label, name: inHost(host, sampleOf(pattern, isGlob)) });
     };
-    const { changed, all } = yield* compareLists(old!.of(host), fresh!.of(host));
+    const { changed, all } = yield* compareLists(old.of(host), fresh.of(host));
     for (const { match, glob } of changed) add(match, glob);
     for (const entry of changed.filter(isWide)) {
       for (const other of overlaps < overlapsMax ? all : []) {
@@ -77,7 +78,8 @@ function* compareLists(
   before: readonly PatternEntry[],
   after: readonly PatternEntry[],
 ): Steps<Record<'changed' | 'all', readonly Pattern[]>> {
-  const [old, fresh] = [yield* indexByText(before), yield* indexByText(after)];
+  const old = yield* indexByText(before);
+  const fresh = yield* indexByText(after);
   const oldOrder = [...old.keys()].filter((text) => fresh.has(text));
   const freshOrder = [...fresh.keys()].filter((text) => old.has(text));
   const unchanged = new Set(oldOrder.filter((text, place) => freshOrder[place] === text));
