@@ -55,7 +55,7 @@ export class SimulatedBranch implements Branch {
   }
 
   #dialLater(): void {
-    if (this.#branch.isServed) this.#failedAttempts = 0;
+    if (this.#branch.getsDeliveries) this.#failedAttempts = 0;
     const limitMs = Math.min(reconnectMs.first * 2 ** this.#failedAttempts++, reconnectMs.max);
     setTimeout(() => this.#dial(), limitMs * (0.5 + Math.random() / 2)).unref();
   }

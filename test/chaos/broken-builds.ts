@@ -60,7 +60,7 @@ export const brokenBuilds: Readonly<Record<BrokenBuildName, BrokenBuild>> = {
       // Otherwise the successor marks everything that the old master can have dispatched.
       {
         file: 'core/build/src/master/dispatch/queue-dispatch.js',
-        from: 'awaited.hasMark(this.queue.name)',
+        from: 'awaited.hasRegistration(this.queue.name)',
         to: 'false',
       },
     ],

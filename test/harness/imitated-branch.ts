@@ -37,7 +37,7 @@ export class ImitatedBranch {
   /** The bytes of announcements and credit that the hub has sent. */
   demandBytes = 0;
   /** The hub has begun to send messages on the present connection. */
-  isServed = false;
+  getsDeliveries = false;
   readonly #options: ImitatedBranchOptions;
   /** The frames of the announcement. They are built once, so that a fail-over costs this process almost nothing. */
   readonly #parts: readonly string[];
@@ -52,7 +52,7 @@ export class ImitatedBranch {
 
   /** Logs in over a new connection. Returns the function that takes the connection's bytes. */
   connect(wire: BranchWire): (chunk: Uint8Array) => void {
-    this.isServed = false;
+    this.getsDeliveries = false;
     const parser = new FrameParser(limits);
     parser.version = '1.2';
     wire.write('CONNECT\naccept-version:1.2\nhost:/\nheart-beat:5000,5000\nlockstep-link:hub\n\n\0');
@@ -93,7 +93,7 @@ export class ImitatedBranch {
       this.demandBytes += json.length;
       return;
     }
-    this.isServed = type === 'begin';
+    this.getsDeliveries = type === 'begin';
     if (series.opened !== this.#series?.opened) this.#received = 0;
     this.#series = series;
     const progress = { id: series, received: this.#received, ended: type === 'end', refused: [] };

@@ -1,5 +1,5 @@
 /*
- * Marks, delivery bounds, leases and attachment for one queue (ADR 0058). docs/internals/models.md says what the model
+ * Marks, dispatch ranges, leases and attachment for one queue (ADR 0058). docs/internals/models.md says what the model
  * leaves out.
  *
  * Three nodes have one consumer each, with a prefetch of one. The queue has the messages 0 to MESSAGES - 1, and a set of
@@ -25,7 +25,7 @@
 /* The committed state. */
 byte stored = MESSAGES - 1; /* The messages before this one have been sent. */
 byte live = below(MESSAGES - 1);
-byte boundStart;
+byte rangeStart;
 byte suspectBelow;
 byte marks = bit(0) | bit(1);
 byte expired; /* The nodes whose leases have ended since they last attached. */
@@ -57,7 +57,7 @@ hidden byte bound, counted, i, ready;
 inline computeBound() {
   bound = MESSAGES;
   counted = 0;
-  for (i : boundStart .. MESSAGES - 1) {
+  for (i : rangeStart .. MESSAGES - 1) {
     if
     :: has(live, i) && counted == BOUNDED -> bound = min(bound, i)
     :: has(live, i) && counted < BOUNDED -> counted++
@@ -247,10 +247,10 @@ active proctype Log() {
          acknowledged[i] = acknowledged[i] & ~settling
        }
        settling = 0;
-       boundStart = (live == 0 -> 0 : boundStart)
+       rangeStart = (live == 0 -> 0 : rangeStart)
      }
 
   /* An entry moves the start of the bound. */
-  :: d_step { live != 0 && boundStart + 1 < stored -> boundStart++ }
+  :: d_step { live != 0 && rangeStart + 1 < stored -> rangeStart++ }
   od
 }

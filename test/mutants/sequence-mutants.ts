@@ -74,7 +74,7 @@ export const sequenceMutants: readonly Mutant[] = [
   },
   {
     name: 'a queue starts before all nodes that may hold its messages have attached',
-    edits: [{ file: queueDispatch, from: 'awaited.hasMark(this.queue.name)', to: 'false' }],
+    edits: [{ file: queueDispatch, from: 'awaited.hasRegistration(this.queue.name)', to: 'false' }],
   },
   {
     name: 'a lease is ignored',

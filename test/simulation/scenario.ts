@@ -13,8 +13,8 @@ export interface Sizes {
   readonly tailBytesMax: number;
   /** The pause between two runs of the scrubber. */
   readonly scrubPauseMs: number;
-  /** The size of the queues' delivery bounds. Default: that of the product. */
-  readonly boundedMessages?: number;
+  /** The size of the queues' dispatch ranges. Default: that of the product. */
+  readonly rangeMessages?: number;
 }
 
 /** Timeouts for unreachable nodes. */
@@ -74,7 +74,7 @@ function drawSizes(random: SimRandom, isScrubbing: boolean): Sizes {
     inflightAppendsMax: random.pick([1, 4, 64]),
     tailBytesMax: random.pick([0, 8 * 1024, 1024 * 1024]),
     scrubPauseMs: isScrubbing ? 500 : 600_000,
-    boundedMessages: random.pick([4, 32, 4096]),
+    rangeMessages: random.pick([4, 32, 4096]),
   };
 }
 

@@ -371,7 +371,7 @@ export function nodeOptions(
   disk: Disk,
   log: Logger,
   alone: boolean,
-  { sizes: { segmentBytes, snapshotBytes, boundedMessages, ...logSettings }, patience, load: { features } }: Scenario,
+  { sizes: { segmentBytes, snapshotBytes, rangeMessages, ...logSettings }, patience, load: { features } }: Scenario,
 ): BrokerNodeOptions {
   return {
     broker: 'sim' as BrokerId,
@@ -407,7 +407,7 @@ export function nodeOptions(
       cacheBytes: 1024 * 1024,
     },
     logSettings,
-    boundedMessages,
+    rangeMessages,
     limits: {
       headerBytes: 64 * 1024,
       headers: 100,

@@ -51,7 +51,7 @@ class Branch {
 async function connect(some: readonly Branch[]): Promise<void> {
   const connections = await stage.dial(stage.master, some.length);
   for (const [i, branch] of some.entries()) branch.start(connections[i]!);
-  await stage.until('the links', () => some.every(({ imitation }) => imitation.isServed));
+  await stage.until('the links', () => some.every(({ imitation }) => imitation.getsDeliveries));
   await stage.pass(500);
 }
 

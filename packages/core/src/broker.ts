@@ -191,7 +191,7 @@ export class Broker {
     completed: (epoch, number, accepted, parts, key) =>
       this.edge.completeNumber(epoch, number, accepted, parts, this.#effects, key),
     refused: (epoch, _number, through, refusal) => this.edge.refuseNumbers(epoch, through, refusal, this.#effects),
-    marked: (epoch, queues) => this.#master?.handleMarked(epoch, queues),
+    registered: (epoch, queues) => this.#master?.handleRegistered(epoch, queues),
     leaseExpired: (epoch) => {
       this.#master?.handleLeaseExpiry(epoch);
       this.edge.handleLeaseExpiry(epoch, this.#effects);

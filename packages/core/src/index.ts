@@ -77,7 +77,7 @@ export {
   streamLossCommand,
 } from './model/commands/streams.ts';
 export type { RetentionRule } from './model/retention-rules.ts';
-export { retainShare, streamShare } from './master/limits/bounds.ts';
+export { retainShare, streamShare } from './master/limits/quotas.ts';
 export { deadLetterErrorBytesMax, joinDeadLetterReason, splitDeadLetterReason } from './model/dead-letter-reason.ts';
 export { featureLevels } from './model/features.ts';
 export type { Feature } from './model/features.ts';
@@ -211,7 +211,7 @@ export type { PropertySource } from './model/selector/values.ts';
 export { countLeft, destroyingReasons, leaveReasons } from './model/queue-account.ts';
 export { emptyAccount } from './state/queues/queue-accounts.ts';
 export type { Imbalance, LeaveReason, QueueAccount } from './model/queue-account.ts';
-export type { ReachedBound } from './master/limits/reached-bounds.ts';
+export type { ReachedQuota } from './master/limits/reached-quotas.ts';
 export { forecastLosses } from './loss-forecast.ts';
 export type { LossForecast, QueueLoss } from './loss-forecast.ts';
 export type { LinkDropCause, TopicDropCause, TopicDropListener } from './model/topic-drops.ts';

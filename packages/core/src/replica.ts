@@ -315,7 +315,7 @@ export class Replica {
   /** Nodes whose clients have temporary queues or may hold messages. */
   get nodesWithClients(): readonly string[] {
     const sequences = [...this.#state.sequences.values()];
-    return sequences.flatMap(({ node, marks, owners }) => (marks.size + owners.size > 0 ? [node] : []));
+    return sequences.flatMap(({ node, registrations, owners }) => (registrations.size + owners.size > 0 ? [node] : []));
   }
 
   /** See `ScheduleName.digest`; null: the destination has no schedule of that name. */

@@ -143,7 +143,7 @@ t.test('a snapshot has the keys of its own moment, also after chunks were merged
   for (const chunk of snapshot) restore.write(chunk);
   restore.finish([]);
   t.equal(other.replica.digest(), digest);
-  t.match(other.replica.state.queues.get(q)!.keys, { messages: 301, outdatedBytes: 3 });
+  t.match(other.replica.state.queues.get(q)!.keys, { messages: 301, supersededBytes: 3 });
   checkState(other.replica.state);
 });
 

@@ -24,7 +24,7 @@ export interface ClientContext {
 }
 
 /** The fields of a `delivered` event that a MESSAGE frame gives. */
-export function marksOf({ headers }: RawFrame, { has }: Dialect): { isMarked: boolean; position?: number } {
+export function registrationsOf({ headers }: RawFrame, { has }: Dialect): { isMarked: boolean; position?: number } {
   const isMarked = headers['redelivered'] === 'true';
   const position = Number(headers['message-id']);
   return has.has('positions') && Number.isFinite(position) ? { isMarked, position } : { isMarked };

@@ -1,7 +1,7 @@
 import { until } from '../../harness/index.ts';
 import type { RawFrame } from '../../harness/index.ts';
 import { idOfCopy } from '../../history/history.ts';
-import { Connection, marksOf } from './connection.ts';
+import { Connection, registrationsOf } from './connection.ts';
 import type { ClientContext } from './connection.ts';
 import { idOf, probePrefix } from './message-body.ts';
 
@@ -155,7 +155,7 @@ export class Consumer {
     }
     const [id, consumer] = [getsCopies ? idOfCopy(name, body) : body, this.#consumer];
     const { channel } = this.#sources[Number(headers['subscription'])]!;
-    history.add({ type: 'delivered', id, channel, consumer, ...marksOf(frame, dialect) });
+    history.add({ type: 'delivered', id, channel, consumer, ...registrationsOf(frame, dialect) });
     this.#deliveries++;
     if (ack === 'auto') for (const type of ['acknowledged', 'settled'] as const) history.add({ type, id, consumer });
     else if (this.#held.push({ id, ack: headers['ack']! }) > this.#keeps) this.#acknowledge();

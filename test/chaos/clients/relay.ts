@@ -1,4 +1,4 @@
-import { Connection, marksOf } from './connection.ts';
+import { Connection, registrationsOf } from './connection.ts';
 import type { ClientContext } from './connection.ts';
 import { idOf } from './message-body.ts';
 
@@ -44,7 +44,7 @@ export class Relay {
           return;
         }
         const id = idOf(body);
-        history.add({ type: 'delivered', id, channel: 'relay', consumer, ...marksOf(frame, dialect) });
+        history.add({ type: 'delivered', id, channel: 'relay', consumer, ...registrationsOf(frame, dialect) });
         const message = { id, ack: headers['ack']!, consumer };
         if (this.#transactions % abortEvery === 0) this.#process(message, 'ABORT');
         this.#process(message, 'COMMIT');

@@ -80,10 +80,10 @@ t.test('a node that is short of memory refuses new clients, but has places for w
   const { site, master, connect, say, fill, alarms } = await start();
   await say(await connect(master), send());
   fill(0.85);
-  const isServed = ({ frames }: SiteClient): boolean => frames.at(-1)?.command === 'CONNECTED';
+  const getsDeliveries = ({ frames }: SiteClient): boolean => frames.at(-1)?.command === 'CONNECTED';
   const clients: SiteClient[] = [];
   while (clients.length < 66) clients.push(await connect());
-  t.equal(clients.filter(isServed).length, 64);
+  t.equal(clients.filter(getsDeliveries).length, 64);
   t.equal(await say(clients[0]!, subscribe('/topic/t')), 'ERROR');
   t.match(clients[0]!.frames.at(-1)!.headers['message'], /this node is short of memory/);
   await site.pass(10_000);
@@ -91,7 +91,7 @@ t.test('a node that is short of memory refuses new clients, but has places for w
   t.match(await alarms(), /memory has room for 64 connections/);
   t.match(await alarms(), /new connections and subscriptions are refused/);
   fill(0.5);
-  t.ok(isServed(await connect()));
+  t.ok(getsDeliveries(await connect()));
 });
 
 t.test('producers go on when their waiting has freed nothing, and the alarm says what it cannot explain', async (t) => {

@@ -84,7 +84,7 @@ function readQueues({ broker: { replica, status } }: BrokerNode): Queues {
     limits: stream ? { retain: stream.retain, retainForMs: stream.retainForMs, retainBytes: stream.retainBytes } : null,
     consumers,
     paused,
-    outdated: (account?.left.outdated ?? 0) + (replica.state.queues.get(name)?.keys?.outdated.size ?? 0),
+    outdated: (account?.left.outdated ?? 0) + (replica.state.queues.get(name)?.keys?.superseded.size ?? 0),
   });
   return new Map(status.queueStatuses([...names]).map((queue) => [queue.name, stateOf(queue)]));
 }

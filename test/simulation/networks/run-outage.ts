@@ -317,7 +317,7 @@ class OutageRun {
   #findAlarmCause(): string | null {
     for (const { broker } of this.#sites) {
       const { services, broker: core } = broker.master!;
-      const found = [...services.backlogs.local, ...services.links.refusals, ...core.master!.admission.reachedBounds];
+      const found = [...services.backlogs.local, ...services.links.refusals, ...core.master!.admission.reachedQuotas];
       if (found.length > 0) return `${broker.id} still reports ${JSON.stringify(found)}`;
     }
     return null;

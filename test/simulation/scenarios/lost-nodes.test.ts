@@ -12,7 +12,7 @@ import { SteadyWorker } from './steady-worker.ts';
 
 t.setTimeout(1_800_000);
 
-const boundedMessages = 32;
+const rangeMessages = 32;
 const leaseMs = 10_000;
 const jobs = 400;
 /** From the election of the new master to its second check for silent nodes, and a job's time. */
@@ -20,7 +20,7 @@ const waitMsMax = 600;
 
 const withLease = (options: BrokerNodeOptions): BrokerNodeOptions => ({
   ...options,
-  boundedMessages,
+  rangeMessages,
   cluster: { ...options.cluster, leaseMs },
 });
 
@@ -75,7 +75,7 @@ for (const [i, [name, fault]] of Object.entries(faults).entries()) {
       const seed = 4 * round + i;
       const { pauseMs, prefetch, marked, unmarked, received } = await play(seed, fault);
       t.ok(pauseMs <= waitMsMax, `seed ${seed}: the workers wait ${Math.round(pauseMs)} ms after the election`);
-      t.ok(marked <= 3 * prefetch + boundedMessages, `seed ${seed}: ${marked} messages are marked`);
+      t.ok(marked <= 3 * prefetch + rangeMessages, `seed ${seed}: ${marked} messages are marked`);
       t.equal(new Set(unmarked).size, unmarked.length, 'no message comes twice without a mark');
       t.equal(received, jobs);
     }

@@ -264,9 +264,9 @@ export class AdminAuthenticator {
    * because an event stream would otherwise stay open.
    */
   #accessWithoutLogin(): Access {
-    const isServed = (request: RequestKind): boolean => this.#decide(request) === 'anybody';
-    if (isServed('watch')) return new SessionAccess(fullAccess, () => isServed('watch'));
-    return new SessionAccess(noDestinations, () => isServed('alarms') && !isServed('local'));
+    const getsDeliveries = (request: RequestKind): boolean => this.#decide(request) === 'anybody';
+    if (getsDeliveries('watch')) return new SessionAccess(fullAccess, () => getsDeliveries('watch'));
+    return new SessionAccess(noDestinations, () => getsDeliveries('alarms') && !getsDeliveries('local'));
   }
 
   #findToken(cookies: string | undefined): string | null {

@@ -2,9 +2,9 @@ import { isStreamByPolicy } from '../model/stream-rules.ts';
 import { Advisories } from './topics/advisories.ts';
 import { Attachments } from './nodes/attachments.ts';
 import { AwaitedNodes } from './nodes/awaited-nodes.ts';
-import { BoundKeeper } from './dispatch/bound-keeper.ts';
+import { DispatchRanges } from './dispatch/dispatch-ranges.ts';
 import { DeclarationChanges } from './declarations/declaration-changes.ts';
-import { ConsumerMarks } from './nodes/consumer-marks.ts';
+import { NodeRegistrations } from './nodes/node-registrations.ts';
 import { Dispatcher } from './dispatch/dispatcher.ts';
 import { EarlyPublications } from '../upgrade/early-publications.ts';
 import { LeaseExpiry } from './nodes/lease-expiry.ts';
@@ -28,10 +28,10 @@ export interface MasterContext extends MasterPorts {
   readonly distribution: TopicDistribution;
   readonly advisories: Advisories;
   readonly dispatcher: Dispatcher;
-  readonly bounds: BoundKeeper;
+  readonly ranges: DispatchRanges;
   readonly writer: SettlementWriter;
   readonly settlements: MasterSettlements;
-  readonly marks: ConsumerMarks;
+  readonly registrations: NodeRegistrations;
   readonly attachments: Attachments;
   readonly leaseExpiry: LeaseExpiry;
   readonly changes: DeclarationChanges;
@@ -48,21 +48,21 @@ export function createMasterContext(ports: MasterPorts, expired: ExpiredCounts):
   const distribution = new TopicDistribution(ports, topicDispatcher);
   const advisories = new Advisories(ports, topicDispatcher, starts);
   const awaited = new AwaitedNodes(ports);
-  const bounds = new BoundKeeper(ports, () => awaited.isEmpty && !attachments.hasWork && !marks.hasWork);
+  const ranges = new DispatchRanges(ports, () => awaited.isEmpty && !attachments.hasWork && !registrations.hasWork);
   const dispatcher: Dispatcher = new Dispatcher(state, {
     ...options,
     now,
     timers,
     advisories,
     awaited,
-    bounds,
+    ranges,
     isStreamByPolicy: (queue) => isStreamByPolicy(options, queue),
     onAckTimeout: (consumer) => settlements.returnOverdue(consumer),
   });
   const writer = new SettlementWriter(ports);
   const settlements = new MasterSettlements(ports, dispatcher, writer);
-  const marks: ConsumerMarks = new ConsumerMarks(ports);
-  const attachments: Attachments = new Attachments(ports, awaited, dispatcher, marks);
+  const registrations: NodeRegistrations = new NodeRegistrations(ports);
+  const attachments: Attachments = new Attachments(ports, awaited, dispatcher, registrations);
   const changes = new DeclarationChanges(ports, settlements);
   const collectors = new TopicCollectors(ports, changes);
   const streams = new StreamDeclarations(ports, changes);
@@ -74,10 +74,10 @@ export function createMasterContext(ports: MasterPorts, expired: ExpiredCounts):
     distribution,
     advisories,
     dispatcher,
-    bounds,
+    ranges,
     writer,
     settlements,
-    marks,
+    registrations,
     attachments,
     changes,
     collectors,

@@ -26,7 +26,7 @@ import { Timekeeping } from './time/timekeeping.ts';
 import type { ProposalAcceptance } from './nodes/sequence-proposals.ts';
 import { AliasForwarder } from './queues/alias-forwarder.ts';
 import { AccountStart } from './queues/account-start.ts';
-import { OutdatedMessages } from './queues/outdated-messages.ts';
+import { SupersededMessages } from './queues/superseded-messages.ts';
 
 /** What a mastership gets from its broker. */
 export interface MastershipOptions extends Pick<MasterContext, 'state' | 'options' | 'names' | 'timers' | 'expired'> {
@@ -44,7 +44,7 @@ const noMessages: ReadonlyMap<string, readonly MasterMessage[]> = new Map();
  */
 export class Mastership {
   readonly proposer: Proposer;
-  readonly admission: Pick<CostAdmission, 'heapRatio' | 'fullnessOf' | 'boundFor' | 'reachedBounds' | 'diskRefusal'>;
+  readonly admission: Pick<CostAdmission, 'heapRatio' | 'fullnessOf' | 'quotaFor' | 'reachedQuotas' | 'diskRefusal'>;
   readonly dispatcher: Dispatcher;
   readonly timekeeping: Timekeeping;
   readonly idle: Pick<IdleBindingExpiry, 'deletionTimeMs' | 'passes'>;
@@ -55,7 +55,7 @@ export class Mastership {
   readonly #queueAdmin: QueueAdmin;
   readonly #copier: RecordCopier;
   readonly #overflow: QueueOverflow;
-  readonly #outdated: OutdatedMessages;
+  readonly #superseded: SupersededMessages;
   readonly #trimmer: StreamTrimmer;
   readonly #aliases: AliasForwarder;
   readonly #handler: NodeMessageHandler;
@@ -86,7 +86,7 @@ export class Mastership {
     const connections = new EdgeConnections();
     const ports = { state, options, names, timers, proposer, limits, connections, turns, now: options.wallMs };
     const context = createMasterContext(ports, expired);
-    const { dispatcher, router, attachments, leaseExpiry, collectors, changes, marks } = context;
+    const { dispatcher, router, attachments, leaseExpiry, collectors, changes, registrations } = context;
     const timekeeping = new Timekeeping(context, gap);
     this.proposer = proposer;
     this.dispatcher = dispatcher;
@@ -102,7 +102,7 @@ export class Mastership {
     );
     this.#copier = context.copier;
     this.#overflow = new QueueOverflow(context);
-    this.#outdated = new OutdatedMessages(context);
+    this.#superseded = new SupersededMessages(context);
     this.#trimmer = new StreamTrimmer(context);
     this.#checkedPosition = state.applied;
     const { receiver, declared, consumers, clientIds } = this.#handler;
@@ -118,7 +118,7 @@ export class Mastership {
       [
         [new AccountStart(context), leaseExpiry, attachments, this.#copier, this.#waitingNodes],
         [collectors, context.streams, receiver, this.#trimmer, changes, declared, consumers],
-        [idle.passes, this.idleQueues.passes, clientIds, marks, context.bounds, this.#outdated],
+        [idle.passes, this.idleQueues.passes, clientIds, registrations, context.ranges, this.#superseded],
         [timekeeping, timekeeping.expiry.passes, timekeeping.schedules, this.#aliases],
       ].flat(),
     );
@@ -133,7 +133,7 @@ export class Mastership {
     this.#links?.close();
     this.#context.dispatcher.close();
     this.#overflow.close();
-    this.#outdated.close();
+    this.#superseded.close();
     this.#trimmer.close();
     this.#context.collectors.close();
     this.#aliases.close();
@@ -262,11 +262,11 @@ export class Mastership {
     return true;
   }
 
-  /** Handles marks that the log has applied for the node whose proposal sequence has this epoch. */
-  handleMarked(epoch: number, queues: readonly string[]): void {
+  /** Handles registrations that the log has applied for the node whose proposal sequence has this epoch. */
+  handleRegistered(epoch: number, queues: readonly string[]): void {
     const attachedNode = this.#context.attachments.findNode(epoch);
     if (attachedNode === undefined) return;
-    for (const queue of queues) this.#context.attachments.handleMarked(attachedNode, queue);
+    for (const queue of queues) this.#context.attachments.handleRegistered(attachedNode, queue);
   }
 
   /**
@@ -289,7 +289,7 @@ export class Mastership {
    * majority of the nodes has answered this master recently.
    */
   flush(mayDispatch: boolean): void {
-    const { starts, turns, dispatcher, bounds, now } = this.#context;
+    const { starts, turns, dispatcher, ranges, now } = this.#context;
     if (starts.startPosition === null && !this.#proposeStart()) return;
     turns.run(mayDispatch);
     if (!mayDispatch) return;
@@ -297,7 +297,7 @@ export class Mastership {
     if (dispatcher.hasWork) {
       dispatcher.noteTime(now());
       dispatcher.dispatch();
-      if (bounds.hasRequests) bounds.flush();
+      if (ranges.hasRequests) ranges.flush();
       this.timekeeping.schedules.runDueSchedules();
     }
     this.#links?.afterDispatch();
@@ -378,9 +378,9 @@ export class Mastership {
 
   /** Returns false if the log does not accept commands at present. */
   #proposeStart(): boolean {
-    const { starts, attachments, bounds, now } = this.#context;
+    const { starts, attachments, ranges, now } = this.#context;
     if (starts.propose(now()) === null) return false;
-    if (attachments.awaited.mayLackAcknowledgements) bounds.coverAllMessages();
+    if (attachments.awaited.mayLackAcknowledgements) ranges.coverAllMessages();
     return true;
   }
 }

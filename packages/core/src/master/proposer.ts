@@ -24,10 +24,10 @@ export class Proposer {
   /** Clients may have the RECEIPTs of messages up to this position before they are applied: see `EdgeSession.answerAccepted`. */
   answeredThrough = 0;
   /**
-   * The position of the last entry that removes outdated messages. The clients that have replaced these messages
+   * The position of the last entry that removes superseded messages. The clients that have replaced these messages
    * consider them gone already, so queries wait for this entry (`QueueAdmin.answeredThrough`).
    */
-  outdatedThrough = 0;
+  supersededThrough = 0;
   /** Each proposal with the position of its last command, oldest first. */
   readonly #inFlight = new Fifo<{ readonly position: number; readonly bytes: number }>();
   #bytes = 0;

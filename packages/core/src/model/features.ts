@@ -113,10 +113,10 @@ export const featureLevels = {
   /** A message can return with a delay, and without a counted delivery. */
   postponements: 8,
 
-  /** Masters deliver only within the delivery bounds of the queues, and the end of a lease marks only what a node may hold. */
-  deliveryBounds: 9,
-  /** The master has the replicas forget outdated duplicate ids. */
-  outdatedIds: 9,
+  /** Masters deliver only within the dispatch ranges of the queues, and the end of a lease marks only what a node may hold. */
+  dispatchRanges: 9,
+  /** The master has the replicas forget aged duplicate ids. */
+  agedIds: 9,
   /** The duplicate id of a SEND that removes a key is remembered even if no message has the key. */
   removalIds: 9,
 } as const;

@@ -2,7 +2,7 @@
 
 /**
  * The log stores an action by its index. `remove` stores no message. `outdated` is only for imports: the message was
- * outdated when it was exported.
+ * superseded when it was exported.
  */
 export const keyActions = ['keep', 'replace', 'remove', 'outdated'] as const;
 
@@ -26,7 +26,7 @@ export interface MessageKey extends KeyNames {
 /** The key of a message in a queue. */
 export interface StoredKey extends KeyNames {
   /** The message was replaced or removed, and stays only until nobody holds it. */
-  readonly isOutdated: boolean;
+  readonly isSuperseded: boolean;
 }
 
 /** The answer to a request with a key. */

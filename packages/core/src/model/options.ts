@@ -109,8 +109,8 @@ export interface BrokerOptions {
   readonly heapBytesMax: number;
   /** The unsettled messages of queues at which the windows of one node's consumers freeze: see `DeliveryCap`. */
   readonly deliveriesMax: number;
-  /** The `DeliveryBound.messages` with which a master enables the bounds; at least 2. Simulations use small ones. */
-  readonly boundedMessages: number;
+  /** The `DispatchRange.messages` with which a master enables the bounds; at least 2. Simulations use small ones. */
+  readonly rangeMessages: number;
   /** False: a power failure can undo committed entries of this node's log. */
   readonly syncsEveryWrite: boolean;
   /** How full this node's memory is: see `memorySteps`. */
@@ -186,7 +186,7 @@ export const defaultBrokerOptions: BrokerOptions = {
   indexBytesMax: 1024 * 1024 * 1024,
   heapBytesMax: Infinity,
   deliveriesMax: Infinity,
-  boundedMessages: 4096,
+  rangeMessages: 4096,
   syncsEveryWrite: true,
   memoryShare: () => 0,
   diskRoom: () => unknownDiskRoom,

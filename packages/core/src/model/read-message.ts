@@ -125,10 +125,10 @@ class StoredMessage implements Message {
 
 /**
  * The record has the key with which the message was sent. Only the state knows whether the message has since lost the
- * key or become outdated.
+ * key or become superseded.
  */
 function withStoredKey(attributes: MessageAttributes, stored: StoredKey | undefined): MessageAttributes {
-  if (stored?.isOutdated === false) return attributes;
+  if (stored?.isSuperseded === false) return attributes;
   const { key, ...others } = attributes;
   return stored === undefined ? others : { ...others, key: { ...key!, action: 'outdated' } };
 }

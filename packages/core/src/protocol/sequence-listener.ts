@@ -20,9 +20,9 @@ export interface SequenceListener {
   /** The commands `number` to `through` of that open sequence are complete and had no effect. */
   refused(epoch: number, number: number, through: number, refusal: Refusal): void;
   /** The sequence's node may hold messages of these queues, or (`on` false) no longer does. */
-  marked(epoch: number, queues: readonly string[], on: boolean): void;
+  registered(epoch: number, queues: readonly string[], on: boolean): void;
   /**
-   * The node's lease expired: its messages may go to other consumers, and its marks are removed. The sequence stays open
+   * The node's lease expired: its messages may go to other consumers, and its registrations are removed. The sequence stays open
    * unless `opened` follows.
    */
   leaseExpired(epoch: number): void;

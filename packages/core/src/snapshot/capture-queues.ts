@@ -14,7 +14,7 @@ export interface CapturedQueue {
   readonly name: string;
   readonly hash: number;
   readonly suspectBelow: number;
-  readonly boundStart: number;
+  readonly rangeStart: number;
   readonly paused: boolean;
   /** In the order in which they are written. */
   readonly lists: readonly CapturedList[];
@@ -27,9 +27,9 @@ export interface CapturedQueue {
  */
 type Content = MessageChunk | readonly CapturedList[] | null;
 
-type QueueFlags = Pick<Queue, 'suspectBelow' | 'boundStart' | 'paused'>;
+type QueueFlags = Pick<Queue, 'suspectBelow' | 'rangeStart' | 'paused'>;
 
-const usualFlags: QueueFlags = { suspectBelow: 0, boundStart: 0, paused: false };
+const usualFlags: QueueFlags = { suspectBelow: 0, rangeStart: 0, paused: false };
 const noMessages: readonly CapturedList[] = [{ priority: defaultPriority, chunks: [] }];
 /** Approximate number of queues per bin. */
 const queuesPerBin = 32;
@@ -57,9 +57,9 @@ export class QueueCapture {
     this.#store = store;
     this.#queues = [...store.queues.values()];
     this.#queues.forEach((queue) => {
-      const { suspectBelow, boundStart, paused } = queue;
-      if (suspectBelow !== 0 || boundStart !== 0 || paused)
-        this.#flags.set(queue, { suspectBelow, boundStart, paused });
+      const { suspectBelow, rangeStart, paused } = queue;
+      if (suspectBelow !== 0 || rangeStart !== 0 || paused)
+        this.#flags.set(queue, { suspectBelow, rangeStart, paused });
     });
     this.#bins = Array.from({ length: Math.ceil(this.#queues.length / queuesPerBin) }, () => []);
     store.beginSnapshotEpoch(this);
@@ -100,9 +100,9 @@ export class QueueCapture {
 
   #captured(index: number): CapturedQueue {
     const [queue, content = null] = [this.#queues[index]!, this.#contents[index]];
-    const { suspectBelow, boundStart, paused } = this.#flags.get(queue) ?? usualFlags;
+    const { suspectBelow, rangeStart, paused } = this.#flags.get(queue) ?? usualFlags;
     const lists = content instanceof MessageChunk ? [{ priority: defaultPriority, chunks: [content] }] : content;
-    return { name: queue.name, hash: queue.hash, suspectBelow, boundStart, paused, lists: lists ?? noMessages };
+    return { name: queue.name, hash: queue.hash, suspectBelow, rangeStart, paused, lists: lists ?? noMessages };
   }
 }
 

@@ -35,7 +35,7 @@ export interface CapturedState {
   readonly hostRemovals: readonly (readonly [host: string, position: number])[];
   readonly scheduleNames: readonly NamedSchedule[];
   readonly doubtfulKeysBelow: number;
-  readonly boundedMessages: number;
+  readonly rangeMessages: number;
   readonly parts: readonly TransactionPart[];
   /** In no particular order. */
   readonly sequences: readonly ProposalSequenceView[];
@@ -71,7 +71,7 @@ export function captureState(state: ReplicatedState): CapturedState {
     hostRemovals: [...state.hostRemovals],
     scheduleNames: [...state.messages.scheduleNames.all()],
     doubtfulKeysBelow: state.messages.keys.doubtfulBelow,
-    boundedMessages: state.messages.deliveryBound.messages,
+    rangeMessages: state.messages.dispatchRange.messages,
     parts: parts.slice(),
     sequences,
     queues: new QueueCapture(state.messages),
@@ -79,7 +79,13 @@ export function captureState(state: ReplicatedState): CapturedState {
 }
 
 function copyOf(sequence: ProposalSequenceView): ProposalSequenceView {
-  const { node, epoch, run, number, published, leaseExpiredAt, acceptsGap, parts, marks, refused, owners } = sequence;
-  const copies = { parts: parts.slice(), marks: new Set(marks), refused: new Map(refused), owners: new Set(owners) };
+  const { node, epoch, run, number, published, leaseExpiredAt, acceptsGap, parts, registrations, refused, owners } =
+    sequence;
+  const copies = {
+    parts: parts.slice(),
+    registrations: new Set(registrations),
+    refused: new Map(refused),
+    owners: new Set(owners),
+  };
   return { node, epoch, run, number, published, leaseExpiredAt, acceptsGap, ...copies };
 }

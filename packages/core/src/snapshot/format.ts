@@ -3,7 +3,7 @@ export const stateSnapshotVersion = 7;
 
 /**
  * A snapshot is a series of length-prefixed sections; a chunk may end anywhere in them. The first byte of a section is
- * its type. The order is: head, parts of the open transaction, each sequence with its parts, marks, refused sessions and
+ * its type. The order is: head, parts of the open transaction, each sequence with its parts, registrations, refused sessions and
  * owners of temporary queues, each queue with its name and messages, end. Numbers are encoded by `ByteWriter`.
  */
 export const sectionType = {
@@ -14,7 +14,7 @@ export const sectionType = {
   end: 5,
   sequence: 6,
   sequencePart: 7,
-  marks: 8,
+  registrations: 8,
   refused: 9,
   /** The priority of the messages that follow; each queue starts with the default one. */
   priority: 10,
@@ -47,8 +47,8 @@ export const sectionType = {
   keys: 120,
   /** See `MessageKeys.doubtfulBelow`; absent if it is 0. From feature level 8. */
   doubtfulKeys: 121,
-  /** See `DeliveryBound.messages`; after the queues, and absent if it is 0. From feature level 9. */
-  deliveryBound: 140,
+  /** See `DispatchRange.messages`; after the queues, and absent if it is 0. From feature level 9. */
+  dispatchRange: 140,
 } as const;
 
 /**

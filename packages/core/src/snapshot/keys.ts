@@ -19,17 +19,17 @@ export function* listKeys(chunks: readonly MessageChunk[]): Generator<PlacedKey,
   }
 }
 
-export function writeKey(out: ByteWriter, [position, { name, alias, isOutdated }]: PlacedKey): void {
+export function writeKey(out: ByteWriter, [position, { name, alias, isSuperseded }]: PlacedKey): void {
   out.number(position);
   out.text(name);
   out.text(alias);
-  out.byte(isOutdated ? 1 : 0);
+  out.byte(isSuperseded ? 1 : 0);
 }
 
 /** Reads the rest of a section into a queue that has the messages already. */
 export function readKeys(input: ByteReader, keys: MessageKeys, queue: Queue | null): void {
   while (input.at < input.end) {
     assert(queue?.list.find(input.number()) === true, 'the snapshot has a key without a message');
-    keys.setFound(queue, { name: input.text(), alias: input.text(), isOutdated: input.byte() === 1 });
+    keys.setFound(queue, { name: input.text(), alias: input.text(), isSuperseded: input.byte() === 1 });
   }
 }

@@ -123,8 +123,8 @@ export class StateSnapshotReader {
       case sectionType.sequencePart:
         this.#part(this.#openSequence, input);
         break;
-      case sectionType.marks:
-        while (input.at < input.end) this.#openSequence.marks.add(this.#names.read(input));
+      case sectionType.registrations:
+        while (input.at < input.end) this.#openSequence.registrations.add(this.#names.read(input));
         break;
       case sectionType.refused:
         while (input.at < input.end) this.#openSequence.refused.set(input.number(), input.number());
@@ -156,7 +156,7 @@ export class StateSnapshotReader {
     switch (type) {
       case sectionType.queue:
         this.#beginQueue(this.#names.read(input), input.number(), input.byte() === 1);
-        if (input.at < input.end) this.#queue!.boundStart = input.number();
+        if (input.at < input.end) this.#queue!.rangeStart = input.number();
         break;
       case sectionType.priority:
         this.#priority = input.number();
@@ -167,10 +167,10 @@ export class StateSnapshotReader {
         break;
       case sectionType.keys:
         return readKeys(input, this.#state.messages.keys, this.#queue);
-      case sectionType.deliveryBound:
+      case sectionType.dispatchRange:
         // This section follows the queues. The bounds are therefore still disabled while the messages are read, and
         // adding those messages moves no bound.
-        this.#state.messages.deliveryBound.messages = input.number();
+        this.#state.messages.dispatchRange.messages = input.number();
         break;
       case sectionType.end:
         assert(input.number() === this.#messageCount, 'the snapshot lacks messages');

@@ -101,9 +101,9 @@ export class StateSnapshot implements Iterable<Uint8Array> {
       yield* this.#runs(sectionType.doubtfulKeys, [doubtfulKeysBelow], (position) => this.#section.number(position));
     for (const queue of this.#capture.queues.sorted())
       if (this.#capture.hasForwardQueues || !isForwardQueue(queue.name)) yield* this.#queue(queue);
-    const { boundedMessages } = this.#capture;
-    if (boundedMessages > 0)
-      yield* this.#runs(sectionType.deliveryBound, [boundedMessages], (count) => this.#section.number(count));
+    const { rangeMessages } = this.#capture;
+    if (rangeMessages > 0)
+      yield* this.#runs(sectionType.dispatchRange, [rangeMessages], (count) => this.#section.number(count));
     this.#beginSection(sectionType.end);
     this.#section.number(this.#messageCount);
     this.#endSection();
@@ -191,7 +191,9 @@ export class StateSnapshot implements Iterable<Uint8Array> {
     section.number(sequence.acceptsGap ? 1 : 0);
     this.#endSection();
     yield* this.#parts(sectionType.sequencePart, sequence.parts);
-    yield* this.#runs(sectionType.marks, [...sequence.marks].sort(), (queue) => section.prefixed(encodeText(queue)));
+    yield* this.#runs(sectionType.registrations, [...sequence.registrations].sort(), (queue) =>
+      section.prefixed(encodeText(queue)),
+    );
     yield* this.#runs(sectionType.refused, sequence.refused, ([session, through]) => {
       section.number(session);
       section.number(through);
@@ -217,12 +219,12 @@ export class StateSnapshot implements Iterable<Uint8Array> {
     if (this.#isFull()) yield this.#takeChunk();
   }
 
-  *#queue({ name, suspectBelow, boundStart, paused, lists }: CapturedQueue): Generator<Uint8Array, void, undefined> {
+  *#queue({ name, suspectBelow, rangeStart, paused, lists }: CapturedQueue): Generator<Uint8Array, void, undefined> {
     this.#beginSection(sectionType.queue);
     this.#section.prefixed(encodeText(name));
     this.#section.number(suspectBelow);
     this.#section.byte(paused ? 1 : 0);
-    if (boundStart !== 0) this.#section.number(boundStart);
+    if (rangeStart !== 0) this.#section.number(rangeStart);
     this.#endSection();
     this.#slotsInChunk += queueSlots;
     for (const list of lists) yield* this.#list(list);

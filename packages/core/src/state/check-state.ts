@@ -68,7 +68,7 @@ function checkQueue(state: ReplicatedState, queue: Queue, recount: Recount): voi
     queue.suspectBelow <= (positions.size === 0 ? 0 : state.applied),
     'a queue suspects messages that are to come',
   );
-  assert(queue.boundStart <= (positions.size === 0 ? 0 : state.applied), 'a delivery bound starts in the future');
+  assert(queue.rangeStart <= (positions.size === 0 ? 0 : state.applied), 'a dispatch range starts in the future');
   recount.messages += positions.size;
   if (positions.size > 0) recount.queues++;
 }
@@ -192,21 +192,24 @@ function checkCosts(state: ReplicatedState, recount: Recount, parts: readonly Tr
 function recountKeys({ messages }: ReplicatedState, queue: Queue, expected: CostAccount): void {
   const { list, keys } = queue;
   let keyed = 0;
-  let outdated = 0;
+  let superseded = 0;
   let heapBytes = keys === null ? 0 : keyIndexBytes;
   for (let from = 0; list.findFrom(from); from = list.position + 1) {
     const { key, position } = list.found;
     if (key === undefined) continue;
     keyed++;
-    outdated += Number(key.isOutdated);
+    superseded += Number(key.isSuperseded);
     heapBytes += keyBytesOf(key);
     for (const name of [key.name, key.alias || key.name]) {
-      const isIndexed = key.isOutdated ? keys?.hasOutdated(name) : keys?.positionOf(name) === position;
+      const isIndexed = key.isSuperseded ? keys?.hasSuperseded(name) : keys?.positionOf(name) === position;
       assert(isIndexed === true, 'the key of a message is not in the index');
     }
   }
-  assert(keyed === (keys?.messages ?? 0) && outdated === (keys?.outdated.size ?? 0), 'a key has outlived its message');
-  assert(messages.keys.outdatedQueues.has(queue) === outdated > 0, 'the queues with outdated messages are wrong');
+  assert(
+    keyed === (keys?.messages ?? 0) && superseded === (keys?.superseded.size ?? 0),
+    'a key has outlived its message',
+  );
+  assert(messages.keys.supersededQueues.has(queue) === superseded > 0, 'the queues with superseded messages are wrong');
   for (const cost of [expected.all, expected.ofHost(hostOf(queue.name))]) cost.heapBytes += heapBytes;
 }
 

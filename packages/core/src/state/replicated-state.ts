@@ -86,6 +86,6 @@ export class ReplicatedState {
 
   #isKept(queue: string): boolean {
     if (this.declarations.keeps(queue) || this.queues.get(queue)?.paused === true) return true;
-    return [...this.sequences.values()].some(({ marks }) => marks.has(queue));
+    return [...this.sequences.values()].some(({ registrations }) => registrations.has(queue));
   }
 }

@@ -188,12 +188,12 @@ export class StateCommands {
         return this.#sequences.openSequence(position, input, listener);
       case commandType.refuse:
         return this.#sequences.refuse(input, listener);
-      case commandType.mark:
-        return this.#sequences.mark(input, listener);
+      case commandType.register:
+        return this.#sequences.register(input, listener);
       case commandType.expireLease:
         return this.#sequences.expireLease(position, input, listener);
-      case commandType.boundStarts:
-        return this.#sequences.raiseBoundStarts(position, input);
+      case commandType.rangeStarts:
+        return this.#sequences.raiseRangeStarts(position, input);
       case commandType.bind:
         return applyBind(this.#state, this.#names, position, input);
       case commandType.unbind:
@@ -228,7 +228,7 @@ export class StateCommands {
   #forgetIds(input: ByteReader): void {
     const atMs = input.number();
     while (input.at < input.end)
-      this.#state.duplicateIds.forgetOutdated(decodeText(input.prefixed()), input.number(), atMs);
+      this.#state.duplicateIds.forgetAged(decodeText(input.prefixed()), input.number(), atMs);
   }
 
   #startMastership(position: LogPosition, input: ByteReader): void {

@@ -11,7 +11,7 @@ import { everywhere } from '../support/test-bench.ts';
 const queue = '/queue/q';
 const exclusive = { attributes: { ...noConsumerAttributes, exclusive: true } };
 
-/** Two nodes, and a queue whose delivery bound has 8 messages. Messages are named by their numbers in the queue. */
+/** Two nodes, and a queue whose dispatch range has 8 messages. Messages are named by their numbers in the queue. */
 class Team {
   readonly bench: MasterBench;
   readonly a: TestNode;
@@ -19,7 +19,7 @@ class Team {
   readonly #positions: number[] = [];
 
   constructor(backlog: number, options: Partial<BrokerOptions> = {}) {
-    this.bench = new MasterBench({ boundedMessages: 8, ...options });
+    this.bench = new MasterBench({ rangeMessages: 8, ...options });
     this.a = this.bench.node('a');
     this.b = this.bench.node('b');
     this.send(backlog);
@@ -73,7 +73,7 @@ class Team {
   }
 
   get boundEntries(): number {
-    return this.bench.log.commands.filter(({ bytes }) => bytes[1] === commandType.boundStarts).length;
+    return this.bench.log.commands.filter(({ bytes }) => bytes[1] === commandType.rangeStarts).length;
   }
 }
 
@@ -149,7 +149,7 @@ t.test('an exclusive consumer gets nothing before all replicas know that it is e
   t.equal(team.deliveredTo('a'), '1');
   team.a.sendToMaster({ type: 'unsubscribe', consumer: 2 });
   team.bench.rest();
-  t.same([...team.bench.state.sequences.get('a')!.marks], [queue]);
+  t.same([...team.bench.state.sequences.get('a')!.registrations], [queue]);
 });
 
 t.test('the only consumer of a queue gets it in order at another node, also after a second change', async (t) => {
@@ -332,7 +332,7 @@ t.test('below feature level 9 the queue waits, and the rise of the level covers 
   t.equal(team.deliveredTo('b').split(' ').length, 19);
   t.equal(team.boundEntries, 1);
   const { state } = team.bench;
-  t.ok(state.messages.deliveryBound.of(state.queues.get(queue)!) > team.positionsOf(21)[0]!);
+  t.ok(state.messages.dispatchRange.endOf(state.queues.get(queue)!) > team.positionsOf(21)[0]!);
 });
 
 t.test('a snapshot keeps the bounds, also of a queue with priorities', async (t) => {
@@ -352,7 +352,7 @@ t.test('a snapshot keeps the bounds, also of a queue with priorities', async (t)
   const reader = new StateSnapshotReader(team.bench.names, () => {});
   for (const chunk of new StateSnapshot(team.bench.state)) reader.write(chunk);
   const boundsOf = ({ queues, messages }: typeof team.bench.state): number[] =>
-    [queue, '/queue/other'].map((name) => messages.deliveryBound.of(queues.get(name)!));
+    [queue, '/queue/other'].map((name) => messages.dispatchRange.endOf(queues.get(name)!));
   t.same(boundsOf(team.bench.state), team.positionsOf(29, 59));
   t.same(boundsOf(reader.finish()), team.positionsOf(29, 59));
 });

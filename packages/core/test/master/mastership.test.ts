@@ -124,7 +124,7 @@ t.test('a consumer is served after the log has marked its node for the queue', a
   const messages = bench.turn();
   t.same(types(messages.get('a')), ['subscribed'], 'there is no delivery before the mark is applied');
   bench.apply();
-  t.same([...bench.state.sequences.get('a')!.marks], [queue]);
+  t.same([...bench.state.sequences.get('a')!.registrations], [queue]);
   t.same(deliveriesTo(bench.turn(), 'a'), ['1:3']);
   a.subscribe(2, queue);
   const before = bench.log.commands.length;
@@ -144,15 +144,15 @@ t.test('a node’s mark is removed after its last consumer of the queue has left
   t.equal(bench.log.commands.length, before);
   a.sendToMaster({ type: 'unsubscribe', consumer: 2 });
   bench.turn();
-  t.same(typesOf(bench, before), [commandType.mark], 'the removal of the mark is in flight');
+  t.same(typesOf(bench, before), [commandType.register], 'the removal of the mark is in flight');
   a.subscribe(3, queue);
   a.send(queue, '1');
   t.same(deliveriesTo(bench.turn(), 'a'), []);
   bench.apply(1);
-  t.equal(bench.state.sequences.get('a')!.marks.size, 0);
+  t.equal(bench.state.sequences.get('a')!.registrations.size, 0);
   t.same(deliveriesTo(bench.turn(), 'a'), [], 'the node is not marked');
   t.equal(deliveriesTo(bench.rest(), 'a').length, 1);
-  t.equal(bench.state.sequences.get('a')!.marks.size, 1);
+  t.equal(bench.state.sequences.get('a')!.registrations.size, 1);
   a.sendToMaster({ type: 'unsubscribe', consumer: 3 });
   a.subscribe(4, queue);
   const after = bench.log.commands.length;
@@ -340,7 +340,7 @@ t.test('a consumer that only waits for its settlements gets no messages', async 
   t.same(deliveriesTo(bench.rest(), 'a'), []);
   a.sendToMaster({ type: 'unsubscribe', consumer: 1 });
   bench.rest();
-  t.equal(bench.state.sequences.get('a')!.marks.size, 0);
+  t.equal(bench.state.sequences.get('a')!.registrations.size, 0);
 });
 
 t.test('a new master dispatches a queue after all nodes with its messages have attached', async (t) => {

@@ -28,12 +28,12 @@ export class ProtocolCluster {
   /** False: there are no random faults. */
   faults = true;
   readonly #log: Uint8Array[] = [];
-  readonly #boundedMessages: number;
+  readonly #rangeMessages: number;
   #captured: { readonly bytes: Buffer; readonly snapshot: Iterable<Uint8Array> } | null = null;
 
   constructor(random: SimRandom, nodes: number) {
     this.random = random;
-    this.#boundedMessages = random.pick([2, 4, 16, 4096]);
+    this.#rangeMessages = random.pick([2, 4, 16, 4096]);
     this.checker = new GuaranteeChecker(this.#log);
     this.nodes = ['a', 'b', 'c', 'd', 'e'].slice(0, nodes).map((name) => this.#fresh(name, 1));
   }
@@ -322,7 +322,7 @@ export class ProtocolCluster {
   #fresh(name: string, run: number): Node {
     return newNode(name, run, {
       wallMs: () => 1_000 + this.nowMs,
-      boundedMessages: this.#boundedMessages,
+      rangeMessages: this.#rangeMessages,
       servingNodes: () => this.nodes.map((node) => node.name),
       sendsRefused: () => (this.full ? 'the store is full' : null),
     });

@@ -38,7 +38,7 @@ export interface Node {
 export function newNode(
   name: string,
   run: number,
-  world: Pick<BrokerOptions, 'wallMs' | 'sendsRefused' | 'servingNodes' | 'boundedMessages'>,
+  world: Pick<BrokerOptions, 'wallMs' | 'sendsRefused' | 'servingNodes' | 'rangeMessages'>,
 ): Node {
   const options = {
     ...defaultBrokerOptions,

@@ -53,7 +53,7 @@ t.test('a snapshot contains proposal sequences with their marks and open transac
   const state = restored(new StateSnapshot(bench.state), positions);
   t.same(state.sequences, bench.state.sequences);
   t.match(state.sequences.get('a'), { epoch: 1, run: 'r1', number: 1, leaseExpiredAt: 7, parts: [{ position: 9 }] });
-  t.same([...state.sequences.get('a')!.marks], ['/queue/y', '/queue/z']);
+  t.same([...state.sequences.get('a')!.registrations], ['/queue/y', '/queue/z']);
   t.same(new Set(positions), bench.records.positions);
   t.equal(state.costs.all.storeBytes, bench.state.costs.all.storeBytes);
   t.equal(hashChunks(new StateSnapshot(state)), hashChunks(new StateSnapshot(bench.state)));
@@ -123,7 +123,7 @@ t.test('a snapshot divides many marks into chunks of at most 64 KiB', async (t) 
   const chunks = [...new StateSnapshot(bench.state)];
   t.ok(chunks.length > 2);
   t.ok(chunks.every(({ length }) => length <= 64 * 1024));
-  t.same(restored(chunks, [], 60_000).sequences.get('a')!.marks, new Set(queues));
+  t.same(restored(chunks, [], 60_000).sequences.get('a')!.registrations, new Set(queues));
 });
 
 t.test('a snapshot contains the latest removal of each virtual host, from feature level 5 on', async (t) => {

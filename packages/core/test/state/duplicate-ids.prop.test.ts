@@ -50,11 +50,11 @@ t.test('forgetting outdated ids keeps the others known, also in a smaller table'
   ids.limit({ idsMax: 5000, ageMs });
   const sent = (i: number): StoredDuplicateId => ({ destination: '/queue@shop/a', id: `${i}`, timestampMs: i });
   for (let i = 0; i < 5000; i++) ids.admit(sent(i));
-  t.same([...ids.countOutdated(5800)], [['shop', 4810]]);
-  ids.forgetOutdated('shop', Infinity, 5800);
+  t.same([...ids.countAged(5800)], [['shop', 4810]]);
+  ids.forgetAged('shop', Infinity, 5800);
   const known = Array.from({ length: 5000 }, (_, i) => i).filter((i) => ids.isDuplicate(sent(i)));
   t.same([known.length, known[0], ids.admit(sent(5000)), ids.admit(sent(5000))], [190, 4810, true, false]);
-  ids.forgetOutdated('shop', Infinity, 10_000);
+  ids.forgetAged('shop', Infinity, 10_000);
   t.same([ids.capture(), costs.duplicateIdBytes], [[], 0]);
 });
 

@@ -121,10 +121,10 @@ t.test('an expired lease marks messages in the node’s queues as possibly deliv
   bench.apply(mark(a, true, queue, '/queue/r', '/queue/empty'));
   bench.apply(mark(b, true, '/queue/s'));
   bench.apply(mark(a, false, '/queue/r'));
-  t.same([...bench.state.sequences.get('a')!.marks], [queue, '/queue/empty']);
+  t.same([...bench.state.sequences.get('a')!.registrations], [queue, '/queue/empty']);
   const at = bench.apply(expireLease(a));
   t.match(bench.state.sequences.get('a'), { leaseExpiredAt: at, epoch: a });
-  t.equal(bench.state.sequences.get('a')!.marks.size, 0);
+  t.equal(bench.state.sequences.get('a')!.registrations.size, 0);
   bench.apply(enqueue(queue, 'new'));
   t.same([bench.in(queue), bench.in('/queue/r'), bench.in('/queue/s')], [['3!', '10'], ['4'], ['5']]);
   bench.apply(settled(a, 1, queue, 'ack', [3, 10]));

@@ -18,10 +18,10 @@ import { RecordSet, TestLog } from './test-bench.ts';
 
 type Outcome = SettlementGroup['outcome'];
 
-/** Options for a dispatcher without a mastership: it waits for no node, and has no delivery bounds. */
-export const withoutNodes: Pick<DispatcherOptions, 'awaited' | 'bounds'> = {
-  awaited: { hasMark: () => false, allowsEarlyDeliveries: () => false, heldBelow: () => 0 },
-  bounds: { movingDistance: Infinity, admits: () => true },
+/** Options for a dispatcher without a mastership: it waits for no node, and has no dispatch ranges. */
+export const withoutNodes: Pick<DispatcherOptions, 'awaited' | 'ranges'> = {
+  awaited: { hasRegistration: () => false, allowsEarlyDeliveries: () => false, heldBelow: () => 0 },
+  ranges: { movingDistance: Infinity, admits: () => true },
 };
 
 /** A simple edge of a node. It sends the messages that a test chooses, and remembers only its command numbers. */
@@ -130,8 +130,8 @@ export class MasterBench {
     this.state.accounts.begin(new Map());
     beginStreams(this.state);
     this.state.messages.streams.offsets.origin = 'bench';
-    if (hasFeature(this.options, 'deliveryBounds'))
-      this.state.messages.deliveryBound.messages = this.options.boundedMessages;
+    if (hasFeature(this.options, 'dispatchRanges'))
+      this.state.messages.dispatchRange.messages = this.options.rangeMessages;
     this.mastership = this.#newMastership();
     this.apply();
   }
@@ -154,7 +154,7 @@ export class MasterBench {
         opened: () => {},
         completed: (epoch, number, accepted) => outcomes.push(`${epoch}:${number}${accepted ? '' : '-'}`),
         refused: (epoch, number, through, { code }) => outcomes.push(`${epoch}:${number}-${through} ${code}`),
-        marked: (epoch, queues) => mastership.handleMarked(epoch, queues),
+        registered: (epoch, queues) => mastership.handleRegistered(epoch, queues),
         leaseExpired: (epoch) => mastership.handleLeaseExpiry(epoch),
       });
       mastership.handleApplied();

@@ -12,7 +12,7 @@ import { commandType, outcomeCode } from '../../src/model/commands/format.ts';
 import type { SettlementOutcome } from '../../src/model/commands/format.ts';
 import {
   writeLeaseExpiry,
-  writeConsumerMark,
+  writeRegistrations,
   writeOpenSequence,
   writeRefusedNumbers,
   writeSequencedHead,
@@ -38,7 +38,7 @@ export const expireLease = (epoch: number, gone = false): Uint8Array =>
 
 export function mark(epoch: number, on: boolean, ...queues: string[]): Uint8Array {
   return command((out) =>
-    writeConsumerMark(
+    writeRegistrations(
       out,
       epoch,
       on,
@@ -116,7 +116,7 @@ export class StateBench {
       completed: (epoch, number, accepted) => events.push(`taken ${epoch} ${number}${accepted ? '' : ' not accepted'}`),
       refused: (epoch, number, through, { code, message }) =>
         events.push(`refused ${epoch} ${number}-${through} ${code} ${message}`),
-      marked: (epoch, queues, on) => events.push(`marked ${epoch} ${queues.join()} ${on}`),
+      registered: (epoch, queues, on) => events.push(`marked ${epoch} ${queues.join()} ${on}`),
       leaseExpired: (epoch) => events.push(`lease expired ${epoch}`),
     });
     return position;

@@ -82,7 +82,7 @@ for (const [resource, limits] of Object.entries(smallLimits))
     const accepted = fill(hub, '/topic/t', 'm');
     const share = hub.broker.replica.state.costs.forwards[resource as 'storeBytes'] / Object.values(limits)[0]!;
     t.ok(share > 0.45 && share <= 0.5, `${accepted.length} messages take ${share}`);
-    t.match(hub.broker.master!.admission.reachedBounds, [{ owner: 'forwards', resource }]);
+    t.match(hub.broker.master!.admission.reachedQuotas, [{ owner: 'forwards', resource }]);
     hub.replace();
     hub.subscribe('local', '/queue/q');
     net.run(3000);
@@ -94,7 +94,7 @@ for (const [resource, limits] of Object.entries(smallLimits))
     heal(net);
     for (const name of 'abc') t.same(bodiesOf(net.at(name)), accepted);
     t.equal(hub.broker.replica.state.costs.forwards.heapBytes, 0);
-    t.same(hub.broker.master!.admission.reachedBounds, []);
+    t.same(hub.broker.master!.admission.reachedQuotas, []);
     t.end();
   });
 

@@ -1,10 +1,10 @@
 import { indexBytesOf, recordOverheadBytes, retainShare, streamShare } from '@lockstep/core';
-import type { ReachedBound, Replica } from '@lockstep/core';
+import type { ReachedQuota, Replica } from '@lockstep/core';
 import type { Clock, InputBudget } from '@lockstep/kernel';
 import type { DiskState } from '@lockstep/raft-log';
 import type { ConnectionCount } from '@lockstep/stomp-server';
 
-import { boundCodeOf, describeForwardShare } from '../explain/intake-reasons.ts';
+import { quotaCodeOf, describeForwardShare } from '../explain/intake-reasons.ts';
 import { formatByteCount } from '../explain/wording.ts';
 import type { LimitOptions } from '../assembly/node-options.ts';
 import type { AlarmCheck, AlarmCondition } from './types.ts';
@@ -23,8 +23,8 @@ export interface StoreUsage {
   readonly diskBytesMax?: number;
   /** See `Admission.heapRatio`. */
   readonly heapRatio?: number;
-  /** See `CostAdmission.reachedBounds`. */
-  readonly reached?: readonly ReachedBound[];
+  /** See `CostAdmission.reachedQuotas`. */
+  readonly reached?: readonly ReachedQuota[];
   /** The average size of the waiting messages. */
   readonly messageBytes?: number;
   readonly disk: Pick<DiskState, 'pressure'>;
@@ -37,7 +37,7 @@ export interface StoreUsage {
 export function storeAlarms(usage: StoreUsage): readonly AlarmCondition[] {
   const { broker, indexBytesMax, storeBytesMax, disk, heapRatio = 0 } = usage;
   if (!broker.isMaster) return [];
-  const refusing = new Set(usage.reached?.map(boundCodeOf));
+  const refusing = new Set(usage.reached?.map(quotaCodeOf));
   const findings: AlarmCondition[] = [];
   const common = { about: null, remedy: indexRemedy } as const;
   const { indexBytes, storeBytes } = broker.replica;
@@ -72,19 +72,19 @@ export function storeAlarms(usage: StoreUsage): readonly AlarmCondition[] {
 }
 
 /** Returns at most one alarm for the broker and one for each virtual host, even if several resources have run out. */
-function forwardAlarms(reached: readonly ReachedBound[]): readonly AlarmCondition[] {
-  const byHost = new Map(reached.filter(({ owner }) => owner === 'forwards').map((bound) => [bound.host, bound]));
-  return [...byHost].map(([about, bound]) => ({
+function forwardAlarms(reached: readonly ReachedQuota[]): readonly AlarmCondition[] {
+  const byHost = new Map(reached.filter(({ owner }) => owner === 'forwards').map((quota) => [quota.host, quota]));
+  return [...byHost].map(([about, quota]) => ({
     code: 'forwards-full',
     severity: 'critical',
     about,
-    ...describeForwardShare(bound),
+    ...describeForwardShare(quota),
   }));
 }
 
 function streamAlarms(usage: StoreUsage): readonly AlarmCondition[] {
   const { broker, indexBytesMax, storeBytesMax, diskBytesMax = Infinity } = usage;
-  const reached = usage.reached?.find((bound) => boundCodeOf(bound) === 'streams-full');
+  const reached = usage.reached?.find((quota) => quotaCodeOf(quota) === 'streams-full');
   const streams = broker.replica.streamUsage ?? { indexBytes: 0, storeBytes: 0 };
   const [ofIndex, ofStore] = [
     (streams.indexBytes + indexBytesOf(1, 0)) / indexBytesMax,

@@ -66,7 +66,7 @@ export function createNodeBroker(options: BrokerNodeOptions, ports: NodeBrokerPo
     monotonicMs: () => clock.monotonicMs(),
     featureLevel: () => openedLog()?.level ?? 1,
     checksInvariants: options.checksInvariants ?? false,
-    boundedMessages: options.boundedMessages ?? defaultBrokerOptions.boundedMessages,
+    rangeMessages: options.rangeMessages ?? defaultBrokerOptions.rangeMessages,
     syncsEveryWrite: options.journal.fsync === 'always',
     filterOf: messageFilter,
     schedulesEndedBy: schedulesDeletedBy,

@@ -32,8 +32,8 @@ import type { ProcessDetails } from '../status/status-types.ts';
 export interface BrokerNodeOptions {
   /** For simulations: see `BrokerOptions.checksInvariants`. */
   readonly checksInvariants?: boolean;
-  /** For simulations: see `BrokerOptions.boundedMessages`. */
-  readonly boundedMessages?: number | undefined;
+  /** For simulations: see `BrokerOptions.rangeMessages`. */
+  readonly rangeMessages?: number | undefined;
   readonly broker: BrokerId;
   readonly node: NodeId;
   /** The program's version, shown in CONNECTED and in the status. */

@@ -1,5 +1,5 @@
 import { defaultPolicyOf } from '@lockstep/core';
-import type { Broker, ReachedBound } from '@lockstep/core';
+import type { Broker, ReachedQuota } from '@lockstep/core';
 import { hostOf, isForwardQueue, isTopic, retainedQueueName } from '@lockstep/kernel';
 
 import type { NodeParts } from '../assembly/node-parts.ts';
@@ -41,20 +41,20 @@ export function createExplainer(parts: NodeParts, links: AskableLinks, trendOf: 
       indexBytes: broker.replica.indexBytes,
       indexBytesMax: limits.indexBytes,
       disk: log.disk.state,
-      boundsFor: (destination, size) => boundsFor(broker, destination, size),
+      quotasFor: (destination, size) => quotasFor(broker, destination, size),
     }),
   });
 }
 
-function boundsFor({ master, replica }: Broker, destination: string, size: number): readonly ReachedBound[] {
+function quotasFor({ master, replica }: Broker, destination: string, size: number): readonly ReachedQuota[] {
   if (master === null) return [];
   const isStream = isTopic(destination)
     ? replica.hasQueue(retainedQueueName(destination))
     : replica.isStream(destination);
   const isForwarded = isForwardQueue(destination) || replica.hasRemoteDemand(destination);
-  const recent = master.admission.reachedBounds
+  const recent = master.admission.reachedQuotas
     .filter(({ host }) => host === null || host === hostOf(destination))
     .filter(({ owner }) => (owner !== 'streams' || isStream) && (owner !== 'forwards' || isForwarded));
-  const next = master.admission.boundFor({ destination, size });
+  const next = master.admission.quotaFor({ destination, size });
   return next === null ? recent : [next, ...recent];
 }

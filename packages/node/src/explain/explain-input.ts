@@ -1,5 +1,5 @@
 import type { RemoteCapacity, LinkDetails, LinkRefusal, LostDemand, OversizedMessages } from '@lockstep/federation';
-import type { QueueDetails, ReachedBound, RemoteBacklog, SeriesId } from '@lockstep/core';
+import type { QueueDetails, ReachedQuota, RemoteBacklog, SeriesId } from '@lockstep/core';
 import type { DiskState } from '@lockstep/raft-log';
 
 import type { QueueTrend } from '../history/broker-history.ts';
@@ -67,7 +67,7 @@ export interface IntakeUsage {
   readonly indexBytesMax: number;
   readonly disk: DiskState;
   /** Asks the master's admission: the bounds that would refuse a message of this size, or have just refused other messages. */
-  readonly boundsFor: (destination: string, size: number) => readonly ReachedBound[];
+  readonly quotasFor: (destination: string, size: number) => readonly ReachedQuota[];
 }
 
 /** Returns what the node reports about its consumer; undefined if it has not answered or does not know the consumer. */

@@ -1,22 +1,22 @@
 import { slavesLimit, witnessLimit } from '@lockstep/core';
 import { policyDestinationOf } from '@lockstep/core';
-import type { DestinationPolicy, QueueDetails, QueueStatus, ReachedBound } from '@lockstep/core';
+import type { DestinationPolicy, QueueDetails, QueueStatus, ReachedQuota } from '@lockstep/core';
 
 import type { IntakeUsage } from './explain-input.ts';
 import type { Reason } from './types.ts';
 import { formatByteCount } from './wording.ts';
 
-/** The code of the reason, and of the alarm, for a bound of the admission. */
-export function boundCodeOf({
+/** The code of the reason, and of the alarm, for a quota of the admission. */
+export function quotaCodeOf({
   owner,
   resource,
-}: ReachedBound): `${'host' | 'streams' | 'forwards' | 'disk' | 'heap' | 'index' | 'store'}-full` {
+}: ReachedQuota): `${'host' | 'streams' | 'forwards' | 'disk' | 'heap' | 'index' | 'store'}-full` {
   if (owner === 'host' || owner === 'streams' || owner === 'forwards') return `${owner}-full`;
   if (resource === 'disk') return 'disk-full';
   return resource === 'heapBytes' ? 'heap-full' : resource === 'indexBytes' ? 'index-full' : 'store-full';
 }
 
-export function describeForwardShare({ limit, host }: ReachedBound): { reason: string; remedy: string } {
+export function describeForwardShare({ limit, host }: ReachedQuota): { reason: string; remedy: string } {
   const where = host === null ? '' : ` in virtual host ${host}`;
   return {
     reason: `SENDs to topics that linked brokers want are refused${where}: the messages that wait for these brokers have reached their share of ${limit}`,
@@ -25,10 +25,10 @@ export function describeForwardShare({ limit, host }: ReachedBound): { reason: s
 }
 
 /** Null for a full disk of the master, whose reason `intakeReasons` takes from the state of the disk. */
-function boundReason(bound: ReachedBound, intake: IntakeUsage): Reason | null {
+function quotaReason(quota: ReachedQuota, intake: IntakeUsage): Reason | null {
   const { storeBytes, storeBytesMax, indexBytes, indexBytesMax } = intake;
-  const { limit, host } = bound;
-  const code = boundCodeOf(bound);
+  const { limit, host } = quota;
+  const code = quotaCodeOf(quota);
   switch (code) {
     case 'store-full': {
       const text = `SENDs are refused: waiting messages take ${formatByteCount(storeBytes)}, and journal.hardLimitBytes is ${formatByteCount(storeBytesMax)}. Consume or purge messages of any queue, or raise the limit`;
@@ -48,16 +48,16 @@ function boundReason(bound: ReachedBound, intake: IntakeUsage): Reason | null {
       return { code, text, limit };
     }
     case 'forwards-full': {
-      const { reason, remedy } = describeForwardShare(bound);
+      const { reason, remedy } = describeForwardShare(quota);
       return { code, text: `${reason}. To make room, ${remedy}`, limit };
     }
     case 'host-full': {
-      const which = bound.resource === 'bytes' ? 'its maxBytes' : `its share of ${limit}`;
+      const which = quota.resource === 'bytes' ? 'its maxBytes' : `its share of ${limit}`;
       const text = `SENDs are refused: virtual host ${host} has reached ${which}. Consume or purge messages of any of its queues, or raise the limit`;
       return { code, text, limit };
     }
     case 'disk-full': {
-      const why = [witnessLimit, slavesLimit].find((one) => bound.refusal.message.includes(one));
+      const why = [witnessLimit, slavesLimit].find((one) => quota.refusal.message.includes(one));
       if (why === undefined) return null;
       return { code, text: `SENDs are refused: ${why}. \`lockstep alarms\` names the remedy`, why };
     }
@@ -67,12 +67,12 @@ function boundReason(bound: ReachedBound, intake: IntakeUsage): Reason | null {
 /** Why SENDs to the destination are refused or slowed. `messageBytes` is the expected size of the next message. */
 export function intakeReasons(intake: IntakeUsage, destination: string, messageBytes: number): readonly Reason[] {
   const { disk } = intake;
-  const bounds = new Map(intake.boundsFor(destination, messageBytes).map((bound) => [boundCodeOf(bound), bound]));
-  const reasons = [...bounds.values()].flatMap((bound) => boundReason(bound, intake) ?? []);
+  const quotas = new Map(intake.quotasFor(destination, messageBytes).map((quota) => [quotaCodeOf(quota), quota]));
+  const reasons = [...quotas.values()].flatMap((quota) => quotaReason(quota, intake) ?? []);
   if (disk.pressure === 'hard') {
     const text = `SENDs are refused: ${disk.reason} on the master. Free disk space there, or consume messages`;
     reasons.push({ code: 'disk-full', text, why: disk.reason });
-  } else if (disk.pressure === 'soft' && !bounds.has('store-full')) {
+  } else if (disk.pressure === 'soft' && !quotas.has('store-full')) {
     const text = `producers are slowed: ${disk.reason} on the master. Free disk space there, or consume messages, before SENDs are refused`;
     reasons.push({ code: 'disk-filling', text, why: disk.reason });
   }

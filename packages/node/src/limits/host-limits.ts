@@ -78,7 +78,7 @@ export class HostLimits {
    * `admission` null: this node is a slave.
    */
   findAlarms(admission: Mastership['admission'] | null): readonly AlarmCondition[] {
-    const ofHosts = admission?.reachedBounds.filter(({ owner }) => owner === 'host');
+    const ofHosts = admission?.reachedQuotas.filter(({ owner }) => owner === 'host');
     const reached = new Map(ofHosts?.map((bound) => [bound.host, bound]));
     return this.list().flatMap(({ name, bytes, maxBytes, connections, maxConnections }) => {
       const found: AlarmCondition[] = [];

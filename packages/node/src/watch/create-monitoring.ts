@@ -179,7 +179,7 @@ function createSpaceCheck({ options, log, broker, voterDisks }: NodeParts): Alar
       storeBytesMax: options.journal.hardLimitBytes ?? Infinity,
       diskBytesMax: log.disk.room.capacityBytes,
       heapRatio: broker.master?.admission.heapRatio ?? 0,
-      reached: broker.master?.admission.reachedBounds ?? [],
+      reached: broker.master?.admission.reachedQuotas ?? [],
       messageBytes: bytes / Math.max(1, messages),
     });
     // While SENDs are refused for a full store, the disk's alarm that they are slowed would mislead.

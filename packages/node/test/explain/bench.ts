@@ -87,7 +87,7 @@ export function view(more: Partial<NodeClientsView> = {}): NodeClientsView {
 
 export function facts(more: Partial<ExplainInput> = {}): ExplainInput {
   const bounds = { storeBytes: 0, storeBytesMax: Infinity, indexBytes: 0, indexBytesMax: Infinity };
-  const intake = { ...bounds, disk: { pressure: 'none', reason: null }, boundsFor: () => [] } as const;
+  const intake = { ...bounds, disk: { pressure: 'none', reason: null }, quotasFor: () => [] } as const;
   return {
     nowMs,
     applied: 5000,

@@ -62,7 +62,7 @@ async function start(more: Partial<ExplainerPorts> = {}, pool: Partial<OutputPoo
       indexBytes: 0,
       indexBytesMax: Infinity,
       disk: { pressure: 'none', reason: null },
-      boundsFor: () => [],
+      quotasFor: () => [],
     }),
     ...more,
   });

@@ -2,7 +2,7 @@ import { defaultPolicy } from '@lockstep/core';
 import type { MessageDetails } from '@lockstep/core';
 import { inHost } from '@lockstep/kernel';
 import type { LogPosition, NodeId } from '@lockstep/kernel';
-import type { ReachedBound } from '@lockstep/core';
+import type { ReachedQuota } from '@lockstep/core';
 import t from 'tap';
 
 import { delayedReason } from '../../src/explain/delay-reasons.ts';
@@ -197,11 +197,11 @@ t.test('a node is reported as behind if its clients wait for entries that it has
 
 t.test('slowed and refused SENDs are reported with the limit that causes them', async (t) => {
   const { intake } = facts();
-  const reached = (resource: ReachedBound['resource']) => () => [{ owner: 'broker', resource } as ReachedBound];
+  const reached = (resource: ReachedQuota['resource']) => () => [{ owner: 'broker', resource } as ReachedQuota];
   t.same(intakeReasons(intake, '/queue/q', 1000), []);
-  const store = { ...intake, storeBytes: 9_000, storeBytesMax: 10_000, boundsFor: reached('storeBytes') };
+  const store = { ...intake, storeBytes: 9_000, storeBytesMax: 10_000, quotasFor: reached('storeBytes') };
   t.match(intakeReasons(store, '/queue/q', 937), [{ code: 'store-full', storeBytes: 9_000, storeBytesMax: 10_000 }]);
-  const index = { ...intake, indexBytes: 9_970, indexBytesMax: 10_000, boundsFor: reached('indexBytes') };
+  const index = { ...intake, indexBytes: 9_970, indexBytesMax: 10_000, quotasFor: reached('indexBytes') };
   t.match(intakeReasons(index, '/queue/q', 1), [{ code: 'index-full', text: /limits\.indexBytes/, indexBytes: 9_970 }]);
   const disk = (pressure: 'soft' | 'hard') =>
     intakeReasons({ ...intake, disk: { pressure, reason: 'it is full' } }, '/queue/q', 1);

@@ -129,8 +129,8 @@ t.test('no request ends a node', async (t) => {
       cluster.run(() => (to === 'master' ? questions.askLeader(json) : questions.ask(master, json, 60_000)));
     for (const json of damage(JSON.parse(request))) await ask(json);
     // These nodes have no access control.
-    const isServed = !/users/i.test(request.slice(0, 12));
-    t.equal(typeof (await ask(JSON.parse(request))) === 'object', isServed, request.slice(0, 60));
+    const getsDeliveries = !/users/i.test(request.slice(0, 12));
+    t.equal(typeof (await ask(JSON.parse(request))) === 'object', getsDeliveries, request.slice(0, 60));
   }
   t.ok(await cluster.send(), 'the broker still works');
   t.same(cluster.failures, []);

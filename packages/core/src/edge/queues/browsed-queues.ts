@@ -53,7 +53,7 @@ export class BrowsedQueues implements CopySource {
       from = position + 1;
       const now = this.#context.options.wallMs();
       const { key } = queue.list.found;
-      const isLeftOut = key?.isOutdated === true || notBeforeMs > now || (expiresAtMs !== 0 && expiresAtMs <= now);
+      const isLeftOut = key?.isSuperseded === true || notBeforeMs > now || (expiresAtMs !== 0 && expiresAtMs <= now);
       const delivery = { position, destination, deadLetter, key, size, priority, expiresAtMs };
       yield isLeftOut ? 2 : { ...delivery, redelivered: queue.foundWasDelivered, deliveryCount: count + 1 };
     }

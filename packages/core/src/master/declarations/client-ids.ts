@@ -6,7 +6,7 @@ import { clientIdInUse } from '../../model/refusals.ts';
 import type { MasterContext } from '../master-context.ts';
 
 /**
- * Grants each client-id to one connection in the whole logical broker. To nodes and marks, a client-id is a queue
+ * Grants each client-id to one connection in the whole logical broker. To nodes and registrations, a client-id is a queue
  * without messages whose consumer is the owner. A new master therefore learns the owners as it learns the consumers of
  * queues.
  *
@@ -65,7 +65,11 @@ export class ClientIds {
     for (const claim of this.#claims) {
       const name = destinationOf(claim);
       if (claim.isGone) this.#claims.delete(claim);
-      else if (claim.isServed && this.#ownerOf(name) === undefined && this.#context.dispatcher.canDispatch(name)) {
+      else if (
+        claim.getsDeliveries &&
+        this.#ownerOf(name) === undefined &&
+        this.#context.dispatcher.canDispatch(name)
+      ) {
         this.#claims.delete(claim);
         this.#owners.add(claim);
         this.#context.connections

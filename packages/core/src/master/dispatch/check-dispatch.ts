@@ -6,7 +6,7 @@ import type { DispatchConsumer, QueueDispatch } from './queue-dispatch.ts';
 
 /**
  * Compares the holders of a queue's messages with what its dispatch, consumers and groups count. It reads every
- * message, so only tests and the simulation call it. `bound`: the queue's delivery bound.
+ * message, so only tests and the simulation call it. `bound`: the queue's dispatch range.
  * @throws AssertionError for the first difference.
  */
 export function checkDispatch(queue: Queue, dispatch: QueueDispatch | undefined, bound: number): void {
@@ -50,9 +50,10 @@ export function checkDispatch(queue: Queue, dispatch: QueueDispatch | undefined,
 
 function checkConsumer(consumer: DispatchConsumer, dispatch: QueueDispatch): void {
   assert(consumer.queue === dispatch && !consumer.isGone, 'a queue has a consumer that has left it');
-  assert(!consumer.isServed || !consumer.isClosing, 'a closing consumer is served');
+  assert(!consumer.getsDeliveries || !consumer.isClosing, 'a closing consumer is served');
   // Links and shared windows call their consumers when they have capacity again.
   const hasOwnWindow = consumer.window.constructor === PrefetchWindow;
-  const isReady = hasOwnWindow && consumer.isServed && consumer.window.hasCapacity && !dispatch.isRationed(consumer);
+  const isReady =
+    hasOwnWindow && consumer.getsDeliveries && consumer.window.hasCapacity && !dispatch.isRationed(consumer);
   assert(consumer.isListedReady || !isReady || dispatch.exclusive.excludes(consumer), 'a ready consumer is not listed');
 }

@@ -15,7 +15,7 @@ import type { InspectionClient } from './selector-scan.ts';
 /** `Consumer.stalledAt` of a consumer that has not stalled. It is below all delivery numbers. */
 export const notStalled = 0;
 /** `Consumer.currentPriority` of a stalled consumer. It is below the priority of any other consumer. */
-export const servedLastPriority: number = -Infinity;
+export const stalledPriority: number = -Infinity;
 
 /** The node of a consumer. It collects the deliveries for its clients. */
 export interface ConsumerNode {
@@ -57,9 +57,9 @@ export class Consumer<Queue extends ConsumerQueue = ConsumerQueue> {
   previous: Consumer | null = null;
   next: Consumer | null = null;
   /**
-   * True if the consumer may receive messages: its node is attached, and the log has the node's mark for this queue.
+   * True if the consumer may receive messages: its node is attached, and the log has the node's registration for this queue.
    */
-  isServed = false;
+  getsDeliveries = false;
   /** True if the consumer is leaving. It receives nothing more, and stays only until its settlements are applied. */
   isClosing = false;
   /**

@@ -15,10 +15,10 @@ export interface MessageHolder {
 type TimeOf = (delivery: number) => number | null;
 
 function stateOf(consumer: DispatchConsumer): ConsumerDetails['state'] {
-  const { receiver, isClosing, isServed, queue } = consumer;
+  const { receiver, isClosing, getsDeliveries, queue } = consumer;
   if (!receiver.isAttached) return 'away';
   if (isClosing) return 'leaving';
-  if (!isServed) return 'joining';
+  if (!getsDeliveries) return 'joining';
   return queue.exclusive.isStandby(consumer) ? 'standby' : 'served';
 }
 

@@ -8,12 +8,12 @@ import type { Consumer, ConsumerQueue } from './consumer.ts';
 import type { GroupRoom } from './group-room.ts';
 import type { SelectorScan } from './selector-scan.ts';
 
-/** What the master knows about the delivery bound of one queue, between two searches of its list. */
-export interface BoundCheck {
+/** What the master knows about the dispatch range of one queue, between two searches of its list. */
+export interface RangeCheck {
   /** Messages below this position can be delivered without a look at the bound. */
   freeBelow: number;
   /**
-   * The last start of the bound (see `BoundKeeper`) that this master has asked for, while the log has not applied it;
+   * The last start of the bound (see `DispatchRanges`) that this master has asked for, while the log has not applied it;
    * 0: none.
    */
   requestedStart: number;
@@ -38,14 +38,14 @@ export interface DispatchContext<Queue extends ConsumerQueue> {
   canDispatch(queue: string): boolean;
   /** See `AwaitedNodes`. */
   readonly awaited: {
-    hasMark(mark: string): boolean;
+    hasRegistration(registration: string): boolean;
     allowsEarlyDeliveries(queue: string): boolean;
     heldBelow(queue: StoredQueue): number;
   };
-  /** See `BoundKeeper`. */
-  readonly bounds: {
+  /** See `DispatchRanges`. */
+  readonly ranges: {
     readonly movingDistance: number;
-    admits(queue: StoredQueue, position: number, check: BoundCheck): boolean;
+    admits(queue: StoredQueue, position: number, check: RangeCheck): boolean;
   };
   /** Neither consumers nor links get the messages of a stream. */
   isStream(queue: { readonly name: string; readonly isStream: boolean }): boolean;

@@ -56,7 +56,7 @@ export interface DispatcherOptions extends Pick<
 > {
   readonly timers: Timers;
   readonly awaited: DispatchContext<QueueDispatch>['awaited'];
-  readonly bounds: DispatchContext<QueueDispatch>['bounds'];
+  readonly ranges: DispatchContext<QueueDispatch>['ranges'];
   /** True if the queue is about to be declared as a stream. */
   readonly isStreamByPolicy?: (queue: string) => boolean;
   /** The consumer has held its oldest message for longer than its `ack-timeout`. */
@@ -72,7 +72,7 @@ export interface DispatcherOptions extends Pick<
 export class Dispatcher implements DispatchContext<QueueDispatch> {
   readonly #state: ReplicatedState;
   readonly awaited: DispatcherOptions['awaited'];
-  readonly bounds: DispatcherOptions['bounds'];
+  readonly ranges: DispatcherOptions['ranges'];
   readonly #options: DispatcherOptions;
   readonly now: () => number;
   readonly timers: Timers;
@@ -101,7 +101,7 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
   constructor(state: ReplicatedState, options: DispatcherOptions) {
     this.#state = state;
     this.awaited = options.awaited;
-    this.bounds = options.bounds;
+    this.ranges = options.ranges;
     this.#options = options;
     this.now = options.now;
     this.timers = options.timers;
@@ -121,7 +121,7 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
   }
 
   canDispatch(queue: string): boolean {
-    return !this.awaited.hasMark(queue);
+    return !this.awaited.hasRegistration(queue);
   }
 
   /** See `QueueDispatch.deliversEarly`. */
@@ -160,7 +160,7 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
     for (const { queue } of this.#queues.values()) queue.listener = null;
   }
 
-  /** Adds a consumer, which receives nothing before `QueueDispatch.setServed`. */
+  /** Adds a consumer, which receives nothing before `QueueDispatch.startDeliveries`. */
   subscribe(receiver: ConsumerNode, request: ConsumerRequest): DispatchConsumer {
     const consumer = this.#addConsumer(receiver, request, (added) => this.#windows.windowOf(added, request));
     if (consumer.attributes.ackTimeoutMs > 0) this.#addAckTimeout(consumer);
@@ -230,7 +230,7 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
   drain(consumer: DispatchConsumer, held: readonly number[], isWorker: boolean): void {
     const { queue } = consumer;
     consumer.isClosing = true;
-    queue.setServed(consumer, false);
+    queue.stopDeliveries(consumer);
     queue.releaseOthers(consumer, new Set(held));
     this.changedDestinations?.add(queue.queue.name);
     if (isWorker) return;
@@ -455,7 +455,7 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
   checkInvariants(): void {
     const { queues, messages } = this.#state;
     for (const queue of queues.values())
-      checkDispatch(queue, this.#queues.get(queue.name), messages.deliveryBound.of(queue));
+      checkDispatch(queue, this.#queues.get(queue.name), messages.dispatchRange.endOf(queue));
     const awake = new Set(this.#awakeQueues);
     let consumers = 0;
     for (const [name, dispatch] of this.#queues) {

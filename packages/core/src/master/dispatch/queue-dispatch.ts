@@ -5,7 +5,7 @@ import type { ConsumerAttributes } from '../../model/consumer-attributes.ts';
 import { packDelivery } from '../../model/packed-delivery.ts';
 import type { MessageListView } from '../../state/messages/message-list.ts';
 import type { Queue, QueueListener } from '../../state/queues/queue.ts';
-import type { BoundCheck, DispatchContext } from './dispatch-context.ts';
+import type { RangeCheck, DispatchContext } from './dispatch-context.ts';
 import { ReadyConsumers } from './ready-consumers.ts';
 import { DelayedMessages } from './delayed-messages.ts';
 import type { DelayedMessagesPorts } from './delayed-messages.ts';
@@ -15,7 +15,7 @@ import { UnreadableMessages } from './unreadable-messages.ts';
 import { ExclusiveConsumer } from './exclusive-consumer.ts';
 import { MessagePicker } from './message-picker.ts';
 import { cursorDecision } from './queue-cursors.ts';
-import { notStalled, servedLastPriority } from './consumer.ts';
+import { notStalled, stalledPriority } from './consumer.ts';
 import type { Consumer } from './consumer.ts';
 import type { SelectorView } from './selector-views.ts';
 
@@ -101,7 +101,7 @@ export class QueueDispatch implements QueueListener {
   /** Created with the first call of `examineAt`. */
   #examinedLater: DelayedMessages | null = null;
   /** Created with the first delivery from a long queue. */
-  #boundCheck: BoundCheck | null = null;
+  #rangeCheck: RangeCheck | null = null;
   /** Null: the policy does not limit the deliveries. */
   limit: DeliveryLimit | null = null;
   /** The number of consumers that represent linked brokers (`LinkConsumers`). */
@@ -188,7 +188,7 @@ export class QueueDispatch implements QueueListener {
     return this.picker.groupOwner(found) as DispatchConsumer | null;
   }
 
-  /** Adds a consumer, which receives nothing before `setServed`. */
+  /** Adds a consumer, which receives nothing before `startDeliveries`. */
   add(consumer: DispatchConsumer): void {
     this.consumers.add(consumer);
     this.exclusive.add(consumer);
@@ -209,16 +209,30 @@ export class QueueDispatch implements QueueListener {
     else this.#listIfReady(consumer);
   }
 
-  /** Starts delivery to the consumer, or (`served` false) stops it. The consumer keeps its unacknowledged messages. */
-  setServed(consumer: Consumer, served: boolean): void {
+  /** Lets the consumer receive messages, unless it is closing. */
+  startDeliveries(consumer: Consumer): void {
+    this.#setDeliveries(consumer, true);
+  }
+
+  /** The consumer gets no more messages, and keeps those that it holds. */
+  stopDeliveries(consumer: Consumer): void {
+    this.#setDeliveries(consumer, false);
+  }
+
+  /** Call it when the consumer's window may have room again, for another reason than a settlement. */
+  handleCapacity(consumer: Consumer): void {
+    this.#setDeliveries(consumer, consumer.getsDeliveries);
+  }
+
+  #setDeliveries(consumer: Consumer, isOn: boolean): void {
     // The queue of a durable subscription has the policy of its topic. The state may not have had the binding yet when
     // this dispatch was created, so the limit is looked up again.
-    if (served) this.#context.renewLimit(this);
-    const wasServed = consumer.isServed;
-    consumer.isServed = served && !consumer.isClosing;
+    if (isOn) this.#context.renewLimit(this);
+    const gotDeliveries = consumer.getsDeliveries;
+    consumer.getsDeliveries = isOn && !consumer.isClosing;
     // A consumer on standby must not get groups, because their messages would wait for it.
-    if (!wasServed && this.#isActive(consumer)) this.picker.addConsumer(consumer);
-    if (!consumer.isServed && wasServed) this.picker.releaseInactive();
+    if (!gotDeliveries && this.#isActive(consumer)) this.picker.addConsumer(consumer);
+    if (!consumer.getsDeliveries && gotDeliveries) this.picker.releaseInactive();
     this.#listIfReady(consumer);
   }
 
@@ -233,7 +247,7 @@ export class QueueDispatch implements QueueListener {
    */
   stall(consumer: Consumer): void {
     consumer.stalledAt = this.#context.lastDelivery;
-    this.#readyConsumers.setPriority(consumer, servedLastPriority);
+    this.#readyConsumers.setPriority(consumer, stalledPriority);
     this.#awaitsReturns ||= this.consumers.size === 1;
     this.exclusive.vacate(consumer);
     this.picker.releaseInactive();
@@ -322,7 +336,7 @@ export class QueueDispatch implements QueueListener {
   dispatch(): void {
     this.picker.heads?.advance();
     const { awaited } = this.#context;
-    const waitsForNode = awaited.hasMark(this.queue.name);
+    const waitsForNode = awaited.hasRegistration(this.queue.name);
     if (this.queue.paused || (waitsForNode && !this.deliversEarly)) return;
     this.picker.passOverBelow(waitsForNode ? awaited.heldBelow(this.queue) : 0);
     if (this.#context.awaitedLinks.holds(this.queue.name) || this.#context.isStream(this.queue)) return;
@@ -342,8 +356,8 @@ export class QueueDispatch implements QueueListener {
     while (this.#inFlight < inFlightMax) {
       views.startRound();
       this.#readyConsumers.restart();
-      const isAtBound = this.#serveRound(inFlightMax);
-      if (isAtBound || (!views.isLimitReached && !views.hasNewMessages)) break;
+      const isAtEndOfRange = this.#serveRound(inFlightMax);
+      if (isAtEndOfRange || (!views.isLimitReached && !views.hasNewMessages)) break;
       // Rounds without a delivery count as well, so that their number can't hold up the event loop.
       turnBudget.spend();
       if (turnBudget.isSpent) break;
@@ -362,16 +376,16 @@ export class QueueDispatch implements QueueListener {
 
   /**
    * Serves each ready consumer in turn, repeatedly while messages are available. True: the next message lies beyond the
-   * delivery bound, and the queue waits for `onBoundRaised`.
+   * dispatch range, and the queue waits for `onRangeMoved`.
    */
   #serveRound(inFlightMax: number): boolean {
     const { turnBudget } = this.#context;
     const { list } = this.queue;
-    const isLong = list.length > this.#context.bounds.movingDistance;
+    const isLong = list.length > this.#context.ranges.movingDistance;
     for (let consumer = this.#nextReadyConsumer(); consumer !== undefined; consumer = this.#nextReadyConsumer()) {
       if (turnBudget.isSpent || this.#inFlight >= inFlightMax) break;
       if (this.picker.find(consumer) === cursorDecision.take) {
-        if (isLong && this.#stopsAtBound(consumer)) return true;
+        if (isLong && this.#isBeyondRange(consumer)) return true;
         this.#deliver(consumer, list.found);
       } else if (this.picker.isDry) break;
       else this.#readyConsumers.skip(consumer);
@@ -381,11 +395,11 @@ export class QueueDispatch implements QueueListener {
   }
 
   /** True if the message that the list has found must wait. A link needs no bound, because the log has its deliveries. */
-  #stopsAtBound(consumer: Consumer): boolean {
+  #isBeyondRange(consumer: Consumer): boolean {
     if (!consumer.isClient) return false;
     const { priority, position } = this.queue.list;
-    this.#boundCheck ??= { freeBelow: 0, requestedStart: 0 };
-    if (this.#context.bounds.admits(this.queue, position, this.#boundCheck)) return false;
+    this.#rangeCheck ??= { freeBelow: 0, requestedStart: 0 };
+    if (this.#context.ranges.admits(this.queue, position, this.#rangeCheck)) return false;
     this.picker.views.makeReady(priority, position);
     return true;
   }
@@ -396,7 +410,7 @@ export class QueueDispatch implements QueueListener {
 
   /** The consumer receives messages whenever it has capacity. */
   readonly #isActive = (consumer: Consumer): boolean =>
-    !consumer.isGone && consumer.isServed && !this.exclusive.excludes(consumer);
+    !consumer.isGone && consumer.getsDeliveries && !this.exclusive.excludes(consumer);
 
   readonly #mayReceive = (consumer: Consumer): boolean =>
     this.#isActive(consumer) && !this.isRationed(consumer) && consumer.window.admits();
@@ -418,9 +432,9 @@ export class QueueDispatch implements QueueListener {
     (this.#examinedLater ??= this.#createDelayed(null)).add(position, timeMs);
   }
 
-  /** False: the message is outdated or has expired, and will be removed; or it is delayed, and is examined again when due. */
+  /** False: the message is superseded or has expired, and will be removed; or it is delayed, and is examined again when due. */
   #isDeliverable({ position, notBeforeMs, expiresAtMs }: MessageListView): boolean {
-    if (this.queue.keys?.outdated.has(position) === true) return false;
+    if (this.queue.keys?.superseded.has(position) === true) return false;
     if (notBeforeMs === 0 && expiresAtMs === 0) return true;
     const nowMs = this.#context.now();
     if (expiresAtMs !== 0 && expiresAtMs <= nowMs) return false;
@@ -457,7 +471,7 @@ export class QueueDispatch implements QueueListener {
     if (!list.find(position)) return false;
     // The consumer does not hold the message: the settlement comes after a timeout, or is the master's own, such as an
     // expiry. It is valid only if no other consumer holds the message. After a fail-over, that is unknown until all
-    // nodes with a mark for the queue have attached.
+    // nodes with a registration for the queue have attached.
     const mayBeHeld = list.holder !== noHolder || !this.#context.canDispatch(this.queue.name);
     if (mayBeHeld) {
       this.#releaseIfIdle();
@@ -524,7 +538,7 @@ export class QueueDispatch implements QueueListener {
   onAdded(priority: number, position: number): void {
     // A message can enter the queue with an old position, for example when it is moved here. The last check of the
     // bound has not counted that message, so the check must be repeated.
-    if (this.#boundCheck !== null && position < this.#boundCheck.freeBelow) this.#boundCheck.freeBelow = 0;
+    if (this.#rangeCheck !== null && position < this.#rangeCheck.freeBelow) this.#rangeCheck.freeBelow = 0;
     this.#offer(priority, position);
   }
 
@@ -565,8 +579,8 @@ export class QueueDispatch implements QueueListener {
     this.#context.wake(this);
   }
 
-  onBoundRaised(start: number): void {
-    if (this.#boundCheck?.requestedStart === start) this.#boundCheck.requestedStart = 0;
+  onRangeMoved(start: number): void {
+    if (this.#rangeCheck?.requestedStart === start) this.#rangeCheck.requestedStart = 0;
     this.#context.wake(this);
   }
 
@@ -626,7 +640,7 @@ export class QueueDispatch implements QueueListener {
   /** Lists the consumer as ready if it has capacity. */
   #listIfReady(consumer: Consumer): void {
     this.#context.changedCapacity?.add(this.queue.name);
-    if (consumer.isServed && consumer.window.admits()) this.#readyConsumers.add(consumer);
+    if (consumer.getsDeliveries && consumer.window.admits()) this.#readyConsumers.add(consumer);
     if (this.hasWork) this.#context.wake(this);
   }
 

@@ -179,7 +179,7 @@ export class SharedPrefetchWindows {
       let next = window.takeNextWaiting();
       for (; next !== undefined; next = window.takeNextWaiting()) {
         if (next.isGone) continue;
-        next.queue.setServed(next, next.isServed);
+        next.queue.handleCapacity(next);
         if (next.queue.isAwake) break;
       }
       if (next === undefined) this.#available.delete(window);

@@ -14,15 +14,15 @@ import type { Cost } from '../../state/limits/cost-account.ts';
 import type { ReplicatedState } from '../../state/replicated-state.ts';
 import { fillsOlderHeap } from '../../upgrade/forward-heap.ts';
 import {
-  boundOf,
+  quotaOf,
   costOfOwner,
   exceedsStreamShare,
   hostOwnerOf,
   limitNameOf,
   resourcesOf,
   streamShare,
-} from './bounds.ts';
-import type { HostOwner, Owner, Resource } from './bounds.ts';
+} from './quotas.ts';
+import type { HostOwner, Owner, Resource } from './quotas.ts';
 import { ClosedHosts } from './closed-hosts.ts';
 import { Overdraft } from './overdraft.ts';
 import { ForwardLimits } from './forward-limits.ts';
@@ -30,8 +30,8 @@ import { NetCost } from './net-cost.ts';
 import type { PricedMessage, PricingPorts } from './net-cost.ts';
 import { QueueLimits, removesOldest } from './queue-limits.ts';
 import type { QueueConsumers } from './queue-limits.ts';
-import { ReachedBounds } from './reached-bounds.ts';
-import type { ReachedBound } from './reached-bounds.ts';
+import { ReachedQuotas } from './reached-quotas.ts';
+import type { ReachedQuota } from './reached-quotas.ts';
 import { Reservations } from './reservations.ts';
 
 /**
@@ -55,19 +55,19 @@ const brokerLimits: Readonly<Partial<Record<Resource, string>>> = {
   heapBytes: 'queues and subscriptions take all of their share of the heap',
 };
 
-/** How full an owner is, by the resource in which it is closest to its bound. */
+/** How full an owner is, by the resource in which it is closest to its quota. */
 export interface Fullness {
-  /** 1 at the bound. */
+  /** 1 at the quota. */
   readonly ratio: number;
-  /** The limit from which the bound is derived, for people. */
+  /** The limit from which the quota is derived, for people. */
   readonly limit: string;
 }
 
 /**
  * Decides whether commands may enter the log (ADR 0035). Commands in flight count as applied.
  *
- * An *owner* is a part of the broker with bounds of its own, such as a virtual host or all streams together. Only a
- * request that would make an owner grow beyond a bound is refused. A *swap* is a request that also removes
+ * An *owner* is a part of the broker with quotas of its own, such as a virtual host or all streams together. Only a
+ * request that would make an owner grow beyond a quota is refused. A *swap* is a request that also removes
  * something (`NetCost.isSwap`), such as a transaction with an ACK and a SEND. If a swap frees as much as it
  * adds, it passes in a full broker.
  */
@@ -82,7 +82,7 @@ export class CostAdmission {
   readonly #reader: SequencedMessageReader;
   readonly #swapOverdraft: Overdraft;
   readonly #scheduleOverdraft: Overdraft;
-  readonly #refused: ReachedBounds;
+  readonly #refused: ReachedQuotas;
   /** The bytes that swaps and links have written to a full disk since the measurement `room`. */
   #spent: { readonly room: DiskRoom | null; readonly bytes: number } = { room: null, bytes: 0 };
 
@@ -99,7 +99,7 @@ export class CostAdmission {
     this.#pricing = { state, options, opening: this.reservations.opening, isDeclaring, closedHosts: this.closedHosts };
     this.#swapOverdraft = new Overdraft(this.#pricing);
     this.#scheduleOverdraft = new Overdraft(this.#pricing);
-    this.#refused = new ReachedBounds(options.monotonicMs);
+    this.#refused = new ReachedQuotas(options.monotonicMs);
     this.#reader = new SequencedMessageReader(names);
     this.queues = new QueueLimits(state, options, consumers, this.reservations.queues);
     this.forwards = new ForwardLimits(state, options, consumers, this.reservations.passing);
@@ -237,13 +237,13 @@ export class CostAdmission {
     this.reservations.add(cost, Infinity);
   }
 
-  /** Returns the bound for which a message would be refused now; null: none. It reserves nothing. */
-  boundFor(message: SequencedMessage): ReachedBound | null {
-    return this.#findBound(this.newCost().addMessages(message), 'request');
+  /** Returns the quota for which a message would be refused now; null: none. It reserves nothing. */
+  quotaFor(message: SequencedMessage): ReachedQuota | null {
+    return this.#findQuota(this.newCost().addMessages(message), 'request');
   }
 
-  /** See `ReachedBounds.list`. */
-  get reachedBounds(): readonly ReachedBound[] {
+  /** See `ReachedQuotas.list`. */
+  get reachedQuotas(): readonly ReachedQuota[] {
     return this.#refused.list();
   }
 
@@ -261,7 +261,7 @@ export class CostAdmission {
     return exceedsStreamShare(this.#options, this.#state.costs.streams);
   }
 
-  /** How much of its heap bound the fullest owner uses; 1 at the bound. */
+  /** How much of its heap quota the fullest owner uses; 1 at the quota. */
   get heapRatio(): number {
     const { costs } = this.#state;
     const owners = [
@@ -272,7 +272,7 @@ export class CostAdmission {
     return Math.max(...owners.map(([owner, own]) => this.#ratioOf(owner, 'heapBytes', own)));
   }
 
-  /** Returns how close a virtual host with `maxBytes` is to its bounds other than `maxBytes` itself. */
+  /** Returns how close a virtual host with `maxBytes` is to its quotas other than `maxBytes` itself. */
   fullnessOf(name: string): Fullness {
     const owner = this.#hostOwner(name);
     return resourcesOf(owner)
@@ -285,7 +285,7 @@ export class CostAdmission {
   }
 
   #ratioOf(owner: Owner, resource: Resource, { [resource]: own }: Cost): number {
-    return own === 0 ? 0 : own / Math.max(1, boundOf(this.#options, owner, resource, own, this.#state.costs.all));
+    return own === 0 ? 0 : own / Math.max(1, quotaOf(this.#options, owner, resource, own, this.#state.costs.all));
   }
 
   #hostOwner(name: string): HostOwner {
@@ -297,23 +297,23 @@ export class CostAdmission {
     // A host is closed while it is being removed. A linked broker is told that the host is full, so that it keeps its
     // messages.
     if (cost.closedHost !== null) return hostClosed(cost.closedHost, kind === 'received' ? 'host-full' : 'overloaded');
-    const bound = this.#findBound(cost, kind);
-    if (bound === null) return cost.queues === null ? null : this.queues.refusalOf(cost.queues, kind === 'received');
-    if (kind !== 'batch') this.#refused.note(bound);
-    return bound.refusal;
+    const quota = this.#findQuota(cost, kind);
+    if (quota === null) return cost.queues === null ? null : this.queues.refusalOf(cost.queues, kind === 'received');
+    if (kind !== 'batch') this.#refused.note(quota);
+    return quota.refusal;
   }
 
-  #findBound(cost: NetCost, kind: CostKind): ReachedBound | null {
+  #findQuota(cost: NetCost, kind: CostKind): ReachedQuota | null {
     const { destination } = cost;
     const options = this.#options;
-    const ofHost = cost.hosts === null ? null : this.#findBoundOfHosts(cost, kind);
+    const ofHost = cost.hosts === null ? null : this.#findQuotaOfHosts(cost, kind);
     if (ofHost !== null) return ofHost;
     const ofBroker = this.#findExceeded(broker, cost.all, kind === 'received');
     if (ofBroker !== null) return this.#reached(broker, ofBroker, storeFull(destination, brokerLimits[ofBroker]!));
     const ofDisk = cost.writtenBytes === 0 ? null : this.#refusalOfDisks(cost.writtenBytes);
     if (ofDisk !== null && !this.#fitsOnFullDisk(cost, kind))
       return this.#reached(broker, 'disk', storeFull(destination, ofDisk));
-    const ofForwards = cost.passing === null ? null : this.#findBoundOfForwards(cost);
+    const ofForwards = cost.passing === null ? null : this.#findQuotaOfForwards(cost);
     if (ofForwards !== null) return ofForwards;
     const { streams, streamShare: share } = cost;
     const resource = streams && this.#findExceeded({ kind: 'streams', share }, streams);
@@ -326,7 +326,7 @@ export class CostAdmission {
     return this.#reached(declarations, 'heapBytes', storeFull(destination, limit));
   }
 
-  #reached(owner: Owner, resource: ReachedBound['resource'], refusal: Refusal): ReachedBound {
+  #reached(owner: Owner, resource: ReachedQuota['resource'], refusal: Refusal): ReachedQuota {
     const limit =
       resource === 'disk' ? 'the disk' : resource === 'bytes' ? 'maxBytes' : limitNameOf(this.#options, resource);
     const host = hostOwnerOf(owner)?.name ?? null;
@@ -341,7 +341,7 @@ export class CostAdmission {
     return { owner: owner.kind, resource, host, limit, refusal, measure };
   }
 
-  #findBoundOfForwards({ forwards, hosts, passing, forwardDestination }: NetCost): ReachedBound | null {
+  #findQuotaOfForwards({ forwards, hosts, passing, forwardDestination }: NetCost): ReachedQuota | null {
     const added: [Owner, Cost | null][] = [[allForwards, forwards]];
     for (const [name, cost] of hosts ?? [])
       added.push([{ kind: 'forwards', within: this.#hostOwner(name) }, cost.forwards]);
@@ -361,7 +361,7 @@ export class CostAdmission {
    * A single request may exceed `maxBytes` of a host if it fits when each message is counted once, and not once for
    * each queue. Otherwise a message to a topic with many subscriptions could be refused in an empty host.
    */
-  #findBoundOfHosts({ hosts }: NetCost, kind: CostKind): ReachedBound | null {
+  #findQuotaOfHosts({ hosts }: NetCost, kind: CostKind): ReachedQuota | null {
     for (const [name, cost] of hosts!) {
       const owner = this.#hostOwner(name);
       const usedBytes = this.#state.costs.ofHost(name).bytes + this.reservations.costs.ofHost(name).bytes;
@@ -388,8 +388,8 @@ export class CostAdmission {
     const reserved = costOfOwner(this.reservations.costs, owner);
     for (const resource of resourcesOf(owner)) {
       if (added[resource] <= 0 || resource === except) continue;
-      const bound = boundOf(this.#options, owner, resource, kept[resource], costs.all);
-      const excess = kept[resource] + reserved[resource] + added[resource] - bound;
+      const quota = quotaOf(this.#options, owner, resource, kept[resource], costs.all);
+      const excess = kept[resource] + reserved[resource] + added[resource] - quota;
       if (excess > 0 && (!hasAllowance || excess > this.forwards.allowanceOf(owner, resource))) return resource;
     }
     return null;

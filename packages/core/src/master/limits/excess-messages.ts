@@ -56,11 +56,11 @@ export function measureOverflow(
   if (whenFull !== 'drop-oldest' && whenFull !== 'dead-letter') return null;
   const counted = dispatcher?.countForLimits(queue.name, policy) ?? { messages: queue.list.length, bytes: queue.bytes };
   const settling = countUnacknowledged ? (dispatcher?.countSettling(queue.name) ?? 0) : 0;
-  // Outdated messages do not count. Otherwise a SEND that only replaces the message of its key would push the queue
+  // Superseded messages do not count. Otherwise a SEND that only replaces the message of its key would push the queue
   // over its limit, and displace the message of another key.
   const keys = countUnacknowledged ? queue.keys : null;
-  const leaving = Math.max(settling, keys?.outdated.size ?? 0);
-  const leavingBytes = keys?.outdatedBytes ?? 0;
+  const leaving = Math.max(settling, keys?.superseded.size ?? 0);
+  const leavingBytes = keys?.supersededBytes ?? 0;
   return { messages: counted.messages - leaving - maxMessages, bytes: counted.bytes - leavingBytes - maxBytes };
 }
 

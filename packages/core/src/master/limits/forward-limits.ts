@@ -13,8 +13,8 @@ import {
   recordOverheadBytes,
 } from '../../state/limits/costs.ts';
 import type { ReplicatedState } from '../../state/replicated-state.ts';
-import { boundOf, capacityOf, costOfOwner, forwardShare, hostOwnerOf } from './bounds.ts';
-import type { Owner, Resource } from './bounds.ts';
+import { quotaOf, capacityOf, costOfOwner, forwardShare, hostOwnerOf } from './quotas.ts';
+import type { Owner, Resource } from './quotas.ts';
 import { removesOldest } from './queue-limits.ts';
 import type { QueueConsumers } from './queue-limits.ts';
 
@@ -95,7 +95,7 @@ export class ForwardLimits {
   }
 
   /**
-   * Returns by how much received messages may exceed the bound of the broker or a host. After an upgrade, or with a
+   * Returns by how much received messages may exceed the quota of the broker or a host. After an upgrade, or with a
    * lower limit, the brokers at both ends of a link can be full of messages for each other. Without an allowance, each
    * would wait for the other to make room.
    */
@@ -103,9 +103,9 @@ export class ForwardLimits {
     const { costs } = this.#state;
     const own = costOfOwner(costs, { kind: 'forwards', within: hostOwnerOf(owner) })[resource];
     if (own === 0 || resource === 'heapBytes') return 0;
-    const bound = boundOf(this.#options, owner, resource, costOfOwner(costs, owner)[resource], costs.all);
-    const excess = own - (forwardShare + windowShare) * bound;
-    return excess > 0 ? Math.min(excess, windowShare * bound) : 0;
+    const quota = quotaOf(this.#options, owner, resource, costOfOwner(costs, owner)[resource], costs.all);
+    const excess = own - (forwardShare + windowShare) * quota;
+    return excess > 0 ? Math.min(excess, windowShare * quota) : 0;
   }
 
   /**

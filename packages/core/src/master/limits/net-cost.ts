@@ -31,7 +31,7 @@ import {
 import { scheduleKeyOf } from '../../state/messages/schedule-names.ts';
 import type { ReplicatedState } from '../../state/replicated-state.ts';
 import { fullGrowth, growthOf, receiversOf, streamGrowthOf } from '../../state/streams/stream-growth.ts';
-import { retainShare, streamShare } from './bounds.ts';
+import { retainShare, streamShare } from './quotas.ts';
 import { keepsOut, removesOldest } from './queue-limits.ts';
 import { routedBrokers } from '../../state/messages/enqueue-message.ts';
 import type { MessageKey } from '../../model/message-key.ts';
@@ -82,7 +82,7 @@ export class NetCost {
   /** A virtual host that would get messages, and accepts none. */
   closedHost: string | null = null;
   /**
-   * The destination to name in a refusal: in general, for the bound of streams, and for the bound of forward queues.
+   * The destination to name in a refusal: in general, for the quota of streams, and for the quota of forward queues.
    */
   destination = '';
   streamDestination = '';

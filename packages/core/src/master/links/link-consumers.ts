@@ -137,7 +137,7 @@ export class LinkConsumers implements ConsumerNode {
     let hasWork = false;
     for (const [queue, link] of resumed) {
       const consumer = this.#byQueue.get(queue)?.get(link)?.consumer;
-      consumer?.queue.setServed(consumer, true);
+      consumer?.queue.startDeliveries(consumer);
       hasWork ||= consumer?.queue.isAwake === true;
     }
     return hasWork;
@@ -205,7 +205,7 @@ export class LinkConsumers implements ConsumerNode {
     const known = { consumer, remote, chosen: null, lostAtMs: null, isRetrying: false, passedOver: null };
     this.#byKey.set(key, known);
     this.#byQueue.set(queue, (this.#byQueue.get(queue) ?? new Map<string, LinkConsumer>()).set(remote.link, known));
-    consumer.queue.setServed(consumer, true);
+    consumer.queue.startDeliveries(consumer);
   }
 
   #update(known: LinkConsumer, remote: RemoteConsumer): void {
@@ -214,7 +214,7 @@ export class LinkConsumers implements ConsumerNode {
     if (String(remote.selectors) !== String(known.remote.selectors)) consumer.queue.picker.offerGroupsAgain(consumer);
     known.remote = remote;
     known.lostAtMs = null;
-    if (isSame) consumer.queue.setServed(consumer, true);
+    if (isSame) consumer.queue.startDeliveries(consumer);
     else consumer.queue.update(consumer, attributesOf(remote));
   }
 

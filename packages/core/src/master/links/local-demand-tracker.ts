@@ -29,7 +29,7 @@ export class LocalDemandTracker implements LocalDemandPort {
     for (const one of state.declarations.all())
       if (isTopicSource(one)) for (const topic of splitComposite(one.topic)) this.#changed.add(topic);
     for (const destination of dispatcher.consumedQueues()) this.#changed.add(destination);
-    for (const mark of context.attachments.awaited.marks()) this.#changed.add(mark);
+    for (const registration of context.attachments.awaited.registrations()) this.#changed.add(registration);
     this.updateRetained();
     this.#noteChanges();
   }
@@ -171,14 +171,14 @@ export class LocalDemandTracker implements LocalDemandPort {
       const found = this.#context.state.queues.get(destination);
       let [freeCapacity, totalCapacity, waiting] = [0, 0, found?.list.length ?? 0];
       for (const consumer of this.#consumersOf(destination)) {
-        const { window, isServed, queue } = consumer;
+        const { window, getsDeliveries, queue } = consumer;
         waiting -= window.messages;
         if (queue.exclusive.isStandby(consumer)) continue;
         totalCapacity += window.messagesMax;
         // Several queues can share a window. When a shared window gets room again, it wakes only the consumers that
         // have called `admits` while the window was full.
         const hasCapacity = window.hasCapacity || window.admits();
-        if (isServed && hasCapacity) freeCapacity += window.messagesMax - window.messages;
+        if (getsDeliveries && hasCapacity) freeCapacity += window.messagesMax - window.messages;
       }
       return { arriving, freeCapacity, totalCapacity, waiting };
     }

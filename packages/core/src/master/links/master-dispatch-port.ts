@@ -40,9 +40,9 @@ export class MasterDispatchPort implements DispatchPort {
   #remoteDemand: RemoteDemandSource | null = null;
   #linkConsumers: LinkConsumers | null = null;
   /** Queues whose remote demand may have changed. */
-  readonly #outdated = new Set<string>();
+  readonly #toUpdate = new Set<string>();
   /**
-   * The running searches through all queues, which add to `#outdated`. Each step looks at one queue, so a search can
+   * The running searches through all queues, which add to `#toUpdate`. Each step looks at one queue, so a search can
    * span turns.
    */
   readonly #searches: Iterator<void>[] = [];
@@ -68,7 +68,7 @@ export class MasterDispatchPort implements DispatchPort {
       timers: dispatcher.timers,
       isExclusive: (queue) => declarations.exclusive.size > 0 && declarations.isLockedFor('', queue),
     });
-    dispatcher.changedQueues = this.#outdated;
+    dispatcher.changedQueues = this.#toUpdate;
     this.#searches.push(this.#search(() => true));
   }
 
@@ -88,7 +88,7 @@ export class MasterDispatchPort implements DispatchPort {
   handleDemandChange(destinations: Iterable<string>): void {
     for (const destination of destinations) {
       const pattern = hasWildcard(destination) ? DestinationPattern.parse(destination) : undefined;
-      if (pattern === undefined) this.#outdated.add(destination);
+      if (pattern === undefined) this.#toUpdate.add(destination);
       else this.#searches.push(this.#search((queue) => pattern.covers(queue)));
     }
   }
@@ -102,10 +102,10 @@ export class MasterDispatchPort implements DispatchPort {
   handleNewCredit(resumed: readonly QueueOnLink[]): boolean {
     // `applyChanges` runs only before a dispatch, and a master that has no answer from a majority does not dispatch. So
     // the consumers are updated here too.
-    const wasOutdated = this.#outdated.size > 0 || this.#searches.length > 0;
-    if (wasOutdated) this.#updateConsumers();
+    const hasUpdates = this.#toUpdate.size > 0 || this.#searches.length > 0;
+    if (hasUpdates) this.#updateConsumers();
     const hasResumed = this.#linkConsumers?.resume(resumed) === true;
-    return hasResumed || wasOutdated || this.#localPatterns.isSearching;
+    return hasResumed || hasUpdates || this.#localPatterns.isSearching;
   }
 
   listOversized(): readonly OversizedMessages[] {
@@ -159,24 +159,24 @@ export class MasterDispatchPort implements DispatchPort {
     this.#linkConsumers?.restoreForwarded(settling);
   }
 
-  /** Advances the searches, and updates the links' consumers for some of the outdated queues. */
+  /** Advances the searches, and updates the links' consumers for some of the queues that need it. */
   #updateConsumers(): void {
     for (let steps = 0; steps < demandUpdatesPerTurn && this.#searches.length > 0; steps++) {
       const { done } = this.#searches[0]!.next();
       if (done === true) this.#searches.shift();
     }
     let updated = 0;
-    for (const queue of this.#outdated) {
+    for (const queue of this.#toUpdate) {
       if (updated === demandUpdatesPerTurn) break;
       updated++;
-      this.#outdated.delete(queue);
+      this.#toUpdate.delete(queue);
       if (isNamedQueue(queue)) this.#linkConsumers?.updateDemand(queue);
     }
   }
 
-  *#search(isOutdated: (queue: string) => boolean): Iterator<void> {
+  *#search(needsUpdate: (queue: string) => boolean): Iterator<void> {
     for (const queue of this.#context.state.queues.keys()) {
-      if (isOutdated(queue)) this.#outdated.add(queue);
+      if (needsUpdate(queue)) this.#toUpdate.add(queue);
       yield;
     }
   }

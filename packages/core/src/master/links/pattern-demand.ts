@@ -100,7 +100,7 @@ export class PatternDemand {
     const hasIdleClient = [...dispatcher.consumersOf(name)].some(
       (consumer) =>
         consumer.receiver.node !== '' &&
-        consumer.isServed &&
+        consumer.getsDeliveries &&
         consumer.window.hasCapacity &&
         !consumer.queue.exclusive.isStandby(consumer),
     );

@@ -49,10 +49,10 @@ export class AttachedNode implements ConsumerNode {
   readonly freeze: DeliveryCap;
   /** See `NodePressure`. */
   refusesConsumers = false;
-  /** By mark, the number of the node's consumers that need it: see `ConsumerMarks`. */
-  readonly neededMarks: Map<string, number> = new Map();
-  /** For each mark, how many changes are in flight, and whether the last change sets or removes the mark. */
-  readonly marksInFlight: Map<string, { count: number; on: boolean }> = new Map();
+  /** By registration, the number of the node's consumers that need it: see `NodeRegistrations`. */
+  readonly neededRegistrations: Map<string, number> = new Map();
+  /** For each registration, how many changes are in flight, and whether the last change sets or removes the registration. */
+  readonly registrationsInFlight: Map<string, { count: number; on: boolean }> = new Map();
   readonly publisher: TopicPublisher = new TopicPublisher();
   #consumers: ConsumerKey[] = [];
   #positions: number[] = [];
@@ -79,17 +79,18 @@ export class AttachedNode implements ConsumerNode {
     this.refusesConsumers = refusesConsumers;
   }
 
-  add(consumer: DispatchConsumer, marks: readonly string[]): void {
+  add(consumer: DispatchConsumer, registrations: readonly string[]): void {
     this.consumers.set(consumer.key, consumer);
-    for (const mark of marks) this.neededMarks.set(mark, (this.neededMarks.get(mark) ?? 0) + 1);
+    for (const registration of registrations)
+      this.neededRegistrations.set(registration, (this.neededRegistrations.get(registration) ?? 0) + 1);
   }
 
-  remove(consumer: DispatchConsumer, marks: readonly string[]): void {
+  remove(consumer: DispatchConsumer, registrations: readonly string[]): void {
     this.consumers.delete(consumer.key);
-    for (const mark of marks) {
-      const left = (this.neededMarks.get(mark) ?? 1) - 1;
-      if (left > 0) this.neededMarks.set(mark, left);
-      else this.neededMarks.delete(mark);
+    for (const registration of registrations) {
+      const left = (this.neededRegistrations.get(registration) ?? 1) - 1;
+      if (left > 0) this.neededRegistrations.set(registration, left);
+      else this.neededRegistrations.delete(registration);
     }
   }
 
@@ -138,7 +139,7 @@ export class AttachedNode implements ConsumerNode {
     this.receipted.clear();
     this.#revoked = [];
     this.#clear();
-    for (const consumer of this.consumers.values()) consumer.queue.setServed(consumer, false);
+    for (const consumer of this.consumers.values()) consumer.queue.stopDeliveries(consumer);
   }
 
   #clear(): void {

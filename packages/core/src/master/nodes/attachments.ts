@@ -6,8 +6,8 @@ import type { ProposalSequenceView } from '../../state/nodes/proposal-sequence-s
 import type { AttachedConsumer, ConsumerKey, ConsumerRequest, NodeMessage } from '../../protocol/messages.ts';
 import { AttachedNode } from './attached-node.ts';
 import type { AwaitedNodes } from './awaited-nodes.ts';
-import { exclusiveMarkOf, queueOfMark } from './consumer-marks.ts';
-import type { ConsumerMarks } from './consumer-marks.ts';
+import { exclusiveRegistrationOf, queueOfRegistration } from './node-registrations.ts';
+import type { NodeRegistrations } from './node-registrations.ts';
 import type { MasterPorts } from '../master-ports.ts';
 
 type Attach = Extract<NodeMessage, { type: 'attach' }>;
@@ -34,34 +34,39 @@ export class Attachments {
   readonly turnBudget: TurnBudget = new TurnBudget(consumersPerTurn);
   readonly awaited: AwaitedNodes;
   readonly #dispatcher: Dispatcher;
-  readonly #marks: ConsumerMarks;
+  readonly #registrations: NodeRegistrations;
   readonly #turns: TurnList<boolean>;
   readonly #deliveriesMax: number;
   readonly #attachedNodes = new Map<number, AttachedNode>();
   /**
    * The consumers that have subscribed as exclusive ones. The attributes do not tell, because a draining consumer loses
-   * the attribute `exclusive` while it still needs the exclusive mark.
+   * the attribute `exclusive` while it still needs the exclusive registration.
    */
   readonly #exclusive = new Set<DispatchConsumer>();
   /**
-   * The queues whose new consumers get their marks only when the wait for an absent node has ended: see
-   * `#serveIfMarked`.
+   * The queues whose new consumers get their registrations only when the wait for an absent node has ended: see
+   * `#startIfRegistered`.
    */
-  readonly #unmarked = new Set<string>();
+  readonly #unregistered = new Set<string>();
   /** Unfinished work that follows a node's attachment or the expiry of its lease, by node. */
   readonly #followUps = new Map<string, Steps>();
 
-  constructor({ options, turns }: MasterPorts, awaited: AwaitedNodes, dispatcher: Dispatcher, marks: ConsumerMarks) {
+  constructor(
+    { options, turns }: MasterPorts,
+    awaited: AwaitedNodes,
+    dispatcher: Dispatcher,
+    registrations: NodeRegistrations,
+  ) {
     this.awaited = awaited;
     this.#turns = turns;
     this.#deliveriesMax = options.deliveriesMax;
     this.#dispatcher = dispatcher;
-    this.#marks = marks;
+    this.#registrations = registrations;
   }
 
   /** The queue has a consumer, or may have one on a node that has yet to attach. */
   isUsed(queue: string): boolean {
-    return this.#dispatcher.countConsumers(queue).consumers > 0 || this.awaited.hasMark(queue);
+    return this.#dispatcher.countConsumers(queue).consumers > 0 || this.awaited.hasRegistration(queue);
   }
 
   findNode(epoch: number): AttachedNode | undefined {
@@ -72,7 +77,7 @@ export class Attachments {
   beginEarlyDeliveries(): void {
     if (this.awaited.areSilent) return;
     this.awaited.areSilent = true;
-    this.#follow(noNode, this.#resumeQueues(this.awaited.queuesWithSurvivors));
+    this.#follow(noNode, this.#resumeQueues(this.awaited.queuesWithReattachedConsumers));
   }
 
   /**
@@ -117,7 +122,7 @@ export class Attachments {
   subscribe(attachedNode: AttachedNode, request: ConsumerRequest): void {
     if (attachedNode.consumers.has(request.consumer)) return;
     const consumer = this.#addConsumer(attachedNode, request);
-    this.#serveIfMarked(attachedNode, consumer);
+    this.#startIfRegistered(attachedNode, consumer);
     this.#dispatcher.publishConsumerEvent(consumer, 'started');
   }
 
@@ -125,10 +130,12 @@ export class Attachments {
     const consumer = attachedNode.consumers.get(key);
     if (consumer === undefined) return;
     this.#dispatcher.unsubscribe(consumer);
-    const marks = this.#marksOf(consumer);
+    const registrations = this.#registrationsOf(consumer);
     this.#exclusive.delete(consumer);
-    attachedNode.remove(consumer, marks);
-    for (const mark of marks) if (!attachedNode.neededMarks.has(mark)) this.#marks.scheduleCheck(attachedNode, mark);
+    attachedNode.remove(consumer, registrations);
+    for (const registration of registrations)
+      if (!attachedNode.neededRegistrations.has(registration))
+        this.#registrations.scheduleCheck(attachedNode, registration);
   }
 
   /** See `Dispatcher.drain`. */
@@ -149,16 +156,16 @@ export class Attachments {
     consumer?.queue.handleUndeliverable(consumer, position);
   }
 
-  /** Handles an applied mark of the node. */
-  handleMarked(attachedNode: AttachedNode, mark: string): void {
-    const queue = queueOfMark(mark);
-    this.#marks.handleApplied(attachedNode, mark);
-    // `#stopAwaiting` resumes the queues of a node's marks over several turns, and misses a queue whose mark is removed
+  /** Handles an applied registration of the node. */
+  handleRegistered(attachedNode: AttachedNode, registration: string): void {
+    const queue = queueOfRegistration(registration);
+    this.#registrations.handleApplied(attachedNode, registration);
+    // `#stopAwaiting` resumes the queues of a node's registrations over several turns, and misses a queue whose registration is removed
     // in the meantime.
     if (this.#followUps.size > 0 || !this.awaited.isEmpty) this.#dispatcher.resumeQueue(queue);
-    if (!attachedNode.isAttached || !this.#marks.isSet(attachedNode, mark)) return;
+    if (!attachedNode.isAttached || !this.#registrations.isSet(attachedNode, registration)) return;
     for (const consumer of this.#dispatcher.consumersOf(queue)) {
-      if (consumer.receiver === attachedNode) this.#serveIfMarked(attachedNode, consumer);
+      if (consumer.receiver === attachedNode) this.#startIfRegistered(attachedNode, consumer);
     }
   }
 
@@ -170,7 +177,7 @@ export class Attachments {
     const attachedNode = this.#attachedNodes.get(epoch);
     if (attachedNode !== undefined) {
       this.#attachedNodes.delete(epoch);
-      this.#marks.forget(attachedNode);
+      this.#registrations.forget(attachedNode);
       attachedNode.detach();
     }
     const node = attachedNode?.node ?? this.awaited.find(epoch)?.node;
@@ -224,16 +231,16 @@ export class Attachments {
    * Starts the deliveries to the consumers of a node that has attached. The queues that wait for the node resume only
    * after all its consumers are served, so that no consumer is passed over.
    */
-  *#serveAll(attachedNode: AttachedNode, { epoch, marks }: ProposalSequenceView): Steps {
+  *#serveAll(attachedNode: AttachedNode, { epoch, registrations }: ProposalSequenceView): Steps {
     for (const consumer of attachedNode.consumers.values()) {
       if (!attachedNode.isAttached) return;
-      this.#serveIfMarked(attachedNode, consumer);
+      this.#startIfRegistered(attachedNode, consumer);
       yield 2 * lookupCost;
     }
-    for (const mark of marks) {
+    for (const registration of registrations) {
       if (!attachedNode.isAttached) return;
-      const isUnused = !attachedNode.neededMarks.has(mark);
-      if (isUnused) this.#marks.scheduleCheck(attachedNode, mark);
+      const isUnused = !attachedNode.neededRegistrations.has(registration);
+      if (isUnused) this.#registrations.scheduleCheck(attachedNode, registration);
       yield isUnused ? 1 : lookupCost;
     }
     yield* this.#stopAwaiting(epoch);
@@ -262,25 +269,27 @@ export class Attachments {
   #addConsumer(attachedNode: AttachedNode, request: ConsumerRequest): DispatchConsumer {
     const consumer = this.#dispatcher.subscribe(attachedNode, request);
     if (consumer.attributes.exclusive) this.#exclusive.add(consumer);
-    attachedNode.add(consumer, this.#marksOf(consumer));
+    attachedNode.add(consumer, this.#registrationsOf(consumer));
     return consumer;
   }
 
-  #marksOf(consumer: DispatchConsumer): readonly string[] {
+  #registrationsOf(consumer: DispatchConsumer): readonly string[] {
     const { name } = consumer.queue.queue;
-    return this.#exclusive.has(consumer) ? [name, exclusiveMarkOf(name)] : [name];
+    return this.#exclusive.has(consumer) ? [name, exclusiveRegistrationOf(name)] : [name];
   }
 
-  #serveIfMarked(attachedNode: AttachedNode, consumer: DispatchConsumer): void {
-    const missing = this.#marksOf(consumer).filter((mark) => !this.#marks.isSet(attachedNode, mark));
-    if (missing.length === 0) return consumer.queue.setServed(consumer, true);
+  #startIfRegistered(attachedNode: AttachedNode, consumer: DispatchConsumer): void {
+    const missing = this.#registrationsOf(consumer).filter(
+      (registration) => !this.#registrations.isSet(attachedNode, registration),
+    );
+    if (missing.length === 0) return consumer.queue.startDeliveries(consumer);
     // Suppose that the queue's only consumer was at node a, which has not attached to this master, and a new consumer
-    // subscribes at node b. That consumer gets no mark until the wait for a has ended. Otherwise, after another change
-    // of master, the marks of a and b would look as if both had shared the queue. That master would deliver messages to
+    // subscribes at node b. That consumer gets no registration until the wait for a has ended. Otherwise, after another change
+    // of master, the registrations of a and b would look as if both had shared the queue. That master would deliver messages to
     // b early, ahead of those that a holds.
     const { name } = consumer.queue.queue;
-    if (this.awaited.lacksSurvivor(name)) return void this.#unmarked.add(name);
-    for (const mark of missing) this.#marks.scheduleCheck(attachedNode, mark);
+    if (this.awaited.lacksReattachedConsumer(name)) return void this.#unregistered.add(name);
+    for (const registration of missing) this.#registrations.scheduleCheck(attachedNode, registration);
   }
 
   /**
@@ -291,12 +300,12 @@ export class Attachments {
     const awaited = this.awaited.find(epoch);
     if (awaited === undefined) return;
     this.awaited.delete(epoch);
-    yield* this.#resumeQueues(awaited.marks);
-    for (const queue of [...this.#unmarked]) {
-      this.#unmarked.delete(queue);
+    yield* this.#resumeQueues(awaited.registrations);
+    for (const queue of [...this.#unregistered]) {
+      this.#unregistered.delete(queue);
       for (const consumer of this.#dispatcher.consumersOf(queue)) {
         const { receiver } = consumer;
-        if (receiver instanceof AttachedNode && receiver.isAttached) this.#serveIfMarked(receiver, consumer);
+        if (receiver instanceof AttachedNode && receiver.isAttached) this.#startIfRegistered(receiver, consumer);
         yield lookupCost;
       }
     }

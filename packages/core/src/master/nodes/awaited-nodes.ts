@@ -1,24 +1,24 @@
-import type { DeliveryBound } from '../../state/queues/delivery-bound.ts';
+import type { DispatchRange } from '../../state/queues/dispatch-range.ts';
 import type { ProposalSequenceView } from '../../state/nodes/proposal-sequence-state.ts';
 import type { Queue } from '../../state/queues/queue.ts';
-import { exclusiveMarkOf } from './consumer-marks.ts';
+import { exclusiveRegistrationOf } from './node-registrations.ts';
 import type { MasterPorts } from '../master-ports.ts';
 
 /**
- * `marks` is the state's own set, and needs no copy. It does not change until the node has attached, because a lease
+ * `registrations` is the state's own set, and needs no copy. It does not change until the node has attached, because a lease
  * expiry replaces the set instead of emptying it.
  */
-type AwaitedNode = Pick<ProposalSequenceView, 'node' | 'marks'>;
+type AwaitedNode = Pick<ProposalSequenceView, 'node' | 'registrations'>;
 
 /**
  * The nodes that have yet to attach to a new master, and what waits for them (ADR 0058). Such a node may hold messages
  * unknown to this mastership, have clients with temporary queues, or have subscribers whose topics other brokers must
  * keep sending.
  *
- * A node's *marks* in the replicated state are the names of the queues whose messages its clients may hold, and
- * `exclusiveMarkOf(queue)` for each queue of which it has an exclusive consumer. A marked queue delivers nothing until
+ * A node's *registrations* in the replicated state are the names of the queues whose messages its clients may hold, and
+ * `exclusiveRegistrationOf(queue)` for each queue of which it has an exclusive consumer. A registered queue delivers nothing until
  * the node has attached or its lease has expired. The exception is an *early delivery*: that of a message at or above
- * the queue's *delivery bound*, the position from which no earlier master has delivered anything.
+ * the queue's *dispatch range*, the position from which no earlier master has delivered anything.
  */
 export class AwaitedNodes {
   /** True once all awaited nodes were silent at the same time. Queues then deliver what these nodes cannot hold. */
@@ -27,29 +27,29 @@ export class AwaitedNodes {
   readonly ownFrom: number;
   /**
    * True if this node has started again, and does not sync every write. A power failure of all nodes may then have undone
-   * acknowledgements, so that the delivery bounds lie before delivered messages.
+   * acknowledgements, so that the dispatch ranges lie before delivered messages.
    */
   readonly mayLackAcknowledgements: boolean;
   /** The awaited nodes by epoch, taken from the state when the mastership began. */
   readonly #byEpoch = new Map<number, AwaitedNode>();
-  readonly #bound: DeliveryBound;
+  readonly #range: DispatchRange;
   /**
    * The queues that wait and have a *survivor*: a consumer without a selector, from before the change of master, at a
    * node that has attached.
    */
-  readonly #withSurvivors = new Set<string>();
-  /** By queue, its delivery bound before this master has moved it. */
-  readonly #formerBounds = new Map<string, number>();
+  readonly #withReattachedConsumers = new Set<string>();
+  /** By queue, its dispatch range before this master has moved it. */
+  readonly #formerEnds = new Map<string, number>();
 
   constructor({ state, options }: MasterPorts) {
     const servingNodes = options.servingNodes();
     this.ownFrom = state.applied + 1;
     this.mayLackAcknowledgements = !options.syncsEveryWrite && state.sequences.get(options.node)?.run !== options.run;
-    this.#bound = state.messages.deliveryBound;
-    for (const { node, epoch, marks, owners } of state.sequences.values()) {
+    this.#range = state.messages.dispatchRange;
+    for (const { node, epoch, registrations, owners } of state.sequences.values()) {
       const mayHaveDemand = state.links.hasLinked && servingNodes.includes(node);
       // `owners` are the node's clients that have temporary queues.
-      if (marks.size + owners.size > 0 || mayHaveDemand) this.#byEpoch.set(epoch, { node, marks });
+      if (registrations.size + owners.size > 0 || mayHaveDemand) this.#byEpoch.set(epoch, { node, registrations });
     }
   }
 
@@ -61,14 +61,14 @@ export class AwaitedNodes {
     return [...this.#byEpoch.values()].map(({ node }) => node);
   }
 
-  /** The marks of all awaited nodes, some of them more than once. */
-  *marks(): Iterable<string> {
-    for (const { marks } of this.#byEpoch.values()) yield* marks;
+  /** The registrations of all awaited nodes, some of them more than once. */
+  *registrations(): Iterable<string> {
+    for (const { registrations } of this.#byEpoch.values()) yield* registrations;
   }
 
-  /** The queues that have a survivor (see `#withSurvivors`). Only these can make early deliveries. */
-  get queuesWithSurvivors(): Iterable<string> {
-    return this.#withSurvivors;
+  /** The queues that have a survivor (see `#withReattachedConsumers`). Only these can make early deliveries. */
+  get queuesWithReattachedConsumers(): Iterable<string> {
+    return this.#withReattachedConsumers;
   }
 
   find(epoch: number): AwaitedNode | undefined {
@@ -77,13 +77,13 @@ export class AwaitedNodes {
 
   /** Returns the awaited nodes for which the queue has to wait. */
   findFor(queue: string): readonly string[] {
-    return [...this.#byEpoch.values()].filter(({ marks }) => marks.has(queue)).map(({ node }) => node);
+    return [...this.#byEpoch.values()].filter(({ registrations }) => registrations.has(queue)).map(({ node }) => node);
   }
 
-  /** True if an awaited node has this mark. With a queue's name: true if such a node may hold messages of that queue. */
-  hasMark(mark: string): boolean {
+  /** True if an awaited node has this registration. With a queue's name: true if such a node may hold messages of that queue. */
+  hasRegistration(registration: string): boolean {
     if (this.#byEpoch.size === 0) return false;
-    for (const { marks } of this.#byEpoch.values()) if (marks.has(mark)) return true;
+    for (const { registrations } of this.#byEpoch.values()) if (registrations.has(registration)) return true;
     return false;
   }
 
@@ -94,28 +94,28 @@ export class AwaitedNodes {
    */
   noteReported(epoch: number, queue: string, selector: string): void {
     if (selector !== '') return;
-    if (this.#byEpoch.get(epoch)?.marks.has(queue) !== true || this.findFor(queue).length < 2) return;
-    this.#withSurvivors.add(queue);
+    if (this.#byEpoch.get(epoch)?.registrations.has(queue) !== true || this.findFor(queue).length < 2) return;
+    this.#withReattachedConsumers.add(queue);
   }
 
   /** True if the queue waits for a node, and has no survivor. */
-  lacksSurvivor(queue: string): boolean {
-    return this.hasMark(queue) && !this.#withSurvivors.has(queue);
+  lacksReattachedConsumer(queue: string): boolean {
+    return this.hasRegistration(queue) && !this.#withReattachedConsumers.has(queue);
   }
 
-  /** For a queue that waits for a node: true if the marks let the queue deliver the messages from `heldBelow` on. */
+  /** For a queue that waits for a node: true if the registrations let the queue deliver the messages from `heldBelow` on. */
   allowsEarlyDeliveries(queue: string): boolean {
-    // Before the bounds were enabled, a master may have set no marks for exclusive consumers.
-    if (!this.areSilent || !this.#bound.isEnabled) return false;
-    return this.#withSurvivors.has(queue) && !this.hasMark(exclusiveMarkOf(queue));
+    // Before the bounds were enabled, a master may have set no registrations for exclusive consumers.
+    if (!this.areSilent || !this.#range.isEnabled) return false;
+    return this.#withReattachedConsumers.has(queue) && !this.hasRegistration(exclusiveRegistrationOf(queue));
   }
 
   /** Returns the position below which the awaited nodes may hold messages of the queue. Call it before early deliveries. */
   heldBelow(queue: Queue): number {
-    const known = this.#formerBounds.get(queue.name);
+    const known = this.#formerEnds.get(queue.name);
     if (known !== undefined) return known;
-    const bound = Math.min(this.ownFrom, this.mayLackAcknowledgements ? Infinity : this.#bound.of(queue));
-    this.#formerBounds.set(queue.name, bound);
+    const bound = Math.min(this.ownFrom, this.mayLackAcknowledgements ? Infinity : this.#range.endOf(queue));
+    this.#formerEnds.set(queue.name, bound);
     return bound;
   }
 
@@ -123,7 +123,7 @@ export class AwaitedNodes {
   delete(epoch: number): void {
     this.#byEpoch.delete(epoch);
     if (this.#byEpoch.size > 0) return;
-    this.#withSurvivors.clear();
-    this.#formerBounds.clear();
+    this.#withReattachedConsumers.clear();
+    this.#formerEnds.clear();
   }
 }

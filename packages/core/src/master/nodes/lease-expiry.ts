@@ -59,7 +59,7 @@ export class LeaseExpiry {
       const sequence = this.#ports.state.sequences.get(node);
       if (sequence !== undefined && !this.#inFlight.has(sequence.epoch)) {
         const { epoch } = sequence;
-        const heldBelow = hasFeature(this.#ports.options, 'deliveryBounds') ? this.#findHeld(sequence) : null;
+        const heldBelow = hasFeature(this.#ports.options, 'dispatchRanges') ? this.#findHeld(sequence) : null;
         if (this.#ports.proposer.proposeOne((out) => writeLeaseExpiry(out, epoch, gone, heldBelow)) === null) return;
         this.#inFlight.add(epoch);
       }
@@ -68,20 +68,20 @@ export class LeaseExpiry {
   }
 
   /**
-   * Returns for each marked queue the position below which the node may hold messages. For a node that has attached to
+   * Returns for each registered queue the position below which the node may hold messages. For a node that has attached to
    * this master, that position follows from the messages of the node's consumers. For an awaited node, it follows from
-   * the delivery bound that the previous master has left. The list has at most `queuePositionsMax` queues. In further
-   * queues, all present messages within the delivery bound count as possibly held.
+   * the dispatch range that the previous master has left. The list has at most `queuePositionsMax` queues. In further
+   * queues, all present messages within the dispatch range count as possibly held.
    */
-  #findHeld({ epoch, marks }: ProposalSequenceView): HeldBelow {
+  #findHeld({ epoch, registrations }: ProposalSequenceView): HeldBelow {
     const { state, names } = this.#ports;
     const { awaited } = this.#attachments;
     const isAwaited = awaited.find(epoch) !== undefined;
     const heldBelow = new Map<string, number>();
-    for (const mark of marks) {
-      const queue = state.queues.get(mark);
+    for (const registration of registrations) {
+      const queue = state.queues.get(registration);
       if (queue === undefined || queue.list.length === 0) continue;
-      heldBelow.set(mark, isAwaited ? awaited.heldBelow(queue) : 0);
+      heldBelow.set(registration, isAwaited ? awaited.heldBelow(queue) : 0);
       if (heldBelow.size === queuePositionsMax) break;
     }
     const attachedNode = this.#attachments.findNode(epoch);

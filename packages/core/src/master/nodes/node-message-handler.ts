@@ -7,7 +7,7 @@ import { isClientDestination } from '../../model/destinations/client-id.ts';
 import type { ConsumerKey, ConsumerRequest, NodeMessage } from '../../protocol/messages.ts';
 import { refusalKeyOf } from '../../protocol/refused-sessions.ts';
 import type { AttachedNode } from './attached-node.ts';
-import { BoundConsumers } from '../declarations/bound-consumers.ts';
+import { ConsumerRequests } from '../declarations/consumer-requests.ts';
 import { ClientIds } from '../declarations/client-ids.ts';
 import { DeclaredQueues } from '../declarations/declared-queues.ts';
 import { SendLimits } from '../limits/send-limits.ts';
@@ -25,7 +25,7 @@ const drainingConsumersMax = 8;
 export class NodeMessageHandler {
   readonly receiver: TopicReceiver;
   readonly declared: DeclaredQueues;
-  readonly consumers: BoundConsumers;
+  readonly consumers: ConsumerRequests;
   readonly clientIds: ClientIds;
   readonly sendLimits: SendLimits;
   readonly #context: MasterContext;
@@ -35,7 +35,7 @@ export class NodeMessageHandler {
   constructor(context: MasterContext, timekeeping: Timekeeping) {
     this.receiver = new TopicReceiver(context);
     this.declared = new DeclaredQueues(context);
-    this.consumers = new BoundConsumers(context, this.declared);
+    this.consumers = new ConsumerRequests(context, this.declared);
     this.clientIds = new ClientIds(context);
     this.sendLimits = new SendLimits(context);
     this.#context = context;

@@ -125,8 +125,8 @@ export class QueueAdmin {
 
   /** Once this position is applied, the state agrees with all RECEIPTs so far. */
   get answeredThrough(): LogPosition {
-    const { answeredThrough, outdatedThrough } = this.#context.proposer;
-    return Math.max(answeredThrough, outdatedThrough) as LogPosition;
+    const { answeredThrough, supersededThrough } = this.#context.proposer;
+    return Math.max(answeredThrough, supersededThrough) as LogPosition;
   }
 
   /**

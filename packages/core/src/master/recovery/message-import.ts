@@ -153,7 +153,7 @@ export class MessageImport {
     return this.#heapBytes;
   }
 
-  get #isOutdated(): boolean {
+  get #isOvertaken(): boolean {
     return (this.#target.state.recoveries.reconciliations.at(-1)?.position ?? 0) > (this.order?.comparedAt ?? Infinity);
   }
 
@@ -304,7 +304,7 @@ export class MessageImport {
     // The end command states how many messages the import has. If the log contained another number, every member would
     // stop when it applies that command.
     if (this.isVoid || state.transactions.unsequenced.length !== this.#queues.length) return 'void';
-    if (this.#isOutdated) return 'outdated';
+    if (this.#isOvertaken) return 'outdated';
     if (!this.#separateOffsets()) return 'later';
     // An imported message of a subscription names its topic, but it was published long ago. `isLocal` keeps it from
     // being forwarded to linked brokers like a new message of that topic.

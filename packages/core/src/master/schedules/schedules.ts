@@ -95,7 +95,7 @@ export class Schedules implements ConsumerNode {
       const limits = { prefetchMessages: runningSchedulesMax, prefetchBytes: runningBytesMax };
       const request = { consumer: this.#consumers.size, destination, ...limits };
       const consumer = dispatcher.subscribe(this, { ...request, window: 0, attributes: null, binding: null });
-      consumer.queue.setServed(consumer, true);
+      consumer.queue.startDeliveries(consumer);
       this.#consumers.set(destination, consumer);
     }
   }

@@ -87,6 +87,6 @@ export class WaitingSchedules {
   #count({ size, consumer }: WaitingSchedule, sign: 1 | -1): void {
     this.#size += sign;
     consumer.window.widen(sign, sign * size);
-    consumer.queue.setServed(consumer, true);
+    consumer.queue.startDeliveries(consumer);
   }
 }

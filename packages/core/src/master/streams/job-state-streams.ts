@@ -4,8 +4,8 @@ import { isStreamByPolicy } from '../../model/stream-rules.ts';
 import { Cost } from '../../state/limits/cost-account.ts';
 import { overheadBytesOf } from '../../state/limits/costs.ts';
 import type { Queue } from '../../state/queues/queue.ts';
-import { boundOf, costOfOwner, resourcesOf, streamShare } from '../limits/bounds.ts';
-import type { Owner, Resource } from '../limits/bounds.ts';
+import { quotaOf, costOfOwner, resourcesOf, streamShare } from '../limits/quotas.ts';
+import type { Owner, Resource } from '../limits/quotas.ts';
 import { findFirstNewer } from '../limits/excess-messages.ts';
 import type { MasterPorts } from '../master-ports.ts';
 
@@ -101,15 +101,15 @@ export class JobStateStreams {
     const own = costOfOwner(state.costs, owner);
     let streams: readonly { readonly queue: Queue; readonly cost: Cost }[] | null = null;
     for (const resource of resourcesOf(owner)) {
-      const bound = boundOf(options, owner, resource, own[resource], state.costs.all);
+      const quota = quotaOf(options, owner, resource, own[resource], state.costs.all);
       // The messages of a stream take no heap.
-      if (resource === 'heapBytes' || own[resource] <= roomShare * bound) continue;
+      if (resource === 'heapBytes' || own[resource] <= roomShare * quota) continue;
       streams ??= [...groups]
         .flatMap((names) => [...names].flatMap((name) => this.#findYielding(name) ?? []))
         .map((queue) => ({ queue, cost: costOfMessages(queue) }));
       const ofStates = streams.reduce((sum, { cost }) => sum + cost[resource], 0);
-      const room = bound - (own[resource] - ofStates);
-      // If other messages fill the bound by themselves, removing job states would not let any SEND pass, so none are
+      const room = quota - (own[resource] - ofStates);
+      // If other messages fill the quota by themselves, removing job states would not let any SEND pass, so none are
       // removed.
       if (room <= 0) continue;
       const yielding = streams.map(({ queue, cost }) => ({ queue, amount: cost[resource], through: 0 }));

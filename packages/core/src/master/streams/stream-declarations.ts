@@ -25,7 +25,7 @@ export class StreamDeclarations {
   readonly #ports: MasterPorts;
   readonly #changes: DeclarationChanges;
   /** The log may lack the present rules of retention. */
-  #isOutdated = true;
+  #mayDifferFromPolicies = true;
   /** Position of the last command with such rules. */
   #through = 0;
   /**
@@ -45,13 +45,13 @@ export class StreamDeclarations {
 
   /** The policies have changed. */
   invalidate(): void {
-    this.#isOutdated = true;
+    this.#mayDifferFromPolicies = true;
     this.#ports.turns.add(this);
   }
 
   /** No event reports a new feature level, so this stays true, and each turn checks, until the rules can be logged. */
   get hasWork(): boolean {
-    return this.#isOutdated || this.#missed.size > 0;
+    return this.#mayDifferFromPolicies || this.#missed.size > 0;
   }
 
   flush(): void {
@@ -165,7 +165,7 @@ export class StreamDeclarations {
   #logRetention(): boolean {
     const { state, options, proposer } = this.#ports;
     if (state.applied < this.#through) return false;
-    if (!this.#isOutdated) return true;
+    if (!this.#mayDifferFromPolicies) return true;
     if (!options.arePoliciesInForce()) return false;
     if (!hasFeature(options, 'streamRecords')) return true;
     const { retention, records } = state.messages.streams;
@@ -180,7 +180,7 @@ export class StreamDeclarations {
     }
     if (commands.length > 0 && proposer.propose(commands) === null) return false;
     if (commands.length > 0) this.#through = proposer.position;
-    this.#isOutdated = false;
+    this.#mayDifferFromPolicies = false;
     return commands.length === 0;
   }
 }

@@ -3,7 +3,7 @@ import type { MastershipGap } from '../../time/broker-time.ts';
 import type { Cancel } from '../../time/timers.ts';
 import { Expiry } from '../queues/expiry.ts';
 import { ScheduleCorrection } from '../schedules/schedule-correction.ts';
-import { OutdatedIds } from '../messages/outdated-ids.ts';
+import { AgedIds } from '../messages/aged-ids.ts';
 import { Schedules } from '../schedules/schedules.ts';
 import type { EdgeConnection } from '../nodes/edge-connection.ts';
 import { TimeCorrection } from './time-correction.ts';
@@ -20,7 +20,7 @@ export class Timekeeping {
   readonly #broadcast: TimeBroadcast;
   readonly #scheduleCorrection: ScheduleCorrection;
   readonly #correction: TimeCorrection;
-  readonly #outdatedIds: OutdatedIds;
+  readonly #agedIds: AgedIds;
   readonly #context: MasterContext;
   /** Total of all changes by which the time was set, milliseconds. */
   #offsetMs = 0;
@@ -38,8 +38,8 @@ export class Timekeeping {
     this.#broadcast = new TimeBroadcast(context);
     this.#scheduleCorrection = new ScheduleCorrection(context);
     this.#correction = new TimeCorrection(context, this.#scheduleCorrection);
-    this.#outdatedIds = new OutdatedIds(context, () => !this.isAdjusting);
-    this.#outdatedIds.setTimer();
+    this.#agedIds = new AgedIds(context, () => !this.isAdjusting);
+    this.#agedIds.setTimer();
     this.#inheritDuplicateWindow(outageMs);
     if (wentBackMs + outageMs > 0) this.#handleGap(wentBackMs + outageMs);
     if (wentBackMs > 0) this.#correction.start(this.#context.now() + wentBackMs, -wentBackMs);
@@ -117,11 +117,11 @@ export class Timekeeping {
   }
 
   get hasWork(): boolean {
-    return this.#mustLogStart || this.#outdatedIds.needsTimer;
+    return this.#mustLogStart || this.#agedIds.needsTimer;
   }
 
   flush(): void {
-    this.#outdatedIds.setTimer();
+    this.#agedIds.setTimer();
     if (this.#mustLogStart) this.#mustLogStart = this.#context.starts.propose(this.#context.now()) === null;
   }
 

@@ -20,7 +20,7 @@ const levelCheckMs = 1000;
 export class TopicCollectors {
   readonly #ports: MasterPorts;
   readonly #changes: DeclarationChanges;
-  #isOutdated = true;
+  #mayDifferFromPolicies = true;
   /**
    * True while collectors wait for the feature level `#needed`, during an upgrade or just after the start of a new
    * broker.
@@ -44,12 +44,12 @@ export class TopicCollectors {
 
   /** The policies have changed. */
   invalidate(): void {
-    this.#isOutdated = true;
+    this.#mayDifferFromPolicies = true;
     this.#ports.turns.add(this);
   }
 
   get hasWork(): boolean {
-    return this.#isOutdated || this.#unbound.size > 0;
+    return this.#mayDifferFromPolicies || this.#unbound.size > 0;
   }
 
   flush(): void {
@@ -59,7 +59,10 @@ export class TopicCollectors {
   /** Continues the changes. False: the log still lacks some of the changes, and topic messages must wait. */
   update(): boolean {
     if (this.#waitsForLevel && hasFeature(this.#ports.options, this.#needed)) this.invalidate();
-    return (!this.#isOutdated || this.#updateCollectors()) && (this.#unbound.size === 0 || this.#bindVirtualQueues());
+    return (
+      (!this.#mayDifferFromPolicies || this.#updateCollectors()) &&
+      (this.#unbound.size === 0 || this.#bindVirtualQueues())
+    );
   }
 
   #noteFilled({ name }: Queue): void {
@@ -112,7 +115,7 @@ export class TopicCollectors {
     this.#waitsForLevel = !hasLevel && wanted.size > 0;
     if (!hasLevel) {
       if (this.#waitsForLevel) this.#ports.timers.after(levelCheckMs, () => this.invalidate());
-      this.#isOutdated = false;
+      this.#mayDifferFromPolicies = false;
       return true;
     }
     if (wanted.size > 0 && !hasFeature(this.#ports.options, 'collectorLifetimes')) {
@@ -133,8 +136,8 @@ export class TopicCollectors {
       if (!propose()) break;
       this.#lastChanged = key;
     }
-    this.#isOutdated = changes.length > 0;
-    if (this.#isOutdated) return false;
+    this.#mayDifferFromPolicies = changes.length > 0;
+    if (this.#mayDifferFromPolicies) return false;
     for (const queue of this.#ports.state.queues.values())
       if (queue.isOfVirtualTopic && queue.list.length > 0) this.#noteFilled(queue);
     return true;

@@ -14,7 +14,7 @@ export const commandType = {
   openSequence: 7,
   sequenced: 8,
   refuse: 9,
-  mark: 10,
+  register: 10,
   expireLease: 11,
   lost: 12,
   move: 13,
@@ -55,9 +55,9 @@ export const commandType = {
   hostRemoved: 96,
   /** Like `importEnd`, but the messages stay at this broker. It can end a reconciliation. Needs feature level 6. */
   localImportEnd: 100,
-  /** Moves the delivery bounds of queues. The first such entry enables the bounds. Needs feature level 9. */
-  boundStarts: 140,
-  /** A time, and for each virtual host a number of its ids: see `DuplicateIds.forgetOutdated`. Needs feature level 9. */
+  /** Moves the dispatch ranges of queues. The first such entry enables the bounds. Needs feature level 9. */
+  rangeStarts: 140,
+  /** A time, and for each virtual host a number of its ids: see `DuplicateIds.forgetAged`. Needs feature level 9. */
   forgetIds: 160,
 } as const;
 

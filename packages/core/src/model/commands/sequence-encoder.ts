@@ -52,9 +52,9 @@ export function writeRefusedNumbers(out: ByteWriter, refused: RefusedNumbers, re
 }
 
 /** Notes that the sequence's node may hold messages of these queues, or (`on` false) no longer does. */
-export function writeConsumerMark(out: ByteWriter, epoch: number, on: boolean, queues: readonly Uint8Array[]): void {
+export function writeRegistrations(out: ByteWriter, epoch: number, on: boolean, queues: readonly Uint8Array[]): void {
   out.byte(commandVersion);
-  out.byte(commandType.mark);
+  out.byte(commandType.register);
   out.number(epoch);
   out.byte(on ? 1 : 0);
   for (const queue of queues) out.prefixed(queue);
@@ -106,13 +106,13 @@ export function writeLeaseExpiry(
 }
 
 /**
- * Raises the `Queue.boundStart` of queues; without `starts`, that of each marked queue to its end. The first such entry
- * sets `DeliveryBound.messages` to `boundedMessages`.
+ * Raises the `Queue.rangeStart` of queues; without `starts`, that of each registered queue to its end. The first such entry
+ * sets `DispatchRange.messages` to `rangeMessages`.
  */
-export function writeBoundStarts(out: ByteWriter, boundedMessages: number, starts: readonly QueuePosition[]): void {
+export function writeRangeStarts(out: ByteWriter, rangeMessages: number, starts: readonly QueuePosition[]): void {
   out.byte(commandVersion);
-  out.byte(commandType.boundStarts);
-  out.number(boundedMessages);
+  out.byte(commandType.rangeStarts);
+  out.number(rangeMessages);
   writeQueuePositions(out, starts);
 }
 

@@ -32,38 +32,38 @@ class NumbersByName {
 export class KeyIndex {
   /** The number of messages with a key. */
   messages = 0;
-  /** The positions of the outdated messages, and their size. */
-  readonly outdated: Set<number> = new Set();
-  outdatedBytes = 0;
+  /** The positions of the superseded messages, and their size. */
+  readonly superseded: Set<number> = new Set();
+  supersededBytes = 0;
   readonly #currentPositions = new NumbersByName();
-  readonly #outdatedCounts = new NumbersByName();
+  readonly #supersededCounts = new NumbersByName();
 
   /** The position of the key's current message. */
   positionOf(name: string): number | undefined {
     return this.#currentPositions.get(name);
   }
 
-  hasOutdated(name: string): boolean {
-    return this.#outdatedCounts.get(name) !== undefined;
+  hasSuperseded(name: string): boolean {
+    return this.#supersededCounts.get(name) !== undefined;
   }
 
   /** Adds a message (1), or removes it (-1). */
-  count({ name, alias, isOutdated }: StoredKey, position: number, size: number, sign: 1 | -1): void {
+  count({ name, alias, isSuperseded }: StoredKey, position: number, size: number, sign: 1 | -1): void {
     this.messages += sign;
     for (const one of alias === '' ? [name] : [name, alias]) {
-      if (isOutdated) this.#countOutdated(one, sign);
+      if (isSuperseded) this.#countSuperseded(one, sign);
       else if (sign === 1) this.#currentPositions.add(one, position);
       else this.#currentPositions.delete(one);
     }
-    if (!isOutdated) return;
-    this.outdatedBytes += sign * size;
-    if (sign === 1) this.outdated.add(position);
-    else this.outdated.delete(position);
+    if (!isSuperseded) return;
+    this.supersededBytes += sign * size;
+    if (sign === 1) this.superseded.add(position);
+    else this.superseded.delete(position);
   }
 
-  #countOutdated(name: string, sign: 1 | -1): void {
-    const count = (this.#outdatedCounts.get(name) ?? 0) + sign;
-    this.#outdatedCounts.delete(name);
-    if (count > 0) this.#outdatedCounts.add(name, count);
+  #countSuperseded(name: string, sign: 1 | -1): void {
+    const count = (this.#supersededCounts.get(name) ?? 0) + sign;
+    this.#supersededCounts.delete(name);
+    if (count > 0) this.#supersededCounts.add(name, count);
   }
 }

@@ -12,7 +12,7 @@ function findCurrent({ keys, list, isStream }: Queue, { name, alias }: KeyNames)
 
 export function askKey(queue: Queue | undefined, name: string): KeyResult {
   if (queue?.keys?.positionOf(name) !== undefined) return { outcome: 'present' };
-  return { outcome: queue?.keys?.hasOutdated(name) === true ? 'outdated' : 'absent' };
+  return { outcome: queue?.keys?.hasSuperseded(name) === true ? 'outdated' : 'absent' };
 }
 
 /** Returns the result of a SEND that would change nothing; null: it would change the queue. */
@@ -29,7 +29,7 @@ export function freeKey(keys: MessageKeys, queue: Queue | undefined, key: Messag
     const { name, alias } = queue.list.found.key!;
     // With `keep`, the old message only loses its key. `keep` gets here only if a lost entry may have removed that
     // message (`MessageKeys.doubtfulBelow`), and must never remove one itself.
-    keys.setFound(queue, key.action === 'keep' ? undefined : { name, alias, isOutdated: true });
+    keys.setFound(queue, key.action === 'keep' ? undefined : { name, alias, isSuperseded: true });
   }
 }
 
@@ -40,7 +40,7 @@ export function freeKey(keys: MessageKeys, queue: Queue | undefined, key: Messag
 export function giveKey(keys: MessageKeys, queue: Queue | undefined, position: number, key: MessageKey): void {
   if (queue === undefined || queue.isStream) return;
   const { name, alias, action } = key;
-  const isOutdated = action === 'outdated';
-  if (!isOutdated && findCurrent(queue, key)) return;
-  if (queue.list.find(position)) keys.setFound(queue, { name, alias, isOutdated });
+  const isSuperseded = action === 'outdated';
+  if (!isSuperseded && findCurrent(queue, key)) return;
+  if (queue.list.find(position)) keys.setFound(queue, { name, alias, isSuperseded });
 }

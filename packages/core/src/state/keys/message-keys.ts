@@ -8,10 +8,10 @@ import { KeyIndex } from './key-index.ts';
 
 /** Changes the keys of messages, together with their indexes and costs (ADR 0057). */
 export class MessageKeys {
-  /** The queues that have outdated messages. */
-  readonly outdatedQueues: Set<Queue> = new Set();
-  /** Tells the master that a message has become outdated. The callback must not search the queue's list. */
-  onOutdated: ((queue: Queue, position: number) => void) | null = null;
+  /** The queues that have superseded messages. */
+  readonly supersededQueues: Set<Queue> = new Set();
+  /** Tells the master that a message has become superseded. The callback must not search the queue's list. */
+  onSuperseded: ((queue: Queue, position: number) => void) | null = null;
   /**
    * The position of the last entry that a repair has lost while messages had keys. That entry may have removed any
    * message below this position. Part of the replicated state.
@@ -34,10 +34,10 @@ export class MessageKeys {
     if (key !== undefined) index.count(key, position, size, 1);
     this.#addCost(queue, keyBytesOf(key) - keyBytesOf(old));
     if (index.messages === 0) this.#closeIndex(queue);
-    if (old?.isOutdated === true && index.outdated.size === 0) this.outdatedQueues.delete(queue);
-    if (key?.isOutdated !== true) return;
-    this.outdatedQueues.add(queue);
-    this.onOutdated?.(queue, position);
+    if (old?.isSuperseded === true && index.superseded.size === 0) this.supersededQueues.delete(queue);
+    if (key?.isSuperseded !== true) return;
+    this.supersededQueues.add(queue);
+    this.onSuperseded?.(queue, position);
   }
 
   noteLostEntry(position: number): void {

@@ -164,7 +164,8 @@ export class LinkRecovery {
     copies.setReturned();
     // A proposal sequence whose `openSequence` entry is lost is not ended by a new epoch, but only when its lease
     // expires. Its marks are cleared, because that expiry would mark new messages as redelivered too.
-    for (const sequence of proposalSequences.byNode.values()) if (sequence.run === '') sequence.marks = new Set();
+    for (const sequence of proposalSequences.byNode.values())
+      if (sequence.run === '') sequence.registrations = new Set();
   }
 
   #deactivate(): void {

@@ -48,10 +48,10 @@ export interface FullIdHistory {
 const rateSpanMsMin = 10;
 
 /**
- * An id is outdated only at this multiple of `ageMs`. The margin is for SENDs that are still on their way, whose
+ * An id is aged only at this multiple of `ageMs`. The margin is for SENDs that are still on their way, whose
  * timestamps are earlier than the master's time.
  */
-const outdatedFactor = 1.1;
+const agedFactor = 1.1;
 
 const noBytes = new Uint8Array(0);
 /** The master looks up the id of each topic message. `encodeText` would allocate a buffer each time. */
@@ -176,31 +176,31 @@ export class DuplicateIds {
   }
 
   /**
-   * Returns for each virtual host how many of its oldest ids are outdated at that time. It is an estimate if their
+   * Returns for each virtual host how many of its oldest ids are aged at that time. It is an estimate if their
    * times are out of order, as after an import.
    */
-  countOutdated(atMs: number): ReadonlyMap<string, number> {
+  countAged(atMs: number): ReadonlyMap<string, number> {
     const counts = new Map<string, number>();
     for (const [host, ids] of this.#byHost) {
-      if (ids.length === 0 || !this.#isOutdated(ids.oldestTimestampMs, atMs)) continue;
-      let outdated = 1;
+      if (ids.length === 0 || !this.#isAged(ids.oldestTimestampMs, atMs)) continue;
+      let aged = 1;
       let end = ids.length;
-      while (outdated < end) {
-        const middle = Math.floor((outdated + end) / 2);
-        if (this.#isOutdated(ids.timestampAt(middle), atMs)) outdated = middle + 1;
+      while (aged < end) {
+        const middle = Math.floor((aged + end) / 2);
+        if (this.#isAged(ids.timestampAt(middle), atMs)) aged = middle + 1;
         else end = middle;
       }
-      counts.set(host, outdated);
+      counts.set(host, aged);
     }
     return counts;
   }
 
-  /** Forgets up to `count` of the oldest ids of a virtual host. It stops at one that is not outdated at that time. */
-  forgetOutdated(host: string, count: number, atMs: number): void {
+  /** Forgets up to `count` of the oldest ids of a virtual host. It stops at one that is not aged at that time. */
+  forgetAged(host: string, count: number, atMs: number): void {
     const ids = this.#byHost.get(host);
     if (ids === undefined) return;
     const keptMin = Math.max(0, ids.length - count);
-    while (ids.length > keptMin && this.#isOutdated(ids.oldestTimestampMs, atMs)) this.#keepAtMost(ids, ids.length - 1);
+    while (ids.length > keptMin && this.#isAged(ids.oldestTimestampMs, atMs)) this.#keepAtMost(ids, ids.length - 1);
     if (ids.length === 0) this.#byHost.delete(host);
     else ids.shrink();
   }
@@ -222,8 +222,8 @@ export class DuplicateIds {
     return Math.abs(timestampMs - usedMs) <= this.#limits.ageMs;
   }
 
-  #isOutdated(usedMs: number, atMs: number): boolean {
-    return Math.abs(atMs - usedMs) > outdatedFactor * this.#limits.ageMs;
+  #isAged(usedMs: number, atMs: number): boolean {
+    return Math.abs(atMs - usedMs) > agedFactor * this.#limits.ageMs;
   }
 
   /** NaN: the id is unknown. */

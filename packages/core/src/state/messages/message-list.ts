@@ -222,7 +222,7 @@ export class MessageList {
     return this.#chunk.notBeforeMs(this.#slot);
   }
 
-  /** True if the message, or one in the same chunk, may have an expiry or delivery time, or be outdated. */
+  /** True if the message, or one in the same chunk, may have an expiry or delivery time, or be superseded. */
   get mayHaveTimes(): boolean {
     return this.#chunk.hasTimes;
   }

@@ -10,7 +10,7 @@ import { sharedFlag } from './message-chunk.ts';
 import type { MessageTraits } from './message-traits.ts';
 import { ScheduleNames } from './schedule-names.ts';
 import { QualifiedQueues } from '../queues/qualified-queues.ts';
-import { DeliveryBound } from '../queues/delivery-bound.ts';
+import { DispatchRange } from '../queues/dispatch-range.ts';
 import { QueueChanges } from '../queues/queue-changes.ts';
 import { QueueDirectory } from '../queues/queue-directory.ts';
 import type { Queue } from '../queues/queue.ts';
@@ -110,7 +110,7 @@ export class MessageStore {
   readonly keys: MessageKeys = new MessageKeys(this.costs);
   readonly forwardWays: ForwardWays = new ForwardWays(this.costs);
   readonly lateArrivals: LateArrivals;
-  readonly deliveryBound: DeliveryBound = new DeliveryBound();
+  readonly dispatchRange: DispatchRange = new DispatchRange();
   readonly #onRareChange: () => void;
   readonly #applied: () => number;
   readonly #counts = new LiveCounts();
@@ -189,7 +189,7 @@ export class MessageStore {
       this.onPossibleAliasFilled?.(queue.name);
       if (queue.isOfVirtualTopic) this.onVirtualQueueFilled?.(queue);
       if (!queue.isStream) this.onQueueFilled?.(queue);
-    } else if (position < this.#applied()) this.deliveryBound.keepBeforeInsertion(queue, position);
+    } else if (position < this.#applied()) this.dispatchRange.keepBeforeInsertion(queue, position);
     this.#counts.change(1);
     if ((counts & sharedFlag) === 0) this.costs.all.bytes += size;
     if (traits !== null && traits.expiresAtMs !== 0) this.#countExpiring(queue, 1);
@@ -224,7 +224,7 @@ export class MessageStore {
     if (this.newlyNonEmpty !== null) this.newlyEmpty.add(queue.name);
     this.qualified.delete(queue);
     queue.suspectBelow = 0;
-    queue.boundStart = 0;
+    queue.rangeStart = 0;
   }
 
   #countForward(position: number, size: number, { way }: Forward, sign: 1 | -1): void {

@@ -37,8 +37,8 @@ export class TraitColumns {
   #notBefore: Float64Array | null = null;
   #groups: Uint32Array | null = null;
   #keys: (StoredKey | undefined)[] | null = null;
-  /** Some message is, or was, outdated. */
-  #hasOutdated = false;
+  /** Some message is, or was, superseded. */
+  #hasSuperseded = false;
   /** These three hold the fields of `Forward`. */
   #ways: (ForwardWay | undefined)[] | null = null;
   #numbers: Float64Array | null = null;
@@ -59,7 +59,7 @@ export class TraitColumns {
     copy.#notBefore = this.#notBefore?.slice() ?? null;
     copy.#groups = this.#groups?.slice() ?? null;
     copy.#keys = this.#keys?.slice() ?? null;
-    copy.#hasOutdated = this.#hasOutdated;
+    copy.#hasSuperseded = this.#hasSuperseded;
     copy.#ways = this.#ways?.slice() ?? null;
     copy.#numbers = this.#numbers?.slice() ?? null;
     copy.#arrivals = this.#arrivals?.slice() ?? null;
@@ -76,9 +76,9 @@ export class TraitColumns {
     this.#earliestExpiryMs = timeMs;
   }
 
-  /** True if some message has, or had, an expiry or delivery time. An outdated message counts as expired. */
+  /** True if some message has, or had, an expiry or delivery time. A superseded message counts as expired. */
   get hasTimes(): boolean {
-    return this.#expires !== null || this.#notBefore !== null || this.#hasOutdated;
+    return this.#expires !== null || this.#notBefore !== null || this.#hasSuperseded;
   }
 
   /** By slot; null: no message has one. */
@@ -91,7 +91,7 @@ export class TraitColumns {
     // oxlint-disable-next-line unicorn/no-new-array -- `Array.from` is too slow for a call with each message
     this.#keys ??= new Array<StoredKey | undefined>(this.#capacity);
     this.#keys[slot] = key;
-    this.#hasOutdated ||= key?.isOutdated === true;
+    this.#hasSuperseded ||= key?.isSuperseded === true;
   }
 
   deadLetter(slot: number): DeadLetter | null {

@@ -36,7 +36,7 @@ export interface ProposalSequenceView {
   /** True if a log entry was lost, perhaps one of this sequence. The next command may then have any higher number. */
   readonly acceptsGap: boolean;
   /** Queues whose messages the node may hold. */
-  readonly marks: ReadonlySet<string>;
+  readonly registrations: ReadonlySet<string>;
   /** Sessions whose further commands have no effect: see `RefusedSessions`. */
   readonly refused: ReadonlyMap<number, number>;
   /** Owners of temporary queues among the node's clients: see `TemporaryQueues`. */
@@ -51,7 +51,7 @@ export class ProposalSequenceState implements ProposalSequenceView {
   published = 0;
   leaseExpiredAt = 0;
   parts: TransactionPart[] = [];
-  marks: Set<string> = new Set();
+  registrations: Set<string> = new Set();
   refused: RefusedSessions = new Map();
   owners: Set<string> = new Set();
   acceptsGap = false;

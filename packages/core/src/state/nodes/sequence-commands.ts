@@ -79,18 +79,18 @@ export class SequenceCommands {
     listener?.refused(epoch, number, through, refusal);
   }
 
-  mark(input: ByteReader, listener: SequenceListener | null): void {
+  register(input: ByteReader, listener: SequenceListener | null): void {
     const sequence = this.#sequences.open(input.number());
     const on = input.byte() === 1;
     if (sequence === undefined) return;
     const queues: string[] = [];
     while (input.at < input.end) {
       const name = this.#names.read(input);
-      if (on) sequence.marks.add(name);
-      else sequence.marks.delete(name);
+      if (on) sequence.registrations.add(name);
+      else sequence.registrations.delete(name);
       queues.push(name);
     }
-    listener?.marked(sequence.epoch, queues, on);
+    listener?.registered(sequence.epoch, queues, on);
   }
 
   expireLease(position: number, input: ByteReader, listener: SequenceListener | null): void {
@@ -103,28 +103,28 @@ export class SequenceCommands {
     if (isGone) this.#state.temporaryQueues.removeOwnersOf(sequence);
   }
 
-  raiseBoundStarts(position: number, input: ByteReader): void {
-    const boundedMessages = input.number();
-    const { deliveryBound } = this.#state.messages;
-    if (input.at === input.end || !deliveryBound.isEnabled) this.#coverAllMessages(position);
-    deliveryBound.messages ||= boundedMessages;
+  raiseRangeStarts(position: number, input: ByteReader): void {
+    const rangeMessages = input.number();
+    const { dispatchRange } = this.#state.messages;
+    if (input.at === input.end || !dispatchRange.isEnabled) this.#coverAllMessages(position);
+    dispatchRange.messages ||= rangeMessages;
     for (const [name, start] of this.#readQueuePositions(input)) {
       const queue = this.#state.queues.get(name);
       if (queue === undefined) continue;
-      if (queue.list.length > 0) queue.boundStart = Math.max(queue.boundStart, start);
-      queue.listener?.onBoundRaised(start);
+      if (queue.list.length > 0) queue.rangeStart = Math.max(queue.rangeStart, start);
+      queue.listener?.onRangeMoved(start);
     }
   }
 
   /**
-   * Called when an entry enables the delivery bounds, or names no queue. A node may then hold any message of a queue
-   * for which it has a mark, so the bounds of these queues start behind all their messages.
+   * Called when an entry enables the dispatch ranges, or names no queue. A node may then hold any message of a queue
+   * for which it has a registration, so the bounds of these queues start behind all their messages.
    */
   #coverAllMessages(position: number): void {
-    for (const { marks } of this.#sequences.byNode.values()) {
-      for (const name of marks) {
+    for (const { registrations } of this.#sequences.byNode.values()) {
+      for (const name of registrations) {
         const queue = this.#state.queues.get(name);
-        if (queue !== undefined && queue.list.length > 0) queue.boundStart = position;
+        if (queue !== undefined && queue.list.length > 0) queue.rangeStart = position;
       }
     }
   }
@@ -141,17 +141,21 @@ export class SequenceCommands {
   }
 
   /** The messages that the sequence's node may hold count as delivered before. See `HeldBelow` for the positions. */
-  #suspectMessages({ marks }: ProposalSequenceState, inOthers: number, inQueues: ReadonlyMap<string, number>): void {
-    for (const name of marks) {
+  #suspectMessages(
+    { registrations }: ProposalSequenceState,
+    inOthers: number,
+    inQueues: ReadonlyMap<string, number>,
+  ): void {
+    for (const name of registrations) {
       const queue = this.#state.queues.get(name);
       if (queue === undefined || queue.list.length === 0) continue;
-      const heldBelow = inQueues.get(name) ?? Math.min(inOthers, this.#state.messages.deliveryBound.of(queue));
+      const heldBelow = inQueues.get(name) ?? Math.min(inOthers, this.#state.messages.dispatchRange.endOf(queue));
       queue.suspectBelow = Math.max(queue.suspectBelow, heldBelow);
     }
   }
 
   #releaseMarks(sequence: ProposalSequenceState, position: number, listener: SequenceListener | null): void {
-    sequence.marks = new Set();
+    sequence.registrations = new Set();
     sequence.leaseExpiredAt = position;
     listener?.leaseExpired(sequence.epoch);
   }

@@ -84,7 +84,7 @@ function move(state: ReplicatedState, names: DestinationNames, input: ByteReader
     position: (position) => {
       if (from?.list.find(position) !== true) return;
       if (target === null) from.listener?.onUnchanged();
-      else if (from.keys?.outdated.has(position) === true) state.messages.dropFound(from, 'outdated');
+      else if (from.keys?.superseded.has(position) === true) state.messages.dropFound(from, 'outdated');
       else moveFound(state, from, target);
     },
   });

@@ -25,7 +25,7 @@ import type { KeyIndex } from '../keys/key-index.ts';
 
 /**
  * Notifies the dispatcher of a queue's changes, on the master alone. Each call except `onAdded`, `onResumed` and
- * `onBoundRaised` concerns the message that `queue.list` has just found. Listeners must not change the list.
+ * `onRangeMoved` concerns the message that `queue.list` has just found. Listeners must not change the list.
  */
 export interface QueueListener {
   onAdded(priority: number, position: number): void;
@@ -39,8 +39,8 @@ export interface QueueListener {
   onDeadLetter(dead: DeadLetters, count: number): void;
   /** The queue is no longer paused. */
   onResumed(): void;
-  /** An entry that raises the queue's `boundStart` to that position was applied. */
-  onBoundRaised(start: number): void;
+  /** An entry that raises the queue's `rangeStart` to that position was applied. */
+  onRangeMoved(start: number): void;
 }
 
 /**
@@ -66,8 +66,8 @@ export class Queue {
    * Messages below this position may have been delivered by a node whose lease has expired since. 0 in an empty queue.
    */
   suspectBelow = 0;
-  /** The position from which its `DeliveryBound` is counted. 0 in an empty queue. */
-  boundStart = 0;
+  /** The position from which its `DispatchRange` is counted. 0 in an empty queue. */
+  rangeStart = 0;
   /** True if an operator has paused the delivery of its messages. */
   paused = false;
   /** The number of its messages with an expiry time. */

@@ -70,8 +70,8 @@ export class Settler implements SettlementSink {
       // in the log shows the delivery, so the message is marked as redelivered.
       if (this.#refusing === 'sequenced') queue.list.setReturned();
       queue.listener?.onUnchanged();
-    } else if (this.#removal === null && queue.keys?.outdated.has(position) === true) {
-      // An outdated message is dropped when its holder gives it up. As a dead letter, it could be retried after the
+    } else if (this.#removal === null && queue.keys?.superseded.has(position) === true) {
+      // A superseded message is dropped when its holder gives it up. As a dead letter, it could be retried after the
       // message that has replaced it.
       this.#messages.dropFound(queue, 'outdated');
     } else if (this.#outcome === outcomeCode.return || this.#outcome === outcomeCode.postpone) {

@@ -199,8 +199,8 @@ function deadLetterOf(frame: Frame): NonNullable<RelayedMessage['deadLetter']> |
   const error = frame.header('dead-letter-error')?.slice(0, deadLetterErrorBytesMax);
   if (reason !== undefined) return { reason: joinDeadLetterReason(reason, error), originalDestination };
   const cause = frame.header('dlqDeliveryFailureCause');
-  const hasMark = (cause ?? frame.header('originalExpiration')) !== undefined;
-  if (!hasMark && !resemblesDeadLetterQueue(frame.header('destination') ?? '')) return null;
+  const hasRegistration = (cause ?? frame.header('originalExpiration')) !== undefined;
+  if (!hasRegistration && !resemblesDeadLetterQueue(frame.header('destination') ?? '')) return null;
   return { reason: cause?.includes('Message Expired') === true ? 'expired' : 'rejected', originalDestination };
 }
 

@@ -6,7 +6,7 @@ import type { MasterPorts } from '../master-ports.ts';
 
 const checkMs = 5000;
 /**
- * The outdated ids of all hosts may take this part of `limits.indexBytes`. If the limit for the number of ids of one
+ * The aged ids of all hosts may take this part of `limits.indexBytes`. If the limit for the number of ids of one
  * host allows more ids than that, this higher number applies.
  */
 const indexShare = 1 / 8;
@@ -18,7 +18,7 @@ const forgottenAtOnceMax = 250_000;
  * against these ids any more. They are kept because `restore` uses them to recognize messages that producers have sent
  * again.
  */
-export class OutdatedIds {
+export class AgedIds {
   readonly #ports: MasterPorts;
   readonly #isTimeSettled: () => boolean;
   /** Position of the last proposed command. */
@@ -55,10 +55,10 @@ export class OutdatedIds {
     const ids = state.duplicateIds;
     const { length, limits } = ids;
     if (length <= limits.idsMax || state.applied < this.#through) return;
-    if (!hasFeature(options, 'outdatedIds') || !this.#isTimeSettled()) return;
+    if (!hasFeature(options, 'agedIds') || !this.#isTimeSettled()) return;
     const affordable = (indexShare * options.indexBytesMax * length) / state.costs.duplicateIdBytes;
     const atMs = now();
-    const excess = findExcess(ids.countOutdated(atMs), Math.max(limits.idsMax, affordable));
+    const excess = findExcess(ids.countAged(atMs), Math.max(limits.idsMax, affordable));
     if (excess.size === 0) return;
     const position = proposer.proposeOne((out) => {
       out.byte(commandVersion);

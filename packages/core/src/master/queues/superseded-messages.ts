@@ -4,24 +4,24 @@ import type { MasterContext } from '../master-context.ts';
 
 const messagesPerTurn = 2500;
 /**
- * An outdated message cannot be removed while a consumer holds it, and is examined again after this time. If it returns
+ * A superseded message cannot be removed while a consumer holds it, and is examined again after this time. If it returns
  * to its queue meanwhile, no consumer gets it.
  */
 const retryMs = 250;
 
 /** Removes the messages that clients have replaced or removed by their keys, whenever nobody holds them (ADR 0057). */
-export class OutdatedMessages {
+export class SupersededMessages {
   readonly #context: MasterContext;
-  /** The newly outdated messages that have not been examined yet. */
+  /** The newly superseded messages that have not been examined yet. */
   readonly #fresh = new Fifo<readonly [Queue, number]>();
-  /** The rest of a pass over all outdated messages; null: no pass is running. */
+  /** The rest of a pass over all superseded messages; null: no pass is running. */
   #pass: Iterator<readonly [Queue, number], undefined> | null;
   #isRetrySet = false;
 
   constructor(context: MasterContext) {
     this.#context = context;
     this.#pass = this.#listAll();
-    context.state.messages.keys.onOutdated = (queue, position) => {
+    context.state.messages.keys.onSuperseded = (queue, position) => {
       this.#fresh.push([queue, position]);
       context.turns.add(this);
     };
@@ -35,13 +35,13 @@ export class OutdatedMessages {
     if (!this.hasWork) return;
     const { settlements, proposer, timers, state } = this.#context;
     for (const [{ name }, positions] of this.#takeBatch())
-      if (settlements.propose(name, positions, 'outdated')) proposer.outdatedThrough = proposer.position;
+      if (settlements.propose(name, positions, 'outdated')) proposer.supersededThrough = proposer.position;
     if (this.hasWork) timers.after(1, () => {});
-    else if (state.messages.keys.outdatedQueues.size > 0) this.#retryLater();
+    else if (state.messages.keys.supersededQueues.size > 0) this.#retryLater();
   }
 
   close(): void {
-    this.#context.state.messages.keys.onOutdated = null;
+    this.#context.state.messages.keys.onSuperseded = null;
   }
 
   #takeBatch(): ReadonlyMap<Queue, readonly number[]> {
@@ -53,7 +53,7 @@ export class OutdatedMessages {
         break;
       }
       const [queue, position] = next;
-      if (queue.keys?.outdated.has(position) !== true) continue;
+      if (queue.keys?.superseded.has(position) !== true) continue;
       if (!batch.has(queue)) batch.set(queue, []);
       batch.get(queue)!.push(position);
     }
@@ -61,8 +61,8 @@ export class OutdatedMessages {
   }
 
   *#listAll(): Generator<readonly [Queue, number], undefined> {
-    for (const queue of this.#context.state.messages.keys.outdatedQueues)
-      for (const position of queue.keys!.outdated) yield [queue, position];
+    for (const queue of this.#context.state.messages.keys.supersededQueues)
+      for (const position of queue.keys!.superseded) yield [queue, position];
   }
 
   #retryLater(): void {

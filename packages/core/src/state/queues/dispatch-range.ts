@@ -1,10 +1,10 @@
 import type { Queue } from './queue.ts';
 
 /**
- * The delivery bounds of all queues (ADR 0058). A master delivers only the first `messages` of a queue, counted from its
- * `boundStart`, and those before that start. Part of the replicated state.
+ * The dispatch ranges of all queues (ADR 0058). A master delivers only the first `messages` of a queue, counted from its
+ * `rangeStart`, and those before that start. Part of the replicated state.
  */
-export class DeliveryBound {
+export class DispatchRange {
   /** 0 until an entry has enabled the bounds. Until then, masters deliver any message. */
   messages = 0;
 
@@ -13,8 +13,8 @@ export class DeliveryBound {
   }
 
   /** No master has delivered a message of the queue at this position or above. Infinity: any message may be delivered. */
-  of({ list, boundStart }: Queue): number {
-    return this.isEnabled ? list.positionAfter(boundStart, this.messages) : Infinity;
+  endOf({ list, rangeStart }: Queue): number {
+    return this.isEnabled ? list.positionAfter(rangeStart, this.messages) : Infinity;
   }
 
   /**
@@ -26,7 +26,7 @@ export class DeliveryBound {
    */
   keepBeforeInsertion(queue: Queue, position: number): void {
     const { list } = queue;
-    if (!this.isEnabled || list.length < this.messages || position < queue.boundStart) return;
-    if (list.findFrom(position) && position < this.of(queue)) queue.boundStart = position + 1;
+    if (!this.isEnabled || list.length < this.messages || position < queue.rangeStart) return;
+    if (list.findFrom(position) && position < this.endOf(queue)) queue.rangeStart = position + 1;
   }
 }

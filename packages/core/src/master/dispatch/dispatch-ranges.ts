@@ -1,13 +1,13 @@
-import { writeBoundStarts, queuePositionsMax } from '../../model/commands/sequence-encoder.ts';
+import { writeRangeStarts, queuePositionsMax } from '../../model/commands/sequence-encoder.ts';
 import type { QueuePosition } from '../../model/commands/sequence-encoder.ts';
 import { hasFeature } from '../../model/features.ts';
-import type { DeliveryBound } from '../../state/queues/delivery-bound.ts';
+import type { DispatchRange } from '../../state/queues/dispatch-range.ts';
 import type { Queue } from '../../state/queues/queue.ts';
-import type { BoundCheck } from './dispatch-context.ts';
+import type { RangeCheck } from './dispatch-context.ts';
 import type { MasterPorts } from '../master-ports.ts';
 
 /**
- * Keeps the master's deliveries within the delivery bounds of the queues, and moves each bound on before the deliveries
+ * Keeps the master's deliveries within the dispatch ranges of the queues, and moves each bound on before the deliveries
  * reach it (ADR 0058). The log stores a *start* position for each queue, and the bound lies a fixed number of messages,
  * usually 4,096, after that start.
  *
@@ -23,18 +23,18 @@ import type { MasterPorts } from '../master-ports.ts';
  * With a prefetch of 1,000, the acknowledgements keep each delivery among the first 2,048 messages, and the master
  * proposes nothing.
  */
-export class BoundKeeper {
+export class DispatchRanges {
   readonly #ports: MasterPorts;
-  readonly #bound: DeliveryBound;
+  readonly #range: DispatchRange;
   readonly #knowsAllConsumers: () => boolean;
   /** The starts that are yet to be proposed, by queue. */
   readonly #requested = new Map<string, number>();
   #isEnablingProposed = false;
 
-  /** `knowsAllConsumers`: every node has attached, and the marks of its consumers are proposed. */
+  /** `knowsAllConsumers`: every node has attached, and the registrations of its consumers are proposed. */
   constructor(ports: MasterPorts, knowsAllConsumers: () => boolean) {
     this.#ports = ports;
-    this.#bound = ports.state.messages.deliveryBound;
+    this.#range = ports.state.messages.dispatchRange;
     this.#knowsAllConsumers = knowsAllConsumers;
   }
 
@@ -44,15 +44,15 @@ export class BoundKeeper {
    * this needs no check.
    */
   get movingDistance(): number {
-    return this.#bound.isEnabled ? this.#bound.messages >> 1 : Infinity;
+    return this.#range.isEnabled ? this.#range.messages >> 1 : Infinity;
   }
 
   /** False: the message lies beyond the bound. The queue's listener is told when the bound has moved. */
-  admits(queue: Queue, position: number, check: BoundCheck): boolean {
+  admits(queue: Queue, position: number, check: RangeCheck): boolean {
     if (position < check.freeBelow) return true;
-    const { list, name, boundStart } = queue;
+    const { list, name, rangeStart } = queue;
     const findMovingPosition = (): number =>
-      list.positionAfter(Math.max(boundStart, check.requestedStart), this.movingDistance);
+      list.positionAfter(Math.max(rangeStart, check.requestedStart), this.movingDistance);
     let movingPosition = findMovingPosition();
     if (position >= movingPosition) {
       check.requestedStart = position;
@@ -62,7 +62,7 @@ export class BoundKeeper {
     }
     // The positions were counted among the present messages. Later messages can lie beyond the bound, so the result
     // holds only up to the applied position.
-    check.freeBelow = Math.min(movingPosition, this.#bound.of(queue), this.#ports.state.applied + 1);
+    check.freeBelow = Math.min(movingPosition, this.#range.endOf(queue), this.#ports.state.applied + 1);
     return position < check.freeBelow;
   }
 
@@ -71,12 +71,12 @@ export class BoundKeeper {
   }
 
   /**
-   * Moves the bound of each marked queue to the end of that queue. A new master needs this if a power failure may have
+   * Moves the bound of each registered queue to the end of that queue. A new master needs this if a power failure may have
    * undone acknowledgements (`AwaitedNodes.mayLackAcknowledgements`). Call it before any entry that ends a lease or
    * opens a sequence.
    */
   coverAllMessages(): void {
-    if (this.#bound.isEnabled) this.#propose([]);
+    if (this.#range.isEnabled) this.#propose([]);
   }
 
   /** No event reports a new feature level, so this stays true, and each turn checks, until the bounds are enabled. */
@@ -85,7 +85,7 @@ export class BoundKeeper {
   }
 
   get #mustEnable(): boolean {
-    return !this.#isEnablingProposed && !this.#bound.isEnabled;
+    return !this.#isEnablingProposed && !this.#range.isEnabled;
   }
 
   flush(): void {
@@ -104,16 +104,16 @@ export class BoundKeeper {
   }
 
   /**
-   * Enables the bounds once every node has attached and its marks are proposed. A later master that finds the bounds
-   * enabled assumes that each exclusive consumer has its mark, and masters of older versions have not set those marks.
+   * Enables the bounds once every node has attached and its registrations are proposed. A later master that finds the bounds
+   * enabled assumes that each exclusive consumer has its registration, and masters of older versions have not set those registrations.
    */
   #enable(): void {
-    if (hasFeature(this.#ports.options, 'deliveryBounds') && this.#knowsAllConsumers())
+    if (hasFeature(this.#ports.options, 'dispatchRanges') && this.#knowsAllConsumers())
       this.#isEnablingProposed = this.#propose([]);
   }
 
   #propose(starts: readonly QueuePosition[]): boolean {
     const { options, proposer } = this.#ports;
-    return proposer.proposeOne((out) => writeBoundStarts(out, options.boundedMessages, starts)) !== null;
+    return proposer.proposeOne((out) => writeRangeStarts(out, options.rangeMessages, starts)) !== null;
   }
 }

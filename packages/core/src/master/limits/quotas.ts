@@ -25,7 +25,7 @@ export interface HostOwner {
   readonly maxBytes: number;
 }
 
-/** The owners of `CostAccount`, with what their bounds depend on. */
+/** The owners of `CostAccount`, with what their quotas depend on. */
 export type Owner =
   | { readonly kind: 'broker' | 'declarations' }
   | { readonly kind: 'streams'; readonly share: number }
@@ -34,7 +34,7 @@ export type Owner =
 
 export type Resource = 'bytes' | 'overheadBytes' | 'storeBytes' | 'indexBytes' | 'heapBytes';
 
-const boundedResources: Readonly<Record<Owner['kind'], readonly Resource[]>> = {
+const resourcesByOwner: Readonly<Record<Owner['kind'], readonly Resource[]>> = {
   broker: ['storeBytes', 'indexBytes', 'heapBytes'],
   streams: ['storeBytes', 'indexBytes', 'heapBytes'],
   forwards: ['storeBytes', 'indexBytes', 'heapBytes'],
@@ -50,7 +50,7 @@ export function hostOwnerOf(owner: Owner): HostOwner | null {
 
 export function resourcesOf(owner: Owner): readonly Resource[] {
   const isWithinHost = owner.kind === 'forwards' && owner.within !== null;
-  return boundedResources[isWithinHost ? 'host' : owner.kind];
+  return resourcesByOwner[isWithinHost ? 'host' : owner.kind];
 }
 
 export function costOfOwner(account: CostAccount, owner: Owner): Cost {
@@ -72,7 +72,7 @@ export function capacityOf(options: BrokerOptions, resource: Resource): number {
  * Each owner within the broker gets only a part of what the others leave, because fixed shares could add up to
  * everything.
  */
-export function boundOf(options: BrokerOptions, owner: Owner, resource: Resource, own: number, all: Cost): number {
+export function quotaOf(options: BrokerOptions, owner: Owner, resource: Resource, own: number, all: Cost): number {
   // When the master's memory is nearly full, the state must stop growing. The producers at other nodes do not wait for
   // the master's memory, and the master cannot close the consumers there.
   if (owner.kind === 'broker' && resource === 'heapBytes' && options.memoryShare() >= memorySteps.closing)
@@ -81,7 +81,7 @@ export function boundOf(options: BrokerOptions, owner: Owner, resource: Resource
   if (owner.kind === 'broker') return resource === 'storeBytes' ? options.storeBytesMax : capacityOf(options, resource);
   if (owner.kind === 'host' && resource === 'bytes') return owner.maxBytes;
   if (owner.kind === 'forwards' && owner.within !== null)
-    return forwardShare * boundOf(options, owner.within, resource, own, all);
+    return forwardShare * quotaOf(options, owner.within, resource, own, all);
   const capacity = capacityOf(options, resource);
   const left = capacity - Math.max(0, all[resource === 'overheadBytes' ? 'storeBytes' : resource] - own);
   if (owner.kind === 'streams') return Math.min(owner.share * capacity, retainShare * left);
@@ -102,7 +102,7 @@ export function exceedsStreamShare(options: BrokerOptions, streams: Cost): boole
   return (['indexBytes', 'storeBytes'] as const).some((one) => streams[one] > streamShare * capacityOf(options, one));
 }
 
-/** Names the limit from which the bounds of a resource are derived, for people. */
+/** Names the limit from which the quotas of a resource are derived, for people. */
 export function limitNameOf(options: BrokerOptions, resource: Resource): string {
   if (resource === 'indexBytes') return 'limits.indexBytes';
   if (resource === 'heapBytes') return 'the heap';

@@ -61,7 +61,7 @@ interface Pending {
  * Handles consumers of queues that are bound to topics or declared by their consumers. Each consumer is accepted once
  * the log has the declaration that it requests.
  */
-export class BoundConsumers {
+export class ConsumerRequests {
   readonly #context: MasterContext;
   readonly #declared: DeclaredQueues;
   /** In order of arrival. */

@@ -1,7 +1,7 @@
 import { TurnList } from '@lockstep/kernel';
 import t from 'tap';
 import type { AttachedNode } from '../../src/master/nodes/attached-node.ts';
-import { BoundConsumers } from '../../src/master/declarations/bound-consumers.ts';
+import { ConsumerRequests } from '../../src/master/declarations/consumer-requests.ts';
 import { EdgeConnection } from '../../src/master/nodes/edge-connection.ts';
 import { defaultPolicy } from '../../src/model/destination-policy.ts';
 import type { ConsumerRequest } from '../../src/protocol/messages.ts';
@@ -25,7 +25,7 @@ function answers(queue: string, node: string, waitMs: number): readonly (string 
     timers,
     turns: new TurnList(false),
   };
-  const bound = new BoundConsumers(context as never, { isDeclared: () => false } as never);
+  const bound = new ConsumerRequests(context as never, { isDeclared: () => false } as never);
   const request = { consumer: 7, destination: queue, binding } as unknown as ConsumerRequest;
   const answer = (): string | undefined => {
     bound.flush();
