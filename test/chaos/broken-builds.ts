@@ -60,7 +60,7 @@ export const brokenBuilds: Readonly<Record<BrokenBuildName, BrokenBuild>> = {
       // Otherwise the successor marks everything that the old master can have dispatched.
       {
         file: 'core/build/src/master/dispatch/queue-dispatch.js',
-        from: 'awaited.hasRegistration(this.queue.name)',
+        from: 'awaited.hasRegistration(queue.name)',
         to: 'false',
       },
     ],
@@ -92,8 +92,8 @@ export const brokenBuilds: Readonly<Record<BrokenBuildName, BrokenBuild>> = {
   'waits-for-the-lease': {
     edits: [
       {
-        file: 'core/build/src/master/nodes/attachments.js',
-        from: 'this.awaited.areSilent = true;',
+        file: 'core/build/src/master/nodes/waiting-queues.js',
+        from: 'this.#awaited.areSilent = true;',
         to: 'return;',
       },
     ],

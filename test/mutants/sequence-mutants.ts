@@ -5,6 +5,7 @@ const proposals = `${core}/master/nodes/sequence-proposals.js`;
 const attachments = `${core}/master/nodes/attachments.js`;
 const sequenceCommands = `${core}/state/nodes/sequence-commands.js`;
 const queueDispatch = `${core}/master/dispatch/queue-dispatch.js`;
+const inFlight = `${core}/master/dispatch/in-flight-messages.js`;
 
 /** Brokers over one log, without disks and Raft. The trial is imported when it runs, after the edits apply. */
 export const trial: NonNullable<Mutant['trial']> = {
@@ -74,7 +75,7 @@ export const sequenceMutants: readonly Mutant[] = [
   },
   {
     name: 'a queue starts before all nodes that may hold its messages have attached',
-    edits: [{ file: queueDispatch, from: 'awaited.hasRegistration(this.queue.name)', to: 'false' }],
+    edits: [{ file: queueDispatch, from: 'awaited.hasRegistration(queue.name)', to: 'false' }],
   },
   {
     name: 'a lease is ignored',
@@ -83,17 +84,17 @@ export const sequenceMutants: readonly Mutant[] = [
   {
     name: 'an acknowledgement of the previous consumer is dropped',
     trial,
-    edits: [{ file: queueDispatch, from: 'if (mayBeHeld)', to: 'if (true)' }],
+    edits: [{ file: inFlight, from: 'if (mayBeHeld)', to: 'if (true)' }],
   },
   {
     name: 'an acknowledgement of the previous consumer settles a message that another one holds',
     trial,
     edits: [
-      { file: queueDispatch, from: 'if (mayBeHeld)', to: 'if (false)' },
+      { file: inFlight, from: 'if (mayBeHeld)', to: 'if (false)' },
       {
-        file: queueDispatch,
-        from: 'this.#noteInFlight(list.found, null);',
-        to: 'if (list.holder === 0) this.#noteInFlight(list.found, null);',
+        file: inFlight,
+        from: 'this.#add(list.found, null);',
+        to: 'if (list.holder === 0) this.#add(list.found, null);',
       },
     ],
   },

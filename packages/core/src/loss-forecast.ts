@@ -13,7 +13,10 @@ import type { MessageAmount } from './model/destinations/queue-amounts.ts';
 import type { Queue } from './state/queues/queue.ts';
 import type { QueueMessages } from './state/queues/queue-messages.ts';
 
-/** What one key of a new policy, a link's filter, or the removal of a virtual host, does to the messages that are in a queue now. */
+/**
+ * What one key of a new policy, a link's filter, or the removal of a virtual host, does to the messages that are in a
+ * queue now.
+ */
 export interface QueueLoss {
   readonly queue: string;
   readonly key:
@@ -282,7 +285,7 @@ class Forecaster {
     }
     const { deleteIdle } = fresh;
     if (deleteIdle >= old.deleteIdle || endsWithConsumers(queue.name)) return Infinity;
-    return (master?.idle.deletionTimeMs(binding, deleteIdle) ?? binding.usedMs + deleteIdle) - time.now();
+    return (master?.idleBindings.deletionTimeMs(binding, deleteIdle) ?? binding.usedMs + deleteIdle) - time.now();
   }
 
   /** A message keeps the expiry that it got when it was sent. The policy decides what happens then. */

@@ -30,7 +30,7 @@ function collecting(first: readonly Collector[], options: Partial<BrokerOptions>
   const bench = new Bench({ filterOf, collectors: () => collectors, ...options });
   const replace = (next: readonly Collector[]): void => {
     collectors = next;
-    bench.broker.master!.updateCollectors();
+    bench.broker.master!.handlePolicyChange();
   };
   return { bench, replace };
 }

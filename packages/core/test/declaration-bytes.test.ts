@@ -38,12 +38,12 @@ function* steps(bench: Bench, collectors: Collector[]): Generator<string> {
   yield 'replaced';
   bench.do(end('x1', 'clean'), end('d2', 'clean'), { type: 'endDurable', session: session('p'), durableName: 'two' });
   collectors.pop();
-  bench.broker.master!.updateCollectors();
+  bench.broker.master!.handlePolicyChange();
   bench.pass(10_000);
   yield 'some removed';
   bench.do(end('x2', 'clean'), end('xa', 'clean'), end('a', 'clean'));
   collectors.pop();
-  bench.broker.master!.updateCollectors();
+  bench.broker.master!.handlePolicyChange();
   bench.pass(30_000);
   yield 'more removed';
 }

@@ -176,7 +176,7 @@ t.test('the queue of a virtual topic collects from its first message on, also af
 });
 
 t.test('a new master and a new policy bind the queues of virtual topics that have messages', async (t) => {
-  for (const start of [(one: Bench) => one.changeMaster(), (one: Bench) => one.broker.master!.updateCollectors()]) {
+  for (const start of [(one: Bench) => one.changeMaster(), (one: Bench) => one.broker.master!.handlePolicyChange()]) {
     let policy = defaultPolicy;
     const bench = new Bench({ policyOf: () => policy });
     bench.do(send('p', virtualQueue, '1'));

@@ -35,7 +35,7 @@ class ChangingBench {
   /** Makes the change. Returns the depths of the queues a moment later. */
   apply(change: Partial<DestinationPolicy>): Record<string, number> {
     this.#policy = { ...this.#policy, ...change };
-    this.bench.broker.master!.updateCollectors();
+    this.bench.broker.master!.handlePolicyChange();
     this.bench.pass(1000);
     this.bench.pass(1000);
     return Object.fromEntries(this.bench.broker.status.queues().map(({ name, depth }) => [name, depth]));

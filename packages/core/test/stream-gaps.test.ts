@@ -50,7 +50,7 @@ t.test('each loss between the messages that a stream adopts is a gap', async (t)
   bench.do(send('p', '/queue/q', '4'));
   isStream = true;
   bench.broker.edge.handlePolicyChange();
-  bench.broker.master!.updateCollectors();
+  bench.broker.master!.handlePolicyChange();
   bench.pass(1100);
   t.equal(got(bench.do(read('/queue/q', 'first'))), '1 !2 !3 !4');
   t.equal(bench.broker.replica.state.messages.streams.records.capture().holes.length, 3, 'neighbours share a hole');
@@ -129,7 +129,7 @@ t.test('a stream that stops collecting a topic has a gap before and behind the m
   const bench = new Bench({ collectors: () => collectors, featureLevel: () => 6 });
   const collect = (...names: readonly string[]): void => {
     collectors = names.map((topic) => ({ queue: '/queue/s', topic, selector: '' }));
-    bench.broker.master!.updateCollectors();
+    bench.broker.master!.handlePolicyChange();
     bench.rest();
   };
   bench.do(write('1'));

@@ -20,7 +20,7 @@ function withPolicy(
     policy = { ...defaultPolicy, ...next };
     if (isNewMaster) bench.changeMaster();
     bench.broker.edge.handlePolicyChange();
-    bench.broker.master!.updateCollectors();
+    bench.broker.master!.handlePolicyChange();
     return [...bench.do(), ...bench.pass(1100)];
   };
   return [bench, change];
@@ -95,7 +95,7 @@ t.test('a new master ends no stream and routes no topic message until its polici
   bench.pass(2000);
   t.ok(bench.broker.replica.isStream('/queue/s'));
   isInForce = true;
-  bench.broker.master!.updateCollectors();
+  bench.broker.master!.handlePolicyChange();
   t.equal(got([...bench.do(), ...bench.do(read('/topic/t', { offset: 0 }))]), '1 2');
 });
 

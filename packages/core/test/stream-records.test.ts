@@ -29,7 +29,7 @@ function withRules(first: string, level = 6): [Bench, (next: string) => void] {
   const change = (next: string): void => {
     list = rules(next);
     bench.broker.edge.handlePolicyChange();
-    bench.broker.master!.updateCollectors();
+    bench.broker.master!.handlePolicyChange();
     bench.do();
   };
   return [bench, change];

@@ -130,7 +130,7 @@ t.test('a size limit keeps the newest messages, and a policy takes precedence', 
   bench.do(...['1', '2', '3', '4'].map((body) => write(body, { ageMs: 0, bytesMax: 15 })));
   t.equal(depthOf(bench, '/queue/s'), 3);
   retainBytes = 1;
-  bench.broker.master!.updateCollectors();
+  bench.broker.master!.handlePolicyChange();
   bench.pass(1000);
   t.equal(got(bench.do(read('/queue/s', 'first'))), '4');
 });
@@ -287,7 +287,7 @@ t.test('a policy makes a queue a stream and a queue again, and its subscribers a
   const change = (to: boolean): Effect[] => {
     isStream = to;
     bench.broker.edge.handlePolicyChange();
-    bench.broker.master!.updateCollectors();
+    bench.broker.master!.handlePolicyChange();
     return [...bench.do(), ...bench.pass(1100)].filter(({ type }) => type === 'closeSession');
   };
   bench.do(...sendAll('/queue/s', '1 2'), subscribe('c', 1, '/queue/s', 1));

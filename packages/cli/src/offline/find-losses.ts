@@ -13,9 +13,9 @@ export function lacksEnd(damages: readonly AssessedDamage[]): boolean {
 /**
  * Determines what the log has lost, and whether the waiting messages must be marked as redelivered.
  *
- * The log has no entry for a delivery. It has only the *registration* that a node consumes from a queue, the end of that registration,
- * and settlements. One registration covers all later messages of its queue. So if a lost entry is not known to be a message,
- * any waiting message may have been delivered.
+ * The log has no entry for a delivery. It has only the *registration* that a node consumes from a queue, the end of
+ * that registration, and settlements. One registration covers all later messages of its queue. So if a lost entry is
+ * not known to be a message, any waiting message may have been delivered.
  */
 export function findLosses(
   data: OfflineData,
@@ -47,7 +47,8 @@ export function findLosses(
 function findLostMessages({ state, damages }: OfflineData): ReadonlySet<number> {
   const { replica } = state.broker;
   const positions = new Set(state.lost.filter((index) => replica.removedLostFrom(index as LogPosition).size > 0));
-  // One flipped bit can make a registration or a settlement look like a message, but cannot give it a well-formed destination.
+  // One flipped bit can make a registration or a settlement look like a message, but cannot give it a well-formed
+  // destination.
   for (const { id, queue } of damages.flatMap(({ messages }) => messages))
     if (queue !== null && isWellFormedName(queue)) positions.add(Number(id));
   return positions;

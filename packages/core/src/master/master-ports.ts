@@ -1,4 +1,3 @@
-import type { TurnList } from '@lockstep/kernel';
 import type { DestinationNames } from '../model/commands/destination-names.ts';
 import type { BrokerOptions } from '../model/options.ts';
 import type { ReplicatedState } from '../state/replicated-state.ts';
@@ -6,22 +5,23 @@ import type { Timers } from '../time/timers.ts';
 import type { CostAdmission } from './limits/admission.ts';
 import type { EdgeConnections } from './nodes/edge-connection.ts';
 import type { Proposer } from './proposer.ts';
+import type { Scheduler } from './scheduler.ts';
 
 /** What every part of a mastership gets. */
 export interface MasterPorts {
   readonly state: ReplicatedState;
   readonly options: BrokerOptions;
+  /** Encodes the names of destinations for commands. */
   readonly names: DestinationNames;
   /** Timers that are due run before `Mastership.flush`. All timers are cancelled when the mastership ends. */
   readonly timers: Timers;
+  /** Writes to the log. */
   readonly proposer: Proposer;
+  /** Decides whether the broker has room for a proposal. */
   readonly limits: CostAdmission;
+  /** The channels to all nodes, including this one. */
   readonly connections: EdgeConnections;
-  /**
-   * The parts of the mastership that have work. In each turn, their `flush` is called with whether the master may
-   * dispatch.
-   */
-  readonly turns: TurnList<boolean>;
+  readonly scheduler: Scheduler;
   /** The logical broker's time, milliseconds since the epoch. */
   readonly now: () => number;
 }

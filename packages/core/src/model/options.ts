@@ -39,7 +39,7 @@ export interface BrokerOptions {
   readonly checksInvariants: boolean;
   /** Returns the current policy of a destination. It is called for each decision. */
   readonly policyOf: (destination: string) => DestinationPolicy;
-  /** The queues that collect topics by their policy. After a change, call `Mastership.updateCollectors`. */
+  /** The queues that collect topics by their policy. After a change, call `Mastership.handlePolicyChange`. */
   readonly collectors: () => readonly Collector[];
   /**
    * True if the session's client may read a queue that matches a pattern of its subscription. Called when the queue
@@ -63,7 +63,7 @@ export interface BrokerOptions {
   readonly limitedHostCount: () => number;
   /**
    * True if any queue may have `isStream`. After a change of this option, `retainedTopics` or `retentionRules`, call
-   * `Mastership.updateCollectors`.
+   * `Mastership.handlePolicyChange`.
    */
   readonly hasStreamPolicies: () => boolean;
   /** Names and patterns that cover all topics whose policy retains messages. */
@@ -74,7 +74,7 @@ export interface BrokerOptions {
   readonly retainedUntilMs: (topic: string) => number | null;
   /** False while a starting node has yet to take its policies from the broker's settings. */
   readonly arePoliciesInForce: () => boolean;
-  /** True if any queue may have `deleteIdleQueues`. After a change, call `Mastership.updateCollectors`. */
+  /** True if any queue may have `deleteIdleQueues`. After a change, call `Mastership.handlePolicyChange`. */
   readonly deletesIdleQueues: () => boolean;
   /**
    * Builds the filter of a selector, which was validated before. The protocol side knows the encoding of message
@@ -109,7 +109,7 @@ export interface BrokerOptions {
   readonly heapBytesMax: number;
   /** The unsettled messages of queues at which the windows of one node's consumers freeze: see `DeliveryCap`. */
   readonly deliveriesMax: number;
-  /** The `DispatchRange.messages` with which a master enables the bounds; at least 2. Simulations use small ones. */
+  /** The `DispatchRange.messages` with which a master enables the ranges; at least 2. Simulations use small ones. */
   readonly rangeMessages: number;
   /** False: a power failure can undo committed entries of this node's log. */
   readonly syncsEveryWrite: boolean;

@@ -168,8 +168,8 @@ export class StateSnapshotReader {
       case sectionType.keys:
         return readKeys(input, this.#state.messages.keys, this.#queue);
       case sectionType.dispatchRange:
-        // This section follows the queues. The bounds are therefore still disabled while the messages are read, and
-        // adding those messages moves no bound.
+        // This section follows the queues. The ranges are therefore still disabled while the messages are read, and
+        // adding those messages moves no range.
         this.#state.messages.dispatchRange.messages = input.number();
         break;
       case sectionType.end:

@@ -11,7 +11,7 @@ t.test('a collecting queue gets the topics of another broker once, even if both 
   net.run();
   for (const site of [a, b]) {
     site.collectors = ['/topic/x.>', '/topic/x.y'].map((topic) => ({ queue: '/queue/q', topic, selector: '' }));
-    site.broker.master!.updateCollectors();
+    site.broker.master!.handlePolicyChange();
   }
   net.run();
   a.publish('/topic/x.y', '1');
@@ -46,7 +46,7 @@ t.test('the queues of a topic store its non-persistent messages from other broke
   net.link('b', 'c');
   const [a, b, c] = [net.at('a'), net.at('b'), net.at('c')];
   c.collectors = [{ queue: '/queue/audit', topic: '/topic/t.>', selector: '' }];
-  c.broker.master!.updateCollectors();
+  c.broker.master!.handlePolicyChange();
   c.subscribe('collected', '/queue/audit');
   b.subscribeDurably('durable', '/topic/t.1', 'd');
   b.subscribe('plain', '/topic/t.>');

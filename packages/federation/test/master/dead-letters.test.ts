@@ -13,7 +13,7 @@ const kinds: Readonly<Record<string, (site: Site, session: string) => void>> = {
   '/queue/Consumer.s.VirtualTopic.t': (site, session) => site.subscribe(session, '/queue/Consumer.s.VirtualTopic.t'),
   '/queue/collected': (site, session) => {
     site.collectors = [{ queue: '/queue/collected', topic, selector: '' }];
-    site.broker.master!.updateCollectors();
+    site.broker.master!.handlePolicyChange();
     site.subscribe(session, '/queue/collected');
   },
 };

@@ -29,7 +29,7 @@ function startBacklog({ topics, maxMessages, delayMs, backlog }: Situation) {
   hub.policies.set(queue, { maxMessages, whenFull: 'reject', rejectsTopics: true });
   hub.collectors = [{ queue, topic: '/topic/order.>', selector: '' }];
   net.run();
-  hub.broker.master!.updateCollectors();
+  hub.broker.master!.handlePolicyChange();
   hub.subscribe('hoarder', queue);
   net.run();
   net.lines.set('branch-hub', { delayMs, bytesPerSecond: Infinity });

@@ -41,7 +41,7 @@ function collect(site: Site, topic: string, maxMessages: number): void {
   site.policies.set('/queue/full', { maxMessages, ...refusing });
   site.collectors = [{ queue: '/queue/full', topic, selector: '' }];
   site.net.run();
-  site.broker.master!.updateCollectors();
+  site.broker.master!.handlePolicyChange();
   site.net.run();
 }
 
@@ -55,7 +55,7 @@ t.test('the topics of a full queue share one lane, and those of a wider queue wi
   collect(hub, '/topic/order.>', 50);
   hub.policies.set('/queue/all', { maxMessages: 1000, ...refusing });
   hub.collectors = [...hub.collectors, { queue: '/queue/all', topic: '/topic/>', selector: '' }];
-  hub.broker.master!.updateCollectors();
+  hub.broker.master!.handlePolicyChange();
   hub.subscribe('all', '/queue/all');
   net.run();
   for (const body of numbered('m', 300)) nice.publish(`/topic/order.${body}`, body);

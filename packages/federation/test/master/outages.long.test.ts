@@ -431,7 +431,7 @@ t.test('an empty broker for which nothing waits ends its former subscriptions, a
 
 function collect(site: Site, topics: readonly string[]): void {
   site.collectors = topics.map((topic) => ({ queue: '/queue/q', topic, selector: '' }));
-  site.broker.master!.updateCollectors();
+  site.broker.master!.handlePolicyChange();
   site.net.run();
 }
 

@@ -109,7 +109,7 @@ function startSmallQueues(inFlightMax: number, rival: 'none' | 'broker' | 'queue
   ];
   if (rival === 'broker') net.at('other').subscribeDurably('s', '/topic/order.1,/topic/order.2', 'd');
   net.run();
-  hub.broker.master!.updateCollectors();
+  hub.broker.master!.handlePolicyChange();
   for (const name of ['orders', 'all', 'strict']) hub.subscribe(name, `/queue/${name}`);
   net.run();
   return net;

@@ -21,7 +21,7 @@ function link(
   const b = net.at('b');
   b.policies.set('/topic/x.y', { retain: retained });
   b.retainedTopics = isAnnounced ? ['/topic/x.>'] : [];
-  b.broker.master!.updateCollectors();
+  b.broker.master!.handlePolicyChange();
   net.run();
   return { net, depth: () => b.broker.status.describeQueue('/retained/x.y').depth };
 }
@@ -72,7 +72,7 @@ t.test('a message that is too large is one gap in each stream of its topic, and 
   const { net } = link(9, true);
   const [a, b] = [net.at('a'), net.at('b')];
   b.collectors = [{ queue: '/queue/s', topic: '/topic/x.y', selector: '' }];
-  b.broker.master!.updateCollectors();
+  b.broker.master!.handlePolicyChange();
   const readers = [read(net, '/topic/x.y'), read(net, '/queue/s', { stream: { ageMs: 0, bytesMax: 0 } })];
   for (const body of ['1', 'x'.repeat(messageBytesMax), '3']) a.publish('/topic/x.y', body);
   net.run();

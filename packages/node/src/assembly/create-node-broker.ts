@@ -105,7 +105,7 @@ export function createNodeBroker(options: BrokerNodeOptions, ports: NodeBrokerPo
   if (destinations === undefined) return broker;
   destinations.onReload = () => {
     broker.edge.handlePolicyChange();
-    broker.master?.updateCollectors();
+    broker.master?.handlePolicyChange();
     if (openedLog() !== null) runner().wake();
   };
   return broker;

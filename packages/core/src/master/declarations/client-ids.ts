@@ -6,9 +6,9 @@ import { clientIdInUse } from '../../model/refusals.ts';
 import type { MasterContext } from '../master-context.ts';
 
 /**
- * Grants each client-id to one connection in the whole logical broker. To nodes and registrations, a client-id is a queue
- * without messages whose consumer is the owner. A new master therefore learns the owners as it learns the consumers of
- * queues.
+ * Grants each client-id to one connection in the whole logical broker. To nodes and registrations, a client-id is a
+ * queue without messages whose consumer is the owner. A new master therefore learns the owners as it learns the
+ * consumers of queues.
  *
  * A second client is refused if its login differs, or if the owner's node answers that its client is connected. Before
  * it answers, the owner's node checks the connection, and closes it if the client's machine does not respond. The
@@ -28,7 +28,7 @@ export class ClientIds {
   /** Asks for the client-id of this consumer. Its node gets the answer later, in a `subscribed` message. */
   claim(consumer: DispatchConsumer): void {
     this.#claims.add(consumer);
-    this.#context.turns.add(this);
+    this.#context.scheduler.wake(this);
     this.#checkOwner(destinationOf(consumer));
   }
 
@@ -102,10 +102,10 @@ export class ClientIds {
     this.#claims.delete(consumer);
     const refusal = clientIdInUse(destinationOf(consumer));
     this.#context.connections.of(consumer.receiver.node).send({ type: 'subscribed', consumer: consumer.key, refusal });
-    this.#context.attachments.unsubscribe(consumer.receiver as AttachedNode, consumer.key);
+    this.#context.consumers.unsubscribe(consumer.receiver as AttachedNode, consumer.key);
   }
 }
 
-function destinationOf({ queue }: DispatchConsumer): string {
-  return queue.queue.name;
+function destinationOf({ dispatch }: DispatchConsumer): string {
+  return dispatch.queue.name;
 }

@@ -58,13 +58,18 @@ interface Pending {
 }
 
 /**
- * Handles consumers of queues that are bound to topics or declared by their consumers. Each consumer is accepted once
- * the log has the declaration that it requests.
+ * Handles the SUBSCRIBEs that need a declaration in the log before their consumer may exist, and the removal of durable
+ * subscriptions. Such a SUBSCRIBE binds its queue to a topic, or makes it exclusive, auto-delete or a stream. A node
+ * also uses a consumer that never gets messages to store an owner or an expiry (`model/declaration-encoding.ts`).
+ *
+ * A request is decided anew in each turn, from the state alone, until it is answered. For example, a client creates a
+ * durable subscription. The first try proposes the binding. The next ones wait while that is in flight. Then a try
+ * finds the binding as requested, adds the consumer, and answers the node.
  */
 export class ConsumerRequests {
   readonly #context: MasterContext;
   readonly #declared: DeclaredQueues;
-  /** In order of arrival. */
+  /** In order of arrival. Invariant: each request here is unanswered, and its node is attached. */
   #pending: Pending[] = [];
   /**
    * New durable subscriptions for which the limits have refused the declaration of the owner. The request for the
@@ -145,7 +150,7 @@ export class ConsumerRequests {
 
   /** Answers the requests that are ready. */
   flush(): void {
-    this.#pending = this.#pending.filter((pending) => !this.#isOver(pending));
+    this.#pending = this.#pending.filter((pending) => !this.#tryToAnswer(pending));
   }
 
   #add(
@@ -164,9 +169,9 @@ export class ConsumerRequests {
       cancelGrace() {},
       waitsForNode: false,
     };
-    if (this.#isOver(pending)) return;
+    if (this.#tryToAnswer(pending)) return;
     this.#pending.push(pending);
-    this.#context.turns.add(this);
+    this.#context.scheduler.wake(this);
     this.#startGrace(pending, graceMs);
     this.#context.timers.after(otherNodeGraceMs, () => {
       pending.isOverdue = true;
@@ -181,27 +186,27 @@ export class ConsumerRequests {
     });
   }
 
-  /** Returns whether the request was answered. */
-  #isOver(pending: Pending): boolean {
+  /** Like all the `#try…` methods, it returns true if it has answered, and false if the request must wait. */
+  #tryToAnswer(pending: Pending): boolean {
     const { consumerRequest } = pending;
     return 'consumer' in consumerRequest
-      ? this.#isSubscribed(pending, consumerRequest)
-      : this.#isUnbound(pending, consumerRequest);
+      ? this.#trySubscribe(pending, consumerRequest)
+      : this.#tryUnbind(pending, consumerRequest);
   }
 
-  #isSubscribed(pending: Pending, consumerRequest: ConsumerRequest): boolean {
+  #trySubscribe(pending: Pending, consumerRequest: ConsumerRequest): boolean {
     const queue = consumerRequest.destination;
     const { changes } = this.#context;
     const declared = this.#declared;
     if (changes.isInFlight(queue)) return false;
     const wanted = requestedDeclaration(consumerRequest);
-    if (wanted?.kind === 'stream') return this.#isStream(pending, consumerRequest, wanted);
+    if (wanted?.kind === 'stream') return this.#tryStream(pending, consumerRequest, wanted);
     if (wanted?.kind === 'expiry' && !declared.isInScope(wanted.queue, requestedScope(consumerRequest))) {
       this.#answer(pending, consumerRequest, null);
       return true;
     }
     const isDeclared = declared.isDeclared(queue, wanted);
-    if (wanted !== null && !isDeclared) return this.#isBound(pending, consumerRequest, wanted);
+    if (wanted !== null && !isDeclared) return this.#tryBinding(pending, consumerRequest, wanted);
     const answer = isDeclared ? declared.decide(queue, wanted, pending.isReattached) : 'take';
     if (answer === 'evict') {
       declared.evict(queue);
@@ -219,7 +224,7 @@ export class ConsumerRequests {
   }
 
   /** Handles a consumer that only declares a stream. */
-  #isStream(pending: Pending, consumerRequest: ConsumerRequest, wanted: Declaration<'stream'>): boolean {
+  #tryStream(pending: Pending, consumerRequest: ConsumerRequest, wanted: Declaration<'stream'>): boolean {
     const { changes, state, proposer } = this.#context;
     const { queue, topic } = wanted;
     // A queue with messages may be refused as a stream. That includes the messages of SENDs that were proposed before
@@ -238,7 +243,7 @@ export class ConsumerRequests {
   }
 
   /** Handles a consumer of a queue that is bound to a topic, or one that only stores an owner or an expiry. */
-  #isBound(pending: Pending, consumerRequest: ConsumerRequest, wanted: Declaration): boolean {
+  #tryBinding(pending: Pending, consumerRequest: ConsumerRequest, wanted: Declaration): boolean {
     const queue = consumerRequest.destination;
     const { options, dispatcher } = this.#context;
     const existing = this.#context.state.declarations.get(queue);
@@ -298,11 +303,11 @@ export class ConsumerRequests {
   }
 
   #answer({ connection, attachedNode }: Pending, consumerRequest: ConsumerRequest, refusal: Refusal | null): void {
-    if (refusal === null && attachedNode !== null) this.#context.attachments.subscribe(attachedNode, consumerRequest);
+    if (refusal === null && attachedNode !== null) this.#context.consumers.subscribe(attachedNode, consumerRequest);
     connection.send({ type: 'subscribed', consumer: consumerRequest.consumer, refusal });
   }
 
-  #isUnbound({ connection, isLate }: Pending, { number, queue }: Unbind): boolean {
+  #tryUnbind({ connection, isLate }: Pending, { number, queue }: Unbind): boolean {
     const { changes } = this.#context;
     if (changes.isInFlight(queue)) return false;
     const existing = this.#context.state.declarations.get(queue);

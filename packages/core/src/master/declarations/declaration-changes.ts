@@ -18,9 +18,17 @@ import type { MasterPorts } from '../master-ports.ts';
  */
 const deletedAtOnceMax = 4000;
 
+/** `declaration`: the change stores a declaration, or replaces one. */
 type Change = 'declaration' | 'removal';
 
-/** Stores and removes declarations, and tracks the changes in flight. */
+/**
+ * Proposes the entries that store and remove declarations. A *declaration* is a lasting statement about a queue, such
+ * as its binding to a topic, or that it is exclusive. Each has a *key*, which is usually the name of its queue.
+ *
+ * The replicated state shows a change only when its entry is applied. Until then the change is *in flight*, and other
+ * parts ask this class so that they do not act on the old state. For example, a durable subscription is being created.
+ * A message for its topic waits (`affectsTopic`), because the master must decide whether the new queue gets it.
+ */
 export class DeclarationChanges {
   readonly #ports: MasterPorts;
   readonly #settlements: MasterSettlements;
@@ -29,9 +37,14 @@ export class DeclarationChanges {
    * declaration remains, and the request is repeated.
    */
   readonly #emptying = new Set<Stored>();
-  /** The last change and its log position, by key; ordered by position. */
+  /**
+   * The last proposed change of each key, with its log position. Invariant: the entries are ordered by position, so the
+   * applied ones come first. Those stay until somebody asks for them, or until `flush`.
+   */
   readonly #inFlight = new Map<string, { readonly position: number; readonly change: Change }>();
-  /** For each key of `#inFlight`, the topics whose queues the change affects. */
+  /**
+   * For the keys of `#inFlight` that bind a queue to topics: those topics. An entry leaves with that of `#inFlight`.
+   */
   readonly #affected = new Map<string, readonly DestinationPattern[]>();
 
   constructor(ports: MasterPorts, settlements: MasterSettlements) {
@@ -50,6 +63,7 @@ export class DeclarationChanges {
     return this.#isProposed(key) ? this.#inFlight.get(key)!.change : null;
   }
 
+  /** True while the last change of the key is not applied. Forgets a change that is applied. */
   #isProposed(key: string): boolean {
     const change = this.#inFlight.get(key);
     if (change === undefined) return false;
@@ -74,7 +88,11 @@ export class DeclarationChanges {
     return false;
   }
 
-  /** False: the log does not accept commands at present. */
+  /**
+   * Stores the declaration. A different one with the same key is replaced, which deletes its queue. If that queue is
+   * large, this call only starts the removal, and the caller must declare again afterwards. False: the log does not
+   * accept commands at present.
+   */
   declare(declaration: Declaration): boolean {
     const existing = this.#ports.state.declarations.get(declarationKey(declaration));
     if (existing !== undefined && !isSameDeclaration(existing, declaration) && this.#hasLargeQueue(existing))
@@ -91,7 +109,7 @@ export class DeclarationChanges {
   remove(stored: Stored): boolean {
     if (!this.#hasLargeQueue(stored)) return this.#proposeRemoval(stored);
     this.#emptying.add(stored);
-    this.#ports.turns.add(this);
+    this.#ports.scheduler.wake(this);
     return true;
   }
 
@@ -108,14 +126,20 @@ export class DeclarationChanges {
 
   /** Forgets applied changes, and continues with queues that are being emptied. */
   flush(): void {
-    for (const key of this.#inFlight.keys()) if (this.#isProposed(key)) break;
+    this.#forgetApplied();
     for (const stored of this.#emptying) {
-      const isOver = this.#ports.state.declarations.get(stored.key)?.position !== stored.position;
-      if (isOver || (!this.#hasLargeQueue(stored) && this.#proposeRemoval(stored))) this.#emptying.delete(stored);
+      // Another request has removed or replaced the declaration meanwhile.
+      const isGone = this.#ports.state.declarations.get(stored.key)?.position !== stored.position;
+      if (isGone || (!this.#hasLargeQueue(stored) && this.#proposeRemoval(stored))) this.#emptying.delete(stored);
       else this.#deleteOldest(stored.queue);
     }
   }
 
+  #forgetApplied(): void {
+    for (const key of this.#inFlight.keys()) if (this.#isProposed(key)) return;
+  }
+
+  /** True if the removal of the declaration would delete too many messages for one command. */
   #hasLargeQueue(stored: Stored): boolean {
     return definesQueue(stored) && (this.#ports.state.queues.get(stored.queue)?.list.length ?? 0) > deletedAtOnceMax;
   }
@@ -133,10 +157,10 @@ export class DeclarationChanges {
   #proposeRemoval(stored: Stored): boolean {
     const { declarations } = this.#ports.state;
     const { queue } = stored;
-    const attached = definesQueue(stored)
+    const others = definesQueue(stored)
       ? [...declarations.ownersOf(queue), declarations.expiryOf(queue), declarations.streamOf(queue)]
       : [];
-    const commands = [stored, ...attached.filter((one) => one !== undefined)].map(({ key, position }) => {
+    const commands = [stored, ...others.filter((one) => one !== undefined)].map(({ key, position }) => {
       const out = new ByteWriter(0);
       writeUnbind(out, key, position);
       return out;
@@ -148,11 +172,12 @@ export class DeclarationChanges {
     const position = this.#ports.proposer.propose(commands.map((out) => out.view(0, out.length)));
     if (position === null) return false;
     const key = declarationKey(declaration);
-    const names = isTopicSource(declaration) && !isRetainedQueue(key) ? splitComposite(declaration.topic) : [];
-    this.#ports.turns.add(this);
+    const topicNames = isTopicSource(declaration) && !isRetainedQueue(key) ? splitComposite(declaration.topic) : [];
+    this.#ports.scheduler.wake(this);
+    // The deletion moves the key to the end of the map.
     this.#inFlight.delete(key);
     this.#inFlight.set(key, { position, change });
-    const topics = names.flatMap((name) => DestinationPattern.parse(name) ?? []);
+    const topics = topicNames.flatMap((name) => DestinationPattern.parse(name) ?? []);
     if (topics.length > 0) this.#affected.set(key, topics);
     return true;
   }

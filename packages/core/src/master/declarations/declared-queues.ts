@@ -132,9 +132,9 @@ export class DeclaredQueues {
    */
   isInScope(queue: string, scope: DeclaringScope): boolean {
     if (scope !== 'new') return scope === 'any';
-    const { state, attachments } = this.#context;
+    const { state, consumers } = this.#context;
     const isDeclared = state.declarations.keeps(queue) || state.declarations.expiryOf(queue) !== undefined;
-    return !isDeclared && !state.queues.has(queue) && !attachments.isUsed(queue);
+    return !isDeclared && !state.queues.has(queue) && !consumers.isUsed(queue);
   }
 
   /**
@@ -150,6 +150,6 @@ export class DeclaredQueues {
 
   #isFree(queue: string): boolean {
     if (this.#context.state.messages.streams.isDeclared(queue)) return false;
-    return (this.#context.state.queues.get(queue)?.list.length ?? 0) === 0 && !this.#context.attachments.isUsed(queue);
+    return (this.#context.state.queues.get(queue)?.list.length ?? 0) === 0 && !this.#context.consumers.isUsed(queue);
   }
 }

@@ -4,14 +4,16 @@ import type { Steps } from '@lockstep/kernel';
 import { expiryKey } from '../../model/declaration-encoding.ts';
 import { isStreamByPolicy } from '../../model/stream-rules.ts';
 import type { Stored } from '../../state/declarations/declarations.ts';
+import type { Expiry } from '../queues/expiry.ts';
 import type { QueueAdmin } from '../queues/queue-admin.ts';
 import type { Timekeeping } from '../time/timekeeping.ts';
 import type { MasterContext } from '../master-context.ts';
-import { costPerRun, nextPass, QueuePasses } from '../queues/queue-passes.ts';
+import { passSliceCost, nextPass, QueuePasses } from '../queues/queue-passes.ts';
 
 /** Costs in a pass: to propose a change of a declaration, and to expire a queue. */
 const proposalCost = 10;
 const expiryCost = 100;
+const pauseMs = 10;
 /**
  * The use of a binding is logged only when this fraction of `deleteIdle` has passed since the last logged use. The
  * logged time may therefore be that much behind the real last use.
@@ -33,10 +35,10 @@ const clockErrorMs = 60_000;
  * queues that were unused for the time that their clients declared (`x-expires`), and queues that end with their
  * consumers.
  */
-export class IdleBindingExpiry {
-  readonly passes: QueuePasses;
+export class IdleBindingExpiry extends QueuePasses {
   readonly #context: MasterContext;
   readonly #timekeeping: Timekeeping;
+  readonly #expiry: Expiry;
   readonly #queueAdmin: QueueAdmin;
   /** When this master last saw a consumer of a queue, by the key of the queue's binding or expiry. */
   readonly #seen = new Map<string, number>();
@@ -50,27 +52,31 @@ export class IdleBindingExpiry {
   /** `Timekeeping.idleFromMs` at the last pass. */
   #idleFromMs = 0;
 
-  constructor(context: MasterContext, timekeeping: Timekeeping, queueAdmin: QueueAdmin) {
-    const { declarations } = context.state;
-    this.#timekeeping = timekeeping;
-    this.#queueAdmin = queueAdmin;
+  constructor(context: MasterContext, timekeeping: Timekeeping, expiry: Expiry, queueAdmin: QueueAdmin) {
+    super(context, pauseMs);
     this.#context = context;
-    this.passes = new QueuePasses(context, {
-      pauseMs: 10,
-      isNeeded: () => declarations.size > 0,
-      *all() {
-        for (const { queue } of declarations.all()) yield queue;
-      },
-      begin: () => this.#beginPass(),
-      examine: (queue) => this.#examine(queue),
-    });
+    this.#timekeeping = timekeeping;
+    this.#expiry = expiry;
+    this.#queueAdmin = queueAdmin;
+  }
+
+  protected isNeeded(): boolean {
+    return this.#context.state.declarations.size > 0;
+  }
+
+  protected *allQueues(): Iterable<string> {
+    for (const { queue } of this.#context.state.declarations.all()) yield queue;
+  }
+
+  handlePolicyChange(): void {
+    this.examineAll();
   }
 
   /**
    * Notes a use: a consumer has left the queue, or has repeated the declaration with the key `name`. A consumer that
    * comes and goes between two passes would otherwise stay unnoticed.
    */
-  noteUse(name: string): void {
+  handleConsumerLeft(name: string): void {
     const { state, now } = this.#context;
     if (state.declarations.size === 0) return;
     for (const stored of [state.declarations.get(name), state.declarations.expiryOf(name)])
@@ -83,21 +89,21 @@ export class IdleBindingExpiry {
 
   /** When the queue would be deleted under that `deleteIdle`, if no consumer comes; Infinity: it is in use. */
   deletionTimeMs({ queue, usedMs }: Stored<'binding'>, deleteIdleMs: number): number {
-    if (this.#context.attachments.isUsed(queue)) return Infinity;
+    if (this.#context.consumers.isUsed(queue)) return Infinity;
     if (usedMs < this.#timekeeping.idleFromMs) return this.#context.now() + deleteIdleMs;
     return (this.#seen.get(queue) ?? usedMs + deleteIdleMs * loggedFraction) + deleteIdleMs;
   }
 
-  #beginPass(): number {
+  protected beginPass(): number {
     const { idleFromMs } = this.#timekeeping;
-    if (idleFromMs !== this.#idleFromMs) this.passes.examineAll();
+    if (idleFromMs !== this.#idleFromMs) this.examineAll();
     this.#idleFromMs = idleFromMs;
     this.#corrected = 0;
     [this.#unusedBefore, this.#unused] = [this.#unused, new Set()];
     return this.#context.now();
   }
 
-  *#examine(queue: string): Steps<number> {
+  protected *examine(queue: string): Steps<number> {
     const { state, proposer } = this.#context;
     const [defining, expiry] = [state.declarations.get(queue), state.declarations.expiryOf(queue)];
     const { position } = proposer;
@@ -128,13 +134,13 @@ export class IdleBindingExpiry {
    * the broker's time is set.
    */
   #expiryTimeMs(expiry: Stored<'expiry'>): number | 'now' {
-    const { state, changes, attachments, now } = this.#context;
+    const { state, changes, consumers, now } = this.#context;
     const { key, queue, unusedMs } = expiry;
     if (state.declarations.get(key) !== expiry || changes.isInFlight(key)) return nextPass;
     // A stream never expires, because the master does not know its readers and cannot tell whether it is in use.
     if (state.messages.streams.isDeclared(queue) || isStreamByPolicy(this.#context.options, queue)) return Infinity;
     const seenMs = this.#seen.get(key) ?? -Infinity;
-    const isUsed = attachments.isUsed(queue);
+    const isUsed = consumers.isUsed(queue);
     if (!isUsed && seenMs >= this.#timekeeping.idleFromMs && seenMs <= now())
       return now() - seenMs >= unusedMs && !changes.isInFlight(queue) ? 'now' : seenMs + unusedMs;
     this.#seen.set(key, now());
@@ -150,8 +156,8 @@ export class IdleBindingExpiry {
     for (;;) {
       const timeMs = this.#expiryTimeMs(expiry);
       if (timeMs !== 'now') return timeMs;
-      if (this.#timekeeping.expiry.expireAll(queue) && this.#queueAdmin.forget(queue) !== null) break;
-      yield costPerRun;
+      if (this.#expiry.expireAll(queue) && this.#queueAdmin.forget(queue) !== null) break;
+      yield passSliceCost;
     }
     yield expiryCost;
     return nextPass;
@@ -163,8 +169,8 @@ export class IdleBindingExpiry {
    */
   #removeUnused(stored: Stored): number {
     const { key } = stored;
-    const { changes, attachments } = this.#context;
-    if (attachments.isUsed(key)) return this.#dueWhileUsedMs(key);
+    const { changes, consumers } = this.#context;
+    if (consumers.isUsed(key)) return this.#dueWhileUsedMs(key);
     if (changes.isInFlight(key)) return nextPass;
     if (this.#unusedBefore.has(key)) changes.remove(stored);
     else this.#unused.add(key);
@@ -177,7 +183,7 @@ export class IdleBindingExpiry {
    */
   #checkIdleTime(binding: Stored<'binding'>): number {
     const { queue, usedMs } = binding;
-    const { options, changes, attachments, now } = this.#context;
+    const { options, changes, consumers, now } = this.#context;
     if (isRetainedQueue(queue)) return Infinity;
     const { deleteIdle } = options.policyOf(queue);
     if (deleteIdle === Infinity) return Infinity;
@@ -191,7 +197,7 @@ export class IdleBindingExpiry {
       if (this.#corrected++ < correctedMax) changes.declare(binding);
       return nextPass;
     }
-    const isUsed = attachments.isUsed(queue);
+    const isUsed = consumers.isUsed(queue);
     if (isUsed) this.#seen.set(queue, nowMs);
     const [seenMs, loggedUntilMs] = [this.#seen.get(queue), usedMs + deleteIdle * loggedFraction];
     if (seenMs !== undefined && seenMs >= loggedUntilMs) {

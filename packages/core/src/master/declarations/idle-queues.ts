@@ -4,10 +4,11 @@ import type { DestinationPolicy } from '../../model/destination-policy.ts';
 import type { Queue } from '../../state/queues/queue.ts';
 import type { MasterContext } from '../master-context.ts';
 import type { QueueAdmin } from '../queues/queue-admin.ts';
-import { costPerRun, nextPass, QueuePasses } from '../queues/queue-passes.ts';
+import { passSliceCost, nextPass, QueuePasses } from '../queues/queue-passes.ts';
 
 /** The cost of one proposal in a pass. For comparison, examining a queue costs 1, and so does deleting a message. */
 const proposalCost = 50;
+const pauseMs = 5;
 
 /** Returns the time after which a queue that no declaration keeps is deleted if it is unused; Infinity: never. */
 export function idleLimitMs({ name, paused }: Queue, policy: DestinationPolicy): number {
@@ -19,51 +20,52 @@ export function idleLimitMs({ name, paused }: Queue, policy: DestinationPolicy):
  * Deletes plain queues that were unused for the time in their policy, with their messages. The log has nothing about
  * their use, so the time begins anew with each master.
  */
-export class IdleQueues {
-  readonly passes: QueuePasses;
+export class IdleQueues extends QueuePasses {
   readonly #context: MasterContext;
   readonly #queueAdmin: QueueAdmin;
   /** For each queue, the time of the first pass that found it unused, by the monotonic clock. */
   #unusedSinceMs = new WeakMap<Queue, number>();
 
   constructor(context: MasterContext, queueAdmin: QueueAdmin) {
+    super(context, pauseMs);
     this.#context = context;
     this.#queueAdmin = queueAdmin;
-    this.passes = new QueuePasses(context, {
-      pauseMs: 5,
-      isNeeded: () => context.options.deletesIdleQueues(),
-      all: () => context.state.queues.keys(),
-      begin: () => context.options.monotonicMs(),
-      examine: (name) => this.#examine(name),
-    });
   }
 
-  /** The policies have changed. */
-  checkAll(): void {
+  protected isNeeded(): boolean {
+    return this.#context.options.deletesIdleQueues();
+  }
+
+  protected allQueues(): Iterable<string> {
+    return this.#context.state.queues.keys();
+  }
+
+  protected beginPass(): number {
+    return this.#context.options.monotonicMs();
+  }
+
+  handlePolicyChange(): void {
     if (!this.#context.options.deletesIdleQueues()) this.#unusedSinceMs = new WeakMap();
-    this.passes.examineAll();
+    this.examineAll();
   }
 
-  /**
-   * Notes that a consumer has left the queue. A consumer that comes and goes between two passes would otherwise stay
-   * unnoticed.
-   */
-  noteUse(name: string): void {
+  /** The queue has been in use. A consumer that comes and goes between two passes would otherwise stay unnoticed. */
+  handleConsumerLeft(name: string): void {
     const queue = this.#context.state.queues.get(name);
     if (queue !== undefined) this.#unusedSinceMs.delete(queue);
   }
 
   /** Returns how long the queue has been unused under a policy that deletes it; -Infinity: it is in use. */
   idleMs(queue: Queue): number {
-    const { attachments, dispatcher, options } = this.#context;
+    const { consumers, dispatcher, options } = this.#context;
     // The consumers include those behind links.
     const [consumer] = dispatcher.consumersOf(queue.name);
-    if (consumer !== undefined || attachments.isUsed(queue.name)) return -Infinity;
+    if (consumer !== undefined || consumers.isUsed(queue.name)) return -Infinity;
     const nowMs = options.monotonicMs();
     return nowMs - (this.#unusedSinceMs.get(queue) ?? nowMs);
   }
 
-  *#examine(name: string): Steps<number> {
+  protected *examine(name: string): Steps<number> {
     const { state, options } = this.#context;
     const queue = state.queues.get(name);
     if (queue === undefined) return Infinity;
@@ -96,7 +98,7 @@ export class IdleQueues {
    */
   *#delete(queue: Queue): Steps {
     const through = this.#context.state.applied;
-    const search = { queue: queue.name, through, of: 'all', foundMax: costPerRun, seenMax: costPerRun } as const;
+    const search = { queue: queue.name, through, of: 'all', foundMax: passSliceCost, seenMax: passSliceCost } as const;
     for (let from: number | null = 0; from !== null;) {
       const { positions, next } = this.#queueAdmin.find({ ...search, from });
       if (this.#queueAdmin.drop(queue.name, positions, false, 'deleted') === null) return;

@@ -6,10 +6,10 @@ import type { DispatchConsumer, QueueDispatch } from './queue-dispatch.ts';
 
 /**
  * Compares the holders of a queue's messages with what its dispatch, consumers and groups count. It reads every
- * message, so only tests and the simulation call it. `bound`: the queue's dispatch range.
+ * message, so only tests and the simulation call it. `rangeEnd`: the end of the queue's dispatch range.
  * @throws AssertionError for the first difference.
  */
-export function checkDispatch(queue: Queue, dispatch: QueueDispatch | undefined, bound: number): void {
+export function checkDispatch(queue: Queue, dispatch: QueueDispatch | undefined, rangeEnd: number): void {
   assert(queue.listener === (dispatch ?? null), 'a queue does not report to its dispatch');
   const { list } = queue;
   const held = new Map<number, { messages: number; bytes: number }>();
@@ -29,10 +29,10 @@ export function checkDispatch(queue: Queue, dispatch: QueueDispatch | undefined,
     amount.messages++;
     amount.bytes += size;
   }
-  assert(inFlight === (dispatch?.inFlight ?? 0), 'the messages in flight are miscounted');
+  assert(inFlight === (dispatch?.inFlight.count ?? 0), 'the messages in flight are miscounted');
   if (dispatch === undefined) return;
-  assert(inFlightBytes === dispatch.inFlightBytes, 'the bytes in flight are miscounted');
-  assert(unreadable === dispatch.setAside, 'the messages that are set aside are miscounted');
+  assert(inFlightBytes === dispatch.inFlight.bytes, 'the bytes in flight are miscounted');
+  assert(unreadable === dispatch.inFlight.setAside, 'the messages that are set aside are miscounted');
   dispatch.picker.checkGroups(groups);
   dispatch.exclusive.checkCandidates();
   for (const consumer of dispatch.consumers) {
@@ -41,19 +41,19 @@ export function checkDispatch(queue: Queue, dispatch: QueueDispatch | undefined,
     assert(consumer.window.bytes === bytes, "a window does not count its consumer's bytes");
     checkConsumer(consumer, dispatch);
     // Deliveries that a node has reported when it attached are exempt. The node may report a message that has meanwhile
-    // left the queue and entered it again, and that message can lie beyond the bound.
+    // left the queue and entered it again, and that message can lie beyond the range.
     const isBeyond = (position: number): boolean =>
-      position >= bound && list.find(position) && !consumer.wasReported(list.deliveryNumber);
-    assert(!consumer.isClient || !consumer.unacknowledged(list).some(isBeyond), 'a delivery lies beyond the bound');
+      position >= rangeEnd && list.find(position) && !consumer.wasReported(list.deliveryNumber);
+    assert(!consumer.isClient || !consumer.unacknowledged(list).some(isBeyond), 'a delivery lies beyond the range');
   }
 }
 
 function checkConsumer(consumer: DispatchConsumer, dispatch: QueueDispatch): void {
-  assert(consumer.queue === dispatch && !consumer.isGone, 'a queue has a consumer that has left it');
-  assert(!consumer.getsDeliveries || !consumer.isClosing, 'a closing consumer is served');
+  assert(consumer.dispatch === dispatch && !consumer.isGone, 'a queue has a consumer that has left it');
+  assert(!consumer.getsDeliveries || !consumer.isClosing, 'a closing consumer gets deliveries');
   // Links and shared windows call their consumers when they have capacity again.
   const hasOwnWindow = consumer.window.constructor === PrefetchWindow;
   const isReady =
-    hasOwnWindow && consumer.getsDeliveries && consumer.window.hasCapacity && !dispatch.isRationed(consumer);
+    hasOwnWindow && consumer.getsDeliveries && consumer.window.hasCapacity && !dispatch.line.isRationed(consumer);
   assert(consumer.isListedReady || !isReady || dispatch.exclusive.excludes(consumer), 'a ready consumer is not listed');
 }

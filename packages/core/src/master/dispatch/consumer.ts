@@ -27,7 +27,10 @@ export interface ConsumerNode {
   readonly connections?: Map<SessionKey, ConnectionProgress>;
   /** `counts`: see `packDelivery`. */
   deliver(consumer: ConsumerKey, position: number, size: number, counts: number): void;
-  /** Voids the consumer's deliveries so far: all, or those of `only`. Absent: the consumers have no acknowledgement timeout. */
+  /**
+   * Voids the consumer's deliveries so far: all, or those of `only`. Absent: the consumers have no acknowledgement
+   * timeout.
+   */
   revoke?(consumer: ConsumerKey, applied: number, only?: readonly number[]): void;
 }
 
@@ -43,12 +46,13 @@ export interface ConsumerQueue extends InspectionClient {
 export class Consumer<Queue extends ConsumerQueue = ConsumerQueue> {
   readonly key: ConsumerKey;
   readonly receiver: ConsumerNode;
-  readonly queue: Queue;
+  /** The dispatch of the queue to which the consumer has subscribed. */
+  readonly dispatch: Queue;
   /** Identifies the consumer in `QueueMessages.holder`: see `nextHolderId`. */
   readonly holderId: number;
   readonly window: PrefetchWindow;
   readonly client: ConsumerRequest['client'];
-  /** The attributes change only for a link's consumer and for a draining consumer: see `QueueDispatch.update`. */
+  /** The attributes change only for a link's consumer and for a draining consumer: see `ConsumerLine.update`. */
   attributes: ConsumerAttributes;
   /** Shared with all consumers of the queue that have the same selector. */
   readonly view: SelectorView;
@@ -57,7 +61,8 @@ export class Consumer<Queue extends ConsumerQueue = ConsumerQueue> {
   previous: Consumer | null = null;
   next: Consumer | null = null;
   /**
-   * True if the consumer may receive messages: its node is attached, and the log has the node's registration for this queue.
+   * True if the consumer may receive messages: its node is attached, and the log has the node's registration for this
+   * queue. Only `ConsumerLine` changes it.
    */
   getsDeliveries = false;
   /** True if the consumer is leaving. It receives nothing more, and stays only until its settlements are applied. */
@@ -101,7 +106,7 @@ export class Consumer<Queue extends ConsumerQueue = ConsumerQueue> {
 
   constructor(
     receiver: ConsumerNode,
-    queue: Queue,
+    dispatch: Queue,
     holderId: number,
     request: ConsumerRequest,
     windowOf: (consumer: Consumer<Queue>) => PrefetchWindow,
@@ -110,13 +115,13 @@ export class Consumer<Queue extends ConsumerQueue = ConsumerQueue> {
     this.#policies = policies;
     this.key = request.consumer;
     this.receiver = receiver;
-    this.queue = queue;
+    this.dispatch = dispatch;
     this.holderId = holderId;
     this.window = windowOf(this);
     this.client = request.client;
     this.attributes = request.attributes ?? noConsumerAttributes;
     this.currentPriority = this.attributes.priority;
-    this.view = queue.joinView(this.attributes.selector);
+    this.view = dispatch.joinView(this.attributes.selector);
   }
 
   get isStalled(): boolean {
@@ -163,7 +168,7 @@ export class Consumer<Queue extends ConsumerQueue = ConsumerQueue> {
     this.#deliveries.push(delivery);
     this.ackTimeout?.deliveries.set(delivery, this);
     if (this.ackTimeout !== null && this.window.messages === 1) this.ackTimeout.watch();
-    if (this.#positions.length > 2 * this.window.messages + 64) this.#compact(this.queue.queue.list);
+    if (this.#positions.length > 2 * this.window.messages + 64) this.#compact(this.dispatch.queue.list);
   }
 
   /**
@@ -173,7 +178,7 @@ export class Consumer<Queue extends ConsumerQueue = ConsumerQueue> {
    */
   #mustRunAlone({ lostConnections, count }: MessageListView): boolean {
     if (lostConnections !== 1) return lostConnections > 1;
-    const attempts = this.attributes.maxDeliveries ?? this.#policies.policyOf(this.queue.queue.name).maxDeliveries;
+    const attempts = this.attributes.maxDeliveries ?? this.#policies.policyOf(this.dispatch.queue.name).maxDeliveries;
     return count + 1 >= attempts;
   }
 
@@ -234,7 +239,7 @@ export class Consumer<Queue extends ConsumerQueue = ConsumerQueue> {
    * at that message; 0: the consumer holds none.
    */
   oldestDelivery(): number {
-    const { list } = this.queue.queue;
+    const { list } = this.dispatch.queue;
     while (this.#head < this.#positions.length && !this.#isOpen(list, this.#head)) this.#head++;
     return this.#deliveries[this.#head] ?? 0;
   }

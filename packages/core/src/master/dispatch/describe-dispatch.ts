@@ -15,33 +15,33 @@ export interface MessageHolder {
 type TimeOf = (delivery: number) => number | null;
 
 function stateOf(consumer: DispatchConsumer): ConsumerDetails['state'] {
-  const { receiver, isClosing, getsDeliveries, queue } = consumer;
+  const { receiver, isClosing, getsDeliveries, dispatch } = consumer;
   if (!receiver.isAttached) return 'away';
   if (isClosing) return 'leaving';
   if (!getsDeliveries) return 'joining';
-  return queue.exclusive.isStandby(consumer) ? 'standby' : 'served';
+  return dispatch.exclusive.isStandby(consumer) ? 'standby' : 'served';
 }
 
 function consumerDetails(consumer: DispatchConsumer, timeOf: TimeOf): ConsumerDetails {
-  const { key, receiver, queue, window } = consumer;
+  const { key, receiver, dispatch, window } = consumer;
   const oldestDelivery = consumer.oldestDelivery();
   return {
     node: receiver.node,
     consumer: key,
     state: stateOf(consumer),
-    exclusive: consumer.attributes.exclusive && !queue.exclusive.isStandby(consumer),
+    exclusive: consumer.attributes.exclusive && !dispatch.exclusive.isStandby(consumer),
     messages: window.messages,
     bytes: window.bytes,
     messagesMax: window.messagesMax,
     bytesMax: window.bytesMax,
-    isFull: !window.hasCapacity || queue.isRationed(consumer),
+    isFull: !window.hasCapacity || dispatch.line.isRationed(consumer),
     ...(window.pausedFor !== null && { runsAlone: window.pausedFor }),
     longestSinceMs: oldestDelivery === 0 ? null : timeOf(oldestDelivery),
     oldestDelivery,
     ...(consumer.settledAtMs > 0 && { settledAtMs: consumer.settledAtMs }),
     selector: consumer.attributes.selector,
     selectsNone: consumer.view.filter !== null && consumer.view.isDry,
-    reserved: queue.picker.countReserved(consumer),
+    reserved: dispatch.picker.countReserved(consumer),
   };
 }
 
@@ -56,10 +56,10 @@ export function describeDispatch(
   }
   const clients = [...dispatch.consumers].filter(({ isClient }) => isClient);
   const consumers = clients.map((consumer) => consumerDetails(consumer, timeOf));
-  const { inFlight, settling, setAside } = dispatch;
+  const { count, settling, setAside, unacknowledged } = dispatch.inFlight;
   const blockedGroups = dispatch.picker.heads?.countBlocked() ?? 0;
-  const details = { ready: depth - inFlight, settling, setAside, consumers };
-  const reachedLimit = dispatch.limit?.findReached(dispatch.unacknowledged) ?? null;
+  const details = { ready: depth - count, settling, setAside, consumers };
+  const reachedLimit = dispatch.limit?.findReached(unacknowledged) ?? null;
   return { ...details, ...(blockedGroups > 0 && { blockedGroups }), ...(reachedLimit !== null && { reachedLimit }) };
 }
 

@@ -5,21 +5,35 @@ import type { Queue as StoredQueue } from '../../state/queues/queue.ts';
 import type { Timers } from '../../time/timers.ts';
 import type { AwaitedLinks } from '../links/awaited-links.ts';
 import type { Consumer, ConsumerQueue } from './consumer.ts';
+import type { ExclusiveConsumer } from './exclusive-consumer.ts';
+import type { MessagePicker } from './message-picker.ts';
 import type { GroupRoom } from './group-room.ts';
 import type { SelectorScan } from './selector-scan.ts';
 
 /** What the master knows about the dispatch range of one queue, between two searches of its list. */
 export interface RangeCheck {
-  /** Messages below this position can be delivered without a look at the bound. */
+  /** Messages below this position can be delivered without a look at the range. */
   freeBelow: number;
   /**
-   * The last start of the bound (see `DispatchRanges`) that this master has asked for, while the log has not applied it;
+   * The last start of the range (see `DispatchRanges`) that this master has asked for, while the log has not applied it;
    * 0: none.
    */
   requestedStart: number;
 }
 
-/** The parts that all queues of one mastership share. */
+/** A `QueueDispatch`, as its `ConsumerLine` and its `InFlightMessages` see it. */
+export interface DispatchParts extends ConsumerQueue {
+  readonly queue: StoredQueue;
+  readonly consumers: ReadonlySet<Consumer>;
+  readonly exclusive: ExclusiveConsumer;
+  readonly picker: Pick<MessagePicker<ConsumerQueue>, keyof MessagePicker<ConsumerQueue>>;
+  readonly hasWork: boolean;
+}
+
+/**
+ * The `Dispatcher`, as the dispatch of one queue sees it: what all queues of a mastership share. `Queue` is always
+ * `QueueDispatch`; it is a parameter so that the modules do not import each other.
+ */
 export interface DispatchContext<Queue extends ConsumerQueue> {
   /** Returns the next delivery number. */
   nextDelivery(): number;
@@ -67,3 +81,6 @@ export interface DispatchContext<Queue extends ConsumerQueue> {
   readonly now: () => number;
   readonly timers: Timers;
 }
+
+/** The `DispatchContext` of the parts of a `QueueDispatch`. */
+export type SharedDispatch = Omit<DispatchContext<DispatchParts>, 'inspection'>;

@@ -7,14 +7,15 @@ import type { RangeCheck } from './dispatch-context.ts';
 import type { MasterPorts } from '../master-ports.ts';
 
 /**
- * Keeps the master's deliveries within the dispatch ranges of the queues, and moves each bound on before the deliveries
- * reach it (ADR 0058). The log stores a *start* position for each queue, and the bound lies a fixed number of messages,
- * usually 4,096, after that start.
+ * Deliveries are not in the log, so after a fail-over the new master cannot know which messages a lost node holds. To
+ * narrow that down, a master delivers only within each queue's *dispatch range*, which all replicas know (ADR 0058). The
+ * log stores a *start* position for each queue. The range *ends* a fixed number of messages, usually 4,096, after that
+ * start, and includes everything before. This class moves the start on before the deliveries reach the end.
  *
  * For example, a queue has the messages 1 to 20,000, and a consumer with a prefetch of 5,000 subscribes:
  *
  * ```text
- *   event                      start   bound   the consumer gets
+ *   event                      start   end     the consumer gets
  *   dispatch                   0       4,097   1 to 4,096. The delivery of 2,049 asks for that start.
  *   4,097 is next              0       4,097   nothing. The master asks for the start 4,097.
  *   the log applies the start  2,049   6,145   4,097 to 5,000
@@ -40,14 +41,14 @@ export class DispatchRanges {
 
   /**
    * When the master delivers a message that lies this many messages after the start, it proposes that message's
-   * position as the new start. The bound then moves on before the master reaches it. A queue with no more messages than
-   * this needs no check.
+   * position as the new start. The range then moves on before the master reaches its end. A queue with no more messages
+   * than this needs no check.
    */
   get movingDistance(): number {
     return this.#range.isEnabled ? this.#range.messages >> 1 : Infinity;
   }
 
-  /** False: the message lies beyond the bound. The queue's listener is told when the bound has moved. */
+  /** False: the message lies beyond the range. The queue's listener is told when the range has moved. */
   admits(queue: Queue, position: number, check: RangeCheck): boolean {
     if (position < check.freeBelow) return true;
     const { list, name, rangeStart } = queue;
@@ -57,10 +58,10 @@ export class DispatchRanges {
     if (position >= movingPosition) {
       check.requestedStart = position;
       this.#requested.set(name, position);
-      this.#ports.turns.add(this);
+      this.#ports.scheduler.wake(this);
       movingPosition = findMovingPosition();
     }
-    // The positions were counted among the present messages. Later messages can lie beyond the bound, so the result
+    // The positions were counted among the present messages. Later messages can lie beyond the range, so the result
     // holds only up to the applied position.
     check.freeBelow = Math.min(movingPosition, this.#range.endOf(queue), this.#ports.state.applied + 1);
     return position < check.freeBelow;
@@ -71,15 +72,15 @@ export class DispatchRanges {
   }
 
   /**
-   * Moves the bound of each registered queue to the end of that queue. A new master needs this if a power failure may have
-   * undone acknowledgements (`AwaitedNodes.mayLackAcknowledgements`). Call it before any entry that ends a lease or
-   * opens a sequence.
+   * Extends the range of each registered queue over all its messages. A new master needs this if a power failure may
+   * have undone acknowledgements (`AwaitedNodes.mayLackAcknowledgements`). Call it before any entry that ends a lease
+   * or opens a sequence.
    */
   coverAllMessages(): void {
     if (this.#range.isEnabled) this.#propose([]);
   }
 
-  /** No event reports a new feature level, so this stays true, and each turn checks, until the bounds are enabled. */
+  /** No event reports a new feature level, so this stays true, and each turn checks, until the ranges are enabled. */
   get hasWork(): boolean {
     return this.hasRequests || this.#mustEnable;
   }
@@ -104,8 +105,9 @@ export class DispatchRanges {
   }
 
   /**
-   * Enables the bounds once every node has attached and its registrations are proposed. A later master that finds the bounds
-   * enabled assumes that each exclusive consumer has its registration, and masters of older versions have not set those registrations.
+   * Enables the ranges once every node has attached and its registrations are proposed. A later master that finds the
+   * ranges enabled assumes that each exclusive consumer has its registration, and masters of older versions have not
+   * set those registrations.
    */
   #enable(): void {
     if (hasFeature(this.#ports.options, 'dispatchRanges') && this.#knowsAllConsumers())

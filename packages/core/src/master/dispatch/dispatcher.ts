@@ -1,4 +1,5 @@
 import { assert, isScheduleQueue, isTemporaryQueue, TurnBudget } from '@lockstep/kernel';
+import type { LogPosition } from '@lockstep/kernel';
 
 import { splitDeadLetterReason } from '../../model/dead-letter-reason.ts';
 import type { MessageFilter } from '../../model/message-filter.ts';
@@ -59,6 +60,8 @@ export interface DispatcherOptions extends Pick<
   readonly ranges: DispatchContext<QueueDispatch>['ranges'];
   /** True if the queue is about to be declared as a stream. */
   readonly isStreamByPolicy?: (queue: string) => boolean;
+  /** See `MasterEvents.handleConsumerLeft`. */
+  readonly onConsumerLeft?: (queue: string) => void;
   /** The consumer has held its oldest message for longer than its `ack-timeout`. */
   readonly onAckTimeout: (consumer: DispatchConsumer) => void;
   /** The logical broker's time, milliseconds since the epoch. */
@@ -79,9 +82,9 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
   readonly inspection: SelectorScan<QueueDispatch>;
   readonly awaitedLinks: AwaitedLinks;
   readonly groupRoom: GroupRoom;
-  readonly #queues = new Map<string, QueueDispatch>();
+  readonly #dispatches = new Map<string, QueueDispatch>();
   readonly #consumers = new Map<number, DispatchConsumer>();
-  #awakeQueues: QueueDispatch[] = [];
+  #awake: QueueDispatch[] = [];
   #lastHolderId = 0;
   #linkConsumers: LinkReceiver | null = null;
   /** Destinations that gained or lost a consumer; the reader clears the set. Null: not tracked. */
@@ -89,8 +92,6 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
   /** Queues that were created or deleted; the reader clears the set. Null: not tracked. */
   changedQueues: Set<string> | null = null;
   changedCapacity: Set<string> | null = null;
-  /** Is told of each consumer that leaves a queue. */
-  onUnsubscribed: ((queue: string) => void) | null = null;
   lastDelivery = 0;
   /** The deliveries that remain in this turn of the event loop. */
   readonly turnBudget: TurnBudget = new TurnBudget(deliveriesPerTurn);
@@ -110,13 +111,12 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
     this.awaitedLinks = new AwaitedLinks(state.links.owningLinks.values(), this.timers, (queue) =>
       this.resumeQueue(queue),
     );
-    const wake = (queue: QueueDispatch): void => this.wake(queue);
+    const wake = (dispatch: QueueDispatch): void => this.wake(dispatch);
     this.inspection = new SelectorScan(
       options.records,
       new DispatchBudget(options.timers, options.monotonicMs, wake),
       wake,
     );
-    state.messages.directory.watcher = { changed: (queue, event) => this.#onQueueChange(queue, event) };
     state.messages.beginMastershipEpoch();
   }
 
@@ -126,7 +126,7 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
 
   /** See `QueueDispatch.deliversEarly`. */
   deliversEarly(queue: string): boolean {
-    return this.#queues.get(queue)?.deliversEarly === true;
+    return this.#dispatches.get(queue)?.deliversEarly === true;
   }
 
   isStream({ name, isStream }: Queue): boolean {
@@ -139,28 +139,31 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
   }
 
   handlePolicyChange(): void {
-    for (const queue of this.#queues.values()) {
-      queue.picker.handlePolicyChange();
-      this.renewLimit(queue);
+    for (const dispatch of this.#dispatches.values()) {
+      dispatch.picker.handlePolicyChange();
+      this.renewLimit(dispatch);
     }
   }
 
-  renewLimit(queue: QueueDispatch): void {
-    const { name } = queue.queue;
+  handleRecords(positions: readonly LogPosition[], records: readonly (Uint8Array | null)[]): void {
+    this.inspection.receiveRecords(positions, records);
+  }
+
+  renewLimit(dispatch: QueueDispatch): void {
+    const { name } = dispatch.queue;
     // The queue of schedules has no limit. A run is limited by the policy of the queue to which it is sent.
     if (isScheduleQueue(name)) return;
     const policy = this.#options.policyOf(policyDestinationOf(name, this.#state.declarations.topicOf(name)));
-    if (queue.limit !== null) this.wake(queue);
-    queue.limit = this.#limits.renew(name, queue.limit, policy);
+    if (dispatch.limit !== null) this.wake(dispatch);
+    dispatch.limit = this.#limits.renew(name, dispatch.limit, policy);
   }
 
   /** Stops listening to the queues. The next mastership resets the holders of messages. */
   close(): void {
-    this.#state.messages.directory.watcher = null;
-    for (const { queue } of this.#queues.values()) queue.listener = null;
+    for (const { queue } of this.#dispatches.values()) queue.listener = null;
   }
 
-  /** Adds a consumer, which receives nothing before `QueueDispatch.startDeliveries`. */
+  /** Adds a consumer, which receives nothing before `ConsumerLine.start`. */
   subscribe(receiver: ConsumerNode, request: ConsumerRequest): DispatchConsumer {
     const consumer = this.#addConsumer(receiver, request, (added) => this.#windows.windowOf(added, request));
     if (consumer.attributes.ackTimeoutMs > 0) this.#addAckTimeout(consumer);
@@ -188,7 +191,7 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
   subscribeLink(receiver: LinkReceiver, request: ConsumerRequest, window: PrefetchWindow): DispatchConsumer {
     this.#linkConsumers = receiver;
     const consumer = this.#addConsumer(receiver, request, () => window);
-    consumer.queue.linkConsumers++;
+    consumer.dispatch.linkConsumers++;
     return consumer;
   }
 
@@ -197,27 +200,27 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
     request: ConsumerRequest,
     windowOf: (consumer: DispatchConsumer) => PrefetchWindow,
   ): DispatchConsumer {
-    const queue = this.#getOrCreateQueue(request.destination);
+    const dispatch = this.#getOrCreateDispatch(request.destination);
     this.#lastHolderId = nextHolderId(this.#lastHolderId, this.#consumers);
-    const consumer = new Consumer(receiver, queue, this.#lastHolderId, request, windowOf, this.#options);
+    const consumer = new Consumer(receiver, dispatch, this.#lastHolderId, request, windowOf, this.#options);
     this.#consumers.set(consumer.holderId, consumer);
-    queue.add(consumer);
-    this.#state.messages.changes.note(queue.queue);
+    dispatch.add(consumer);
+    this.#state.messages.changes.note(dispatch.queue);
     return consumer;
   }
 
   /** Removes the consumer and makes its unacknowledged messages ready again. */
   unsubscribe(consumer: DispatchConsumer): void {
     this.#consumers.delete(consumer.holderId);
-    consumer.queue.remove(consumer);
+    consumer.dispatch.remove(consumer);
     consumer.closeWindow();
     consumer.ackTimeout?.noteLeaving(consumer);
     if (consumer.connection?.timeouts.size === 0) consumer.receiver.connections!.delete(consumer.client as SessionKey);
-    this.#state.messages.changes.note(consumer.queue.queue);
-    this.onUnsubscribed?.(consumer.queue.queue.name);
-    if (consumer.receiver === this.#linkConsumers) consumer.queue.linkConsumers--;
+    this.#state.messages.changes.note(consumer.dispatch.queue);
+    this.#options.onConsumerLeft?.(consumer.dispatch.queue.name);
+    if (consumer.receiver === this.#linkConsumers) consumer.dispatch.linkConsumers--;
     else {
-      this.changedDestinations?.add(consumer.queue.queue.name);
+      this.changedDestinations?.add(consumer.dispatch.queue.name);
       this.publishConsumerEvent(consumer, 'stopped');
     }
   }
@@ -228,16 +231,16 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
    * `ack:auto` hands its groups and that place over to other consumers, after at most `handOverMs`.
    */
   drain(consumer: DispatchConsumer, held: readonly number[], isWorker: boolean): void {
-    const { queue } = consumer;
+    const { dispatch } = consumer;
     consumer.isClosing = true;
-    queue.stopDeliveries(consumer);
-    queue.releaseOthers(consumer, new Set(held));
-    this.changedDestinations?.add(queue.queue.name);
+    dispatch.line.stop(consumer);
+    dispatch.inFlight.releaseOthers(consumer, new Set(held));
+    this.changedDestinations?.add(dispatch.queue.name);
     if (isWorker) return;
     const handOver = (): void => {
       consumer.hasHandedOver = true;
-      queue.handOver(consumer);
-      this.changedDestinations?.add(queue.queue.name);
+      dispatch.handOver(consumer);
+      this.changedDestinations?.add(dispatch.queue.name);
     };
     if (consumer.window.messages === 0) handOver();
     else this.timers.after(handOverMs, handOver);
@@ -245,26 +248,26 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
 
   /** Offers the message to linked brokers again at that time. */
   examineAt(destination: string, position: number, timeMs: number): void {
-    this.#queues.get(destination)?.examineAt(position, timeMs);
+    this.#dispatches.get(destination)?.examineAt(position, timeMs);
   }
 
   /** Publishes an advisory about the consumer. */
-  publishConsumerEvent({ queue, receiver }: DispatchConsumer, event: 'started' | 'stopped'): void {
-    this.#options.advisories.publishConsumerEvent(queue.queue.name, event, queue.clients, receiver.node);
+  publishConsumerEvent({ dispatch, receiver }: DispatchConsumer, event: 'started' | 'stopped'): void {
+    this.#options.advisories.publishConsumerEvent(dispatch.queue.name, event, dispatch.clients, receiver.node);
   }
 
-  /** See `QueueDispatch.startSettlement`. */
+  /** See `InFlightMessages.startSettlement`. */
   startSettlement(
     consumer: DispatchConsumer | null,
     destination: string,
     position: number,
     comesBack: boolean = false,
   ): boolean {
-    if (consumer !== null && consumer.queue.queue.name === destination) {
-      return consumer.queue.startSettlement(consumer, position, comesBack);
+    if (consumer !== null && consumer.dispatch.queue.name === destination) {
+      return consumer.dispatch.inFlight.startSettlement(consumer, position, comesBack);
     }
     if (this.#state.queues.get(destination)?.list.find(position) !== true) return false;
-    return this.#getOrCreateQueue(destination).startSettlement(null, position, comesBack);
+    return this.#getOrCreateDispatch(destination).inFlight.startSettlement(null, position, comesBack);
   }
 
   /** The client has settled deliveries of the consumer. `isLate`: a timeout had already taken one of them back. */
@@ -279,49 +282,49 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
     if (ackTimeout === null) return;
     ackTimeout.noteSettlement(isLate);
     if (ackTimeout.stalled.size === 0) return;
-    for (const stalled of ackTimeout.stalled as Set<DispatchConsumer>) stalled.queue.endStall(stalled);
+    for (const stalled of ackTimeout.stalled as Set<DispatchConsumer>) stalled.dispatch.line.endStall(stalled);
     ackTimeout.stalled.clear();
   }
 
   cancelSettlement(destination: string, position: number): void {
-    this.#queues.get(destination)?.cancelSettlement(position);
+    this.#dispatches.get(destination)?.inFlight.cancelSettlement(position);
   }
 
   /** False: `dispatch` would deliver nothing. */
   get hasWork(): boolean {
-    return this.#awakeQueues.length > 0 || this.#windows.hasAvailable;
+    return this.#awake.length > 0 || this.#windows.hasAvailable;
   }
 
   /** Fills the prefetch windows of waiting consumers within this turn's budget. */
   dispatch(): void {
     if (this.turnBudget.isSpent) return;
     do {
-      const queues = this.#awakeQueues;
-      if (queues.length > 0) this.#awakeQueues = [];
-      for (const [i, queue] of queues.entries()) {
-        queue.dispatch();
+      const awake = this.#awake;
+      if (awake.length > 0) this.#awake = [];
+      for (const [i, dispatch] of awake.entries()) {
+        dispatch.deliverAll();
         if (this.turnBudget.isSpent) {
           // The queue that used most of this turn's budget comes last in the next turn.
-          this.#awakeQueues = [...queues.slice(i + 1), ...this.#awakeQueues, queue];
+          this.#awake = [...awake.slice(i + 1), ...this.#awake, dispatch];
           return;
         }
-        queue.isAwake = false;
+        dispatch.isAwake = false;
       }
     } while (this.#windows.resumeWaiting());
   }
 
   /** Whether the last `dispatch` has left work in the queue for the next turn. */
   isDispatching(destination: string): boolean {
-    return this.#queues.get(destination)?.isAwake === true;
+    return this.#dispatches.get(destination)?.isAwake === true;
   }
 
   consumersOf(destination: string): Iterable<DispatchConsumer> {
-    return this.#queues.get(destination)?.consumers ?? [];
+    return this.#dispatches.get(destination)?.consumers ?? [];
   }
 
   /** Queues with consumers that are clients of this broker. */
   *consumedQueues(): Iterable<string> {
-    for (const [name, { clients }] of this.#queues) if (clients > 0) yield name;
+    for (const [name, { clients }] of this.#dispatches) if (clients > 0) yield name;
   }
 
   /**
@@ -329,13 +332,13 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
    * settled.
    */
   countConsumers(destination: string): { readonly consumers: number; readonly inFlight: number } {
-    const queue = this.#queues.get(destination);
-    return { consumers: queue?.clients ?? 0, inFlight: queue?.inFlight ?? 0 };
+    const dispatch = this.#dispatches.get(destination);
+    return { consumers: dispatch?.clients ?? 0, inFlight: dispatch?.inFlight.count ?? 0 };
   }
 
   /** Counts the queue's messages whose settlement is in flight in the log. */
   countSettling(destination: string): number {
-    return this.#queues.get(destination)?.settling ?? 0;
+    return this.#dispatches.get(destination)?.inFlight.settling ?? 0;
   }
 
   /** Returns the messages that count for the limits of the queue: all, or those that are not in flight. */
@@ -344,10 +347,10 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
     { countUnacknowledged }: Pick<DestinationPolicy, 'countUnacknowledged'>,
   ): MessageTotals {
     const queue = this.#state.queues.get(destination);
-    const dispatch = countUnacknowledged ? undefined : this.#queues.get(destination);
+    const dispatch = countUnacknowledged ? undefined : this.#dispatches.get(destination);
     return {
-      messages: (queue?.list.length ?? 0) - (dispatch?.inFlight ?? 0),
-      bytes: (queue?.bytes ?? 0) - (dispatch?.inFlightBytes ?? 0),
+      messages: (queue?.list.length ?? 0) - (dispatch?.inFlight.count ?? 0),
+      bytes: (queue?.bytes ?? 0) - (dispatch?.inFlight.bytes ?? 0),
     };
   }
 
@@ -355,14 +358,14 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
   countTakenAtOnce(destination: string, size: number): number {
     let messages = 0;
     for (const consumer of this.consumersOf(destination)) {
-      const { window, queue, receiver, isClosing } = consumer;
+      const { window, dispatch, receiver, isClosing } = consumer;
       const isClient = receiver !== this.#linkConsumers && receiver.isAttached && !isClosing;
-      if (!isClient || !window.hasCapacity || queue.queue.paused || queue.exclusive.isStandby(consumer)) continue;
+      if (!isClient || !window.hasCapacity || dispatch.queue.paused || dispatch.exclusive.isStandby(consumer)) continue;
       const byBytes = Math.ceil((window.bytesMax - window.bytes) / Math.max(1, size));
       messages += Math.max(1, Math.min(window.messagesMax - window.messages, byBytes));
     }
-    const dispatch = this.#queues.get(destination);
-    return Math.min(messages, dispatch?.limit?.countAllowed(dispatch.unacknowledged) ?? Infinity);
+    const ofQueue = this.#dispatches.get(destination);
+    return Math.min(messages, ofQueue?.limit?.countAllowed(ofQueue.inFlight.unacknowledged) ?? Infinity);
   }
 
   /** Notes that deliveries from now on happen at `nowMs` or later, for `describeQueue`. */
@@ -372,7 +375,7 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
 
   /** Describes the dispatch state of that queue. */
   describeQueue(destination: string, depth: number): Omit<DispatchDetails, 'awaited' | 'sinceMs'> {
-    const details = describeDispatch(this.#queues.get(destination), depth, (delivery) =>
+    const details = describeDispatch(this.#dispatches.get(destination), depth, (delivery) =>
       this.#deliveryTimes.timeOf(delivery),
     );
     const { count, nextDueMs } = this.#state.queues.get(destination)?.list.countDelayed(this.now()) ?? noneDelayed;
@@ -389,9 +392,9 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
 
   /** Describes the holder of the message that the list of that queue has just found. */
   describeHolder(destination: string, list: QueueMessages): HolderDetails {
-    const queue = this.#queues.get(destination);
-    const groupOwner = queue?.groupOwner(list.found) ?? null;
-    const waitsFor = queue?.picker.heads?.findBlocking(list.found) ?? null;
+    const dispatch = this.#dispatches.get(destination);
+    const groupOwner = dispatch?.groupOwner(list.found) ?? null;
+    const waitsFor = dispatch?.picker.heads?.findBlocking(list.found) ?? null;
     const timeOf = (delivery: number): number | null => this.#deliveryTimes.timeOf(delivery);
     return {
       ...describeHolder(list, this.findHolder(list), groupOwner, timeOf),
@@ -410,8 +413,8 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
 
   /** The queue may be dispatched from now on. */
   resumeQueue(destination: string): void {
-    const queue = this.#queues.get(destination);
-    if (queue !== undefined) this.wake(queue);
+    const dispatch = this.#dispatches.get(destination);
+    if (dispatch !== undefined) this.wake(dispatch);
   }
 
   nextDelivery(): number {
@@ -431,34 +434,34 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
       : this.#options.filterOf(selector);
   }
 
-  wake(queue: QueueDispatch): void {
-    if (queue.isAwake) return;
-    queue.isAwake = true;
-    this.#awakeQueues.push(queue);
+  wake(dispatch: QueueDispatch): void {
+    if (dispatch.isAwake) return;
+    dispatch.isAwake = true;
+    this.#awake.push(dispatch);
   }
 
   /**
    * Drops the queue's dispatch state: a queue without consumers and in-flight messages needs nothing but its replicated
    * list.
    */
-  removeIdleQueue(queue: QueueDispatch): void {
-    queue.queue.listener = null;
-    queue.close();
-    if (queue.limit !== null) this.#limits.noteIdle(queue.queue.name, queue.limit);
+  removeIdleQueue(dispatch: QueueDispatch): void {
+    dispatch.queue.listener = null;
+    dispatch.close();
+    if (dispatch.limit !== null) this.#limits.noteIdle(dispatch.queue.name, dispatch.limit);
     // The removed queue may still be in the list of queues with work. It must not count deliveries against the limit,
     // because a later `QueueDispatch` for the same queue takes that limit over.
-    queue.limit = null;
-    this.#queues.delete(queue.queue.name);
+    dispatch.limit = null;
+    this.#dispatches.delete(dispatch.queue.name);
   }
 
   /** Costly: see `checkDispatch`. */
   checkInvariants(): void {
     const { queues, messages } = this.#state;
     for (const queue of queues.values())
-      checkDispatch(queue, this.#queues.get(queue.name), messages.dispatchRange.endOf(queue));
-    const awake = new Set(this.#awakeQueues);
+      checkDispatch(queue, this.#dispatches.get(queue.name), messages.dispatchRange.endOf(queue));
+    const awake = new Set(this.#awake);
     let consumers = 0;
-    for (const [name, dispatch] of this.#queues) {
+    for (const [name, dispatch] of this.#dispatches) {
       assert(dispatch.queue === this.#state.queues.get(name), 'a queue that is being dispatched was dropped');
       assert(dispatch.isAwake === awake.has(dispatch), 'the list of queues with work is wrong');
       for (const one of dispatch.consumers) assert(this.#consumers.get(one.holderId) === one, 'a consumer is unknown');
@@ -468,7 +471,7 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
     this.#windows.checkParts(this.#consumers.values());
   }
 
-  #onQueueChange(destination: string, event: 'created' | 'destroyed'): void {
+  handleQueueChange(destination: string, event: 'created' | 'destroyed'): void {
     this.changedQueues?.add(destination);
     const { advisories } = this.#options;
     if (!advisories.hasSubscribers) return;
@@ -476,12 +479,12 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
     advisories.publishEvent({ kind, destination, details: { event } });
   }
 
-  #getOrCreateQueue(destination: string): QueueDispatch {
-    const existing = this.#queues.get(destination);
+  #getOrCreateDispatch(destination: string): QueueDispatch {
+    const existing = this.#dispatches.get(destination);
     if (existing !== undefined) return existing;
-    const queue = new QueueDispatch(this.#state.messages.queue(destination), this);
-    queue.queue.listener = queue;
-    this.#queues.set(destination, queue);
-    return queue;
+    const dispatch = new QueueDispatch(this.#state.messages.queue(destination), this);
+    dispatch.queue.listener = dispatch;
+    this.#dispatches.set(destination, dispatch);
+    return dispatch;
   }
 }

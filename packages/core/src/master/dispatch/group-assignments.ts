@@ -47,8 +47,12 @@ interface ConsumerGroups {
   readonly leaving: AnnotatedPlaces;
 }
 
-/** Notes which consumer owns which groups. */
+/** Notes which consumer owns which message groups of a queue, for `MessageGroups`. */
 export class GroupAssignments {
+  /**
+   * Invariant: a group is in the `groups` of its `nextOwner`, or else of its `owner`, and of nobody else. For example, a
+   * group that moves from A to B counts for B's share at once, although A still holds one of its messages.
+   */
   readonly #byConsumer = new Map<Consumer, ConsumerGroups>();
 
   of(consumer: Consumer): ConsumerGroups | undefined {
@@ -110,17 +114,15 @@ export class GroupAssignments {
   }
 
   #getOrCreate(consumer: Consumer): ConsumerGroups {
-    let fairShare = this.#byConsumer.get(consumer);
-    if (fairShare === undefined) {
-      fairShare = { groups: new Set(), waiting: new AnnotatedPlaces(), leaving: new AnnotatedPlaces() };
-      this.#byConsumer.set(consumer, fairShare);
+    let groups = this.#byConsumer.get(consumer);
+    if (groups === undefined) {
+      groups = { groups: new Set(), waiting: new AnnotatedPlaces(), leaving: new AnnotatedPlaces() };
+      this.#byConsumer.set(consumer, groups);
     }
-    return fairShare;
+    return groups;
   }
 
   #remove(consumer: Consumer | null, group: MessageGroup): void {
-    if (consumer === null) return;
-    const fairShare = this.#byConsumer.get(consumer);
-    fairShare?.groups.delete(group);
+    if (consumer !== null) this.#byConsumer.get(consumer)?.groups.delete(group);
   }
 }

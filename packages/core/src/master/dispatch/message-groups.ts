@@ -38,11 +38,20 @@ export interface MessageGroupsPorts {
  * Assigns each message group (`JMSXGroupID`) to one consumer, its owner. The group changes its owner only while none of
  * its messages is in flight, which preserves their order. When a consumer's search (`SelectorView`) finds a message
  * whose group has another owner, the view keeps the message's position for that owner.
+ *
+ * For example, A owns the group x and holds x1, and B subscribes. `addConsumer` may give x to B as part of its share. B
+ * is then only the `nextOwner`: x2 stays reserved for A, which takes it only if it has nothing else to do. When A
+ * acknowledges x1, nothing of x is in flight, B becomes the owner, and B gets x2.
  */
 export class MessageGroups {
   readonly #ports: MessageGroupsPorts;
+  /**
+   * By key, the least recently examined first (`evict`). Invariants: every group with a message in flight is here, and
+   * its `inFlight` counts exactly those messages; no owner is a consumer that is gone.
+   */
   readonly #groups = new Map<number, MessageGroup>();
-  readonly #shares = new GroupAssignments();
+  /** Only this object changes the owners, so that it can list the groups of each consumer. */
+  readonly #assignments = new GroupAssignments();
   /** Positions of the messages in flight that no group counts: see `exclude`. */
   readonly #excluded = new Set<number>();
 
@@ -81,7 +90,7 @@ export class MessageGroups {
     const key = keyWithoutFlag(list.group);
     const group = this.#groups.get(key);
     if (group === undefined) {
-      this.#shares.assign(this.#add(key), consumer);
+      this.#assignments.assign(this.#add(key), consumer);
       return cursorDecision.take;
     }
     const { owner, inFlight } = group;
@@ -125,7 +134,7 @@ export class MessageGroups {
     if (group?.returning.delete(position) === true && group.returning.size === 0) {
       // While the return was in flight, other views have kept the group's further messages for the owner, without
       // checking that the owner's selector matches them. These views must examine the kept messages again.
-      this.#returnToAll(group, group.owner?.view ?? null);
+      this.#offerToAllViews(group, group.owner?.view ?? null);
       this.#updateFirstWaiting(group);
     }
     return group;
@@ -152,8 +161,8 @@ export class MessageGroups {
   }
 
   /**
-   * Gives a newly served consumer its fair share of the groups; of these, the groups without in-flight messages change
-   * their owner at once.
+   * Gives a consumer that has just become active its fair share of the groups; of these, the groups without in-flight
+   * messages change their owner at once.
    */
   addConsumer(consumer: Consumer): void {
     const { consumers, isActive } = this.#ports;
@@ -164,7 +173,7 @@ export class MessageGroups {
         candidate.attributes.priority <= consumer.attributes.priority &&
         isActive(candidate),
     );
-    for (const group of this.#shares.claim(consumer, peers)) {
+    for (const group of this.#assignments.claim(consumer, peers)) {
       if (group.inFlight === 0) this.#assign(group, consumer);
     }
   }
@@ -174,14 +183,14 @@ export class MessageGroups {
    * have kept for `owner`, the link's consumer.
    */
   offerAgain(owner: Consumer): void {
-    for (const group of this.#shares.of(owner)?.groups ?? []) {
-      if (group.owner === owner) this.#returnToAll(group, owner.view);
+    for (const group of this.#assignments.of(owner)?.groups ?? []) {
+      if (group.owner === owner) this.#offerToAllViews(group, owner.view);
     }
   }
 
   /** Gives the consumer a group that it had under the previous master, unless another consumer has it by now. */
   restore(consumer: Consumer, key: number): void {
-    if (!this.#groups.has(key)) this.#shares.assign(this.#add(key), consumer);
+    if (!this.#groups.has(key)) this.#assignments.assign(this.#add(key), consumer);
   }
 
   /**
@@ -196,30 +205,30 @@ export class MessageGroups {
     const others = [...all.slice(index + 1), ...all.slice(0, index)];
     const peer = others.find((other) => other.view === owner.view && isHealthy(other));
     if (peer === undefined) group.isLeaving = true;
-    else this.#shares.reassign(group, peer);
+    else this.#assignments.reassign(group, peer);
   }
 
   /**
-   * Releases the groups of consumers that are gone, stalled or not served, except the groups that have messages in
-   * flight.
+   * Releases the groups of consumers that are gone, stalled or otherwise inactive, except the groups that have messages
+   * in flight.
    */
   releaseInactive(): void {
     const { isActive } = this.#ports;
     for (const group of [...this.#groups.values()]) {
       const { owner, nextOwner, inFlight } = group;
       if (nextOwner !== null && !isActive(nextOwner)) {
-        this.#shares.assign(group, owner);
+        this.#assignments.assign(group, owner);
         this.#updateFirstWaiting(group);
       }
       if (owner === null || (isActive(owner) && !owner.isStalled)) continue;
       if (inFlight === 0) this.#forget(group);
-      else if (owner.isGone) this.#shares.assign(group, null);
+      else if (owner.isGone) this.#assignments.assign(group, null);
     }
   }
 
   removeConsumer(consumer: Consumer): void {
     this.releaseInactive();
-    this.#shares.removeConsumer(consumer);
+    this.#assignments.removeConsumer(consumer);
   }
 
   /** The owner of the message's group, if the group is reserved for it. */
@@ -264,7 +273,7 @@ export class MessageGroups {
   }
 
   #findFirstIn(consumer: Consumer, leaving: boolean): boolean {
-    const share = this.#shares.of(consumer);
+    const share = this.#assignments.of(consumer);
     if (share === undefined) return false;
     const places = leaving ? share.leaving : share.waiting;
     while (places.position !== -1) {
@@ -298,16 +307,17 @@ export class MessageGroups {
     const { priority, position } = list;
     const waiting = view.waitingOf(group.key);
     waiting.push(priority, position);
-    if (waiting.position === position && group.owner?.view === view) this.#shares.addWaiting(group, priority, position);
+    if (waiting.position === position && group.owner?.view === view)
+      this.#assignments.addWaiting(group, priority, position);
     // In views that the owner does not use, positions remain after the owner has received the messages.
     if (waiting.size > 2 * list.length + stalePositionsMax) waiting.retain((candidate) => this.#isFree(candidate));
     return cursorDecision.pass;
   }
 
   #assign(group: MessageGroup, consumer: Consumer): CursorDecision<'take'> {
-    this.#shares.assign(group, consumer);
+    this.#assignments.assign(group, consumer);
     group.isLeaving = false;
-    this.#returnToAll(group, consumer.view);
+    this.#offerToAllViews(group, consumer.view);
     this.#updateFirstWaiting(group);
     return cursorDecision.take;
   }
@@ -315,11 +325,12 @@ export class MessageGroups {
   /** Notes the first message that waits for the owner in its view. */
   #updateFirstWaiting(group: MessageGroup): void {
     const waiting = group.owner?.view.waiting.get(group.key);
-    if (waiting !== undefined && waiting.size > 0) this.#shares.addWaiting(group, waiting.priority, waiting.position);
+    if (waiting !== undefined && waiting.size > 0)
+      this.#assignments.addWaiting(group, waiting.priority, waiting.position);
   }
 
-  /** Returns the positions that wait for the group's owner to all consumers, except in view `except`. */
-  #returnToAll({ key }: MessageGroup, except: SelectorView | null): void {
+  /** Makes the views examine the messages again that they have kept for the group's owner, except the view `except`. */
+  #offerToAllViews({ key }: MessageGroup, except: SelectorView | null): void {
     const { views } = this.#ports;
     for (const view of views.all) {
       const waiting = view === except ? undefined : view.waiting.get(key);
@@ -346,10 +357,10 @@ export class MessageGroups {
   }
 
   #forget(group: MessageGroup): void {
-    this.#shares.assign(group, null);
+    this.#assignments.assign(group, null);
     this.#groups.delete(group.key);
     this.#ports.room.release(this);
-    this.#returnToAll(group, null);
+    this.#offerToAllViews(group, null);
   }
 
   /** Evicts a group that has no in-flight messages and was not used since the last search. */

@@ -1,7 +1,7 @@
 /**
  * Values of `QueueMessages.holder`, which is the state of a message in this mastership. Besides the constants below, it
  * is the consumer's holder id for an unacknowledged message, and that id plus one while the settlement is in flight in
- * the log. `QueueDispatch` has the transitions.
+ * the log. `InFlightMessages` has the transitions.
  */
 
 /** The message is ready: any consumer may get it. A new mastership begins with this value for all messages. */

@@ -32,6 +32,13 @@ export interface MessagePickerPorts<T extends InspectionClient> {
 /**
  * Finds the next message of a queue for a consumer: the first that has no holder, matches its selector and is not
  * reserved by another's message group.
+ *
+ * The message can come from two places. The consumer's `SelectorView` walks through the queue, and `#examine` decides
+ * about each message. And `MessageGroups` has the messages that earlier searches have passed over, because they belong
+ * to one of this consumer's groups. Whichever comes first in the queue is taken.
+ *
+ * For example, A owns the group x, and the queue has x1, y1, x2 and z1. B asks, passes over x1, and takes y1. A asks:
+ * x1 is reserved for it, and the view stands at x2. That is behind x1, so the view stops, and A takes x1.
  */
 export class MessagePicker<T extends InspectionClient> {
   readonly views: SelectorViews;
@@ -181,7 +188,7 @@ export class MessagePicker<T extends InspectionClient> {
     if (found.group !== 0) this.#groups?.exclude(found);
   }
 
-  /** Notes that the consumer is served from now on. */
+  /** Notes that the consumer gets deliveries from now on. */
   addConsumer(consumer: Consumer): void {
     this.#groups?.addConsumer(consumer);
   }
@@ -201,7 +208,7 @@ export class MessagePicker<T extends InspectionClient> {
     this.#groups?.move(from, key, (consumer) => this.isHealthy(consumer));
   }
 
-  /** Notes that some consumers are no longer served. */
+  /** Notes that some consumers are no longer active. */
   releaseInactive(): void {
     this.#groups?.releaseInactive();
   }

@@ -1,3 +1,14 @@
+// A subscription to a pattern or a list of queues has one consumer for each queue, but only one prefetch window. This
+// module lets those consumers share the window in turns, so that one long queue cannot keep it full.
+//
+// For example, a subscription with a prefetch of 2 reads the queues A, B and C, which all have messages:
+//
+//   event                 window   waiting   called
+//   A delivers twice      full     A B C
+//   the client sends ACK  1 free   B C       A        `resumeWaiting` wakes the queue A
+//   A delivers            full     B C A
+//   the client sends ACK  1 free   C A       B
+
 import { assert } from '@lockstep/kernel';
 import type { ConsumerRequest } from '../../protocol/messages.ts';
 import type { AckTimeout } from './ack-timeout.ts';
@@ -6,6 +17,7 @@ import type { DispatchConsumer } from './queue-dispatch.ts';
 import { PrefetchWindow } from '../../model/prefetch-window.ts';
 import type { WindowFreeze } from '../../model/prefetch-window.ts';
 
+/** The `SharedPrefetchWindows`, as one window sees them. */
 interface WindowOwner {
   /** The window has capacity, and consumers wait for it. */
   onCapacity(window: SharedPrefetchWindow): void;
@@ -15,7 +27,10 @@ interface WindowOwner {
 
 /** The prefetch window that several consumers of one subscription share. */
 export class SharedPrefetchWindow extends PrefetchWindow {
-  /** Consumers that wait for capacity or behind other waiting consumers; the first has waited longest. */
+  /**
+   * The consumers that the window has turned away; the first has waited longest. Invariant: while any waits, only
+   * `#called` is admitted, so nobody jumps the line.
+   */
   readonly #waiting = new Set<DispatchConsumer>();
   /**
    * An iterator that stays before the first waiting consumer. A new iterator would have to skip the places of all
@@ -23,8 +38,9 @@ export class SharedPrefetchWindow extends PrefetchWindow {
    */
   readonly #nextWaiting = this.#waiting.values();
   readonly #owner: WindowOwner;
-  /** The consumer whose turn it is, while others wait. */
+  /** The consumer that was taken from `#waiting` last, until the next delivery. */
   #called: DispatchConsumer | null = null;
+  /** The number of consumers that share the window. */
   #partCount = 0;
   /**
    * The timeouts of the window's consumers, by duration. The durations can differ, because each queue has its own
@@ -37,6 +53,7 @@ export class SharedPrefetchWindow extends PrefetchWindow {
     this.#owner = owner;
   }
 
+  /** Returns the window of a new consumer of the subscription. */
   partOf(consumer: DispatchConsumer): PrefetchWindow {
     this.#partCount++;
     return new WindowPart(this, consumer);
@@ -82,11 +99,12 @@ export class SharedPrefetchWindow extends PrefetchWindow {
 
 /**
  * One consumer's part of a shared window. The part counts that consumer's messages; the capacity is that of the whole
- * window.
+ * window. Invariant: the shared window counts the sum of its open parts.
  */
 class WindowPart extends PrefetchWindow {
   readonly sharedWindow: SharedPrefetchWindow;
   readonly #consumer: DispatchConsumer;
+  /** The consumer is gone, and its messages no longer count in the shared window. */
   #isClosed = false;
 
   constructor(sharedWindow: SharedPrefetchWindow, consumer: DispatchConsumer) {
@@ -133,28 +151,29 @@ class WindowPart extends PrefetchWindow {
   }
 }
 
-/** The windows that consumers share, by node and by the number that the node assigned. */
+/** Creates the prefetch window of each new consumer, and wakes the queues that wait for a shared one. */
 export class SharedPrefetchWindows {
+  /** By node, and by the number that the node has given the subscription (`ConsumerRequest.window`). */
   readonly #byReceiver = new Map<ConsumerNode, Map<number, SharedPrefetchWindow>>();
   /** Windows with capacity for which consumers wait. */
   readonly #available = new Set<SharedPrefetchWindow>();
 
-  /** Returns the window for a consumer that is being created. */
+  /** Returns the window for a consumer that is being created. With the number 0, it gets a window of its own. */
   windowOf(
     consumer: DispatchConsumer,
-    { window: number, prefetchMessages, prefetchBytes }: ConsumerRequest,
+    { window: windowNumber, prefetchMessages, prefetchBytes }: ConsumerRequest,
   ): PrefetchWindow {
     const { receiver } = consumer;
-    if (number === 0) return new PrefetchWindow(prefetchMessages, prefetchBytes, receiver.freeze);
+    if (windowNumber === 0) return new PrefetchWindow(prefetchMessages, prefetchBytes, receiver.freeze);
     let windows = this.#byReceiver.get(receiver);
     if (windows === undefined) this.#byReceiver.set(receiver, (windows = new Map()));
-    let sharedWindow = windows.get(number);
+    let sharedWindow = windows.get(windowNumber);
     if (sharedWindow === undefined) {
       sharedWindow = new SharedPrefetchWindow(prefetchMessages, prefetchBytes, receiver.freeze, {
         onCapacity: (window) => this.#available.add(window),
-        onEnded: (window) => this.#forget(receiver, number, window),
+        onEnded: (window) => this.#forget(receiver, windowNumber, window),
       });
-      windows.set(number, sharedWindow);
+      windows.set(windowNumber, sharedWindow);
     }
     return sharedWindow.partOf(consumer);
   }
@@ -164,13 +183,14 @@ export class SharedPrefetchWindows {
     return window instanceof WindowPart ? window.sharedWindow.ackTimeouts : undefined;
   }
 
+  /** True if `resumeWaiting` has something to do. */
   get hasAvailable(): boolean {
     return this.#available.size > 0;
   }
 
   /**
-   * Lists waiting consumers as ready again, until one with an available message is found for each window. The cost of a
-   * message is thereby independent of the number of queues. Returns whether any consumer was called.
+   * For each window with room, calls the waiting consumers in order until one has a message in its queue. Only that
+   * queue is woken, so the cost of a message does not depend on the number of queues. Returns whether any was woken.
    */
   resumeWaiting(): boolean {
     if (this.#available.size === 0) return false;
@@ -179,8 +199,8 @@ export class SharedPrefetchWindows {
       let next = window.takeNextWaiting();
       for (; next !== undefined; next = window.takeNextWaiting()) {
         if (next.isGone) continue;
-        next.queue.handleCapacity(next);
-        if (next.queue.isAwake) break;
+        next.dispatch.line.handleCapacity(next);
+        if (next.dispatch.isAwake) break;
       }
       if (next === undefined) this.#available.delete(window);
       else hasCalled = true;
@@ -199,10 +219,10 @@ export class SharedPrefetchWindows {
         assert(held.get(window) === window.messages, 'a shared window does not count the messages of its consumers');
   }
 
-  #forget(receiver: ConsumerNode, number: number, window: SharedPrefetchWindow): void {
+  #forget(receiver: ConsumerNode, windowNumber: number, window: SharedPrefetchWindow): void {
     this.#available.delete(window);
     const windows = this.#byReceiver.get(receiver);
-    windows?.delete(number);
+    windows?.delete(windowNumber);
     if (windows?.size === 0) this.#byReceiver.delete(receiver);
   }
 }

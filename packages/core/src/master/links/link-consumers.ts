@@ -22,7 +22,7 @@ import type { DispatchConsumer } from '../dispatch/queue-dispatch.ts';
 import { PrefetchWindow } from '../../model/prefetch-window.ts';
 import { linkSelectorPrefix } from '../dispatch/dispatcher.ts';
 
-/** Lower than every client's priority, so that all local consumers with capacity are served first. */
+/** Lower than every client's priority, so that all local consumers with capacity get messages first. */
 const lowestPriority = -1_000_000_000;
 /** Higher than every client's priority: the links have already compared the exclusive consumers of all brokers. */
 const exclusivePriority = Number.MAX_SAFE_INTEGER;
@@ -129,16 +129,16 @@ export class LinkConsumers implements ConsumerNode {
   restoreGroups(queue: string, link: string, groups: readonly number[]): void {
     this.updateDemand(queue);
     const consumer = this.#byQueue.get(queue)?.get(link)?.consumer;
-    for (const group of groups) consumer?.queue.picker.restoreGroup(consumer, group);
+    for (const group of groups) consumer?.dispatch.picker.restoreGroup(consumer, group);
   }
 
-  /** Serves the consumers whose links have capacity again. Returns whether any has messages to take. */
+  /** Restarts the consumers whose links have capacity again. Returns whether any has messages to take. */
   resume(resumed: readonly QueueOnLink[]): boolean {
     let hasWork = false;
     for (const [queue, link] of resumed) {
       const consumer = this.#byQueue.get(queue)?.get(link)?.consumer;
-      consumer?.queue.startDeliveries(consumer);
-      hasWork ||= consumer?.queue.isAwake === true;
+      consumer?.dispatch.line.start(consumer);
+      hasWork ||= consumer?.dispatch.isAwake === true;
     }
     return hasWork;
   }
@@ -171,7 +171,7 @@ export class LinkConsumers implements ConsumerNode {
 
   deliver(key: ConsumerKey, position: number, size: number): void {
     const { consumer, chosen } = this.#byKey.get(key)!;
-    const queue = consumer.queue.queue.name;
+    const queue = consumer.dispatch.queue.name;
     this.#remoteDemand.reserve(chosen!, queue, size);
     const { link, creditKey } = chosen!;
     this.#assigned.push({ consumer, queue, position, link, creditKey });
@@ -205,21 +205,22 @@ export class LinkConsumers implements ConsumerNode {
     const known = { consumer, remote, chosen: null, lostAtMs: null, isRetrying: false, passedOver: null };
     this.#byKey.set(key, known);
     this.#byQueue.set(queue, (this.#byQueue.get(queue) ?? new Map<string, LinkConsumer>()).set(remote.link, known));
-    consumer.queue.startDeliveries(consumer);
+    consumer.dispatch.line.start(consumer);
   }
 
   #update(known: LinkConsumer, remote: RemoteConsumer): void {
     const { consumer } = known;
     const isSame = JSON.stringify(remote) === JSON.stringify(known.remote);
-    if (String(remote.selectors) !== String(known.remote.selectors)) consumer.queue.picker.offerGroupsAgain(consumer);
+    if (String(remote.selectors) !== String(known.remote.selectors))
+      consumer.dispatch.picker.offerGroupsAgain(consumer);
     known.remote = remote;
     known.lostAtMs = null;
-    if (isSame) consumer.queue.startDeliveries(consumer);
-    else consumer.queue.update(consumer, attributesOf(remote));
+    if (isSame) consumer.dispatch.line.start(consumer);
+    else consumer.dispatch.line.update(consumer, attributesOf(remote));
   }
 
   #remove({ consumer, remote }: LinkConsumer): void {
-    const { name } = consumer.queue.queue;
+    const { name } = consumer.dispatch.queue;
     const consumers = this.#byQueue.get(name)!;
     consumers.delete(remote.link);
     if (consumers.size === 0) this.#byQueue.delete(name);
@@ -236,15 +237,15 @@ export class LinkConsumers implements ConsumerNode {
     const { consumer, remote } = known;
     const losesMessages = remote.exclusive
       ? next?.exclusive !== true
-      : next === undefined && consumer.queue.picker.hasGroups;
-    const host = hostOf(consumer.queue.queue.name);
+      : next === undefined && consumer.dispatch.picker.hasGroups;
+    const host = hostOf(consumer.dispatch.queue.name);
     if (!losesMessages || remote.brokers.every((broker) => this.#remoteDemand.isReachable(broker, host))) return false;
     if (known.lostAtMs !== null) return known.lostAtMs !== -Infinity;
     const lostAtMs = (known.lostAtMs = this.#ports.dispatcher.now());
     this.#ports.timers.after(linkPatienceMs, () => {
       if (known.lostAtMs !== lostAtMs || consumer.isGone) return;
       known.lostAtMs = -Infinity;
-      this.updateDemand(consumer.queue.queue.name);
+      this.updateDemand(consumer.dispatch.queue.name);
     });
     return true;
   }
@@ -252,7 +253,7 @@ export class LinkConsumers implements ConsumerNode {
   /** Whether the link takes the message at which the queue's list stands. */
   #takes(known: LinkConsumer, message: Message, selects: (selector: string) => boolean): boolean {
     const { consumer, remote } = known;
-    const { name, list } = consumer.queue.queue;
+    const { name, list } = consumer.dispatch.queue;
     if (list.size > remote.bytesMax || remote.selectors?.some(selects) === false) return false;
     const { path, arrivedMs } = readOriginInQueue(message);
     if (remote.hasOwnCopies && path.length === 0) return false;
@@ -271,7 +272,7 @@ export class LinkConsumers implements ConsumerNode {
     const lacksCredit = choice === null && this.#remoteDemand.isWantedBehind(offered, remote.link);
     // The search is for another consumer, which has met a message of a group that this link owns. True makes the
     // message wait for the link.
-    if (!consumer.queue.picker.isSearchingFor(consumer))
+    if (!consumer.dispatch.picker.isSearchingFor(consumer))
       return choice !== null || lacksCredit || !consumer.window.hasCapacity || this.#retryLater(known);
     if (lacksCredit) known.passedOver ??= offered;
     if (choice === null || this.#wouldOvertake(known, choice)) return this.#retryLater(known);
@@ -294,12 +295,12 @@ export class LinkConsumers implements ConsumerNode {
    * passed yet.
    */
   #isWantedAhead(
-    { queue }: DispatchConsumer,
+    { dispatch }: DispatchConsumer,
     path: readonly string[],
     selects: (selector: string) => boolean,
   ): boolean {
-    for (const other of queue.consumers) {
-      if (queue.exclusive.isStandby(other)) continue;
+    for (const other of dispatch.consumers) {
+      if (dispatch.exclusive.isStandby(other)) continue;
       const remote = other.receiver === this ? this.#byKey.get(other.key)!.remote : null;
       const { selector } = other.attributes;
       if (
@@ -320,7 +321,7 @@ export class LinkConsumers implements ConsumerNode {
       const { consumer } = known;
       known.isRetrying = false;
       known.passedOver = null;
-      if (!consumer.isGone) consumer.queue.update(consumer, consumer.attributes);
+      if (!consumer.isGone) consumer.dispatch.line.update(consumer, consumer.attributes);
     });
     return false;
   }

@@ -29,7 +29,7 @@ export class LocalDemandTracker implements LocalDemandPort {
     for (const one of state.declarations.all())
       if (isTopicSource(one)) for (const topic of splitComposite(one.topic)) this.#changed.add(topic);
     for (const destination of dispatcher.consumedQueues()) this.#changed.add(destination);
-    for (const registration of context.attachments.awaited.registrations()) this.#changed.add(registration);
+    for (const registration of context.awaited.registrations()) this.#changed.add(registration);
     this.updateRetained();
     this.#noteChanges();
   }
@@ -48,11 +48,11 @@ export class LocalDemandTracker implements LocalDemandPort {
   }
 
   get isComplete(): boolean {
-    return this.#context.attachments.awaited.isEmpty;
+    return this.#context.awaited.isEmpty;
   }
 
   get isUsable(): boolean {
-    return this.isComplete || this.#context.attachments.awaited.areSilent;
+    return this.isComplete || this.#context.awaited.areSilent;
   }
 
   takeChanged(): readonly string[] {
@@ -171,9 +171,9 @@ export class LocalDemandTracker implements LocalDemandPort {
       const found = this.#context.state.queues.get(destination);
       let [freeCapacity, totalCapacity, waiting] = [0, 0, found?.list.length ?? 0];
       for (const consumer of this.#consumersOf(destination)) {
-        const { window, getsDeliveries, queue } = consumer;
+        const { window, getsDeliveries, dispatch } = consumer;
         waiting -= window.messages;
-        if (queue.exclusive.isStandby(consumer)) continue;
+        if (dispatch.exclusive.isStandby(consumer)) continue;
         totalCapacity += window.messagesMax;
         // Several queues can share a window. When a shared window gets room again, it wakes only the consumers that
         // have called `admits` while the window was full.
@@ -207,7 +207,7 @@ export class LocalDemandTracker implements LocalDemandPort {
 /** Whether a leaving consumer holds a message that the rest of its group, or of its queue, must wait for. */
 function isFinishingInOrder(consumer: DispatchConsumer): boolean {
   if (!consumer.isClosing || consumer.hasHandedOver) return false;
-  const { list } = consumer.queue.queue;
+  const { list } = consumer.dispatch.queue;
   const isOrdered = (position: number): boolean =>
     consumer.attributes.exclusive || (list.find(position) && list.group !== 0);
   return consumer.unacknowledged(list).some(isOrdered);

@@ -144,8 +144,8 @@ export class MasterLinkPort implements LinkPort {
     this.localDemand.updateRetained();
   }
 
-  recordsRead(positions: readonly LogPosition[], records: readonly (Uint8Array | null)[]): void {
-    this.outgoing.recordsRead(positions, records);
+  handleRecords(positions: readonly LogPosition[], records: readonly (Uint8Array | null)[]): void {
+    this.outgoing.handleRecords(positions, records);
     this.forwards.converted?.records.read(positions, records);
   }
 

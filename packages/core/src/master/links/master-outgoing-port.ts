@@ -77,7 +77,7 @@ export class MasterOutgoingPort implements OutgoingPort {
     this.#records.request(copies.map(({ position }) => position));
   }
 
-  recordsRead(positions: readonly LogPosition[], records: readonly (Uint8Array | null)[]): void {
+  handleRecords(positions: readonly LogPosition[], records: readonly (Uint8Array | null)[]): void {
     this.#records.read(positions, records);
   }
 

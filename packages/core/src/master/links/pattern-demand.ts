@@ -102,7 +102,7 @@ export class PatternDemand {
         consumer.receiver.node !== '' &&
         consumer.getsDeliveries &&
         consumer.window.hasCapacity &&
-        !consumer.queue.exclusive.isStandby(consumer),
+        !consumer.dispatch.exclusive.isStandby(consumer),
     );
     const isPassedOver = queue.paused || (hasIdleClient && !dispatcher.isDispatching(name));
     return isPassedOver ? dispatcher.countConsumers(name).inFlight : queue.list.length;

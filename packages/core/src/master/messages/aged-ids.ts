@@ -35,18 +35,18 @@ export class AgedIds {
    * No timer is needed while only one host has ids, because the ids of a single host never exceed the bound.
    * `ReplicatedState.onRareChange` reports a second host.
    */
-  get needsTimer(): boolean {
+  get hasWork(): boolean {
     return !this.#isTimerSet && this.#ports.state.duplicateIds.hasSeveralHosts;
   }
 
   /** Starts the periodic check if it is needed. */
-  setTimer(): void {
-    if (!this.needsTimer) return;
+  flush(): void {
+    if (!this.hasWork) return;
     this.#isTimerSet = true;
     this.#ports.timers.afterAligned(checkMs, () => {
       this.#isTimerSet = false;
       this.#check();
-      this.setTimer();
+      this.flush();
     });
   }
 

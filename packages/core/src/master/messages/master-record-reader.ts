@@ -34,7 +34,7 @@ export class MasterRecordReader {
   }
 
   /**
-   * See `Mastership.recordsRead`. The call also brings the records that other parts of the master have requested, and
+   * See `MasterEvents.handleRecords`. The call also brings the records that other parts of the master have requested, and
    * these are ignored.
    */
   read(positions: readonly LogPosition[], records: readonly (Uint8Array | null)[]): void {

@@ -63,8 +63,7 @@ export class RecordCopier {
     }
   }
 
-  /** See `Mastership.recordsRead`. */
-  recordsRead(positions: readonly LogPosition[], records: readonly (Uint8Array | null)[]): void {
+  handleRecords(positions: readonly LogPosition[], records: readonly (Uint8Array | null)[]): void {
     this.#reader.read(positions, records);
   }
 

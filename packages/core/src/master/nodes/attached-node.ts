@@ -1,4 +1,3 @@
-import type { Steps } from '@lockstep/kernel';
 import type { ConnectionProgress } from '../dispatch/connection-progress.ts';
 import type { ConsumerNode } from '../dispatch/consumer.ts';
 import type { DispatchConsumer } from '../dispatch/queue-dispatch.ts';
@@ -12,6 +11,7 @@ import type {
   SessionKey,
 } from '../../protocol/messages.ts';
 import type { Timers } from '../../time/timers.ts';
+import type { Task } from '../scheduler.ts';
 import { DeliveryCap } from './delivery-cap.ts';
 import { TopicPublisher } from '../topics/topic-publisher.ts';
 
@@ -25,15 +25,15 @@ const fastProducerWaitMs = 2;
 const receiptsPerProbe = 256;
 
 /**
- * The master's state for one epoch of a node. Created when the node first attaches, kept while it is detached, and
+ * The master's state for one *epoch* of a node, which is the life of one of its processes. Created when the node first attaches, kept while it is detached, and
  * discarded when its lease expires.
  */
 export class AttachedNode implements ConsumerNode {
   readonly node: string;
   readonly epoch: number;
   isAttached = false;
-  /** The progress while a node attaches with more consumers than one turn can resume. */
-  attachProgress: { readonly consumers: readonly AttachedConsumer[]; readonly steps: Steps } | null = null;
+  /** Set while the master restores the consumers that the node has reported, if that takes more than one turn. */
+  restoring: { readonly consumers: readonly AttachedConsumer[]; readonly task: Task } | null = null;
   /** Number of the last command that was proposed; that command is applied or in flight. */
   number: number;
   readonly fastProducer: FastProducer = new FastProducer();
@@ -45,7 +45,9 @@ export class AttachedNode implements ConsumerNode {
    */
   readonly receipted: Map<SessionKey, number> = new Map();
   readonly consumers: Map<ConsumerKey, DispatchConsumer> = new Map();
+  /** See `ConsumerNode.connections`. */
   readonly connections: Map<SessionKey, ConnectionProgress> = new Map();
+  /** Stops the deliveries to the node's consumers while they hold too many messages together. */
   readonly freeze: DeliveryCap;
   /** See `NodePressure`. */
   refusesConsumers = false;
@@ -53,11 +55,14 @@ export class AttachedNode implements ConsumerNode {
   readonly neededRegistrations: Map<string, number> = new Map();
   /** For each registration, how many changes are in flight, and whether the last change sets or removes the registration. */
   readonly registrationsInFlight: Map<string, { count: number; on: boolean }> = new Map();
+  /** The node's topic messages that are not complete yet. */
   readonly publisher: TopicPublisher = new TopicPublisher();
+  /** The deliveries of this turn, as the columns of the next `deliver` message. Invariant: all four have one length. */
   #consumers: ConsumerKey[] = [];
   #positions: number[] = [];
   #sizes: number[] = [];
   #counts: number[] = [];
+  /** The messages of this turn which tell the node that a timeout has taken deliveries back. They precede `deliver`. */
   #revoked: MasterMessage[] = [];
 
   /** `sequence`: all proposed commands of the sequence must be applied. */
@@ -79,6 +84,7 @@ export class AttachedNode implements ConsumerNode {
     this.refusesConsumers = refusesConsumers;
   }
 
+  /** `registrations`: those that the consumer needs. `remove` must get the same. */
   add(consumer: DispatchConsumer, registrations: readonly string[]): void {
     this.consumers.set(consumer.key, consumer);
     for (const registration of registrations)
@@ -102,6 +108,7 @@ export class AttachedNode implements ConsumerNode {
     this.#counts.push(counts);
   }
 
+  /** See `ConsumerNode.revoke`. Deliveries of this turn that are void already are not sent. */
   revoke(consumer: ConsumerKey, applied: number, only?: readonly number[]): void {
     const consumers = this.#consumers;
     const positions = this.#positions;
@@ -139,7 +146,7 @@ export class AttachedNode implements ConsumerNode {
     this.receipted.clear();
     this.#revoked = [];
     this.#clear();
-    for (const consumer of this.consumers.values()) consumer.queue.stopDeliveries(consumer);
+    for (const consumer of this.consumers.values()) consumer.dispatch.line.stop(consumer);
   }
 
   #clear(): void {

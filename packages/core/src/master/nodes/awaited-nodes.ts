@@ -15,10 +15,13 @@ type AwaitedNode = Pick<ProposalSequenceView, 'node' | 'registrations'>;
  * unknown to this mastership, have clients with temporary queues, or have subscribers whose topics other brokers must
  * keep sending.
  *
- * A node's *registrations* in the replicated state are the names of the queues whose messages its clients may hold, and
- * `exclusiveRegistrationOf(queue)` for each queue of which it has an exclusive consumer. A registered queue delivers nothing until
- * the node has attached or its lease has expired. The exception is an *early delivery*: that of a message at or above
- * the queue's *dispatch range*, the position from which no earlier master has delivered anything.
+ * A node's *registrations* in the replicated state name the queues whose messages its clients may hold
+ * (`NodeRegistrations`). Such a queue delivers nothing until the node has attached or its lease has expired. The
+ * exception is an *early delivery*: that of a message beyond the queue's former *dispatch range*, which no earlier master
+ * can have delivered (`DispatchRanges`).
+ *
+ * For example, workers at the nodes a and b share a queue of 10,000 messages, and a falls silent. Node b attaches and
+ * reports its worker. The first 4,096 messages wait for the lease of a, and b's worker gets the others meanwhile.
  */
 export class AwaitedNodes {
   /** True once all awaited nodes were silent at the same time. Queues then deliver what these nodes cannot hold. */
@@ -27,18 +30,17 @@ export class AwaitedNodes {
   readonly ownFrom: number;
   /**
    * True if this node has started again, and does not sync every write. A power failure of all nodes may then have undone
-   * acknowledgements, so that the dispatch ranges lie before delivered messages.
+   * acknowledgements, so that the dispatch ranges end before delivered messages.
    */
   readonly mayLackAcknowledgements: boolean;
-  /** The awaited nodes by epoch, taken from the state when the mastership began. */
+  /** The awaited nodes by epoch. Invariant: they are taken from the state when the mastership begins, and only leave. */
   readonly #byEpoch = new Map<number, AwaitedNode>();
   readonly #range: DispatchRange;
   /**
-   * The queues that wait and have a *survivor*: a consumer without a selector, from before the change of master, at a
-   * node that has attached.
+   * The queues that wait and have a *reattached consumer*: one without a selector, from before the change of master, at a node that has attached. Without one, an early delivery could overtake the messages of the queue's only consumer.
    */
   readonly #withReattachedConsumers = new Set<string>();
-  /** By queue, its dispatch range before this master has moved it. */
+  /** By queue, the end of its dispatch range before this master has moved that range. */
   readonly #formerEnds = new Map<string, number>();
 
   constructor({ state, options }: MasterPorts) {
@@ -66,7 +68,7 @@ export class AwaitedNodes {
     for (const { registrations } of this.#byEpoch.values()) yield* registrations;
   }
 
-  /** The queues that have a survivor (see `#withReattachedConsumers`). Only these can make early deliveries. */
+  /** Only these queues can make early deliveries. */
   get queuesWithReattachedConsumers(): Iterable<string> {
     return this.#withReattachedConsumers;
   }
@@ -88,8 +90,8 @@ export class AwaitedNodes {
   }
 
   /**
-   * The attaching node of that epoch reports a consumer of the queue. That consumer is a survivor if the queue also
-   * waits for another node. A consumer with a selector is not a survivor: it may be the only consumer of the messages
+   * The attaching node of that epoch reports a consumer of the queue. That consumer counts as reattached if the queue also
+   * waits for another node. A consumer with a selector does not count: it may be the only consumer of the messages
    * that it selects, and must then get them in order.
    */
   noteReported(epoch: number, queue: string, selector: string): void {
@@ -98,14 +100,14 @@ export class AwaitedNodes {
     this.#withReattachedConsumers.add(queue);
   }
 
-  /** True if the queue waits for a node, and has no survivor. */
+  /** True if the queue waits for a node, and has no reattached consumer. */
   lacksReattachedConsumer(queue: string): boolean {
     return this.hasRegistration(queue) && !this.#withReattachedConsumers.has(queue);
   }
 
   /** For a queue that waits for a node: true if the registrations let the queue deliver the messages from `heldBelow` on. */
   allowsEarlyDeliveries(queue: string): boolean {
-    // Before the bounds were enabled, a master may have set no registrations for exclusive consumers.
+    // Before the ranges were enabled, a master may have set no registrations for exclusive consumers.
     if (!this.areSilent || !this.#range.isEnabled) return false;
     return this.#withReattachedConsumers.has(queue) && !this.hasRegistration(exclusiveRegistrationOf(queue));
   }
@@ -114,9 +116,9 @@ export class AwaitedNodes {
   heldBelow(queue: Queue): number {
     const known = this.#formerEnds.get(queue.name);
     if (known !== undefined) return known;
-    const bound = Math.min(this.ownFrom, this.mayLackAcknowledgements ? Infinity : this.#range.endOf(queue));
-    this.#formerEnds.set(queue.name, bound);
-    return bound;
+    const end = Math.min(this.ownFrom, this.mayLackAcknowledgements ? Infinity : this.#range.endOf(queue));
+    this.#formerEnds.set(queue.name, end);
+    return end;
   }
 
   /** The node of that epoch has attached, or its lease has expired. */

@@ -61,6 +61,6 @@ export class DeliveryCap implements WindowFreeze {
     const wasOn = this.isOn;
     this.isOn = isReached || this.#isRequested;
     if (!wasOn || this.isOn) return;
-    for (const consumer of this.#consumers.values()) consumer.queue.handleCapacity(consumer);
+    for (const consumer of this.#consumers.values()) consumer.dispatch.line.handleCapacity(consumer);
   }
 }

@@ -3,12 +3,14 @@ import type { HeldBelow } from '../../model/commands/sequence-encoder.ts';
 import { hasFeature } from '../../model/features.ts';
 import type { ProposalSequenceView } from '../../state/nodes/proposal-sequence-state.ts';
 import type { Attachments } from './attachments.ts';
+import type { AwaitedNodes } from './awaited-nodes.ts';
 import type { MasterPorts } from '../master-ports.ts';
 
 /** Expires the leases of nodes that were detached for too long: their messages go to other consumers. */
 export class LeaseExpiry {
   readonly #ports: MasterPorts;
   readonly #attachments: Attachments;
+  readonly #awaited: AwaitedNodes;
   /** Nodes whose lease expiry is yet to be proposed, and whether their processes have ended. */
   readonly #requested = new Map<string, boolean>();
   /** Epochs of the sequences whose lease expiry is in flight. */
@@ -16,14 +18,15 @@ export class LeaseExpiry {
   /** Epochs of the sequences whose lease has expired, and whose nodes have not attached since. */
   readonly #expired = new Set<number>();
 
-  constructor(ports: MasterPorts, attachments: Attachments) {
+  constructor(ports: MasterPorts, attachments: Attachments, awaited: AwaitedNodes) {
+    this.#awaited = awaited;
     this.#ports = ports;
     this.#attachments = attachments;
   }
 
   request(node: string, gone: boolean): void {
     this.#requested.set(node, gone);
-    this.#ports.turns.add(this);
+    this.#ports.scheduler.wake(this);
   }
 
   /** The node is attached again. */
@@ -75,7 +78,7 @@ export class LeaseExpiry {
    */
   #findHeld({ epoch, registrations }: ProposalSequenceView): HeldBelow {
     const { state, names } = this.#ports;
-    const { awaited } = this.#attachments;
+    const awaited = this.#awaited;
     const isAwaited = awaited.find(epoch) !== undefined;
     const heldBelow = new Map<string, number>();
     for (const registration of registrations) {
@@ -86,7 +89,7 @@ export class LeaseExpiry {
     }
     const attachedNode = this.#attachments.findNode(epoch);
     for (const consumer of attachedNode?.consumers.values() ?? []) {
-      const { name, list } = consumer.queue.queue;
+      const { name, list } = consumer.dispatch.queue;
       const known = heldBelow.get(name);
       if (known === undefined) continue;
       heldBelow.set(

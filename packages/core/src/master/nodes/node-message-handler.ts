@@ -7,12 +7,12 @@ import { isClientDestination } from '../../model/destinations/client-id.ts';
 import type { ConsumerKey, ConsumerRequest, NodeMessage } from '../../protocol/messages.ts';
 import { refusalKeyOf } from '../../protocol/refused-sessions.ts';
 import type { AttachedNode } from './attached-node.ts';
-import { ConsumerRequests } from '../declarations/consumer-requests.ts';
-import { ClientIds } from '../declarations/client-ids.ts';
-import { DeclaredQueues } from '../declarations/declared-queues.ts';
-import { SendLimits } from '../limits/send-limits.ts';
+import type { ConsumerRequests } from '../declarations/consumer-requests.ts';
+import type { ClientIds } from '../declarations/client-ids.ts';
+import type { DeclaredQueues } from '../declarations/declared-queues.ts';
+import type { SendLimits } from '../limits/send-limits.ts';
 import { SequenceProposals } from './sequence-proposals.ts';
-import { TopicReceiver } from '../topics/topic-receiver.ts';
+import type { TopicReceiver } from '../topics/topic-receiver.ts';
 import type { EdgeConnection } from './edge-connection.ts';
 import type { Timekeeping } from '../time/timekeeping.ts';
 import type { ProposalAcceptance } from './sequence-proposals.ts';
@@ -21,26 +21,35 @@ import type { MasterContext } from '../master-context.ts';
 /** A queue with messages gets this many consumers although memory is short. */
 const drainingConsumersMax = 8;
 
-/** Handles the messages that nodes send to the master: one at a time, in each node's order. */
-export class NodeMessageHandler {
+/** The parts, besides those of the context, to which the nodes' messages go. */
+export interface NodeMessageParts {
   readonly receiver: TopicReceiver;
   readonly declared: DeclaredQueues;
-  readonly consumers: ConsumerRequests;
+  readonly requests: ConsumerRequests;
   readonly clientIds: ClientIds;
   readonly sendLimits: SendLimits;
-  readonly #context: MasterContext;
-  readonly #proposals: SequenceProposals;
-  readonly #timekeeping: Timekeeping;
+  readonly timekeeping: Timekeeping;
+}
 
-  constructor(context: MasterContext, timekeeping: Timekeeping) {
-    this.receiver = new TopicReceiver(context);
-    this.declared = new DeclaredQueues(context);
-    this.consumers = new ConsumerRequests(context, this.declared);
-    this.clientIds = new ClientIds(context);
-    this.sendLimits = new SendLimits(context);
+/**
+ * Handles one message that a node has sent to the master: it passes the message to the part that it concerns, and sends
+ * the answer. `protocol/messages.ts` describes each type of message. `NodeInbox` keeps the messages in order.
+ */
+export class NodeMessageHandler {
+  readonly #context: MasterContext;
+  readonly #parts: NodeMessageParts;
+  readonly #proposals: SequenceProposals;
+
+  constructor(context: MasterContext, parts: NodeMessageParts) {
     this.#context = context;
+    this.#parts = parts;
     this.#proposals = new SequenceProposals(context);
-    this.#timekeeping = timekeeping;
+  }
+
+  /** The node's channel is about to be dropped. */
+  handleDetached(connection: EdgeConnection): void {
+    this.#context.advisories.handleDetached(connection);
+    this.#parts.requests.dropRequests(connection);
   }
 
   /** `later`: the message must wait until the log accepts more proposals or has applied more. */
@@ -61,28 +70,28 @@ export class NodeMessageHandler {
       case 'subscribe':
         return this.#admitConsumer(connection, attachedNode, message);
       case 'unbind':
-        this.consumers.unbind(connection, message);
+        this.#parts.requests.unbind(connection, message);
         return 'accepted';
       case 'unsubscribe':
         return this.#unsubscribe(connection, attachedNode, message.consumer);
       case 'drain':
       case 'drainWorker':
-        this.#context.attachments.drain(attachedNode, message);
+        this.#context.consumers.drain(attachedNode, message);
         return 'accepted';
       case 'ownerConnected':
       case 'settledLate':
         return this.#noteLiveClient(attachedNode, message);
       case 'release':
       case 'withdraw':
-        this.#context.attachments.release(attachedNode, message);
+        this.#context.consumers.release(attachedNode, message);
         return 'accepted';
       case 'undeliverable':
-        this.#context.attachments.handleUndeliverable(attachedNode, message.consumer, message.position);
+        this.#context.consumers.handleUndeliverable(attachedNode, message.consumer, message.position);
         return 'accepted';
       case 'interest':
         return this.#updateInterest(connection, message);
       case 'publish':
-        return this.receiver.receive(attachedNode, message);
+        return this.#parts.receiver.receive(attachedNode, message);
       case 'confirmed':
         connection.confirmed = Math.max(connection.confirmed, message.number);
         return 'accepted';
@@ -92,7 +101,7 @@ export class NodeMessageHandler {
       case 'pressure':
         return noteReport(attachedNode, message);
       case 'expedite':
-        this.receiver.expedite(attachedNode);
+        this.#parts.receiver.expedite(attachedNode);
         return 'accepted';
       case 'askAccepted':
         this.#reportAccepted(connection, attachedNode);
@@ -100,7 +109,7 @@ export class NodeMessageHandler {
       case 'sync':
         return this.#answerSync(connection, message.number);
       case 'skip':
-        this.receiver.skip(attachedNode, message.number);
+        this.#parts.receiver.skip(attachedNode, message.number);
         return 'accepted';
       case 'settleInMemory':
         // Only masters of earlier versions kept messages in memory alone. The messages that this request settles have
@@ -119,7 +128,7 @@ export class NodeMessageHandler {
     const consumer = attachedNode.consumers.get(message.consumer);
     if (consumer === undefined) return 'accepted';
     if (message.type === 'settledLate') this.#context.dispatcher.noteSettlement(consumer, true);
-    else this.clientIds.confirmOwner(consumer);
+    else this.#parts.clientIds.confirmOwner(consumer);
     return 'accepted';
   }
 
@@ -145,12 +154,12 @@ export class NodeMessageHandler {
   }
 
   #propose(attachedNode: AttachedNode, message: Extract<NodeMessage, { type: 'propose' }>): ProposalAcceptance {
-    if (this.receiver.isUndecided(attachedNode, message.sessions)) return 'later';
+    if (this.#parts.receiver.isUndecided(attachedNode, message.sessions)) return 'later';
     return this.#proposals.propose(attachedNode, message);
   }
 
   #commit(attachedNode: AttachedNode, message: Extract<NodeMessage, { type: 'commit' }>): ProposalAcceptance {
-    if (this.receiver.isUndecided(attachedNode, [message.session])) return 'later';
+    if (this.#parts.receiver.isUndecided(attachedNode, [message.session])) return 'later';
     const commands = this.#context.router.routeParts(attachedNode.epoch, message);
     if (commands === null) return 'later';
     const routed = commands === message.commands ? message : { ...message, commands };
@@ -167,8 +176,8 @@ export class NodeMessageHandler {
   ): ProposalAcceptance {
     const refusal = this.#refusalForMemory(attachedNode, message);
     if (refusal !== null) connection.send({ type: 'subscribed', consumer: message.consumer, refusal });
-    else if (!this.consumers.mustHandle(message)) return this.#subscribe(connection, attachedNode, message);
-    else this.consumers.subscribe(connection, attachedNode, message);
+    else if (!this.#parts.requests.mustHandle(message)) return this.#subscribe(connection, attachedNode, message);
+    else this.#parts.requests.subscribe(connection, attachedNode, message);
     return 'accepted';
   }
 
@@ -196,18 +205,18 @@ export class NodeMessageHandler {
     attachedNode: AttachedNode,
     request: Extract<NodeMessage, { type: 'subscribe' }>,
   ): ProposalAcceptance {
-    this.#context.attachments.subscribe(attachedNode, request);
+    this.#context.consumers.subscribe(attachedNode, request);
     const consumer = isClientDestination(request.destination)
       ? attachedNode.consumers.get(request.consumer)
       : undefined;
-    if (consumer !== undefined) this.clientIds.claim(consumer);
+    if (consumer !== undefined) this.#parts.clientIds.claim(consumer);
     else connection.send({ type: 'subscribed', consumer: request.consumer, refusal: null });
     return 'accepted';
   }
 
   #unsubscribe(connection: EdgeConnection, attachedNode: AttachedNode, consumer: ConsumerKey): ProposalAcceptance {
-    this.consumers.unsubscribe(attachedNode, consumer);
-    this.#context.attachments.unsubscribe(attachedNode, consumer);
+    this.#parts.requests.unsubscribe(attachedNode, consumer);
+    this.#context.consumers.unsubscribe(attachedNode, consumer);
     connection.send({ type: 'unsubscribed', consumer });
     return 'accepted';
   }
@@ -219,9 +228,9 @@ export class NodeMessageHandler {
     if (epoch > this.#context.state.applied || this.#context.leaseExpiry.isInFlight(epoch)) return 'later';
     // The attachment also waits while an exclusive queue of one of the node's clients is being deleted, because the
     // node learns only from the applied log which queues its clients have lost.
-    if (this.declared.isDeletingAt(connection.node)) return 'later';
+    if (this.#parts.declared.isDeletingAt(connection.node)) return 'later';
     this.#context.topicDispatcher.removeNode(connection);
-    this.consumers.dropRequests(connection);
+    this.#parts.requests.dropRequests(connection);
     connection.lastAttachedNode?.detach();
     connection.lastAttachedNode = null;
     const sequence = this.#context.state.openSequence(epoch);
@@ -233,23 +242,23 @@ export class NodeMessageHandler {
     this.#context.leaseExpiry.cancel(connection.node);
     this.#context.dispatcher.noteTime(this.#context.now());
     const attachment = this.#context.attachments.attach(sequence, message, (request) =>
-      this.consumers.isReady(request),
+      this.#parts.requests.isReady(request),
     );
     if (attachment === null) return 'later';
     const { attachedNode, leaseExpired } = attachment;
     connection.lastAttachedNode = attachedNode;
     attachedNode.setPressure({ freezesWindows: false, refusesConsumers: false });
     const { applied } = this.#context.state;
-    const { windowBytes } = this.sendLimits;
-    const timeMs = this.#timekeeping.addNode(connection);
+    const { windowBytes } = this.#parts.sendLimits;
+    const timeMs = this.#parts.timekeeping.addNode(connection);
     connection.send({ type: 'attached', applied, number: sequence.number, windowBytes, leaseExpired, timeMs });
-    this.sendLimits.sendTo(connection);
+    this.#parts.sendLimits.sendTo(connection);
     for (const interest of topics) this.#context.topicDispatcher.updateInterest(connection, interest);
     this.#context.topicDispatcher.handleAttached(connection);
     this.#context.distribution.handleAttached(connection);
     this.#context.advisories.handleAttached(connection);
-    this.consumers.resume(connection, attachedNode, message.consumers);
-    this.clientIds.resume(attachedNode, message.consumers);
+    this.#parts.requests.resume(connection, attachedNode, message.consumers);
+    this.#parts.clientIds.resume(attachedNode, message.consumers);
     return 'accepted';
   }
 

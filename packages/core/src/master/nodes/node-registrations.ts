@@ -19,14 +19,14 @@ export function queueOfRegistration(registration: string): string {
 }
 
 /**
- * Keeps the registrations of the nodes in line with their consumers. A registration tells all replicas that a node may hold messages of
- * a queue, and consists of the name of that queue. The registration is set before the first delivery to the node, and removed
- * when the node's last consumer of the queue has left. An exclusive consumer needs a second registration, `exclusiveRegistrationOf` its
- * queue.
+ * Keeps the registrations of the nodes in line with their consumers. A *registration* is a queue's name in a node's
+ * proposal sequence. It tells all replicas that the node's clients may hold messages of that queue, because deliveries
+ * themselves are not in the log. It is set before the first delivery to the node, and removed when the node's last
+ * consumer of the queue has left. An exclusive consumer needs a second one, `exclusiveRegistrationOf` its queue.
  */
 export class NodeRegistrations {
   readonly #ports: MasterPorts;
-  /** By node, the registrations whose state in the log may differ from what the node's consumers need. */
+  /** By node, the registrations to compare. Invariant: for every other one, the log with the changes in flight agrees with `AttachedNode.neededRegistrations`. For example, if a consumer comes and leaves within one turn, its queue is listed here, and the comparison finds nothing to propose. */
   readonly #toCheck = new Map<AttachedNode, Set<string>>();
 
   constructor(ports: MasterPorts) {
@@ -46,7 +46,7 @@ export class NodeRegistrations {
     const registrations = this.#toCheck.get(attachedNode);
     if (registrations === undefined) this.#toCheck.set(attachedNode, new Set([registration]));
     else registrations.add(registration);
-    this.#ports.turns.add(this);
+    this.#ports.scheduler.wake(this);
   }
 
   /** Handles an applied registration of the node. */

@@ -45,25 +45,29 @@ interface RefusedRun {
 const scratchBytesKept = 1024 * 1024;
 
 /**
- * Proposes the numbered commands of nodes once each and in order. Commands that are not permitted are logged as
- * refused.
+ * Proposes the commands of the nodes' clients: SENDs, settlements and transactions. Each node numbers its commands
+ * without gaps, and sends all unapplied ones again to a new master. This class proposes each number once, and in order.
+ * If the limits refuse a command, the log gets a refusal with its number instead.
+ *
+ * Invariant: `AttachedNode.number` is the last number that is applied or in flight. For example, it is 7, and the node
+ * sends 6 to 9. The master skips 6 and 7, and proposes 8 and 9. A message that began with 9 would be invalid.
  */
 export class SequenceProposals {
   readonly #state: MasterContext['state'];
   readonly #proposer: Proposer;
   readonly #dispatcher: Dispatcher;
-  readonly #attachments: MasterContext['attachments'];
+  readonly #consumers: MasterContext['consumers'];
   readonly #limits: CostAdmission;
   readonly #writer: SettlementWriter;
   readonly #reader: SequencedMessageReader;
   readonly #scratch = new ByteWriter(scratchBytesKept);
 
-  constructor({ state, proposer, dispatcher, attachments, limits, writer, names }: MasterContext) {
+  constructor({ state, proposer, dispatcher, consumers, limits, writer, names }: MasterContext) {
     this.#reader = new SequencedMessageReader(names);
     this.#state = state;
     this.#proposer = proposer;
     this.#dispatcher = dispatcher;
-    this.#attachments = attachments;
+    this.#consumers = consumers;
     this.#limits = limits;
     this.#writer = writer;
   }
@@ -149,7 +153,7 @@ export class SequenceProposals {
    */
   #acceptRepeat(attachedNode: AttachedNode, groups: readonly SettlementGroup[]): ProposalAcceptance {
     for (const { consumer, positions } of groups)
-      this.#attachments.release(attachedNode, { type: 'withdraw', consumer, positions });
+      this.#consumers.release(attachedNode, { type: 'withdraw', consumer, positions });
     return 'accepted';
   }
 
@@ -356,7 +360,7 @@ function areNext(
  */
 function isAwaited(attachedNode: AttachedNode, group: SettlementGroup): boolean {
   if (group.outcome !== 'ack' && group.outcome !== 'auto-ack') return true;
-  return (consumerOf(attachedNode, group)?.queue.picker.heads ?? null) !== null;
+  return (consumerOf(attachedNode, group)?.dispatch.picker.heads ?? null) !== null;
 }
 
 /** Null: the consumer is gone or unknown. */

@@ -71,21 +71,21 @@ export class AliasForwarder {
     this.#admin = admin;
     this.#isWantedRemotely = isWantedRemotely;
     this.#records = new MasterRecordReader(context.options.records);
-    const { messages, declarations } = context.state;
     this.#noteAll();
-    declarations.onForwardingTarget = messages.onPossibleAliasFilled = (name) => this.noteChange(name);
-    messages.lateArrivals.onAdded = (name, position) => this.noteChange(name, position);
   }
 
-  /** Messages of the queue, from that position on, may have become ready to move. Other queues are ignored. */
-  noteChange(name: string, from: number = 0): void {
+  handleAliasCandidate(name: string, from: number = 0): void {
     if (this.#isSource(name)) this.#examine(name, from);
   }
 
-  /** The policies have changed, and may select messages that were passed over. */
-  examineAll(): void {
+  handleConsumerLeft(name: string): void {
+    this.handleAliasCandidate(name);
+  }
+
+  /** The new policies may select messages that were passed over. */
+  handlePolicyChange(): void {
     this.#noteAll();
-    this.#context.turns.add(this);
+    this.#context.scheduler.wake(this);
   }
 
   #noteAll(): void {
@@ -94,11 +94,6 @@ export class AliasForwarder {
     this.#reading.clear();
     for (const name of messages.qualified.aliases) this.#due.set(name, 0);
     for (const name of declarations.named.keys()) if (messages.queues.has(name)) this.#due.set(name, 0);
-  }
-
-  close(): void {
-    const { messages, declarations } = this.#context.state;
-    declarations.onForwardingTarget = messages.onPossibleAliasFilled = messages.lateArrivals.onAdded = null;
   }
 
   get hasWork(): boolean {
@@ -119,21 +114,20 @@ export class AliasForwarder {
     return options.policyOf(name).subscribedTopics !== null || options.mayJoin(name, topic);
   }
 
-  /** See `Mastership.recordsRead`. */
-  recordsRead(positions: readonly LogPosition[], records: readonly (Uint8Array | null)[]): void {
+  handleRecords(positions: readonly LogPosition[], records: readonly (Uint8Array | null)[]): void {
     this.#records.read(positions, records);
     for (const [name, from] of this.#reading) this.#examine(name, from);
     this.#reading.clear();
   }
 
   flush(mayDispatch: boolean): void {
-    const { state, timers } = this.#context;
+    const { state, scheduler } = this.#context;
     if (!mayDispatch || state.applied < this.#proposed) return;
     const interrupted = this.#interrupted;
     this.#interrupted = null;
     let examined = 0;
     for (const [name, from] of this.#due) {
-      if (examined++ === queuesPerTurn) return void timers.after(0, () => {});
+      if (examined++ === queuesPerTurn) return scheduler.wakeAfter(this, 0);
       this.#due.delete(name);
       const [queue, alias] = [state.queues.get(name), aliasTargetOf(name)];
       if (!queue?.list.length || !this.#isSource(name)) {
@@ -144,7 +138,7 @@ export class AliasForwarder {
       const forwarding = isFree ? (alias === null ? this.#toNamed(name) : this.#toAlias(alias)) : null;
       if (forwarding !== null) {
         this.#forward(queue, forwarding, from);
-        if (this.#due.size > 0) timers.after(0, () => {});
+        if (this.#due.size > 0) scheduler.wakeAfter(this, 0);
         return;
       }
       this.#retryLater(name, 0);
@@ -266,7 +260,7 @@ export class AliasForwarder {
   #examine(name: string, from: number): void {
     this.#due.set(name, Math.min(from, this.#due.get(name) ?? from, this.#waiting.get(name) ?? from));
     this.#waiting.delete(name);
-    this.#context.turns.add(this);
+    this.#context.scheduler.wake(this);
   }
 
   #retryLater(name: string, from: number): void {

@@ -2,32 +2,35 @@ import type { Steps } from '@lockstep/kernel';
 
 import type { Queue } from '../../state/queues/queue.ts';
 import type { MasterContext } from '../master-context.ts';
-import { costPerRun, QueuePasses } from './queue-passes.ts';
+import { passSliceCost, QueuePasses } from './queue-passes.ts';
 
 /** The cost of a search among some hundred messages. Each removed message costs 1. */
 const searchCost = 4;
+const pauseMs = 1;
 
 /**
  * Removes expired messages from their queues, also from queues without consumers: it drops them or makes them dead
  * letters. It checks whole chunks of a queue's list, and looks at single messages only in the chunks that contain
  * expired ones. Unacknowledged messages stay with their consumers. While no message has an expiry, it does nothing.
  */
-export class Expiry {
-  readonly passes: QueuePasses;
+export class Expiry extends QueuePasses {
   readonly #context: MasterContext;
 
   constructor(context: MasterContext) {
-    const { expiringQueues } = context.state.messages;
+    super(context, pauseMs);
     this.#context = context;
-    this.passes = new QueuePasses(context, {
-      pauseMs: 1,
-      isNeeded: () => expiringQueues.size > 0,
-      *all() {
-        for (const { name } of expiringQueues) yield name;
-      },
-      begin: context.now,
-      examine: (name) => this.#examine(name),
-    });
+  }
+
+  protected isNeeded(): boolean {
+    return this.#context.state.messages.expiringQueues.size > 0;
+  }
+
+  protected *allQueues(): Iterable<string> {
+    for (const { name } of this.#context.state.messages.expiringQueues) yield name;
+  }
+
+  protected beginPass(): number {
+    return this.#context.now();
   }
 
   /**
@@ -43,12 +46,12 @@ export class Expiry {
     if (queue === undefined) return true;
     const { list } = queue;
     const positions: number[] = [];
-    for (let from = 0; positions.length < costPerRun && list.findFrom(from); from = list.position + 1)
+    for (let from = 0; positions.length < passSliceCost && list.findFrom(from); from = list.position + 1)
       positions.push(list.position);
-    return this.#remove(queue, positions, true) && positions.length < costPerRun;
+    return this.#remove(queue, positions, true) && positions.length < passSliceCost;
   }
 
-  *#examine(name: string): Steps<number> {
+  protected *examine(name: string): Steps<number> {
     const queue = this.#context.state.queues.get(name);
     if (queue === undefined || queue.expiring === 0) return Infinity;
     const { list } = queue;

@@ -58,7 +58,7 @@ export class MasterSettlements {
    */
   returnOverdue(consumer: DispatchConsumer): void {
     const ackTimeout = consumer.ackTimeout!;
-    const { queue, picker, consumers } = consumer.queue;
+    const { queue, picker, consumers } = consumer.dispatch;
     const position = consumer.unacknowledged(queue.list)[0]!;
     // Deliveries that were left open at an earlier timeout return together. The client may have dropped them with its
     // buffer, and would otherwise get each of them again only after a timeout of its own.
@@ -67,7 +67,7 @@ export class MasterSettlements {
     // If the client already hangs on a message, the timeout counts against that message, and not against later
     // deliveries.
     const { hangsOn } = ackTimeout;
-    const list = hangsOn?.consumer.queue.queue.list;
+    const list = hangsOn?.consumer.dispatch.queue.list;
     const stillHangs = list?.find(hangsOn!.position) === true && (list.expiresAtMs || Infinity) > this.#ports.now();
     const culprit = stillHangs ? hangsOn! : { consumer, position };
     const holders = [...new Set(ackTimeout.deliveries.values())] as DispatchConsumer[];
@@ -93,16 +93,16 @@ export class MasterSettlements {
    * because it would not learn of the loss.
    */
   #takeBackJob(consumer: DispatchConsumer, job: number): void {
-    const { queue, receiver } = consumer;
-    const { list } = queue.queue;
+    const { dispatch, receiver } = consumer;
+    const { list } = dispatch.queue;
     const groupOf = (position: number): number => (list.find(position) ? keyWithoutFlag(list.group) : 0);
     const revokes = consumer.client === 'worker' && receiver.isAttached;
     const group = revokes ? groupOf(job) : 0;
     const positions = group === 0 ? [job] : consumer.unacknowledged(list).filter((one) => groupOf(one) === group);
     if (!this.#takeBack(consumer, positions, (position) => position === job)) return;
     if (revokes) receiver.revoke?.(consumer.key, this.#ports.proposer.position, positions);
-    if (group !== 0) queue.picker.moveGroup(consumer, group);
-    queue.moveToEndOfLine(consumer);
+    if (group !== 0) dispatch.picker.moveGroup(consumer, group);
+    dispatch.line.moveToEnd(consumer);
   }
 
   /**
@@ -111,25 +111,25 @@ export class MasterSettlements {
    * would never become a dead letter, and nothing would ever leave that window.
    */
   #countAgain(consumer: DispatchConsumer, position: number): void {
-    const { list, name, paused } = consumer.queue.queue;
+    const { list, name, paused } = consumer.dispatch.queue;
     if (!list.find(position)) return;
     const isDue = list.holder === noHolder && list.notBeforeMs <= this.#ports.now();
-    const isOnlyConsumer = !consumer.isGone && consumer.queue.consumers.size === 1;
+    const isOnlyConsumer = !consumer.isGone && consumer.dispatch.consumers.size === 1;
     const waitsForRoom = isDue && isOnlyConsumer && !paused && this.#dispatcher.canDispatch(name);
     if (waitsForRoom || list.holder === consumer.holderId) this.#takeBack(consumer, [position], () => true);
   }
 
   /** Only the message at `counted` counts a delivery. False: nothing was taken back. */
   #takeBackAll(consumer: DispatchConsumer, counted: number): boolean {
-    const { queue, receiver } = consumer;
-    const positions = consumer.unacknowledged(queue.queue.list);
+    const { dispatch, receiver } = consumer;
+    const positions = consumer.unacknowledged(dispatch.queue.list);
     // A node that is detached, or runs an earlier version, gets no `revoked` message. It learns only from a higher
     // delivery count that its client has lost a message, so all messages then count a delivery.
     const revokes = receiver.isAttached && hasFeature(this.#ports.options, 'workers');
     const counts = (position: number): boolean => position === counted || !revokes;
     if (positions.length === 0 || !this.#takeBack(consumer, positions, counts)) return false;
     if (revokes) receiver.revoke?.(consumer.key, this.#ports.proposer.position);
-    queue.stall(consumer);
+    dispatch.stall(consumer);
     consumer.ackTimeout!.stalled.add(consumer);
     return true;
   }
@@ -139,7 +139,7 @@ export class MasterSettlements {
    * then keeps the messages, and their timeout starts again.
    */
   #takeBack(consumer: DispatchConsumer, positions: readonly number[], counts: (position: number) => boolean): boolean {
-    const destination = consumer.queue.queue.name;
+    const destination = consumer.dispatch.queue.name;
     for (const position of positions) this.#dispatcher.startSettlement(consumer, destination, position, true);
     const commands: Uint8Array[] = [];
     for (let from = 0; from < positions.length; from += returnedMax) {
@@ -165,5 +165,5 @@ export class MasterSettlements {
 function wouldGetAllAgain(consumers: readonly DispatchConsumer[]): boolean {
   const holders = consumers.filter(({ isGone, window }) => !isGone && window.messages > 0);
   const messages = holders.reduce((sum, { window }) => sum + window.messages, 0);
-  return messages > 1 && holders.every(({ queue }) => queue.consumers.size === 1);
+  return messages > 1 && holders.every(({ dispatch }) => dispatch.consumers.size === 1);
 }

@@ -26,17 +26,14 @@ export class QueueOverflow {
     this.#context = context;
   }
 
-  /**
-   * The limits have changed. All queues are checked once, because a queue that exceeds its new limit might never get
-   * another message that would cause a check.
-   */
-  checkAll(): void {
+  /** All queues are checked once, because a queue that exceeds its new limit might never get another message. */
+  handlePolicyChange(): void {
     const { state } = this.#context;
     state.messages.grownQueues = new Set(state.queues.values());
   }
 
   /** Trims the queues that have grown. Call it after the dispatcher, so that consumers get what they have room for. */
-  flush(): void {
+  trim(): void {
     const limits = this.#context.options.hasQueueLimits();
     // The first limit has just come into force. Normally only queues that grow are checked, but a queue may exceed the
     // limit without growing again, so all queues are checked once.
@@ -47,7 +44,7 @@ export class QueueOverflow {
     if (grownQueues === null || grownQueues.size === 0) return;
     for (const queue of grownQueues) {
       if (this.#context.advisories.hasSubscribers) this.#advise(queue);
-      if (this.#trim(queue)) grownQueues.delete(queue);
+      if (this.#trimQueue(queue)) grownQueues.delete(queue);
     }
   }
 
@@ -73,7 +70,7 @@ export class QueueOverflow {
   }
 
   /** False: the queue must be checked again. */
-  #trim(queue: Queue): boolean {
+  #trimQueue(queue: Queue): boolean {
     const { list, name } = queue;
     const removed = this.#inFlight.get(queue);
     if (removed !== undefined && list.find(removed)) return false;

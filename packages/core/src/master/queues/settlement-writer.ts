@@ -15,7 +15,7 @@ import { isLastDelivery, lacksDeadLetter } from '../../state/queues/last-deliver
 
 /**
  * A consumer can give an error text when it rejects a message. New dead letters keep this text while less than this
- * part of the heap's bound is in use.
+ * part of the heap's quota is in use.
  */
 const errorsHeapShare = 0.25;
 

@@ -3,6 +3,7 @@ import type { Queue } from '../../state/queues/queue.ts';
 import type { MasterContext } from '../master-context.ts';
 
 const messagesPerTurn = 2500;
+const pauseMs = 1;
 /**
  * A superseded message cannot be removed while a consumer holds it, and is examined again after this time. If it returns
  * to its queue meanwhile, no consumer gets it.
@@ -21,10 +22,11 @@ export class SupersededMessages {
   constructor(context: MasterContext) {
     this.#context = context;
     this.#pass = this.#listAll();
-    context.state.messages.keys.onSuperseded = (queue, position) => {
-      this.#fresh.push([queue, position]);
-      context.turns.add(this);
-    };
+  }
+
+  handleSuperseded(queue: Queue, position: number): void {
+    this.#fresh.push([queue, position]);
+    this.#context.scheduler.wake(this);
   }
 
   get hasWork(): boolean {
@@ -33,15 +35,11 @@ export class SupersededMessages {
 
   flush(): void {
     if (!this.hasWork) return;
-    const { settlements, proposer, timers, state } = this.#context;
+    const { settlements, proposer, scheduler, state } = this.#context;
     for (const [{ name }, positions] of this.#takeBatch())
       if (settlements.propose(name, positions, 'outdated')) proposer.supersededThrough = proposer.position;
-    if (this.hasWork) timers.after(1, () => {});
+    if (this.hasWork) scheduler.wakeAfter(this, pauseMs);
     else if (state.messages.keys.supersededQueues.size > 0) this.#retryLater();
-  }
-
-  close(): void {
-    this.#context.state.messages.keys.onSuperseded = null;
   }
 
   #takeBatch(): ReadonlyMap<Queue, readonly number[]> {
@@ -71,7 +69,7 @@ export class SupersededMessages {
     this.#context.timers.after(retryMs, () => {
       this.#isRetrySet = false;
       this.#pass ??= this.#listAll();
-      this.#context.turns.add(this);
+      this.#context.scheduler.wake(this);
     });
   }
 }

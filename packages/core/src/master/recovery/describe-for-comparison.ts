@@ -96,12 +96,11 @@ export function answerComparison(context: MasterContext, query: ComparisonQuery)
   };
 }
 
-/** `attachments` and `dispatcher` are absent when the data of a stopped node is described, which has no consumers. */
-type QueueContext = Pick<MasterContext, 'state' | 'options'> &
-  Partial<Pick<MasterContext, 'attachments' | 'dispatcher'>>;
+/** `consumers` and `dispatcher` are absent when the data of a stopped node is described, which has no consumers. */
+type QueueContext = Pick<MasterContext, 'state' | 'options'> & Partial<Pick<MasterContext, 'consumers' | 'dispatcher'>>;
 
 export function describeQueue(context: QueueContext, name: string, shared: number): QueueFacts {
-  const { state, options, attachments, dispatcher } = context;
+  const { state, options, consumers, dispatcher } = context;
   const queue = state.queues.get(name);
   const bound = state.declarations.bindingOf(name);
   const owner = state.declarations.ownersOf(name)[0]?.login ?? null;
@@ -136,7 +135,7 @@ export function describeQueue(context: QueueContext, name: string, shared: numbe
             usedMs: bound.usedMs,
           },
     isStream,
-    isUsed: length > 0 || attachments?.isUsed(name) === true,
+    isUsed: length > 0 || consumers?.isUsed(name) === true,
     isHostRemoved: (state.hostRemovals.get(hostOf(name)) ?? 0) > shared,
     retains: retainsMessages(policy),
     keepsOnlyLast: retained === 1,

@@ -59,7 +59,7 @@ export interface ImportTarget {
 }
 
 export function importTargetOf(context: MasterContext): ImportTarget {
-  const { state, options, starts, proposer, changes, attachments, router } = context;
+  const { state, options, starts, proposer, changes, consumers, router } = context;
   return {
     state,
     level: () => options.featureLevel(),
@@ -69,8 +69,7 @@ export function importTargetOf(context: MasterContext): ImportTarget {
     declare: (declaration) => changes.declare(declaration),
     isInFlight: (key) => changes.isInFlight(key),
     isQueueInUse: (queue) =>
-      ((state.queues.get(queue)?.list.length ?? 0) > 0 || attachments.isUsed(queue)) &&
-      !isStreamByPolicy(options, queue),
+      ((state.queues.get(queue)?.list.length ?? 0) > 0 || consumers.isUsed(queue)) && !isStreamByPolicy(options, queue),
     route: (message) => {
       const { queue: topic } = message;
       if (router.isRouteUncertain(topic)) return null;

@@ -10,6 +10,7 @@ import { isTimeZone } from '../../schedule/time-zone.ts';
 import { repeatForever, firstRun, followsClock } from '../../schedule/turns.ts';
 import { MasterRecordReader } from '../messages/master-record-reader.ts';
 import type { MasterContext } from '../master-context.ts';
+import type { TaskSteps, Wait } from '../scheduler.ts';
 
 /** The broker's time was `fromMs` and was set to `fromMs + byMs`. */
 export interface TimeChange {
@@ -41,8 +42,8 @@ export interface HeldMessage {
   readonly notBeforeMs: number;
 }
 
-/** `on`: the correction can continue at once. `later`: it can't continue at present. `soon`: it waits for a commit. */
-export type CorrectionSteps = Generator<'on' | 'soon' | 'later', void, undefined>;
+/** The log does not accept commands, a record is being read, or a node has yet to report its clients' messages. */
+export const retryLater: Wait = { waitMs: 200 };
 
 /** Limits of one read of records: the number of schedules, and their size. */
 const schedulesPerRead = 256;
@@ -64,8 +65,7 @@ export class ScheduleCorrection {
     this.#records = new MasterRecordReader(context.options.records);
   }
 
-  /** See `Mastership.recordsRead`. */
-  recordsRead(positions: readonly LogPosition[], records: readonly (Uint8Array | null)[]): void {
+  handleRecords(positions: readonly LogPosition[], records: readonly (Uint8Array | null)[]): void {
     this.#records.read(positions, records);
   }
 
@@ -73,14 +73,14 @@ export class ScheduleCorrection {
    * Corrects the schedules of the queue. A schedule whose run is in progress cannot be corrected yet, and is added to
    * `held`.
    */
-  *steps(queue: string, step: TimeStep, held: HeldMessage[]): CorrectionSteps {
+  *steps(queue: string, step: TimeStep, held: HeldMessage[]): TaskSteps {
     for (let from = step.first; ;) {
       const schedulePositions = this.#find(queue, from, step);
       if (schedulePositions.length === 0) return;
       this.#records.request(schedulePositions);
       for (const schedulePosition of schedulePositions) {
-        while (!this.correct(queue, schedulePosition, step, held)) yield 'later';
-        yield 'on';
+        while (!this.correct(queue, schedulePosition, step, held)) yield retryLater;
+        yield 1;
       }
       from = schedulePositions.at(-1)! + 1;
     }

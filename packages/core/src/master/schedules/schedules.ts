@@ -67,7 +67,7 @@ export class Schedules implements ConsumerNode {
 
   deliver(_consumer: number, position: number): void {
     this.#due.push(position);
-    this.#context.turns.add(this);
+    this.#context.scheduler.wake(this);
   }
 
   /** A host's first schedule creates its queue of schedules, which `ReplicatedState.onRareChange` reports. */
@@ -95,7 +95,7 @@ export class Schedules implements ConsumerNode {
       const limits = { prefetchMessages: runningSchedulesMax, prefetchBytes: runningBytesMax };
       const request = { consumer: this.#consumers.size, destination, ...limits };
       const consumer = dispatcher.subscribe(this, { ...request, window: 0, attributes: null, binding: null });
-      consumer.queue.startDeliveries(consumer);
+      consumer.dispatch.line.start(consumer);
       this.#consumers.set(destination, consumer);
     }
   }
@@ -106,11 +106,10 @@ export class Schedules implements ConsumerNode {
     const due = this.#due;
     this.#due = due.filter((position) => !this.#runSchedule(position as LogPosition, false));
     this.#retryLater(retryMs);
-    if (this.#due.some((position) => !this.#requested.has(position))) this.#context.timers.after(retryMs, () => {});
+    if (this.#due.some((position) => !this.#requested.has(position))) this.#context.scheduler.wakeAfter(this, retryMs);
   }
 
-  /** See `Mastership.recordsRead`. */
-  recordsRead(positions: readonly LogPosition[], records: readonly (Uint8Array | null)[]): void {
+  handleRecords(positions: readonly LogPosition[], records: readonly (Uint8Array | null)[]): void {
     for (const [i, position] of positions.entries()) {
       if (this.#requested.delete(position)) this.#cache.add([[position, records[i]!]]);
     }
@@ -128,7 +127,7 @@ export class Schedules implements ConsumerNode {
 
   #requestRetry(): void {
     this.#isRetryDue = true;
-    this.#context.turns.add(this);
+    this.#context.scheduler.wake(this);
   }
 
   #retry(): void {

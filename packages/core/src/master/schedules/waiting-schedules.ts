@@ -76,7 +76,7 @@ export class WaitingSchedules {
     for (const [name, line] of this.#lines) {
       for (let left = line.size; left > 0; left--) {
         const schedule = line.shift()!;
-        if (schedule.consumer.queue.queue.list.find(schedule.position)) line.push(schedule);
+        if (schedule.consumer.dispatch.queue.list.find(schedule.position)) line.push(schedule);
         else this.#count(schedule, -1);
       }
       if (line.size === 0) this.#lines.delete(name);
@@ -87,6 +87,6 @@ export class WaitingSchedules {
   #count({ size, consumer }: WaitingSchedule, sign: 1 | -1): void {
     this.#size += sign;
     consumer.window.widen(sign, sign * size);
-    consumer.queue.startDeliveries(consumer);
+    consumer.dispatch.line.start(consumer);
   }
 }

@@ -43,10 +43,9 @@ export class StreamDeclarations {
     this.#changes = changes;
   }
 
-  /** The policies have changed. */
-  invalidate(): void {
+  handlePolicyChange(): void {
     this.#mayDifferFromPolicies = true;
-    this.#ports.turns.add(this);
+    this.#ports.scheduler.wake(this);
   }
 
   /** No event reports a new feature level, so this stays true, and each turn checks, until the rules can be logged. */
@@ -64,14 +63,14 @@ export class StreamDeclarations {
    * get, because it is not stored or is too large. `isRetained`: the topic's own stream has got the message.
    */
   noteMissed(topic: string, isRetained: boolean): void {
-    const { state, options, turns } = this.#ports;
+    const { state, options, scheduler } = this.#ports;
     const { streams } = state.messages;
     if (!isNamedTopic(topic) || !hasFeature(options, 'streamRecords')) return;
     const sources = streams.declared.size === 0 ? [] : [...state.declarations.matching(topic)];
     const places = sources.map(({ queue }) => queue).filter((queue) => streams.isDeclared(queue));
     if (!isRetained && retainsMessages(options.policyOf(topic))) places.push(topic);
     for (const place of places) this.#missed.add(this.#missed.size < missedMax || this.logMissed() ? place : anyStream);
-    if (places.length > 0) turns.add(this);
+    if (places.length > 0) scheduler.wake(this);
   }
 
   /**

@@ -56,28 +56,23 @@ export class StreamTrimmer {
   constructor(context: MasterContext) {
     this.#context = context;
     this.#jobStates = new JobStateStreams(context);
-    context.state.messages.streams.onActivity = (queue, isAdded) => {
-      if (isAdded) this.#added++;
-      this.#examineSoon(queue);
-    };
-    this.examineAll();
+    this.#unexamined = this.#allNames();
   }
 
-  close(): void {
-    const { messages } = this.#context.state;
-    messages.streams.onActivity = messages.onQueueFilled = null;
+  handleStreamActivity(queue: string, isAdded: boolean): void {
+    if (isAdded) this.#added++;
+    this.#examineSoon(queue);
   }
 
-  /** The policies have changed. */
-  examineAll(): void {
-    const { state, options, turns } = this.#context;
-    const examineFirst = ({ name }: Queue): void => {
-      if (isStreamByPolicy(options, name)) this.#examineSoon(name);
-    };
-    state.messages.onQueueFilled = options.hasStreamPolicies() ? examineFirst : null;
+  handleQueueFilled({ name }: Queue): void {
+    if (isStreamByPolicy(this.#context.options, name)) this.#examineSoon(name);
+  }
+
+  /** Has all streams examined again. */
+  handlePolicyChange(): void {
     this.#unexamined = this.#allNames();
     this.#displaced.clear();
-    turns.add(this);
+    this.#context.scheduler.wake(this);
   }
 
   get hasWork(): boolean {
@@ -94,17 +89,17 @@ export class StreamTrimmer {
   }
 
   #tick(): void {
-    const { now, turns } = this.#context;
+    const { now, scheduler } = this.#context;
     // The due times are of no use after the broker's time was set back.
-    if (now() < this.#tickedMs - tickMs) this.examineAll();
+    if (now() < this.#tickedMs - tickMs) this.handlePolicyChange();
     this.#tickedMs = now();
     this.#isTimerSet = false;
     this.#areJobStatesDue = !this.#jobStates.isEmpty;
-    turns.add(this);
+    scheduler.wake(this);
   }
 
   #examineSoon(queue: string): void {
-    if (this.#due.size === 0) this.#context.turns.add(this);
+    if (this.#due.size === 0) this.#context.scheduler.wake(this);
     this.#due.add(queue);
   }
 
@@ -115,7 +110,7 @@ export class StreamTrimmer {
   }
 
   #trimDue(): void {
-    const { state, names, proposer, settlements, streams, timers } = this.#context;
+    const { state, names, proposer, settlements, streams, scheduler } = this.#context;
     const commands: Uint8Array[] = [];
     const before = proposer.position;
     // Producers can add any number of messages while one proposal is in flight. The limit grows by that number, so that
@@ -147,9 +142,8 @@ export class StreamTrimmer {
     const waitMs = cost < removedAtOnceMax ? settlementWaitMs : 0;
     if (commands.length > 0) proposer.propose(commands, waitMs);
     if (proposer.position > before) this.#through = proposer.position;
-    // Nothing was proposed, so no commit will cause the next turn. If streams remain to be examined, an empty timer
-    // causes it.
-    else if (this.hasWork) timers.after(this.#due.size > 0 ? tickMs / 10 : pauseMs, () => {});
+    // Nothing was proposed, so no commit will cause the next turn.
+    else if (this.hasWork) scheduler.wakeAfter(this, this.#due.size > 0 ? tickMs / 10 : pauseMs);
   }
 
   #findDisplacedStates(): void {

@@ -3,23 +3,15 @@ import { ByteWriter } from '../../model/commands/byte-writer.ts';
 import { writeDelays, writeSettleHead } from '../../model/commands/encoder.ts';
 import { priorityMax } from '../../model/attributes.ts';
 import type { Queue } from '../../state/queues/queue.ts';
-import { waitsByOldTime } from '../schedules/schedule-correction.ts';
-import type {
-  ScheduleCorrection,
-  CorrectionSteps,
-  HeldMessage,
-  TimeChange,
-  TimeStep,
-} from '../schedules/schedule-correction.ts';
+import { retryLater, waitsByOldTime } from '../schedules/schedule-correction.ts';
+import type { ScheduleCorrection, HeldMessage, TimeChange, TimeStep } from '../schedules/schedule-correction.ts';
 import type { MasterContext } from '../master-context.ts';
+import type { Pace, TaskSteps, Wait } from '../scheduler.ts';
 
-/** Steps between two pauses, which let other work run, and messages examined in one step. */
-const stepsPerRun = 32;
+/** A step costs 1. It corrects one schedule, or examines up to `messagesPerStep` messages. */
+const pace: Pace = { costPerSlice: 32, pauseMs: 1 };
 const messagesPerStep = 256;
-const pauseMs = 1;
-/** Retry delay when the log does not accept commands, or a node has yet to report its clients' messages. */
-const retryMs = 200;
-const commitMs = 5;
+const awaitCommit: Wait = { waitMs: 5 };
 /** For this long after the time was set back, other nodes may use the old time for new messages. */
 const clockUpdateMs = 1000;
 
@@ -46,61 +38,51 @@ export class TimeCorrection {
 
   start(fromMs: number, byMs: number): void {
     this.#isRunning = true;
-    this.#run(this.#steps({ fromMs, byMs, created: new Set() }));
+    this.#context.scheduler.run(this.#steps({ fromMs, byMs, created: new Set() }), pace);
   }
 
-  #run(steps: CorrectionSteps): void {
-    for (let i = 0; i < stepsPerRun; i++) {
-      const { done, value } = steps.next();
-      if (done === true) return;
-      if (value !== 'on')
-        return void this.#context.timers.after(value === 'soon' ? commitMs : retryMs, () => this.#run(steps));
-    }
-    this.#context.timers.after(pauseMs, () => this.#run(steps));
-  }
-
-  *#steps(change: TimeChange): CorrectionSteps {
+  *#steps(change: TimeChange): TaskSteps {
     const through = this.#context.proposer.position;
     let held: HeldMessage[] = [];
     if (change.byMs < 0) yield* this.#stepsBack(change, through, held);
     else yield* this.#stepsOfAll({ ...change, first: 0, through, oldAfterMs: change.fromMs }, held);
     this.#isRunning = false;
     while (held.length > 0) {
-      yield 'later';
+      yield retryLater;
       const stillHeld: HeldMessage[] = [];
       for (const [i, message] of held.entries()) {
         if (!this.#correctReleased(message, change, stillHeld)) stillHeld.push(message);
-        if (i % messagesPerStep === 0) yield 'on';
+        if (i % messagesPerStep === 0) yield 1;
       }
       held = stillHeld;
     }
   }
 
   /** `setAt`: the end of the log when the time was set back. */
-  *#stepsBack(change: TimeChange, setAt: number, held: HeldMessage[]): CorrectionSteps {
+  *#stepsBack(change: TimeChange, setAt: number, held: HeldMessage[]): TaskSteps {
     const { state, timers, proposer } = this.#context;
     const { fromMs, byMs } = change;
     const late = { through: 0 };
     timers.after(clockUpdateMs, () => void (late.through = Math.max(proposer.position, setAt + 1)));
     // The new time enters the log first. Otherwise, if all nodes restarted now, the next master would find the time set
     // back again, and would correct the same messages a second time.
-    while (state.mastershipStart.position <= setAt) yield 'soon';
+    while (state.mastershipStart.position <= setAt) yield awaitCommit;
     // After the time was set back, even a message that was already due would wait again, so such a message is corrected
     // too.
     yield* this.#stepsOfAll({ ...change, first: 0, through: setAt, oldAfterMs: fromMs + byMs }, held);
-    while (late.through === 0 || state.applied < late.through) yield 'later';
+    while (late.through === 0 || state.applied < late.through) yield retryLater;
     yield* this.#stepsOfAll({ ...change, first: setAt + 1, through: late.through, oldAfterMs: fromMs }, held);
   }
 
-  *#stepsOfAll(step: TimeStep, held: HeldMessage[]): CorrectionSteps {
+  *#stepsOfAll(step: TimeStep, held: HeldMessage[]): TaskSteps {
     const { state, dispatcher } = this.#context;
     for (const queue of [...state.queues.values()]) {
-      while (!dispatcher.canDispatch(queue.name)) yield 'later';
+      while (!dispatcher.canDispatch(queue.name)) yield retryLater;
       if (isScheduleQueue(queue.name)) yield* this.#scheduleCorrection.steps(queue.name, step, held);
       else
         for (let priority = priorityMax; priority >= 0; priority--)
           if (queue.list.has(priority)) yield* this.#stepsOf(queue, priority, step, held);
-      yield 'on';
+      yield 1;
     }
   }
 
@@ -118,7 +100,7 @@ export class TimeCorrection {
     return list.holder === 0 && this.#delay(queue, new Map([[notBeforeMs + change.byMs, [position]]]));
   }
 
-  *#stepsOf({ name, list }: Queue, priority: number, step: TimeStep, held: HeldMessage[]): CorrectionSteps {
+  *#stepsOf({ name, list }: Queue, priority: number, step: TimeStep, held: HeldMessage[]): TaskSteps {
     for (let next = step.first; next !== Infinity;) {
       const waiting = new Map<number, number[]>();
       const from = next;
@@ -140,8 +122,8 @@ export class TimeCorrection {
         if (others === undefined) waiting.set(untilMs, [position]);
         else others.push(position);
       }
-      while (!this.#delay(name, waiting)) yield 'later';
-      yield 'on';
+      while (!this.#delay(name, waiting)) yield retryLater;
+      yield 1;
     }
   }
 

@@ -1,26 +1,19 @@
-import type { LogPosition } from '@lockstep/kernel';
 import type { MastershipGap } from '../../time/broker-time.ts';
 import type { Cancel } from '../../time/timers.ts';
-import { Expiry } from '../queues/expiry.ts';
-import { ScheduleCorrection } from '../schedules/schedule-correction.ts';
-import { AgedIds } from '../messages/aged-ids.ts';
-import { Schedules } from '../schedules/schedules.ts';
+import type { ScheduleCorrection } from '../schedules/schedule-correction.ts';
 import type { EdgeConnection } from '../nodes/edge-connection.ts';
 import { TimeCorrection } from './time-correction.ts';
 import { TimeBroadcast } from './time-broadcast.ts';
 import type { MasterContext } from '../master-context.ts';
 
 /**
- * Runs the time-dependent work of a mastership: expiry, schedules and the end of duplicate ids. It also corrects times
- * after the broker's time was set.
+ * Keeps the master's view of the broker's time, which is not the wall clock of any node (ADR 0014). It sends that time
+ * to the other nodes, and deals with the two events that break its flow: an outage of the whole broker, and an
+ * operator who sets the time. Neither may count as idle time, age a duplicate id, or change the delay of a message.
  */
 export class Timekeeping {
-  readonly expiry: Expiry;
-  readonly schedules: Schedules;
   readonly #broadcast: TimeBroadcast;
-  readonly #scheduleCorrection: ScheduleCorrection;
   readonly #correction: TimeCorrection;
-  readonly #agedIds: AgedIds;
   readonly #context: MasterContext;
   /** Total of all changes by which the time was set, milliseconds. */
   #offsetMs = 0;
@@ -31,15 +24,10 @@ export class Timekeeping {
   #cancelWindowEnd: Cancel | null = null;
 
   /** `gap`: the time between the previous mastership and this one. */
-  constructor(context: MasterContext, { wentBackMs, outageMs }: MastershipGap) {
+  constructor(context: MasterContext, scheduleCorrection: ScheduleCorrection, { wentBackMs, outageMs }: MastershipGap) {
     this.#context = context;
-    this.expiry = new Expiry(context);
-    this.schedules = new Schedules(context);
     this.#broadcast = new TimeBroadcast(context);
-    this.#scheduleCorrection = new ScheduleCorrection(context);
-    this.#correction = new TimeCorrection(context, this.#scheduleCorrection);
-    this.#agedIds = new AgedIds(context, () => !this.isAdjusting);
-    this.#agedIds.setTimer();
+    this.#correction = new TimeCorrection(context, scheduleCorrection);
     this.#inheritDuplicateWindow(outageMs);
     if (wentBackMs + outageMs > 0) this.#handleGap(wentBackMs + outageMs);
     if (wentBackMs > 0) this.#correction.start(this.#context.now() + wentBackMs, -wentBackMs);
@@ -70,7 +58,7 @@ export class Timekeeping {
     const byMs = this.#context.now() - fromMs;
     this.#offsetMs += byMs;
     this.#mustLogStart = true;
-    this.#context.turns.add(this);
+    this.#context.scheduler.wake(this);
     this.#handleGap(Math.abs(byMs));
     this.#broadcast.broadcast();
     this.#correction.start(fromMs, byMs);
@@ -112,22 +100,15 @@ export class Timekeeping {
     this.#cancelWindowEnd = this.#context.timers.after(this.#context.options.duplicateAgeMs, () => {
       this.#context.starts.extraAgeMs = 0;
       this.#mustLogStart = true;
-      this.#context.turns.add(this);
+      this.#context.scheduler.wake(this);
     });
   }
 
   get hasWork(): boolean {
-    return this.#mustLogStart || this.#agedIds.needsTimer;
+    return this.#mustLogStart;
   }
 
   flush(): void {
-    this.#agedIds.setTimer();
     if (this.#mustLogStart) this.#mustLogStart = this.#context.starts.propose(this.#context.now()) === null;
-  }
-
-  /** See `Mastership.recordsRead`. */
-  recordsRead(positions: readonly LogPosition[], records: readonly (Uint8Array | null)[]): void {
-    this.schedules.recordsRead(positions, records);
-    this.#scheduleCorrection.recordsRead(positions, records);
   }
 }

@@ -35,17 +35,11 @@ export class TopicCollectors {
   constructor(ports: MasterPorts, changes: DeclarationChanges) {
     this.#ports = ports;
     this.#changes = changes;
-    ports.state.messages.onVirtualQueueFilled = (queue) => this.#noteFilled(queue);
   }
 
-  close(): void {
-    this.#ports.state.messages.onVirtualQueueFilled = null;
-  }
-
-  /** The policies have changed. */
-  invalidate(): void {
+  handlePolicyChange(): void {
     this.#mayDifferFromPolicies = true;
-    this.#ports.turns.add(this);
+    this.#ports.scheduler.wake(this);
   }
 
   get hasWork(): boolean {
@@ -58,18 +52,18 @@ export class TopicCollectors {
 
   /** Continues the changes. False: the log still lacks some of the changes, and topic messages must wait. */
   update(): boolean {
-    if (this.#waitsForLevel && hasFeature(this.#ports.options, this.#needed)) this.invalidate();
+    if (this.#waitsForLevel && hasFeature(this.#ports.options, this.#needed)) this.handlePolicyChange();
     return (
       (!this.#mayDifferFromPolicies || this.#updateCollectors()) &&
       (this.#unbound.size === 0 || this.#bindVirtualQueues())
     );
   }
 
-  #noteFilled({ name }: Queue): void {
-    const { state, options, turns } = this.#ports;
+  handleVirtualQueueFilled({ name }: Queue): void {
+    const { state, options, scheduler } = this.#ports;
     if (state.declarations.keeps(name) || !options.policyOf(name).collectVirtualTopic) return;
     this.#unbound.add(name);
-    turns.add(this);
+    scheduler.wake(this);
   }
 
   /** Gives each queue in `#unbound` the binding that its first consumer would request. */
@@ -114,7 +108,7 @@ export class TopicCollectors {
     const hasLevel = hasFeature(this.#ports.options, this.#needed);
     this.#waitsForLevel = !hasLevel && wanted.size > 0;
     if (!hasLevel) {
-      if (this.#waitsForLevel) this.#ports.timers.after(levelCheckMs, () => this.invalidate());
+      if (this.#waitsForLevel) this.#ports.timers.after(levelCheckMs, () => this.handlePolicyChange());
       this.#mayDifferFromPolicies = false;
       return true;
     }
@@ -139,7 +133,7 @@ export class TopicCollectors {
     this.#mayDifferFromPolicies = changes.length > 0;
     if (this.#mayDifferFromPolicies) return false;
     for (const queue of this.#ports.state.queues.values())
-      if (queue.isOfVirtualTopic && queue.list.length > 0) this.#noteFilled(queue);
+      if (queue.isOfVirtualTopic && queue.list.length > 0) this.handleVirtualQueueFilled(queue);
     return true;
   }
 }

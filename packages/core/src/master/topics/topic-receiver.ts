@@ -43,7 +43,7 @@ export class TopicReceiver {
 
   constructor(context: MasterContext) {
     this.#context = context;
-    context.distribution.onWork = () => context.turns.add(this);
+    context.distribution.onWork = () => context.scheduler.wake(this);
   }
 
   /** Accepts a message; one that was accepted before is ignored. `later`: the log does not accept commands at present. */
@@ -65,7 +65,7 @@ export class TopicReceiver {
    * before the first message that is not simply stored, and returns how many it has accepted.
    */
   storeTogether(attachedNode: AttachedNode, messages: readonly NodeMessage[], from: number): number {
-    const { limits, distribution, turns } = this.#context;
+    const { limits, distribution, scheduler } = this.#context;
     const { publisher } = attachedNode;
     const mustWait = publisher.decidedCount < publisher.waiting.size || publisher.hasUnconfirmedRefusal;
     if (mustWait || !distribution.isConfirmed) return 0;
@@ -82,7 +82,7 @@ export class TopicReceiver {
     }
     publisher.decidedCount = publisher.waiting.size;
     this.#waiting.add(attachedNode);
-    turns.add(this);
+    scheduler.wake(this);
     return batch.messages.length;
   }
 
@@ -171,7 +171,7 @@ export class TopicReceiver {
     if (message === null && publisher.waiting.size === 0) return publisher.noteCompleted(number);
     publisher.waiting.push({ number, message, completeWith: Infinity, refusal: null, unstored: null });
     this.#waiting.add(attachedNode);
-    this.#context.turns.add(this);
+    this.#context.scheduler.wake(this);
     this.#decideWaiting(attachedNode);
     if (message === null || publisher.decidedCount === publisher.waiting.size) return;
     message.keep();

@@ -55,7 +55,7 @@ export const commandType = {
   hostRemoved: 96,
   /** Like `importEnd`, but the messages stay at this broker. It can end a reconciliation. Needs feature level 6. */
   localImportEnd: 100,
-  /** Moves the dispatch ranges of queues. The first such entry enables the bounds. Needs feature level 9. */
+  /** Moves the dispatch ranges of queues. The first such entry enables the ranges. Needs feature level 9. */
   rangeStarts: 140,
   /** A time, and for each virtual host a number of its ids: see `DuplicateIds.forgetAged`. Needs feature level 9. */
   forgetIds: 160,

@@ -118,7 +118,7 @@ export class SequenceCommands {
 
   /**
    * Called when an entry enables the dispatch ranges, or names no queue. A node may then hold any message of a queue
-   * for which it has a registration, so the bounds of these queues start behind all their messages.
+   * for which it has a registration, so the ranges of these queues start behind all their messages.
    */
   #coverAllMessages(position: number): void {
     for (const { registrations } of this.#sequences.byNode.values()) {

@@ -5,7 +5,7 @@ import type { Queue } from './queue.ts';
  * `rangeStart`, and those before that start. Part of the replicated state.
  */
 export class DispatchRange {
-  /** 0 until an entry has enabled the bounds. Until then, masters deliver any message. */
+  /** 0 until an entry has enabled the ranges. Until then, masters deliver any message. */
   messages = 0;
 
   get isEnabled(): boolean {
@@ -18,11 +18,11 @@ export class DispatchRange {
   }
 
   /**
-   * Call it before a message enters the queue with an older position. If the message comes before the bound, it could
-   * push a delivered one beyond the bound, so the count starts behind it.
+   * Call it before a message enters the queue with an older position. If the message lies within the range, it could
+   * push a delivered one out of the range, so the count starts behind it.
    *
-   * For example, a queue has the positions 10,001 to 20,000, so its bound is 14,097. An operator moves a message with the
-   * position 500 into it. Counted from 0, the bound would fall to 14,096. Counted from 501, it stays.
+   * For example, a queue has the positions 10,001 to 20,000, so its range ends at 14,097. An operator moves a message with the
+   * position 500 into it. Counted from 0, that end would fall to 14,096. Counted from 501, it stays.
    */
   keepBeforeInsertion(queue: Queue, position: number): void {
     const { list } = queue;

@@ -51,7 +51,7 @@ t.test('a change of the policy applies at once', async (t) => {
   const bench = new Bench({ policyOf: () => ({ ...defaultPolicy, ...policy }) });
   const change = (next: Partial<DestinationPolicy>): Effect[] => {
     policy = next;
-    bench.broker.master!.updateCollectors();
+    bench.broker.master!.handlePolicyChange();
     return bench.rest();
   };
   t.equal(bodiesOf(bench.do(subscribe('x', 1, queue), ...sends('abcde'))), 'a');

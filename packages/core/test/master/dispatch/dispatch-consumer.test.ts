@@ -38,7 +38,7 @@ function startDispatcher(positions: readonly number[] = []) {
     deliver: (_consumer: number, position: number): unknown => delivered.push(position),
   };
   const consumer = dispatcher.subscribe(receiver, request);
-  consumer.queue.startDeliveries(consumer);
+  consumer.dispatch.line.start(consumer);
   return { state, dispatcher, consumer, delivered };
 }
 

@@ -68,7 +68,7 @@ t.test('a change of the policy applies to the messages that wait', async (t) => 
   const bench = new Bench({ policyOf: () => ({ ...defaultPolicy, strictGroupOrder }) });
   const change = (): Effect[] => {
     strictGroupOrder = !strictGroupOrder;
-    bench.broker.master!.updateCollectors();
+    bench.broker.master!.handlePolicyChange();
     return bench.rest();
   };
   const [a1, a2] = tags(bench.do(subscribe('x', 1, queue), ...sends('a1', 'a2')));

@@ -23,7 +23,7 @@ t.test('the groups of all queues together level off, and a queue with few groups
     const window = { prefetchMessages: 1, prefetchBytes: 1000, window: 0 };
     const request = { consumer: key, destination, ...window, attributes: null, binding: null };
     const consumer = dispatcher.subscribe(receiver, request);
-    consumer.queue.startDeliveries(consumer);
+    consumer.dispatch.line.start(consumer);
     const queue = state.messages.queue(destination);
     const add = (n: number): void => state.messages.add(queue, 4, ++position, 1, 0, { ...noTraits, group: 2 * n });
     for (let n = 1; n <= groups; n++) {
