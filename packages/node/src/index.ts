@@ -109,5 +109,5 @@ export type { TrafficCounts, TrafficTimes } from './watch/traffic.ts';
 export type { TopicDropView } from './watch/topic-drops.ts';
 export type { HostView } from './limits/host-limits.ts';
 export { reasonAlarms } from './alarms/reason-alarms.ts';
-export { hostOfAlarm, withoutLargestQueues } from './alarms/types.ts';
+export { hostOfAlarm, withoutLargestQueues } from './alarms/alarm-visibility.ts';
 export { faultAlarmMs } from './alarms/alarm-policy.ts';

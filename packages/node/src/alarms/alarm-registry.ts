@@ -3,7 +3,7 @@ import type { AdvisoryEvent } from '@lockstep/core';
 import type { Clock, Logger, NodeId } from '@lockstep/kernel';
 
 import type { Alarm, AlarmChange, AlarmCondition } from './types.ts';
-import { formatLargestQueues, hostOfAlarm } from './types.ts';
+import { formatLargestQueues, hostOfAlarm } from './alarm-visibility.ts';
 
 interface ActiveCondition {
   finding: AlarmCondition;

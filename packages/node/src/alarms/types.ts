@@ -1,9 +1,12 @@
-import { defaultHost, hasPrefix, hostOf, plainName, withoutTemporarySecrets } from '@lockstep/kernel';
+// The data of alarms. An alarm tells an operator about a problem that lasts, and passes through these forms:
+//
+//   AlarmCheck       looks for one kind of problem. All checks run periodically.
+//   AlarmCondition   is a problem that a check finds now.
+//   Alarm            is a condition that has lasted for its `afterMs`, until it is no longer found (`AlarmRegistry`).
+//   AlarmChange      announces the start or the end of an alarm.
 import type { NodeId } from '@lockstep/kernel';
 
-import { formatByteCount, formatList, formatQuantity } from '../explain/wording.ts';
-
-/** Codes are stable. Programs must accept unknown ones. */
+/** The kind of a problem. Codes are stable, and programs must accept unknown ones. The manual explains each of them. */
 export type AlarmCode =
   | 'no-majority'
   | 'removed'
@@ -65,34 +68,39 @@ export type AlarmCode =
   | 'users-missing'
   | 'users-differ';
 
-/** A queue by its canonical name. */
+/** What a queue holds. */
 export interface QueueSize {
+  /** Canonical, such as `/queue@shop/orders`. */
   readonly name: string;
   readonly messages: number;
   readonly bytes: number;
 }
 
-/** A problem found by one check. */
+/**
+ * A problem that a check finds now. `code` and `about` identify it from one run of the check to the next, while its texts
+ * may change. For example, `queue-full` about `/queue/a` and `queue-full` about `/queue/b` are two alarms.
+ */
 export interface AlarmCondition {
   readonly code: AlarmCode;
   /** `critical` means that clients are refused or must wait, or that messages are at risk. */
   readonly severity: 'warning' | 'critical';
   /** The member, queue, link or virtual host concerned; null: the node itself. */
   readonly about: string | null;
-  /** The problem and the remedy, for operators. */
+  /** The problem, as a sentence for operators. */
   readonly reason: string;
+  /** What an operator can do about it. */
   readonly remedy: string;
   /** The id of the client connection that causes it. */
   readonly connection?: string;
   /** The largest queues of all virtual hosts, for an alarm about space. The `reason` of an `Alarm` ends with them. */
   readonly queues?: readonly QueueSize[];
-  /** The alarm is raised only after the problem has lasted this long. */
+  /** The alarm is raised only after the problem has lasted this long; absent: at once. */
   readonly afterMs?: number;
   /** The problem has already been logged by the component that detected it. */
   readonly isLogged?: true;
 }
 
-/** An item of `GET /api/v1/alarms`. */
+/** A raised alarm: an item of `GET /api/v1/alarms`. */
 export interface Alarm extends Omit<AlarmCondition, 'afterMs' | 'isLogged'> {
   /** The node that raised the alarm. */
   readonly node: NodeId;
@@ -100,38 +108,15 @@ export interface Alarm extends Omit<AlarmCondition, 'afterMs' | 'isLogged'> {
   readonly sinceMs: number;
 }
 
-/** The details of the advisory for an alarm. A node of a later version may have other codes and severities. */
+/**
+ * The start or the end of an alarm, as subscribers of the advisory topic get it. It can come from a node of a later
+ * version, with codes and severities that this version does not know.
+ */
 export interface AlarmChange extends Pick<Alarm, 'about' | 'reason' | 'remedy' | 'node'> {
   readonly event: 'started' | 'stopped';
   readonly code: string;
   readonly severity: string;
 }
 
-/** Checks for one kind of problem. */
+/** Returns the problems of one kind that exist now; none if all is well. */
 export type AlarmCheck = () => readonly AlarmCondition[];
-
-/** Returns the virtual host that an alarm concerns; null: it concerns the broker. */
-export function hostOfAlarm({ code, about }: Pick<AlarmCondition, 'code' | 'about'>): string | null {
-  if (code === 'host-full' || code === 'host-connections-full' || code === 'duplicate-window') return about;
-  return about !== null && hasPrefix(about) ? hostOf(about) : null;
-}
-
-/** The sentence about `queues`, to be appended to a reason. */
-export function formatLargestQueues({ queues = [] }: Pick<AlarmCondition, 'queues'>): string {
-  const named = queues.map(({ name, messages, bytes }) => {
-    const host = hostOf(name) === defaultHost ? '' : ` of virtual host ${hostOf(name)}`;
-    return `${plainName(withoutTemporarySecrets(name))}${host} (${formatQuantity(messages, 'message')}, ${formatByteCount(bytes)})`;
-  });
-  return named.length === 0
-    ? ''
-    : `. The largest ${named.length === 1 ? 'queue is' : 'queues are'} ${formatList(named)}`;
-}
-
-/**
- * Returns the alarm for a user who may not see all queues: without the largest queues and, for `memory-low`, without
- * the largest clients, whose logins may belong to other virtual hosts.
- */
-export function withoutLargestQueues({ queues, ...alarm }: Alarm): Alarm {
-  if (alarm.code === 'memory-low') return { ...alarm, reason: alarm.reason.replace(/; the largest users [^]*/, '') };
-  return queues === undefined ? alarm : { ...alarm, reason: alarm.reason.replace(/\. The largest queue[^]*/, '') };
-}
