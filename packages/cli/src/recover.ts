@@ -26,7 +26,7 @@ import { keepIn, repairDisk } from './offline/repair.ts';
 import { systemPorts } from './offline/single-member-log.ts';
 import type { OfflinePorts } from './offline/single-member-log.ts';
 import { formatCount } from './offline/texts.ts';
-import { findFatalDamage, formatDamage, uncutText } from './offline/verify.ts';
+import { findFatalDamage, formatDamage, uncutText } from './offline/damage-advice.ts';
 
 export interface RecoverFlags {
   readonly soleMember?: boolean;

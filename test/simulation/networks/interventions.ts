@@ -1,4 +1,4 @@
-import { examineSurvey, findObstacle, lossText, repairDisk } from '@lockstep/cli/offline';
+import { examineSurvey, findRepairObstacle, lossText, repairDisk } from '@lockstep/cli/offline';
 import type { OfflineData } from '@lockstep/cli/offline';
 import { silentLogger } from '@lockstep/kernel';
 import { createRecoveryMachine } from '@lockstep/node';
@@ -178,7 +178,7 @@ async function damageAndRepair(
   device.rot(paths[records.file(row)]!, records.offset(row) + random.below(records.length(row)), 1 << random.below(8));
   const data = await survey(process);
   const damages = data.damages.filter(({ kind }) => kind !== 'torn');
-  const obstacle = findObstacle(data);
+  const obstacle = findRepairObstacle(data);
   if (obstacle !== null) throw new InvariantViolation('a damaged record can be repaired', obstacle);
   const report = lossText(data, damages);
   log?.(name, `repair of entry ${records.index(row)}: ${JSON.stringify(data.damages)}: ${report}`);

@@ -1,6 +1,6 @@
 import { Buffer } from 'node:buffer';
 
-import { examineSurvey, findObstacle, recoverDisk, repairDisk, writeExport } from '@lockstep/cli/offline';
+import { examineSurvey, findRepairObstacle, recoverDisk, repairDisk, writeExport } from '@lockstep/cli/offline';
 import { CorruptionError, LogDamageError } from '@lockstep/raft-log';
 import { SimDevice, SimDisk } from '@lockstep/testkit';
 import type { SimRandom } from '@lockstep/testkit';
@@ -180,7 +180,7 @@ async function rescue(run: StandbyRun, one: SiteNode): Promise<Rescue> {
     const found = await examineSurvey(dataDirectory, await survey(dataDirectory, true), true);
     if (found.damages.every(({ kind }) => kind === 'torn')) return;
     result.isReported = true;
-    obstacle = findObstacle(found);
+    obstacle = findRepairObstacle(found);
     if (obstacle === null) await repairDisk(process.disk, found, async () => {}, process);
   });
   if (obstacle !== null) return { isReported: true, exported: await exportAll(run, one) };

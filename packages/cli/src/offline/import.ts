@@ -164,9 +164,9 @@ async function ownerOf(directory: string, { broker, node, json }: ImportFlags): 
   await requireStoppedNode(directory);
   await requireKnownFormats(directory);
   const looking = new ProgressBar('checking the data', quiet);
-  const { alone } = await surveyData(new NodeDisk(directory), looking.update);
+  const { isOnlyMember } = await surveyData(new NodeDisk(directory), looking.update);
   looking.end();
-  if (!alone) {
+  if (!isOnlyMember) {
     const hint = 'start all nodes, and import into the running broker with `lockstep import FILE`';
     const text = `${directory} belongs to a broker with several nodes, which must all have the same messages: ${hint}`;
     throw new CommandError(exitCodes.usage, text);

@@ -6,7 +6,7 @@ export { loadOfflineState } from './offline-state.ts';
 export { writeExport } from './export.ts';
 export { lossText } from './repair-plan.ts';
 export { repairDisk } from './repair.ts';
-export { findObstacle } from './verify.ts';
+export { findRepairObstacle } from './damage-advice.ts';
 export { importIntoRunning } from '../import-running.ts';
 export { OldLog } from '../reconcile/old-log.ts';
 export { reconcile, withSources } from '../reconcile/reconcile.ts';

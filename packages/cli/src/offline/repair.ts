@@ -32,7 +32,7 @@ import { SingleMemberLog, systemPorts } from './single-member-log.ts';
 import type { OfflinePorts } from './single-member-log.ts';
 import { loadOfflineState } from './offline-state.ts';
 import type { OfflineState } from './offline-state.ts';
-import { findObstacle, formatDamage } from './verify.ts';
+import { findRepairObstacle, formatDamage } from './damage-advice.ts';
 
 export interface RepairFlags {
   readonly json?: boolean;
@@ -63,7 +63,7 @@ export async function repair(data: string, flags: RepairFlags): Promise<void> {
     return;
   }
   if (plan.repeatsTransfers) print('messages that were sent over links may arrive again, with `redelivered:true`');
-  const reason = findObstacle(offlineData);
+  const reason = findRepairObstacle(offlineData);
   if (reason === null && plan.mayHideDeliveries)
     print('all waiting messages get `redelivered:true`, because the lost entries may have shown their delivery');
   if (reason !== null || flags.yes !== true) {

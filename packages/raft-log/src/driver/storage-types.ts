@@ -59,15 +59,15 @@ export interface StorageOptions {
   /**
    * False: other members can restore records that are damaged here. Damage is then cut off, and this node becomes
    * `abstaining` first, until it has recovered everything. True: no member can, and damage is a `CorruptionError`. Left
-   * out: derived from the newest intact configuration, or from the identity.
+   * out: true if this node is the only member.
    */
-  readonly alone?: boolean;
+  readonly refusesDamage?: boolean;
   /**
    * What happens if the journal of the only member has lost its end since a crash. `accept`: the identity gets
    * `lostEnd`. Left out: the journal is not compared with the history file `committed`, so such a loss goes unnoticed.
    */
   readonly lostEnd?: 'accept' | 'refuse';
-  /** Damage in entries that the snapshot covers is not an error, even if `alone`: the caller gives up their records. */
+  /** Damage in entries that the snapshot covers is not an error, even with `refusesDamage`: the caller gives up their records. */
   readonly acceptsLostRecords?: boolean;
   /** Size limit of the cache for records read from disk. Default: 64 MiB. */
   readonly cacheBytes?: number;

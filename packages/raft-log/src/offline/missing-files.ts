@@ -22,7 +22,7 @@ interface SurveyedFiles extends SurveyedLog {
   readonly identity: Identity | null;
   readonly votes: StoredHardState | null;
   readonly ends: readonly number[];
-  readonly alone: boolean;
+  readonly isOnlyMember: boolean;
 }
 
 /**
@@ -30,7 +30,7 @@ interface SurveyedFiles extends SurveyedLog {
  * identity, and then everything else.
  */
 export function reportMissingFiles(files: SurveyedFiles, found: FoundDamage[]): void {
-  const { identity, votes, snapshot, segments, records, alone } = files;
+  const { identity, votes, snapshot, segments, records, isOnlyMember } = files;
   const isDamaged = (file: string): boolean => found.some(({ damage }) => damage.file === file);
   if (votes === null && segments.length > 0 && !isDamaged('hard-state')) {
     found.push(damageAt('hard-state', 0, 0, 'votes', 'the file is missing, so the last vote is lost'));
@@ -56,7 +56,7 @@ export function reportMissingFiles(files: SurveyedFiles, found: FoundDamage[]): 
     found.push(damageAt(journalDirectory, 0, 0, 'record', detail));
   }
   reportMissingSnapshot(files, found);
-  const isEndReported = alone && reportLostEnd(files, found);
+  const isEndReported = isOnlyMember && reportLostEnd(files, found);
   if (votes !== null && !isEndReported) reportCutEnd(votes, files, found);
 }
 

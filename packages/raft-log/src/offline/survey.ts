@@ -4,7 +4,7 @@ import { CorruptionError } from '../driver/storage-types.ts';
 import type { Identity } from '../driver/storage-types.ts';
 import { readHardState } from '../driver/storage/hard-state-file.ts';
 import { readHistory } from '../driver/storage/history-file.ts';
-import { isOnlyVoter } from '../driver/storage/lost-end.ts';
+import { isOnlyVoterIn } from '../driver/storage/own-place.ts';
 import { readIdentity } from '../driver/storage/identity-file.ts';
 import { NewerFormatError } from '../driver/storage/newer-format-error.ts';
 import { recordHeaderBytes } from '../driver/storage/record.ts';
@@ -42,7 +42,7 @@ export interface Survey {
   /** That configuration; null: the log holds none. */
   readonly configuration: ConfigurationAt | null;
   /** Whether no other member holds this node's data. */
-  readonly alone: boolean;
+  readonly isOnlyMember: boolean;
   /** Whether this node is the only voter. No other member can then become the leader and restore this node's data. */
   readonly isOnlyVoter: boolean;
   /** The journal is shown as it was before a start cut it at damage: see `surveyWithCutOffFiles`. */
@@ -110,26 +110,26 @@ export async function surveyData(disk: ReadableDisk, onProgress: OnProgress, isU
   const above = snapshot?.intact === true ? snapshot.index : indexBeforeLog(segments);
   const log = new LogRows(table, above, logFrom, findVoidings(found, table));
   const members = knownMembers(identity, snapshot, configurations);
-  const alone = identity === null ? members.length <= 1 : members.length === 1 && members[0] === identity.node;
-  reportMissingFiles({ identity, votes, snapshot, segments, records: table, ends, alone }, found);
+  const isOnlyMember = identity === null ? members.length <= 1 : members.length === 1 && members[0] === identity.node;
+  reportMissingFiles({ identity, votes, snapshot, segments, records: table, ends, isOnlyMember }, found);
   reportMissingSegments({ segments, records: table, snapshot }, found);
   reportHoles(log, segments, found);
   if ((await disk.list('.')).includes(repairPath))
     found.push(damageAt(repairPath, 0, 0, 'repair', 'a repair was interrupted'));
   const configuration = configurations.list.at(-1) ?? snapshot?.configuration ?? null;
-  const votesAlone = identity !== null && isOnlyVoter(identity, configuration);
+  const isOnlyVoter = identity !== null && isOnlyVoterIn(identity, configuration);
   const damages = found.map((one) => addEntryRange(one, table, log));
   return {
     identity,
     members,
     configuration,
-    alone,
-    isOnlyVoter: votesAlone,
+    isOnlyMember,
+    isOnlyVoter,
     isUncut,
     hardState,
     snapshot,
     stored,
-    damages: votesAlone ? withLostEnd(damages, committedIndex, { segments, ends, log, snapshot }) : damages,
+    damages: isOnlyVoter ? withLostEnd(damages, committedIndex, { segments, ends, log, snapshot }) : damages,
     files: sizes.length + (identity === null ? 0 : 1) + (hardState === null ? 0 : 1),
     bytes: total,
     records: table,

@@ -1,7 +1,7 @@
 // oxlint-disable-next-line import/no-nodejs-modules -- an export ends with this checksum
 import { createHash } from 'node:crypto';
 
-import { findObstacle, repairDisk } from '@lockstep/cli/offline';
+import { findRepairObstacle, repairDisk } from '@lockstep/cli/offline';
 import { silentLogger } from '@lockstep/kernel';
 import { createRecoveryMachine, lossesOfCopy } from '@lockstep/node';
 import { takeOver } from '@lockstep/raft-log/offline';
@@ -135,7 +135,7 @@ export class GapOperator {
       flip();
       const data = await survey(process);
       // At the end of the log, damage looks like a write that was never confirmed.
-      const isRepairable = findObstacle(data) === null && data.damages.some(({ kind }) => kind !== 'torn');
+      const isRepairable = findRepairObstacle(data) === null && data.damages.some(({ kind }) => kind !== 'torn');
       if (isRepairable) await repairDisk(process.disk, data, async () => {}, process);
       else flip();
     });

@@ -43,15 +43,15 @@ export class LogDamageError extends Error {
   override readonly name = 'LogDamageError';
   readonly advice: string;
 
-  /** `alone`: this is the only member, so the data cannot be fetched. */
-  constructor({ file, offset, detail }: CorruptionError, alone: boolean) {
+  /** The only member cannot fetch the data from another one. */
+  constructor({ file, offset, detail }: CorruptionError, isOnlyMember: boolean) {
     const why = `${file} is damaged at byte ${offset}: ${detail}`;
     super(
-      alone
+      isOnlyMember
         ? `${why}. No other member has the lost data`
         : `${why}. After a restart, this node fetches the lost data from the other members, and has no vote until then`,
     );
-    this.advice = alone
+    this.advice = isOnlyMember
       ? 'run "lockstep verify" to list what is lost, and "lockstep repair" to keep the rest; until then the node does not start; "lockstep restore" then adds the lost messages from a backup'
       : 'restart the node: it recovers by itself';
   }

@@ -131,7 +131,12 @@ export async function withStorage<Result>(
   work: (storage: Storage) => Promise<Result>,
 ): Promise<Result> {
   // The segment size matters only for the little that is written here.
-  const settings = { segmentBytes: 1024 * 1024, fsync: 'always', alone: true, acceptsLostRecords: true } as const;
+  const settings = {
+    segmentBytes: 1024 * 1024,
+    fsync: 'always',
+    refusesDamage: true,
+    acceptsLostRecords: true,
+  } as const;
   const storage = await openStorage({ disk, clock, log, ...settings });
   try {
     return await work(storage);

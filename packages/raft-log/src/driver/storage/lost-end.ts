@@ -1,7 +1,5 @@
 import { DiskError } from '@lockstep/kernel';
 import type { Disk, Logger } from '@lockstep/kernel';
-import { isJoint } from '../../node/index.ts';
-import type { ConfigurationAt } from '../../node/index.ts';
 import { CorruptionError } from '../storage-types.ts';
 import type { Identity } from '../storage-types.ts';
 import { copyFile, directoryOf } from './files.ts';
@@ -20,15 +18,6 @@ export interface LostEnd {
   readonly lastIndex: number;
   /** More than zeros follow the offset of the damage. */
   readonly hasRest: boolean;
-}
-
-/**
- * Whether this node is the only voter, so that its disk is in every majority. Only such a node has surely written each
- * entry that it knew to be committed. A node among several voters can apply an entry before it has written it.
- */
-export function isOnlyVoter({ node, members }: Identity, at: ConfigurationAt | null): boolean {
-  if (at === null) return members.join() === node;
-  return at.configuration.voters.join() === node && !isJoint(at.configuration);
 }
 
 export function describeShortLog(lastIndex: number, committedIndex: number): string {

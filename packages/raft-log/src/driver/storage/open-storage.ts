@@ -1,6 +1,4 @@
-import type { Disk } from '@lockstep/kernel';
 import { ReplayedJournal } from './replay-journal.ts';
-import { membersOf } from '../../node/index.ts';
 import type { ConfigurationAt } from '../../node/index.ts';
 import { CorruptionError } from '../storage-types.ts';
 import type { Identity, StorageOptions, SnapshotInfo } from '../storage-types.ts';
@@ -8,29 +6,43 @@ import { removeDamagedCopies, recoverJournal } from './recover-journal.ts';
 import { removeTemporaries } from './files.ts';
 import { Storage } from './storage.ts';
 import { writeStoredFormats } from './formats-file.ts';
-import { HardStateFile, readHardState } from './hard-state-file.ts';
+import { HardStateFile } from './hard-state-file.ts';
 import { readIdentity } from './identity-file.ts';
 import { journalDirectory } from './segment-format.ts';
 import { recordsDirectory } from './records/open-records.ts';
 import { RecordStore } from './records/record-store.ts';
 import { SnapshotStore, checkNewestSnapshot } from './snapshot-store.ts';
 import { nameWriter, checkFormatsOutsideJournal, newerConfiguration, checkLevel } from './check-formats.ts';
-import { acceptLostEnd, findLostEnd, isOnlyVoter } from './lost-end.ts';
+import { acceptLostEnd, findLostEnd } from './lost-end.ts';
 import type { LostEnd } from './lost-end.ts';
+import { findOwnPlace, isOnlyMemberIn } from './own-place.ts';
+import type { OwnPlace } from './own-place.ts';
 import type { LogBase } from './log-index.ts';
 
-const costAboveSnapshot =
-  'This node fetches the lost data from the other members and has no vote until it has everything again';
-const costOfSoleVoter =
-  'No other member votes, so the broker has no master: stop this node and run `lockstep takeover` at a standby member, or see `lockstep verify`';
-const costBelowSnapshot =
-  'The snapshot covers the damaged entries and the log after them is intact, so this node keeps its vote; it fetches the live records from the other members';
+/** What the log tells the operator about damage with which the node starts. */
+const consequences = {
+  loss: 'This node fetches the lost data from the other members and has no vote until it has everything again',
+  lossAtOnlyVoter:
+    'No other member votes, so the broker has no master: stop this node and run `lockstep takeover` at a standby member, or see `lockstep verify`',
+  coveredBySnapshot:
+    'The snapshot covers the damaged entries and the log after them is intact, so this node keeps its vote; it fetches the live records from the other members',
+};
 
 /**
- * Opens a data directory, or initializes an empty one, and cleans up after interrupted operations. Changes nothing
- * before it has checked that it knows all formats in the directory. Everything in `recovered` is on disk.
- * @throws CorruptionError for damage that no crash explains and no other member can repair, NewerFormatError for files
- * of a newer program, DiskError.
+ * Opens the data directory at the start of a node, or initializes an empty one. It first reads the identity, the newest
+ * snapshot and the journal, and changes nothing before it has checked that it knows all their formats. `recoverStorage`
+ * then cleans up after interrupted operations. Everything in `recovered` is on disk.
+ *
+ * The torn end of a write that a crash has interrupted is cut off. Anything else that is unreadable or missing is
+ * *damage*, and the response depends on the node's place in its cluster (`OwnPlace`):
+ *
+ *   place             response to damage
+ *   the only member   The start fails, because the data exists nowhere else. An operator decides what to give up.
+ *   any other node    The node drops the damaged data, to fetch it from the others. If it may have acknowledged entries
+ *                     that it drops, it first gives up its vote: it *abstains* until it has caught up.
+ *
+ * @throws CorruptionError for damage that no other member can repair, NewerFormatError for files of a newer program,
+ * DiskError.
  */
 export async function openStorage(options: StorageOptions): Promise<Storage> {
   const { disk, machine = null } = options;
@@ -38,10 +50,11 @@ export async function openStorage(options: StorageOptions): Promise<Storage> {
   try {
     const inSnapshot = await checkFormatsOutsideJournal(disk, options);
     const identity = await readIdentity(disk);
-    // A member of a cluster can replace a damaged snapshot, so the whole file is checked now. The identity and the
-    // snapshot's own configuration tell whether there are other members.
-    const checkFully = !(options.alone ?? (isAlone(identity, null) && isAlone(identity, inSnapshot)));
-    const snapshot = await checkNewestSnapshot(disk, checkFully);
+    // A node with other members can replace a damaged snapshot, so it checks the whole file now. The journal has not
+    // been read yet, so the identity and the snapshot's own configuration must tell whether there are other members.
+    const seemsOnlyMember = isOnlyMemberIn(identity, null) && isOnlyMemberIn(identity, inSnapshot);
+    const checksWholeSnapshot = !(options.refusesDamage ?? seemsOnlyMember);
+    const snapshot = await checkNewestSnapshot(disk, checksWholeSnapshot);
     const base = snapshot === null || snapshot instanceof CorruptionError ? { index: 0, term: 0 } : snapshot;
     const replayed = new ReplayedJournal(base, machine);
     opened.push(replayed);
@@ -49,11 +62,11 @@ export async function openStorage(options: StorageOptions): Promise<Storage> {
     const inJournal = replayed.newestReadableConfiguration;
     checkLevel(inJournal, inSnapshot, options);
     const configuration = newerConfiguration(inJournal, inSnapshot);
-    const { isOnlyMember, isSoleVoter } = await findOwnPlace(disk, identity, configuration);
-    const checksEnd = options.lostEnd !== undefined && isSoleVoter && !(snapshot instanceof CorruptionError);
+    const place = await findOwnPlace(disk, identity, configuration);
+    const checksEnd = options.lostEnd !== undefined && place.isOnlyVoter && !(snapshot instanceof CorruptionError);
     const lostEnd = checksEnd ? await findLostEnd(disk, base, replayed) : null;
-    const found = { identity, snapshot, base, replayed, isOnlyMember, isSoleVoter, lostEnd, opened };
-    return await (isOnlyMember ? recoverAlone(options, found) : recoverStorage(options, found));
+    const found = { identity, snapshot, base, replayed, place, lostEnd, opened };
+    return await (place.isOnlyMember ? recoverOnlyMember(options, found) : recoverStorage(options, found));
   } catch (error) {
     await Promise.allSettled(opened.map((part) => part.close()));
     throw await nameWriter(error, disk, options);
@@ -62,18 +75,25 @@ export async function openStorage(options: StorageOptions): Promise<Storage> {
 
 /** What a start has read before it changes anything. */
 interface FoundData {
+  /** Null: the node has not founded or joined a cluster yet. */
   readonly identity: Identity | null;
+  /** The newest snapshot, or its damage; null: there is none. */
   readonly snapshot: SnapshotInfo | CorruptionError | null;
+  /** The last entry that the snapshot covers; index 0 without an intact snapshot. */
   readonly base: LogBase;
   readonly replayed: ReplayedJournal;
-  readonly isOnlyMember: boolean;
-  readonly isSoleVoter: boolean;
+  readonly place: OwnPlace;
+  /**
+   * Set if the journal ends before an entry that is known to be committed: for example at entry 90, although entry 100
+   * was confirmed before a power failure. It is null unless this node is the only voter.
+   */
   readonly lostEnd: LostEnd | null;
   /** Closed if the start fails. */
   readonly opened: { close(): Promise<void> }[];
 }
 
-async function recoverAlone(options: StorageOptions, found: FoundData): Promise<Storage> {
+/** The only member starts without the lost end of its journal only if `options.lostEnd` accepts the loss. */
+async function recoverOnlyMember(options: StorageOptions, found: FoundData): Promise<Storage> {
   const { identity, replayed, lostEnd } = found;
   if (lostEnd === null) return recoverStorage(options, found);
   if (options.lostEnd !== 'accept') throw lostEnd.damage;
@@ -86,25 +106,26 @@ async function recoverAlone(options: StorageOptions, found: FoundData): Promise<
   return openStorage(options);
 }
 
+/** Opens the files for writing, and repairs them. The order of the steps keeps a crash between any two harmless. */
 async function recoverStorage(options: StorageOptions, found: FoundData): Promise<Storage> {
-  const { identity, snapshot, base, replayed, isOnlyMember, lostEnd, opened } = found;
-  const { disk, log, machine = null, program = null, alone = isOnlyMember } = options;
+  const { identity, snapshot, base, replayed, place, lostEnd, opened } = found;
+  const { disk, log, machine = null, program = null, refusesDamage = place.isOnlyMember } = options;
   if (program !== null) await writeStoredFormats(disk, program, machine);
   await removeTemporaries(disk, '.');
   const newestSegment = replayed.index.segments.at(-1)?.sequence ?? 0;
   const hasData = newestSegment > 0 || identity !== null || snapshot !== null;
   const damages: CorruptionError[] = [];
-  const reportDamage = (damage: CorruptionError, cost: string): void => {
-    if (alone) throw damage;
+  const reportDamage = (damage: CorruptionError, consequence: string): void => {
+    if (refusesDamage) throw damage;
     damages.push(damage);
     const { file, offset, detail } = damage;
-    log.error(`${file} is damaged at byte ${offset}: ${detail}. ${cost}`);
+    log.error(`${file} is damaged at byte ${offset}: ${detail}. ${consequence}`);
   };
   const reportLoss = (damage: CorruptionError): void =>
-    reportDamage(damage, found.isSoleVoter ? costOfSoleVoter : costAboveSnapshot);
+    reportDamage(damage, place.isOnlyVoter ? consequences.lossAtOnlyVoter : consequences.loss);
   const hardState = await openHardState(options, hasData, reportLoss);
   opened.push(hardState);
-  const beforeLoss = async (damage: CorruptionError): Promise<void> => {
+  const abstainBeforeLoss = async (damage: CorruptionError): Promise<void> => {
     reportLoss(damage);
     // The node may have acknowledged the entries that it is about to remove, so it abstains, like a node whose disk was
     // lost. That standing is on disk before anything is truncated.
@@ -116,32 +137,34 @@ async function recoverStorage(options: StorageOptions, found: FoundData): Promis
   // If the node is a voter among several members again, it has got the lost entries back, so the copies can go. If it
   // votes because it has become the only member, it never got those entries, and keeps the copies.
   if (hardState.state.standing === 'voter' && (identity?.members.length ?? 0) > 1) await removeDamagedCopies(disk);
-  const snapshots = await SnapshotStore.open(disk, snapshot, beforeLoss);
+  const snapshots = await SnapshotStore.open(disk, snapshot, abstainBeforeLoss);
   await disk.makeDirectory(journalDirectory);
   await disk.makeDirectory(recordsDirectory);
   await disk.syncDirectory('.');
   if (newestSegment === 0 && (hardState.state.term > 0 || hasData)) {
-    await beforeLoss(new CorruptionError(journalDirectory, 0, 'all its segments are missing'));
+    await abstainBeforeLoss(new CorruptionError(journalDirectory, 0, 'all its segments are missing'));
   }
   if (newestSegment > 0 && newestSegment < hardState.newestSegment) {
     const detail = `its newest file, number ${hardState.newestSegment}, is missing`;
-    await beforeLoss(new CorruptionError(journalDirectory, 0, detail));
+    await abstainBeforeLoss(new CorruptionError(journalDirectory, 0, detail));
   }
   const records = await RecordStore.open(options);
   opened.push(records);
   // The only voter has lost the end of its log. With `fsync: always` that is damage. Without syncs, a power failure
   // explains the loss, and the node goes on. Standby members that have the lost entries then stop, and keep them.
-  if (lostEnd !== null && !isOnlyMember && options.fsync === 'always') await beforeLoss(lostEnd.damage);
+  if (lostEnd !== null && !place.isOnlyMember && options.fsync === 'always') await abstainBeforeLoss(lostEnd.damage);
+  // `recoverJournal` skips damage in entries that the snapshot covers.
   const beforeSkip = (damage: CorruptionError): void => {
-    if (options.acceptsLostRecords !== true) reportDamage(damage, costBelowSnapshot);
+    if (options.acceptsLostRecords !== true) reportDamage(damage, consequences.coveredBySnapshot);
   };
+  // `recoverJournal` begins a new journal if the old one ends before the snapshot.
   const beforeReset = async (damage: CorruptionError, isTorn: boolean): Promise<void> => {
-    // For the only member, a journal that ends before the snapshot is damage. This ignores `options.alone`, which
+    // For the only member, a journal that ends before the snapshot is damage. This ignores `refusesDamage`, which
     // `takeOver` also sets for a member of a cluster that crashed while it was installing a snapshot.
-    if (identity !== null && isOnlyMember) throw damage;
-    if (isTorn) await beforeLoss(damage);
+    if (identity !== null && place.isOnlyMember) throw damage;
+    if (isTorn) await abstainBeforeLoss(damage);
   };
-  const ports = { disk, log, records, hardState, beforeTruncation: beforeLoss, beforeSkip, beforeReset };
+  const ports = { disk, log, records, hardState, beforeTruncation: abstainBeforeLoss, beforeSkip, beforeReset };
   const { journal, configurations: inLog } = await recoverJournal(ports, options.segmentBytes, base, replayed);
   const { sequence } = journal.index.active;
   // The hard state may record the journal's length at the last clean stop. That length is cleared, because the journal
@@ -149,10 +172,10 @@ async function recoverStorage(options: StorageOptions, found: FoundData): Promis
   if (hardState.newestSegment !== sequence || hardState.journalEnd > 0) await hardState.writeNewestSegment(sequence);
   const term = journal.index.termAt(journal.index.lastIndex) ?? 0;
   // A term is stored before any entry of that term. A hard state that is older than the log has therefore lost its last
-  // write, and perhaps a vote. That is harmless only for a node without other members.
-  if (hardState.state.standing === 'voter' && hardState.state.term < term && !alone) {
+  // write, and perhaps a vote. That is harmless if the node is the only member.
+  if (hardState.state.standing === 'voter' && hardState.state.term < term && !refusesDamage) {
     const detail = `it knows no term above ${hardState.state.term}, but the log has entries of term ${term}`;
-    await beforeLoss(new CorruptionError('hard-state', 0, detail));
+    await abstainBeforeLoss(new CorruptionError('hard-state', 0, detail));
   }
   // `openHardState` replaces a damaged or missing hard state with one of term 0, which must rise to the term of the
   // log. The replacement may also stem from an earlier start that crashed before it got here.
@@ -162,41 +185,6 @@ async function recoverStorage(options: StorageOptions, found: FoundData): Promis
   const configurations = configurationsFrom(snapshots.info?.configuration ?? null, inLog);
   if (options.checksInvariants === true) journal.index.checkInvariants();
   return new Storage(options, { identity, hardState, snapshots, journal, configurations, records, damages });
-}
-
-/**
- * A node that has lost its disk passes through old configurations while it catches up. If the cluster began with this
- * node alone, or was restored on this node, one of those configurations has no other member. The node is not alone
- * then: it abstains, and the other members have whatever it finds damaged or missing.
- */
-async function findOwnPlace(
-  disk: Disk,
-  identity: Identity | null,
-  configuration: ConfigurationAt | null,
-): Promise<Pick<FoundData, 'isOnlyMember' | 'isSoleVoter'>> {
-  const isOnlyMember = isAlone(identity, configuration);
-  const isSoleVoter = identity !== null && isOnlyVoter(identity, configuration);
-  if (!isOnlyMember || identity === null || identity.unfinished !== undefined) return { isOnlyMember, isSoleVoter };
-  // `openHardState` reports a file that can't be read.
-  const stored = await readHardState(disk).catch((error: unknown) => {
-    if (error instanceof CorruptionError) return null;
-    throw error;
-  });
-  const isCatchingUp = stored?.state.standing === 'abstaining';
-  return isCatchingUp ? { isOnlyMember: false, isSoleVoter: false } : { isOnlyMember, isSoleVoter };
-}
-
-/**
- * Whether no other member holds this node's data. A node that founded a cluster by itself and is not known to have been
- * joined counts as alone. The identity decides when it knows a newer configuration than the one that is still readable.
- */
-function isAlone(identity: Identity | null, configuration: ConfigurationAt | null): boolean {
-  if (identity === null) return true;
-  const { node, members, membersAt = 0 } = identity;
-  if (configuration !== null && configuration.index >= membersAt)
-    return membersOf(configuration.configuration).every((id) => id === node);
-  // An empty list means that this node joined an existing cluster.
-  return members.length > 0 && members.every((id) => id === node);
 }
 
 /**

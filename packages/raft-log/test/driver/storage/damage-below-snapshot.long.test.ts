@@ -25,7 +25,7 @@ import {
  * The log below the newest snapshot is kept for followers that are a little behind, and for its live records. Damage
  * there costs only the damaged records.
  */
-const member = { alone: false, segmentBytes: 1000, retainBytes: 1e6 } as const;
+const member = { refusesDamage: false, segmentBytes: 1000, retainBytes: 1e6 } as const;
 const vote = { term: 7, votedFor: 'a' as never, standing: 'voter' } as const;
 const snapshotAt = 20;
 const perSegment = 9;
@@ -310,7 +310,7 @@ t.test('a single member does not start with damage below the snapshot', async (t
   const segments = await segmentsOf(disk);
   disk.device.rot(segments[1]!, writeOf(13) + 40);
   const before = segments.map((path) => Buffer.from(disk.device.contentOf(path)));
-  await t.rejects(open(disk, { ...member, alone: true }), CorruptionError);
+  await t.rejects(open(disk, { ...member, refusesDamage: true }), CorruptionError);
   t.same(
     segments.map((path) => Buffer.from(disk.device.contentOf(path))),
     before,

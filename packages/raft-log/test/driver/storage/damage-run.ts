@@ -50,18 +50,18 @@ async function readDamaged(storage: Storage, texts: readonly string[]): Promise<
 async function openDamaged(
   disk: SimDisk,
   options: { readonly segmentBytes: number },
-  alone: boolean,
+  refusesDamage: boolean,
   texts: readonly string[],
 ): Promise<Complaint | null> {
-  const storage = await open(disk, { ...options, alone }).catch((error: unknown) => {
-    if (error instanceof CorruptionError && alone) return null;
+  const storage = await open(disk, { ...options, refusesDamage }).catch((error: unknown) => {
+    if (error instanceof CorruptionError && refusesDamage) return null;
     throw error;
   });
   if (storage === null) return null;
   const { lastIndex, hardState } = storage.recovered;
   const detail = `entries up to ${lastIndex} of ${texts.length} are left`;
   if (lastIndex < texts.length) {
-    if (alone) return { invariant: 'a single member does not start without its acknowledged entries', detail };
+    if (refusesDamage) return { invariant: 'a single member does not start without its acknowledged entries', detail };
     if (hardState.standing !== 'abstaining')
       return { invariant: 'a member that lost entries to damage has no vote', detail };
   }

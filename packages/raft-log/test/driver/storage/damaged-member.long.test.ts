@@ -27,7 +27,7 @@ import {
  * One of several members truncates its log at damage and fetches the rest from the others. It abstains from before the
  * truncation on, because it may have acknowledged the lost entries.
  */
-const member = { alone: false, segmentBytes: 1000, retainBytes: 0 } as const;
+const member = { refusesDamage: false, segmentBytes: 1000, retainBytes: 0 } as const;
 const vote = { term: 7, votedFor: 'a' as never, standing: 'voter' } as const;
 
 /** Stores 30 entries of term 1, each in its own write, in segments of nine. */
@@ -169,7 +169,7 @@ t.test('the length of the journal is known after a clean stop', async (t) => {
         detail: `intact data ends here, but the file had ${size} bytes when the node stopped`,
       };
       await t.rejects(
-        open(clone.crashClone(1), { ...member, alone: true }),
+        open(clone.crashClone(1), { ...member, refusesDamage: true }),
         new CorruptionError(path, end, damage.detail),
       );
       const storage = await open(clone, member);
@@ -301,7 +301,7 @@ t.test('a single member does not start with a damaged journal', async (t) => {
   const disk = newDisk();
   await writeThirtyEntries(disk);
   disk.device.rot((await segmentsOf(disk))[1]!, 64 + 3 * 96 + 40);
-  await t.rejects(open(disk, { ...member, alone: true }), CorruptionError);
+  await t.rejects(open(disk, { ...member, refusesDamage: true }), CorruptionError);
   t.equal((await segmentsOf(disk)).length, 4, 'no file is changed');
 });
 

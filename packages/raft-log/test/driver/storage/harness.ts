@@ -72,7 +72,7 @@ export function open(disk: Disk, options: Partial<StorageOptions> = {}): Promise
     clock: new ManualClock(),
     segmentBytes: 64 * 1024,
     fsync: 'always',
-    alone: true,
+    refusesDamage: true,
     checksInvariants: true,
     ...options,
   });

@@ -287,13 +287,13 @@ async function applyCase(disk: SimDisk, { file, how, write }: Case): Promise<str
 for (const one of cases) {
   t.test(`a start refuses data of a newer program (${one.what}) and changes nothing`, async (t) => {
     // One of several members would truncate its log at damage, and a single member would only refuse to start.
-    for (const alone of [false, true]) {
+    for (const refusesDamage of [false, true]) {
       const disk = await usedDisk();
       const file = await applyCase(disk, one);
       // A start would remove this file.
       await (await disk.open('journal/x.tmp', 'create')).close();
       const before = readAllFiles(disk);
-      const found = await open(disk, { ...options, alone }).catch((error: unknown) => error);
+      const found = await open(disk, { ...options, refusesDamage }).catch((error: unknown) => error);
       t.match(found, { name: 'NewerFormatError' });
       t.match((found as Error).message, one.found);
       t.ok((found as Error).message.startsWith(file), (found as Error).message);
@@ -320,7 +320,7 @@ t.test('a damaged record of an unknown format is reported as damaged', async (t)
     cases.find(({ what }) => what === 'record')!,
   );
   disk.device.rot(path, 64 + 32 + 40);
-  const storage = await open(disk, { ...options, alone: false });
+  const storage = await open(disk, { ...options, refusesDamage: false });
   t.match(storage.damages, [{ file: path, detail: `a record's checksum does not match its bytes` }]);
 });
 

@@ -127,11 +127,11 @@ t.test('a member keeps its vote if the installation of a snapshot is interrupted
   const leader = await open(newDisk());
   await written(leader, { entries: entries(1, 30, 1) });
   await leader.saveSnapshot(30, 1, chunksOf('state'), noLiveRecords);
-  const [disk, storage] = await afterWrites(20, { alone: false });
+  const [disk, storage] = await afterWrites(20, { refusesDamage: false });
   const receiver = await transfer(leader, storage);
   // The snapshot is in place, and the segment that follows it is not.
   disk.device.fail({ operation: 'rename', path: 'journal/' });
   await t.rejects(storage.installSnapshot(receiver, null, nothingKept), { code: 'EIO' });
-  const { recovered, damages } = await open(disk.crashClone(0), { alone: false });
+  const { recovered, damages } = await open(disk.crashClone(0), { refusesDamage: false });
   t.same([recovered.snapshotIndex, recovered.hardState.standing, damages], [30, 'voter', []]);
 });
