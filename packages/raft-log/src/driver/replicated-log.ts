@@ -325,7 +325,7 @@ export class ReplicatedLog {
 
   /** The other members, except witnesses and standby members. */
   get otherStateHolders(): readonly NodeId[] {
-    return this.#context.members.holders;
+    return this.#context.members.stateHolders;
   }
 
   /** True: this node leads, and has not heard from `member` for an election timeout. */
@@ -455,7 +455,7 @@ export class ReplicatedLog {
 
   #fail(error: unknown): void {
     const { members, history, log } = this.#context;
-    if (error instanceof CorruptionError) this.#failure = new LogDamageError(error, members.holders.length === 0);
+    if (error instanceof CorruptionError) this.#failure = new LogDamageError(error, members.stateHolders.length === 0);
     else this.#failure = error instanceof Error ? error : new Error(String(error));
     void this.#stopDiskWork();
     history.stop();

@@ -2,7 +2,7 @@ import { Buffer } from 'node:buffer';
 
 import type { NodeId, Random } from '@lockstep/kernel';
 
-import { makeClusterId } from '../driver/cluster/cluster-bootstrap.ts';
+import { makeClusterId } from '../driver/cluster/cluster-id.ts';
 import { LiveSet } from '../driver/live-set.ts';
 import { takeOver, withStorage } from '../driver/standby/take-over.ts';
 import type { ClosedLogPorts } from '../driver/standby/take-over.ts';

@@ -1,4 +1,4 @@
-import type { NodeId, Random } from '@lockstep/kernel';
+import type { NodeId } from '@lockstep/kernel';
 import type { Standing } from '../../node/types.ts';
 import type { DriverContext } from '../context.ts';
 import { configurationLevel } from '../levels.ts';
@@ -9,9 +9,12 @@ import { writeStandbyFile } from '../standby/standby-files.ts';
 import { skippedEntries } from '../standby/takeover-notice.ts';
 import type { RejoinFile } from '../standby/takeover-notice.ts';
 import type { Identity } from '../storage-types.ts';
+import { makeClusterId } from './cluster-id.ts';
 import type { DivergentPeers } from './divergent-peers.ts';
+import { FoundingHolds } from './founding-holds.ts';
 
-interface PeerView {
+/** What a peer has last said about itself, in its hello or in an announcement. */
+interface PeerReport {
   readonly state: MemberState;
   readonly clusterId: string | null;
   readonly incarnation: string;
@@ -24,52 +27,58 @@ interface PeerView {
 }
 
 const repeatMs = 500;
-/**
- * A node with data keeps an empty node from founding a cluster (`hold`), and goes on doing so for this long after it
- * has fallen silent. Even a refused node dials again within 2 s, so a node that is silent for this long has stopped.
- */
-const holdMs = 10_000;
 const logAgainMs = 30_000;
 
 /**
- * Makes a node with an empty disk a member of a cluster. An empty journal gives no vote, because the node may have
- * acknowledged entries before it lost its disk. A cluster is therefore founded only when all members have reported that
- * they are empty and have stored `founding`; an empty node that hears the leader of a cluster joins it as `abstaining`.
- * A node that is still `founding` when another is `founded` has kept its disk since it stored `founding`, and has never
- * voted or acknowledged entries: it becomes a voter.
+ * Makes a node with an empty disk a member of a cluster: the node *founds* a new cluster with the others, or *joins* an
+ * existing one. The difficulty is that an empty node cannot tell whether it is new, or has lost its disk after it has
+ * voted and acknowledged entries. In the second case its vote could elect a leader that lacks committed entries.
  *
- * The member with the lowest id founds the cluster. If it loses its disk midway, it adopts the cluster id that the
- * others have stored.
+ * So a cluster is founded only when all its members are empty, in two phases. The member with the lowest id, the
+ * *founder*, leads them. For example, with the members a, b and c:
+ *
+ *   step                                                        a          b and c
+ *   All have connected, and none belongs to a cluster.          blank      blank
+ *   a stores a new cluster id, and sends `prepare`.             founding   blank
+ *   b and c store that id, and answer `prepared`.               founding   founding
+ *   a has all answers. It becomes a voter, and announces it.    founded    founding
+ *   b and c hear of a founded member, and become voters.        founded    founded
+ *
+ * A node that is still `founding` when another is `founded` has kept its disk since it stored `founding`, and has never
+ * voted or acknowledged entries, so it may vote. A `blank` node that hears the leader of a cluster has no such proof: it
+ * joins as `abstaining`, without a vote until it has caught up. If the founder loses its disk midway, it adopts the
+ * cluster id that the others have stored.
  */
 export class ClusterBootstrap {
-  /** Changes whenever a node starts with an empty disk. */
+  /** A random id of this node's disk. It changes whenever the node starts with an empty one. */
   readonly incarnation: string;
-  readonly #context: DriverContext;
-  readonly #divergent: DivergentPeers;
-  readonly #onFounded: (standing: Standing | null) => void;
-  /** The members that found the cluster together, if it does not exist yet. */
-  readonly #founders: readonly NodeId[];
-  readonly #others: readonly NodeId[];
-  readonly #founder: NodeId;
-  #identity: Identity | null;
-  readonly #views: Map<NodeId, PeerView> = new Map();
-  readonly #prepared: Set<NodeId> = new Set();
-  /** A write is in progress: the next step waits until it is durable. */
-  #isWriting = false;
-  #repeatedAtMs = 0;
-  readonly #foundsFromMs: number;
-  #loggedAtMs = Number.NEGATIVE_INFINITY;
-  #isDone = false;
+  readonly holds: FoundingHolds;
   /**
    * Set if a takeover has replaced this node's site. The node then founds no cluster, and does not return to its former
    * cluster.
    */
   rejoin: RejoinFile | null = null;
-  /**
-   * The nodes with data that count this empty node as a member. Each keeps this node from founding a cluster until the
-   * given time.
-   */
-  readonly #heldUntilMs: Map<NodeId, number> = new Map();
+  readonly #context: DriverContext;
+  readonly #divergent: DivergentPeers;
+  readonly #onFounded: (standing: Standing | null) => void;
+  /** The members that found the cluster together, if it does not exist yet. */
+  readonly #foundingMembers: readonly NodeId[];
+  readonly #otherFoundingMembers: readonly NodeId[];
+  readonly #founder: NodeId;
+  /** It changes only when the new value is on disk, so a peer never hears of a state that a crash could undo. */
+  #identity: Identity | null;
+  /** A report stays when its peer disconnects. */
+  readonly #reports: Map<NodeId, PeerReport> = new Map();
+  /** On the founder: the founding members that have stored its cluster id on their present disk. */
+  readonly #prepared: Set<NodeId> = new Set();
+  /** A write is in progress: the next step waits until it is durable. */
+  #isWriting = false;
+  /** `onFounded` has been called, or a write has failed. No step follows, but the node still announces its state. */
+  #isDone = false;
+  /** The founder founds no cluster before this time, so that a node with data can call first. */
+  readonly #mayFoundFromMs: number;
+  #repeatedAtMs = 0;
+  #loggedAtMs = Number.NEGATIVE_INFINITY;
 
   /**
    * `onFounded` is called once, when this node is a member of a founded cluster: with its initial standing, or with null
@@ -78,15 +87,19 @@ export class ClusterBootstrap {
   constructor(context: DriverContext, divergent: DivergentPeers, onFounded: (standing: Standing | null) => void) {
     const { node, members, random } = context.options;
     this.#context = context;
+    this.holds = new FoundingHolds(context);
     this.#divergent = divergent;
     this.#onFounded = onFounded;
     this.#identity = context.storage.identity;
     this.incarnation = this.#identity?.incarnation ?? makeClusterId(random);
-    this.#founders = this.#identity?.members ?? members.map(({ id }) => id);
-    this.#others = this.#founders.filter((id) => id !== node);
-    this.#founder = this.#founders.reduce((lowest, id) => (id < lowest ? id : lowest), this.#founders[0] ?? node);
+    this.#foundingMembers = this.#identity?.members ?? members.map(({ id }) => id);
+    this.#otherFoundingMembers = this.#foundingMembers.filter((id) => id !== node);
+    this.#founder = this.#foundingMembers.reduce(
+      (lowest, id) => (id < lowest ? id : lowest),
+      this.#foundingMembers[0] ?? node,
+    );
     this.#repeatedAtMs = context.clock.monotonicMs();
-    this.#foundsFromMs = this.#repeatedAtMs + (context.options.listen === null ? 0 : context.settings.foundingWaitMs);
+    this.#mayFoundFromMs = this.#repeatedAtMs + (context.options.listen === null ? 0 : context.settings.foundingWaitMs);
   }
 
   get state(): MemberState {
@@ -100,25 +113,15 @@ export class ClusterBootstrap {
 
   /** Founding members that have not connected yet, or that were members of a cluster and are unreachable now. */
   get missingMembers(): readonly NodeId[] {
-    return this.#others.filter((id) => {
-      const view = this.#views.get(id);
-      return view === undefined || (view.state === 'founded' && !this.#context.isReachable(id));
+    return this.#otherFoundingMembers.filter((id) => {
+      const report = this.#reports.get(id);
+      return report === undefined || (report.state === 'founded' && !this.#context.isReachable(id));
     });
   }
 
-  /** See `ReplicatedLogStatus.holder`. */
+  /** The node whose data keeps this one from founding a cluster: see `FoundingHolds`. */
   get holder(): NodeId | null {
-    const [first = null] = this.#heldUntilMs.keys();
-    return this.rejoin === null ? first : null;
-  }
-
-  /** `node` has data and counts this empty node as a member, so this node founds no cluster. */
-  hold(node: NodeId, endsWithSilence: boolean): void {
-    this.#heldUntilMs.set(node, endsWithSilence ? this.#context.clock.monotonicMs() + holdMs : Infinity);
-  }
-
-  release(node: NodeId): void {
-    this.#heldUntilMs.delete(node);
+    return this.rejoin === null ? this.holds.firstHolder : null;
   }
 
   /**
@@ -136,11 +139,11 @@ export class ClusterBootstrap {
 
   /** Called with the hello of each peer that connects. */
   handleHello({ node, state, clusterId, incarnation, witness, level, levels, condition }: PeerHello): void {
-    const before = this.#views.get(node);
+    const before = this.#reports.get(node);
     // The member has returned with an empty disk, so its preparation is lost.
     if (before !== undefined && before.incarnation !== incarnation) this.#prepared.delete(node);
     const isRestored = condition?.restore === 'open';
-    this.#views.set(node, { state, clusterId, incarnation, witness, level, levelMax: levels.max, isRestored });
+    this.#reports.set(node, { state, clusterId, incarnation, witness, level, levelMax: levels.max, isRestored });
     this.takeNextStep();
   }
 
@@ -150,10 +153,10 @@ export class ClusterBootstrap {
    * the node would have stored the cluster's id, which would keep it from founding or joining another cluster.
    */
   followLeader(leader: NodeId): void {
-    const view = this.#views.get(leader);
-    if (this.#isWriting || this.#isDone || this.state === 'founded' || view?.state !== 'founded') return;
-    if (view.clusterId === null || view.clusterId === this.rejoin?.formerClusterId) return;
-    void this.#joinCluster(view.clusterId, view.level);
+    const report = this.#reports.get(leader);
+    if (this.#isWriting || this.#isDone || this.state === 'founded' || report?.state !== 'founded') return;
+    if (report.clusterId === null || report.clusterId === this.rejoin?.formerClusterId) return;
+    void this.#joinCluster(report.clusterId, report.level);
   }
 
   /**
@@ -161,15 +164,15 @@ export class ClusterBootstrap {
    * outdated, because the peer may have sent the hello before it had a configuration.
    */
   noteLevel(peer: NodeId, level: number): void {
-    const view = this.#views.get(peer);
-    if (view !== undefined) this.#views.set(peer, { ...view, level });
+    const report = this.#reports.get(peer);
+    if (report !== undefined) this.#reports.set(peer, { ...report, level });
   }
 
   /**
    * Called when messages can reach that peer. The peer knows this node's state only from the start of the handshake, so
    * this node announces its current state.
    */
-  reachable(peer: NodeId): void {
+  handleReachable(peer: NodeId): void {
     this.#announceTo(peer);
   }
 
@@ -181,7 +184,7 @@ export class ClusterBootstrap {
         if (message.state !== 'founded' && this.state === 'founded') this.#announceTo(from);
         return;
       case 'prepare':
-        void this.#prepare(from, message.clusterId, message.witnesses);
+        void this.#handlePrepare(from, message.clusterId, message.witnesses);
         return;
       case 'prepared':
         if (message.clusterId === this.clusterId) this.#prepared.add(from);
@@ -189,16 +192,16 @@ export class ClusterBootstrap {
     }
   }
 
-  /** Called periodically: repeats the requests and logs the missing members. */
+  /** Called periodically: repeats the requests, and logs what this node waits for. */
   tick(): void {
     if (this.#isDone) return;
     const now = this.#context.clock.monotonicMs();
     if (now - this.#repeatedAtMs < repeatMs) return;
     this.#repeatedAtMs = now;
-    this.#releaseSilentHolders(now);
+    this.holds.releaseSilentHolders(now);
     this.announce();
     this.takeNextStep();
-    this.#logMissingMembers();
+    this.#logReasonToWait();
   }
 
   /** Takes the next step towards membership, if it is possible now. */
@@ -208,7 +211,7 @@ export class ClusterBootstrap {
       this.#finish(null);
       return;
     }
-    const founded = [...this.#views.values()].find(
+    const founded = [...this.#reports.values()].find(
       ({ state, clusterId }) => state === 'founded' && clusterId === this.clusterId,
     );
     if (founded !== undefined && founded.clusterId !== null) {
@@ -217,23 +220,15 @@ export class ClusterBootstrap {
       this.#mayFound &&
       this.#founder === this.#context.options.node &&
       this.missingMembers.length === 0 &&
-      this.#context.clock.monotonicMs() >= this.#foundsFromMs
+      this.#context.clock.monotonicMs() >= this.#mayFoundFromMs
     ) {
-      this.#foundCluster();
+      this.#advanceFounding();
     }
   }
 
   get #mayFound(): boolean {
-    const isAnyFounded = this.#others.some((id) => this.#views.get(id)?.state === 'founded');
+    const isAnyFounded = this.#otherFoundingMembers.some((id) => this.#reports.get(id)?.state === 'founded');
     return this.rejoin === null && this.holder === null && !isAnyFounded;
-  }
-
-  #releaseSilentHolders(nowMs: number): void {
-    for (const [node, untilMs] of this.#heldUntilMs) {
-      const isConnected = this.#context.transport!.silenceOf(node) !== null;
-      if (isConnected) this.#heldUntilMs.set(node, Math.max(untilMs, nowMs + holdMs));
-      else if (nowMs >= untilMs) this.release(node);
-    }
   }
 
   /**
@@ -242,7 +237,7 @@ export class ClusterBootstrap {
    * nodes again.
    */
   #disconnectOtherClusters(): void {
-    for (const [node, { state, clusterId }] of this.#views) {
+    for (const [node, { state, clusterId }] of this.#reports) {
       if (state !== 'founded' || clusterId === this.clusterId) continue;
       this.#divergent.forget(node);
       this.#context.transport!.disconnect(node);
@@ -250,12 +245,13 @@ export class ClusterBootstrap {
   }
 
   #handleAnnouncement(peer: NodeId, state: MemberState, clusterId: string | null): void {
-    const before = this.#views.get(peer);
-    if (before !== undefined) this.#views.set(peer, { ...before, state, clusterId });
+    const before = this.#reports.get(peer);
+    if (before !== undefined) this.#reports.set(peer, { ...before, state, clusterId });
     this.takeNextStep();
   }
 
-  #foundCluster(): void {
+  /** On the founder: stores `founding`, then asks the others to prepare, and finally stores `founded`. */
+  #advanceFounding(): void {
     const obstacle = this.#foundingObstacle;
     if (obstacle !== null) {
       this.#logAtIntervals(obstacle);
@@ -266,7 +262,7 @@ export class ClusterBootstrap {
       void this.#writeState('founding', clusterId, this.#witnesses, null);
       return;
     }
-    const waiting = this.#others.filter((id) => !this.#prepared.has(id));
+    const waiting = this.#otherFoundingMembers.filter((id) => !this.#prepared.has(id));
     const { clusterId, witnesses = [] } = this.#identity;
     if (waiting.length === 0) void this.#writeState('founded', clusterId, witnesses, 'voter');
     for (const id of waiting) this.#context.sendNow(id, { type: 'prepare', clusterId, witnesses });
@@ -274,7 +270,7 @@ export class ClusterBootstrap {
 
   get #witnesses(): readonly NodeId[] {
     const { node, witness = false } = this.#context.options;
-    const others = this.#others.filter((id) => this.#views.get(id)?.witness === true);
+    const others = this.#otherFoundingMembers.filter((id) => this.#reports.get(id)?.witness === true);
     return witness ? [node, ...others] : others;
   }
 
@@ -282,32 +278,32 @@ export class ClusterBootstrap {
   get #foundingObstacle(): string | null {
     const witnesses = this.#witnesses;
     if (witnesses.length === 0) return null;
-    if (witnesses.length * 2 >= this.#others.length + 1) {
-      return `of ${this.#others.length + 1} members ${witnesses.join(', ')} would be witnesses: they must be fewer than half`;
+    if (witnesses.length * 2 >= this.#otherFoundingMembers.length + 1) {
+      return `of ${this.#otherFoundingMembers.length + 1} members ${witnesses.join(', ')} would be witnesses: they must be fewer than half`;
     }
-    const old = this.#others.find((id) => (this.#views.get(id)?.levelMax ?? 0) < configurationLevel);
-    const lowest = this.#context.levels.max < configurationLevel ? this.#context.options.node : old;
-    return lowest === undefined ? null : `node ${lowest} runs a program that does not support witnesses`;
+    const tooOld = this.#otherFoundingMembers.find((id) => (this.#reports.get(id)?.levelMax ?? 0) < configurationLevel);
+    const unable = this.#context.levels.max < configurationLevel ? this.#context.options.node : tooOld;
+    return unable === undefined ? null : `node ${unable} runs a program that does not support witnesses`;
   }
 
   #findClusterIdOfPeers(): string | null {
-    const founding = [...this.#views.values()].filter(({ state }) => state === 'founding');
-    const ids = founding.map((view) => view.clusterId).filter((id) => id !== null);
+    const founding = [...this.#reports.values()].filter(({ state }) => state === 'founding');
+    const ids = founding.map((report) => report.clusterId).filter((id) => id !== null);
     return ids.sort()[0] ?? null;
   }
 
+  /** `level`: the feature level that the cluster uses. */
   async #joinCluster(clusterId: string, level: number): Promise<void> {
-    const prepared = this.#identity?.clusterId === clusterId;
+    const isFoundingMember = this.#identity?.clusterId === clusterId;
+    if (isFoundingMember) return this.#writeState('founded', clusterId, this.#identity?.witnesses ?? [], 'voter');
+    const { node, witness = false } = this.#context.options;
     // If the cluster's log holds configurations, they define the members; until this node has received one, it knows no
     // members.
-    const founded = prepared || level < configurationLevel;
-    const standing = prepared ? 'voter' : 'abstaining';
-    const { node, witness = false } = this.#context.options;
-    const witnesses = prepared ? (this.#identity?.witnesses ?? []) : witness ? [node] : [];
-    await this.#writeState('founded', clusterId, witnesses, standing, founded ? undefined : []);
+    const members = level < configurationLevel ? this.#foundingMembers : [];
+    return this.#writeState('founded', clusterId, witness ? [node] : [], 'abstaining', members);
   }
 
-  async #prepare(from: NodeId, clusterId: string, witnesses: readonly NodeId[]): Promise<void> {
+  async #handlePrepare(from: NodeId, clusterId: string, witnesses: readonly NodeId[]): Promise<void> {
     if (from !== this.#founder || this.#isWriting || this.rejoin !== null) return;
     if (this.state === 'founded') {
       this.#announceTo(from);
@@ -318,20 +314,25 @@ export class ClusterBootstrap {
     if (this.clusterId === clusterId) this.#context.sendNow(from, { type: 'prepared', clusterId });
   }
 
-  /** Stores `standing` before the identity state that makes it effective. */
+  /**
+   * Stores the node's new state, announces it, and goes on. `standing` (whether the node votes) is given with `founded`.
+   * It is stored first, so that a crash cannot leave a member without one.
+   */
   async #writeState(
     state: 'founding' | 'founded',
     clusterId: string,
     witnesses: readonly NodeId[],
     standing: Standing | null,
-    members: readonly NodeId[] = this.#founders,
+    members: readonly NodeId[] = this.#foundingMembers,
   ): Promise<void> {
     const {
       storage,
       options: { node, broker },
     } = this.#context;
     const { incarnation } = this;
-    const isRestored = [...this.#views.values()].some((view) => view.clusterId === clusterId && view.isRestored);
+    const isRestored = [...this.#reports.values()].some(
+      (report) => report.clusterId === clusterId && report.isRestored,
+    );
     const base = {
       broker,
       node,
@@ -341,6 +342,7 @@ export class ClusterBootstrap {
       state,
       ...(isRestored && { restore: 'open' as const }),
     };
+    // The oldest format that can hold the identity, so that older versions can read it.
     const hasFirstFormat = members.length > 0 && witnesses.length === 0;
     const identity: Identity = hasFirstFormat
       ? { formatVersion: 1, ...base }
@@ -404,7 +406,7 @@ export class ClusterBootstrap {
     });
   }
 
-  #logMissingMembers(): void {
+  #logReasonToWait(): void {
     const { node, witness = false } = this.#context.options;
     if (this.holder !== null)
       return this.#logAtIntervals(`node ${node} founds no broker, because node ${this.holder} has the data of one`);
@@ -417,7 +419,7 @@ export class ClusterBootstrap {
         `node ${node} waits for \`lockstep members add ${node}=HOST:PORT --standby${witness ? ' --witness' : ''}\` at the site that has taken over`,
       );
     const missing = this.missingMembers;
-    if (missing.length === 0 && this.#context.clock.monotonicMs() < this.#foundsFromMs) return;
+    if (missing.length === 0 && this.#context.clock.monotonicMs() < this.#mayFoundFromMs) return;
     const text =
       missing.length > 0
         ? `node ${node} has an empty disk: waiting for ${missing.join(', ')}, to found or join the cluster`
@@ -431,9 +433,4 @@ export class ClusterBootstrap {
     this.#loggedAtMs = now;
     this.#context.log.info(text);
   }
-}
-
-/** Returns a random id: 128 bits in hexadecimal. */
-export function makeClusterId(random: Random): string {
-  return [...random.bytes(16)].map((byte) => byte.toString(16).padStart(2, '0')).join('');
 }

@@ -24,7 +24,9 @@ import { Takeovers } from '../standby/takeovers.ts';
 import type { TakeoverParts } from '../standby/takeovers.ts';
 import { parseRecordsOrNull, recordHeaderBytes, UnknownFormatError } from '../storage/index.ts';
 import type { MachineFormats } from '../types.ts';
-import { ClusterBootstrap, makeClusterId } from './cluster-bootstrap.ts';
+import { logConfiguredDifferences } from '../membership/configured-differences.ts';
+import { ClusterBootstrap } from './cluster-bootstrap.ts';
+import { makeClusterId } from './cluster-id.ts';
 import { DivergentPeers } from './divergent-peers.ts';
 import { ElectionLogger, LeaderHistory } from './election-logger.ts';
 import { LeadershipTransferWait } from './leadership-transfer-wait.ts';
@@ -146,7 +148,8 @@ export class Cluster {
       },
       this.#peerEvents(),
     );
-    if (members.configuration !== null && this.restoredMembers.awaited.length === 0) members.tellDifferences();
+    if (members.configuration !== null && this.restoredMembers.awaited.length === 0)
+      logConfiguredDifferences(members, this.#context.log);
     this.gate.start();
     this.#greeter.start();
   }
@@ -257,7 +260,7 @@ export class Cluster {
         this.#markAlive(peer);
         membership.reachable(peer);
         // The announcement goes first: a member ignores Raft messages from a node that it does not know to be founded.
-        bootstrap.reachable(peer);
+        bootstrap.handleReachable(peer);
         this.#loop?.onReconnect(peer);
       },
       uncalled: (peer) => this.requests.askToRedial(peer),
@@ -303,7 +306,7 @@ export class Cluster {
     const { members, options } = this.#context;
     const configuration = message.configuration === null ? null : decodeConfiguration(message.configuration);
     if (configuration === null || !membersOf(configuration).includes(options.node)) return;
-    members.hint(configuration, from, decodeHistory(message.history.slice(1)).last.index);
+    members.noteAnnouncement(configuration, from, decodeHistory(message.history.slice(1)).last.index);
   }
 
   #receiveAnnouncement(message: Announce, from: NodeId): void {
@@ -316,7 +319,7 @@ export class Cluster {
     this.#divergent.receive(from, message.history);
     if (this.#divergent.has(from)) return;
     if (configuration !== null) {
-      members.hint(configuration, from, message.history.length === 0 ? undefined : history.last.index);
+      members.noteAnnouncement(configuration, from, message.history.length === 0 ? undefined : history.last.index);
       this.bootstrap.noteLevel(from, configuration.level);
       this.site.report(raft?.status ?? null);
     }

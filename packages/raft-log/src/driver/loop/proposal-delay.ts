@@ -63,7 +63,7 @@ export class ProposalDelay {
     const context = this.#context;
     // A node without followers does not delay the proposals that clients wait for. Its storage already groups the
     // proposals that arrive during a write.
-    const isBatched = waitMs === 0 && context.members.holders.length > 0;
+    const isBatched = waitMs === 0 && context.members.stateHolders.length > 0;
     if (isBatched) this.measureCommits();
     const isSmall = this.#waitingBytes + bytes < batchBytes;
     const delayMs = !isSmall ? 0 : isBatched && this.#mustWait(payloads.length) ? clientWaitMs : waitMs;

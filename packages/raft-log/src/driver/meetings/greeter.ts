@@ -1,7 +1,7 @@
 import type { Address, NodeId, Timer } from '@lockstep/kernel';
 
 import type { DriverContext } from '../context.ts';
-import { parsePeerAddress } from '../membership/member-directory.ts';
+import { parsePeerAddress } from '../peers/peer-address.ts';
 
 /**
  * How often the members that a takeover has left behind are greeted. If one of them has lost its disk, it founds a new

@@ -65,9 +65,9 @@ export class Meetings {
     const { bootstrap, membership, restoredMembers, site, gate } = this.#parts;
     switch (effect.type) {
       case 'holdFounding':
-        return bootstrap.hold(node, effect.endsWithSilence);
+        return bootstrap.holds.hold(node, effect.endsWithSilence);
       case 'releaseFounding':
-        return bootstrap.release(node);
+        return bootstrap.holds.release(node);
       case 'awaitAddition':
         return bootstrap.awaitAddition(effect.rejoin);
       case 'add':

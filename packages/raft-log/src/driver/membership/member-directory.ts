@@ -1,19 +1,9 @@
-import { formatAddress } from '@lockstep/kernel';
 import type { Address, Clock, Logger, NodeId } from '@lockstep/kernel';
-import { isJoint, membersOf, standbyOf } from '../../node/index.ts';
-import type { Configuration, MembershipChange, RaftStatus } from '../../node/index.ts';
-import { configurationLevel } from '../levels.ts';
-import type { FeatureLevelRange } from '../levels.ts';
+import { membersOf, standbyOf } from '../../node/index.ts';
+import type { Configuration, RaftStatus } from '../../node/index.ts';
+import { parsePeerAddress } from '../peers/peer-address.ts';
 import type { MemberAddress, MemberRole } from '../replicated-log-options.ts';
 import type { RejoinFile } from '../standby/takeover-notice.ts';
-
-/** Parses the output of `formatAddress`; null when the text is not an address. */
-export function parsePeerAddress(text: string): Address | null {
-  const match = /^(?:\[([^\]]+)\]|([^:[\]]+)):(\d{1,5})$/.exec(text);
-  const host = match?.[1] ?? match?.[2];
-  const port = Number(match?.[3]);
-  return host === undefined || port < 1 || port > 65_535 ? null : { host, port };
-}
 
 export interface MemberDirectoryPorts {
   readonly clock: Clock;
@@ -24,10 +14,7 @@ export interface MemberDirectoryPorts {
 
 export interface MemberDirectoryOptions {
   readonly node: NodeId;
-  /**
-   * Members in the operator's configuration. They are used to find a cluster, and for members without an address in the
-   * log.
-   */
+  /** `cluster.members` in the operator's file. It serves to find a cluster, and supplies addresses that the log lacks. */
   readonly configured: readonly MemberAddress[];
   /** Whether other members can reach this node at its address in `configured`. */
   readonly listens: boolean;
@@ -43,20 +30,26 @@ export interface KnownMember {
 /** See the getters of `MemberDirectory`. */
 interface KnownMembers {
   readonly members: readonly KnownMember[];
-  readonly holders: readonly NodeId[];
+  readonly stateHolders: readonly NodeId[];
   readonly witnesses: readonly NodeId[];
   readonly standby: readonly NodeId[];
   readonly peers: ReadonlyMap<NodeId, Address>;
 }
 
-interface Hint {
+interface AnnouncedMember {
   readonly address: Address;
   /** The last entry that a node had committed when it announced this member. */
   readonly committedIndex: number;
 }
 
+interface FormerMember {
+  readonly address: Address;
+  /** When this node began to use a configuration without that member. */
+  readonly sinceMs: number;
+}
+
 /** How long connections to a removed member stay open, so that it learns of its removal. */
-const partingMs = 5000;
+const formerMemberMs = 5000;
 
 /** A member's address in the log can differ from the configured one. This node tries each for this long in turn. */
 const tryOthersMs = 500;
@@ -64,37 +57,51 @@ const tryOthersMs = 500;
 const trialAfterMs = 5000;
 
 /**
- * The members of the cluster, and thereby the peers of this node. They come from the configuration in use. Without one,
- * they come from the operator and from the members of the cluster that this node joins.
+ * Knows the *members* of the cluster, and decides which nodes are this node's *peers*, to which it keeps connections.
+ *
+ * The members are those of the *configuration*: Raft's newest list in this node's log. Until the node has one, they are
+ * the *configured* members, which the operator has listed. The peers are the other members, and three more kinds of
+ * nodes, since this node's configuration can be older or newer than that of the others:
+ *
+ *   peer        is                                                 until
+ *   announced   in a configuration that another member announces   a later committed configuration lacks it
+ *   former      removed by this node's configuration               it has had time to learn of its removal
+ *   on trial    configured, and calls while there is no leader     it has announced its configuration
+ *
+ * For example, c is down while the cluster {a, b, c} replaces b by d, and elects d. When c returns, a announces
+ * {a, c, d}, so d becomes an announced peer, and c accepts its entries. Those make d a member, and b a former member.
  */
 export class MemberDirectory {
-  readonly #options: MemberDirectoryOptions;
+  readonly options: MemberDirectoryOptions;
   readonly #ports: MemberDirectoryPorts;
   readonly #configured: ReadonlyMap<NodeId, Address>;
-  /**
-   * Addresses announced by other members: of a cluster to join, or of members that were added while this node was down.
-   */
-  readonly #hinted: Map<NodeId, Hint> = new Map();
   #configuration: Configuration | null = null;
-  readonly #parting: Map<NodeId, { readonly address: Address; readonly sinceMs: number }> = new Map();
-  /** Members that did not accept connections at their logged address, so that the operator's address is being tried. */
-  readonly #asConfigured: Set<NodeId> = new Set();
-  readonly #refused: Set<NodeId> = new Set();
-  /** See `beginTrial`. False: the trial has ended. */
-  readonly #trials: Map<NodeId, boolean> = new Map();
-  #leaderlessSinceMs = Number.POSITIVE_INFINITY;
-  /** Cached, because every write to the log reads it. `#update` computes it again. */
-  #known: KnownMembers;
-  #triedOthersAtMs = Number.NEGATIVE_INFINITY;
-  #removed = false;
-  #isAnnouncedStandby = false;
-  /** Whether the configuration in use contains this node. */
+  /** Whether `#configuration` contains this node. True while it is null. */
   #isMember = true;
-  /** Whether the configuration in use is known to be committed. */
+  /** Whether `#configuration` is known to be committed. */
   #isCommitted = false;
+  /** While it is true, this node has no peers. */
+  #isRemoved = false;
+  /** The members of a cluster to join, or members that were added while this node was down. It can include members. */
+  readonly #announced: Map<NodeId, AnnouncedMember> = new Map();
+  /** Whether this node was a standby member in the last announced configuration that contained it. */
+  #isAnnouncedStandby = false;
+  /** None of them is in `#configuration`. This node itself can be among them. */
+  readonly #formerMembers: Map<NodeId, FormerMember> = new Map();
+  /** A node gets one trial in each period without a leader, so an ended trial stays here until there is a leader. */
+  readonly #trials: Map<NodeId, 'open' | 'ended'> = new Map();
+  /** Infinity: there is a leader. */
+  #leaderlessSinceMs = Number.POSITIVE_INFINITY;
+  /** Members that are now dialled at their configured address, instead of the one in the log. */
+  readonly #dialledAsConfigured: Set<NodeId> = new Set();
+  /** Members that have refused a connection since the last switch of addresses. All of them are configured. */
+  readonly #refusedConnection: Set<NodeId> = new Set();
+  #switchedAddressesAtMs = Number.NEGATIVE_INFINITY;
+  /** Derived from the fields above, and cached because every write to the log reads it. `#update` renews it. */
+  #known: KnownMembers;
 
   constructor(options: MemberDirectoryOptions, ports: MemberDirectoryPorts) {
-    this.#options = options;
+    this.options = options;
     this.#ports = ports;
     this.#configured = new Map(options.configured.map(({ id, address }) => [id, address]));
     this.#known = this.#findKnown();
@@ -107,15 +114,16 @@ export class MemberDirectory {
 
   /** Whether the removal of this node is committed. */
   get removed(): boolean {
-    return this.#removed;
+    return this.#isRemoved;
   }
 
+  /** The feature level in use. */
   get level(): number {
     return this.#configuration?.level ?? 1;
   }
 
   get voterCount(): number {
-    return this.#configuration?.voters.length ?? this.#options.configured.length;
+    return this.#configuration?.voters.length ?? this.options.configured.length;
   }
 
   /** The other members that are standby members. */
@@ -128,7 +136,7 @@ export class MemberDirectory {
    * the entry that added it. The configuration that other members announce then counts too.
    */
   isStandby(hasCaughtUp: boolean): boolean {
-    const own = this.#known.members.find(({ id }) => id === this.#options.node);
+    const own = this.#known.members.find(({ id }) => id === this.options.node);
     const isCurrent = hasCaughtUp && own !== undefined;
     return own?.part === 'standby' || (!isCurrent && this.#isAnnouncedStandby);
   }
@@ -136,12 +144,12 @@ export class MemberDirectory {
   /** For a node that has set its data aside, and has no configuration yet. */
   rejoin({ addresses, mayVote = false }: RejoinFile): void {
     this.#isAnnouncedStandby = !mayVote;
-    this.#addHints(addresses, 0);
+    this.#addAnnounced(addresses, 0);
   }
 
   /** The other members that store live records, except standby members. */
-  get holders(): readonly NodeId[] {
-    return this.#known.holders;
+  get stateHolders(): readonly NodeId[] {
+    return this.#known.stateHolders;
   }
 
   /** The other members that are witnesses. They keep entries only until all members with a state have them. */
@@ -159,14 +167,15 @@ export class MemberDirectory {
     return this.#known.peers;
   }
 
+  /** The address in the log comes first, then the configured one, then an announced one. */
   addressOf(id: NodeId): Address | null {
     const configured = this.#configured.get(id);
-    if (configured !== undefined && this.#asConfigured.has(id)) return configured;
-    const said = this.#configuration?.addresses[id];
+    if (configured !== undefined && this.#dialledAsConfigured.has(id)) return configured;
+    const logged = this.#configuration?.addresses[id];
     return (
-      (said === undefined ? null : parsePeerAddress(said)) ??
+      (logged === undefined ? null : parsePeerAddress(logged)) ??
       this.#configured.get(id) ??
-      this.#hinted.get(id)?.address ??
+      this.#announced.get(id)?.address ??
       null
     );
   }
@@ -176,16 +185,17 @@ export class MemberDirectory {
    * leader that could log them, and the members can find each other only by the operators' configuration.
    */
   connectionRefused(id: NodeId): void {
-    if (this.#configuration !== null && this.#configured.has(id)) this.#refused.add(id);
+    if (this.#configuration !== null && this.#configured.has(id)) this.#refusedConnection.add(id);
   }
 
   /** Switches refused members to their other address. Call it regularly. */
   tryOtherAddresses(): void {
     const now = this.#ports.clock.monotonicMs();
-    if (this.#refused.size === 0 || now - this.#triedOthersAtMs < tryOthersMs) return;
-    this.#triedOthersAtMs = now;
-    for (const id of this.#refused) if (!this.#asConfigured.delete(id)) this.#asConfigured.add(id);
-    this.#refused.clear();
+    if (this.#refusedConnection.size === 0 || now - this.#switchedAddressesAtMs < tryOthersMs) return;
+    this.#switchedAddressesAtMs = now;
+    for (const id of this.#refusedConnection)
+      if (!this.#dialledAsConfigured.delete(id)) this.#dialledAsConfigured.add(id);
+    this.#refusedConnection.clear();
     this.#update();
   }
 
@@ -194,10 +204,10 @@ export class MemberDirectory {
    * and a node that was down during its removal learns of the removal from that refusal.
    */
   hasLeft(id: NodeId): boolean {
-    return this.#isCommitted && this.#parting.has(id) && !this.#hinted.has(id);
+    return this.#isCommitted && this.#formerMembers.has(id) && !this.#announced.has(id);
   }
 
-  /** Sets the configuration in use. */
+  /** Sets the configuration. Raft uses a new one at once, before it is committed (thesis §4.1). */
   use(configuration: Configuration): void {
     this.#isCommitted = false;
     const sinceMs = this.#ports.clock.monotonicMs();
@@ -205,12 +215,12 @@ export class MemberDirectory {
     for (const id of before) {
       const address = this.addressOf(id);
       if (membersOf(configuration).includes(id)) continue;
-      this.#hinted.delete(id);
-      if (address !== null) this.#parting.set(id, { address, sinceMs });
+      this.#announced.delete(id);
+      if (address !== null) this.#formerMembers.set(id, { address, sinceMs });
     }
-    for (const id of membersOf(configuration)) this.#parting.delete(id);
+    for (const id of membersOf(configuration)) this.#formerMembers.delete(id);
     this.#configuration = configuration.voters.length === 0 ? null : configuration;
-    this.#isMember = this.#configuration === null || membersOf(configuration).includes(this.#options.node);
+    this.#isMember = this.#configuration === null || membersOf(configuration).includes(this.options.node);
     this.#update();
   }
 
@@ -220,14 +230,14 @@ export class MemberDirectory {
    * configuration, it ignores those that do not contain this node, and those from a removed member.
    * `committedIndex`: the sender's; left out: unknown.
    */
-  hint(configuration: Configuration, from: NodeId, committedIndex: number = Infinity): void {
-    if (this.#parting.has(from) && !this.#hinted.has(from)) return;
-    if (this.#configuration !== null && !membersOf(configuration).includes(this.#options.node)) return;
-    if (membersOf(configuration).includes(this.#options.node))
-      this.#isAnnouncedStandby = standbyOf(configuration).includes(this.#options.node);
+  noteAnnouncement(configuration: Configuration, from: NodeId, committedIndex: number = Infinity): void {
+    if (this.#formerMembers.has(from) && !this.#announced.has(from)) return;
+    if (this.#configuration !== null && !membersOf(configuration).includes(this.options.node)) return;
+    if (membersOf(configuration).includes(this.options.node))
+      this.#isAnnouncedStandby = standbyOf(configuration).includes(this.options.node);
     // While this node has no configuration, it also hears announcements of clusters that it will not join. Their commit
-    // indexes say nothing about the log that this node will get, so it stores the hints with the index 0.
-    this.#addHints(configuration.addresses, this.#configuration === null ? 0 : committedIndex);
+    // indexes say nothing about the log that this node will get, so it stores the addresses with the index 0.
+    this.#addAnnounced(configuration.addresses, this.#configuration === null ? 0 : committedIndex);
   }
 
   /**
@@ -237,14 +247,14 @@ export class MemberDirectory {
    */
   beginTrial(id: NodeId): void {
     const isUnknown = this.#configured.has(id) && !this.#known.peers.has(id) && !this.#trials.has(id);
-    const isLost = this.#ports.clock.monotonicMs() - this.#leaderlessSinceMs >= trialAfterMs;
-    if (!isUnknown || !isLost) return;
-    this.#trials.set(id, true);
+    const hasLongLackedLeader = this.#ports.clock.monotonicMs() - this.#leaderlessSinceMs >= trialAfterMs;
+    if (!isUnknown || !hasLongLackedLeader) return;
+    this.#trials.set(id, 'open');
     this.#update();
   }
 
   isOnTrial(id: NodeId): boolean {
-    return this.#trials.get(id) === true;
+    return this.#trials.get(id) === 'open';
   }
 
   /**
@@ -252,16 +262,16 @@ export class MemberDirectory {
    * The node stays a peer if `later` contains both nodes.
    */
   endTrial(id: NodeId, later: Configuration | null): void {
-    this.#trials.set(id, false);
-    if (later !== null && membersOf(later).includes(id)) this.hint(later, id, 0);
+    this.#trials.set(id, 'ended');
+    if (later !== null && membersOf(later).includes(id)) this.noteAnnouncement(later, id, 0);
     this.#update();
   }
 
-  #addHints(addresses: Readonly<Record<string, string>>, announcedIndex: number): void {
+  #addAnnounced(addresses: Readonly<Record<string, string>>, announcedIndex: number): void {
     for (const [id, text] of Object.entries(addresses)) {
       const address = parsePeerAddress(text);
-      const committedIndex = Math.max(announcedIndex, this.#hinted.get(id as NodeId)?.committedIndex ?? 0);
-      if (address !== null) this.#hinted.set(id as NodeId, { address, committedIndex });
+      const committedIndex = Math.max(announcedIndex, this.#announced.get(id as NodeId)?.committedIndex ?? 0);
+      if (address !== null) this.#announced.set(id as NodeId, { address, committedIndex });
     }
     this.#update();
   }
@@ -273,25 +283,25 @@ export class MemberDirectory {
    */
   tick(raft: RaftStatus | null): void {
     if (raft?.standing !== 'voter') return;
-    if (this.#parting.size > 0) this.#part(raft.leader);
+    if (this.#formerMembers.size > 0) this.#dropFormerMembers(raft.leader);
     if (raft.leader !== null) this.#endTrials();
     else this.#leaderlessSinceMs = Math.min(this.#leaderlessSinceMs, this.#ports.clock.monotonicMs());
     this.#isCommitted = raft.configurationCommitted;
-    this.#dropOutdatedHints(raft);
-    this.#judgeRemoval(raft);
+    this.#dropOutdatedAnnouncements(raft);
+    this.#checkOwnRemoval(raft);
   }
 
   /**
-   * A member that was down may announce nodes that have been removed since. This node drops the hints about such nodes
-   * when it has a later committed configuration without them. Without a leader, all hints stay: the next leader may be
-   * one of the hinted nodes.
+   * A member that was down may announce nodes that have been removed since. This node forgets such nodes when it has a
+   * later committed configuration without them. Without a leader, all announced nodes stay: the next leader may be one
+   * of them.
    */
-  #dropOutdatedHints({ leader, configuration, configurationCommitted }: RaftStatus): void {
+  #dropOutdatedAnnouncements({ leader, configuration, configurationCommitted }: RaftStatus): void {
     if (leader === null || !configurationCommitted) return;
-    for (const [id, { committedIndex }] of this.#hinted) {
+    for (const [id, { committedIndex }] of this.#announced) {
       if (committedIndex >= configuration.index || id === leader) continue;
       if (this.members.some((member) => member.id === id)) continue;
-      this.#hinted.delete(id);
+      this.#announced.delete(id);
       this.#update();
     }
   }
@@ -310,7 +320,7 @@ export class MemberDirectory {
   }
 
   #findKnown(): KnownMembers {
-    const { node } = this.#options;
+    const { node } = this.options;
     const members = this.#findMembers();
     const others = members.map(({ id }) => id).filter((id) => id !== node);
     const { witnesses = [] } = this.#configuration ?? {};
@@ -318,7 +328,7 @@ export class MemberDirectory {
     return {
       members,
       standby,
-      holders: others.filter((id) => !witnesses.includes(id) && !standby.includes(id)),
+      stateHolders: others.filter((id) => !witnesses.includes(id) && !standby.includes(id)),
       witnesses: others.filter((id) => witnesses.includes(id) && !standby.includes(id)),
       peers: this.#findPeers(members),
     };
@@ -331,36 +341,38 @@ export class MemberDirectory {
         .map(([id, address]) => ({ id, address, part: 'voter' as const }))
         .sort((one, other) => (one.id < other.id ? -1 : 1));
     }
-    return membersOf(configuration).map((id) => ({ id, address: this.addressOf(id), part: partOf(configuration, id) }));
+    return membersOf(configuration).map((id) => ({ id, address: this.addressOf(id), part: roleOf(configuration, id) }));
   }
 
   #findPeers(members: readonly KnownMember[]): ReadonlyMap<NodeId, Address> {
     const peers = new Map<NodeId, Address>();
-    if (this.#removed) return peers;
+    if (this.#isRemoved) return peers;
     for (const [id, address] of this.#configured) if (this.isOnTrial(id)) peers.set(id, address);
-    for (const [id, { address }] of this.#hinted) peers.set(id, address);
-    for (const [id, { address }] of this.#parting) peers.set(id, address);
+    for (const [id, { address }] of this.#announced) peers.set(id, address);
+    for (const [id, { address }] of this.#formerMembers) peers.set(id, address);
     for (const { id, address } of members) if (address !== null) peers.set(id, address);
-    peers.delete(this.#options.node);
+    peers.delete(this.options.node);
     return peers;
   }
 
   /**
-   * Ends the connections with members that were removed `partingMs` ago. The connection with a removed member that
+   * Ends the connections with members that were removed `formerMemberMs` ago. The connection with a removed member that
    * leads stays open: either that member has been added again, or it is about to transfer its leadership.
    */
-  #part(leader: NodeId | null): void {
+  #dropFormerMembers(leader: NodeId | null): void {
     const now = this.#ports.clock.monotonicMs();
-    const gone = [...this.#parting].filter(([id, { sinceMs }]) => id !== leader && now - sinceMs >= partingMs);
-    for (const [id] of gone) this.#parting.delete(id);
+    const gone = [...this.#formerMembers].filter(
+      ([id, { sinceMs }]) => id !== leader && now - sinceMs >= formerMemberMs,
+    );
+    for (const [id] of gone) this.#formerMembers.delete(id);
     if (gone.length > 0) this.#update();
   }
 
-  #judgeRemoval({ configurationCommitted, role }: RaftStatus): void {
-    const { node } = this.#options;
-    const removed = !this.#isMember && configurationCommitted && role === 'follower' && !this.#parting.has(node);
-    if (removed === this.#removed) return;
-    this.#removed = removed;
+  #checkOwnRemoval({ configurationCommitted, role }: RaftStatus): void {
+    const { node } = this.options;
+    const removed = !this.#isMember && configurationCommitted && role === 'follower' && !this.#formerMembers.has(node);
+    if (removed === this.#isRemoved) return;
+    this.#isRemoved = removed;
     if (removed) {
       this.#ports.log.warn(
         `node ${node} is no longer a member of the cluster, which has all of its entries; to rejoin, it must be added again and start with an empty data directory`,
@@ -370,100 +382,13 @@ export class MemberDirectory {
     }
     this.#update();
   }
-
-  /**
-   * Returns the leader's change to a higher feature level if all members support it; otherwise null. `levelsOf`: the
-   * levels that a connected member has announced; null: it is not connected.
-   */
-  upgrade(
-    raft: RaftStatus,
-    localLevels: FeatureLevelRange,
-    levelsOf: (id: NodeId) => FeatureLevelRange | null,
-  ): MembershipChange | null {
-    const { configuration } = raft.configuration;
-    if (!raft.configurationCommitted || isJoint(configuration)) return null;
-    let level = localLevels.max;
-    for (const id of membersOf(configuration)) {
-      if (id === this.#options.node) continue;
-      const levels = levelsOf(id);
-      if (levels === null) return null;
-      level = Math.min(level, levels.max);
-    }
-    if (level <= configuration.level) return null;
-    return { level, addresses: this.#missingAddresses(configuration) };
-  }
-
-  /**
-   * An operator may give the only member of a cluster a new address. Nodes that join later would still look for that
-   * member at the address in the log. So this returns a change that logs the configured address; null: no change is
-   * due. In a cluster with other members, a logged address stays, because those members have reached this node there.
-   */
-  correctOwnAddress({ configuration: { configuration }, configurationCommitted }: RaftStatus): MembershipChange | null {
-    const localAddress = this.#ownAddress(configuration);
-    if (localAddress === null || !configurationCommitted || configuration.level < configurationLevel) return null;
-    return configuration.addresses[this.#options.node] === localAddress
-      ? null
-      : { addresses: { [this.#options.node]: localAddress } };
-  }
-
-  /** The configured address of this node if it overrides the logged one; otherwise null. */
-  #ownAddress(configuration: Configuration): string | null {
-    const { node, listens } = this.#options;
-    const localAddress = this.#configured.get(node);
-    // The configured address applies if this node is the only member. It also applies if the log has no address for
-    // this node. That happens when an operator adds a second member right after a restore, before the restored node has
-    // logged its own address.
-    const overrides = membersOf(configuration).join() === node || configuration.addresses[node] === undefined;
-    return listens && localAddress !== undefined && overrides ? formatAddress(localAddress) : null;
-  }
-
-  #missingAddresses(configuration: Configuration): Readonly<Record<string, string>> {
-    const missing: Record<string, string> = {};
-    for (const id of membersOf(configuration)) {
-      const address = this.addressOf(id);
-      if (configuration.addresses[id] === undefined && address !== null) missing[id] = formatAddress(address);
-    }
-    return missing;
-  }
-
-  /** Logs differences between the operator's configuration and the members of the cluster. */
-  tellDifferences(): void {
-    const { node, configured } = this.#options;
-    // With standby members, the configuration files at one site need not list the members of the other site. A
-    // different list is then no reason for a warning.
-    const hasStandby = this.members.some(({ part }) => part === 'standby');
-    const members = this.members.map(({ id }) => id);
-    const named = configured.map(({ id }) => id);
-    const { log } = this.#ports;
-    if (named.length !== members.length || !named.every((id) => members.includes(id))) {
-      const alone = named.length === 1 && named[0] === node;
-      // A file that lists only this node is normal too: the node has founded the cluster alone, and an operator has
-      // added the other members since.
-      const tell = alone || hasStandby ? log.info : log.warn;
-      tell(
-        `the configuration lists the members ${named.join(', ')}, but the cluster has ${members.join(', ')}: the configured list is ignored`,
-      );
-    }
-    for (const { id, address } of configured) {
-      const said = this.#configuration?.addresses[id];
-      if (said === undefined || said === formatAddress(address)) continue;
-      // The only member of a cluster needs no warning: no other node uses its logged address, and `correctOwnAddress`
-      // replaces that address with the configured one.
-      if (id === node && members.length === 1) continue;
-      log.warn(
-        `the configuration gives node ${id} the address ${formatAddress(address)}, but the cluster uses ${said}: the configured address is ignored`,
-      );
-    }
-    const unknown = this.members.filter(({ id, address }) => id !== node && address === null).map(({ id }) => id);
-    if (unknown.length > 0) log.warn(`no address is known for ${unknown.join(', ')}: this node can't reach them`);
-  }
 }
 
-function partOf(configuration: Configuration, id: NodeId): MemberRole {
+function roleOf(configuration: Configuration, id: NodeId): MemberRole {
   const { voters, votersNext, votersOutgoing, learners, witnesses } = configuration;
   if (standbyOf(configuration).includes(id)) return 'standby';
-  const goes = votersNext.length > 0 && !votersNext.includes(id) && voters.includes(id);
-  if (goes || (!voters.includes(id) && votersOutgoing.includes(id))) return 'leaving';
+  const losesVote = votersNext.length > 0 && !votersNext.includes(id) && voters.includes(id);
+  if (losesVote || (!voters.includes(id) && votersOutgoing.includes(id))) return 'leaving';
   if (learners.includes(id)) return votersNext.includes(id) ? 'joining' : 'learner';
   return witnesses.includes(id) ? 'witness' : 'voter';
 }

@@ -9,6 +9,7 @@ import type { FeatureLevelRange } from '../levels.ts';
 import type { PeerHello } from '../peers/peer-hello.ts';
 import type { MemberStatus } from '../replicated-log-options.ts';
 import { orderSetAside } from '../standby/set-aside.ts';
+import { findLevelRaise, findOwnAddressCorrection } from './automatic-changes.ts';
 import type { KnownMember } from './member-directory.ts';
 
 /** Interval of the leader's checks of the configuration, once the highest feature level is in use. */
@@ -204,7 +205,7 @@ export class MembershipDriver {
     if (now < this.#checkAtMs || !context.leading) return;
     if (members.level >= levels.max) this.#checkAtMs = now + checkEveryMs;
     if (this.raiseLevel(status)) return;
-    const correction = members.correctOwnAddress(status);
+    const correction = findOwnAddressCorrection(members, status);
     if (correction !== null) context.changeMembership(correction);
   }
 
@@ -213,7 +214,7 @@ export class MembershipDriver {
     const context = this.#context;
     const levelsOf = (id: NodeId): FeatureLevelRange | null =>
       context.isReachable(id) ? (context.announcedLevels.get(id) ?? null) : null;
-    const change = context.members.upgrade(status, context.levels, levelsOf);
+    const change = findLevelRaise(context.members, status, context.levels, levelsOf);
     if (change === null) return false;
     // A new cluster begins at level 1, and has no earlier version to return to.
     if (context.members.level >= configurationLevel && this.levelHolders.length > 0) return false;

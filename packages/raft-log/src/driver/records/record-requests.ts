@@ -88,9 +88,9 @@ export function orderSources(
   downloadLeader: NodeId | null,
   unhelpful: ReadonlySet<NodeId>,
 ): readonly NodeId[] {
-  const { holders, witnesses, standby } = members;
-  const leader = downloadLeader ?? holders.find((id) => id === raft?.leader);
-  const ordered = holders.filter((id) => id !== leader);
+  const { stateHolders, witnesses, standby } = members;
+  const leader = downloadLeader ?? stateHolders.find((id) => id === raft?.leader);
+  const ordered = stateHolders.filter((id) => id !== leader);
   if (leader !== undefined) ordered.splice(downloadLeader === null ? 0 : ordered.length, 0, leader);
   ordered.push(...[...witnesses, ...standby].filter((id) => id !== leader));
   const last = [...unhelpful].filter((id) => ordered.includes(id));

@@ -186,7 +186,9 @@ export class SnapshotDownload {
     if (this.#incoming !== incoming) return;
     if (missing.size > 0) {
       log.info(`received the snapshot's state; fetching ${missing.size} of its ${live.size} live records`);
-      const others = [...members.holders, ...members.witnesses].filter((id) => id !== from && context.isReachable(id));
+      const others = [...members.stateHolders, ...members.witnesses].filter(
+        (id) => id !== from && context.isReachable(id),
+      );
       this.#levelLogger.checkOwnNode(missing.size, [...others, from]);
     }
     const startedMs = clock.monotonicMs();

@@ -3,7 +3,7 @@ import type { Address, Disk } from '@lockstep/kernel';
 import { openDataDirectory } from '../data-directory.ts';
 import type { DataDirectory } from '../data-directory.ts';
 import { supportedLevels } from '../levels.ts';
-import { parsePeerAddress } from '../membership/member-directory.ts';
+import { parsePeerAddress } from '../peers/peer-address.ts';
 import { tryHandshake } from '../peers/dial-channel.ts';
 import type { LocalIdentity, PeerHello } from '../peers/peer-hello.ts';
 import type { ReplicatedLogOptions, ReplicatedLogSettings } from '../replicated-log-options.ts';

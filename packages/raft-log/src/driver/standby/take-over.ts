@@ -2,7 +2,7 @@ import type { Clock, Disk, Logger, LogPosition, NodeId, Random } from '@lockstep
 
 import { configurationOf, entryKind, withStandby } from '../../node/index.ts';
 import type { Configuration, Entry } from '../../node/index.ts';
-import { makeClusterId } from '../cluster/cluster-bootstrap.ts';
+import { makeClusterId } from '../cluster/cluster-id.ts';
 import { loadState } from '../data-directory.ts';
 import { limitToLog } from '../history.ts';
 import { supportedLevels } from '../levels.ts';

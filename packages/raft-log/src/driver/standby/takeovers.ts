@@ -2,7 +2,7 @@ import { arrayOf, isCount, isNodeId, isObject, isText, orAbsent, withFields } fr
 import type { NodeId } from '@lockstep/kernel';
 
 import { isJoint } from '../../node/index.ts';
-import { makeClusterId } from '../cluster/cluster-bootstrap.ts';
+import { makeClusterId } from '../cluster/cluster-id.ts';
 import type { DriverContext } from '../context.ts';
 import { isWitness } from '../membership/founding-configuration.ts';
 import type { MembershipDriver } from '../membership/membership-driver.ts';

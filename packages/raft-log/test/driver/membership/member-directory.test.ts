@@ -2,6 +2,8 @@ import { silentLogger } from '@lockstep/kernel';
 import type { NodeId } from '@lockstep/kernel';
 import t from 'tap';
 
+import { findOwnAddressCorrection } from '../../../src/driver/membership/automatic-changes.ts';
+import { logConfiguredDifferences } from '../../../src/driver/membership/configured-differences.ts';
 import { MemberDirectory } from '../../../src/driver/membership/member-directory.ts';
 import { configurationOf } from '../../../src/node/index.ts';
 import type { RaftStatus, Standing } from '../../../src/node/index.ts';
@@ -31,9 +33,9 @@ const d = 'd' as NodeId;
 t.test('a returning member learns of new peers from a configuration that still contains it', (t) => {
   const membership = membershipOfC([a, b, c]);
   const now = { ...configurationOf([a, d]), addresses: { d: 'd:7000' } };
-  membership.hint(now, a);
+  membership.noteAnnouncement(now, a);
   t.notOk(membership.peers.has(d), 'a configuration without this node is ignored');
-  membership.hint({ ...now, voters: [a, c, d] }, a);
+  membership.noteAnnouncement({ ...now, voters: [a, c, d] }, a);
   t.same(membership.peers.get(d), { host: 'd', port: 7000 });
   t.end();
 });
@@ -60,9 +62,9 @@ t.test('a joining node with a snapshot from before its addition does not count a
 t.test('the other members with records are split into holders and witnesses', (t) => {
   const membership = membershipOfC([a, b, c]);
   membership.use({ ...configurationOf([a, b, c]), learners: [d], witnesses: [b] });
-  t.same([membership.holders, membership.witnesses], [[a, d], [b]]);
+  t.same([membership.stateHolders, membership.witnesses], [[a, d], [b]]);
   membership.use({ ...configurationOf([a, b, c]), witnesses: [c] });
-  t.same([membership.holders, membership.witnesses], [[a, b], []], 'this node is not listed');
+  t.same([membership.stateHolders, membership.witnesses], [[a, b], []], 'this node is not listed');
   t.end();
 });
 
@@ -72,7 +74,7 @@ t.test('a single member replaces its own address in the log by the configured on
     const ports = { clock: new ManualClock(), log: silentLogger, setPeers: () => {} };
     const membership = new MemberDirectory({ node: a, configured: [{ id: a, address }], listens }, ports);
     const configuration = { ...configurationOf(voters), addresses: { a: addressInLog }, level };
-    return membership.correctOwnAddress({ ...statusOf('voter'), configuration: { index: 1, configuration } });
+    return findOwnAddressCorrection(membership, { ...statusOf('voter'), configuration: { index: 1, configuration } });
   };
   t.same(changeOf([a], '127.0.0.1:1'), { addresses: { a: '10.0.0.1:61619' } });
   t.equal(changeOf([a], '10.0.0.1:61619'), null);
@@ -90,7 +92,7 @@ t.test('a different configured address is reported only if other members use the
     const ports = { clock: new ManualClock(), log, setPeers: () => {} };
     const membership = new MemberDirectory({ node: a, configured, listens: false }, ports);
     membership.use({ ...configurationOf(voters), addresses: { a: '127.0.0.1:1', b: '127.0.0.1:2' } });
-    membership.tellDifferences();
+    logConfiguredDifferences(membership, log);
     return warnings;
   };
   t.same(warningsOf([a]), []);
