@@ -13,24 +13,8 @@ const chosen: readonly NetworkOptions[] = [
   { seed: 3, choices: { shape: 'pair', faults: ['slowLink'], intervention: 'restore' } },
   { seed: 4, choices: { shape: 'ring', faults: ['cutLink', 'pauseLink', 'kill'], intervention: 'release' } },
 ];
-/** Seeds that have found a bug, and one with one-way links and requests. */
-const drawn: readonly NetworkOptions[] = [
-  { seed: 7 },
-  // The first messages of two topics reached a new subscription to a pattern in the wrong order.
-  { seed: 204 },
-  // A repair reported no loss, although another broker had not received the lost topic message.
-  { seed: 220 },
-  // A released link returned, and the filter of its twin had stopped messages meanwhile.
-  { seed: 100_612 },
-  // Two restores of one backup took the same incarnation, because the clock was behind.
-  { seed: 8_123_016 },
-  // A broker passed a restored topic message on without its mark, to one that was restored too.
-  { seed: 917_138_002 },
-  // A hub refuses messages for a branch that comes and goes, and newer ones for itself.
-  { seed: 830_083 },
-];
 
-/** The states that the chosen and the drawn runs must reach together. */
+/** The states that the runs must reach together. */
 const rareStates = [
   'consumers moved',
   'subscribers moved',
@@ -94,10 +78,11 @@ t.test('a network delivers every message once, while links break and masters fai
     t.equal(violation, null, `${JSON.stringify(options)}: ${violation?.detail ?? 'no violation'}`);
     for (const [name, times] of Object.entries({ ...seen, ...faults })) if (times > 0) unseen.delete(name);
   };
-  for (const options of isShortRun ? chosen.slice(0, 2) : [...chosen, ...drawn]) await run(options);
-  // Any change of the broker's code changes all runs, so they may miss a rare state. Further seeds then run until it is
-  // reached.
-  for (let seed = 1000; unseen.size > 0 && seed < 1060; seed++) await run({ ...chosen[seed % chosen.length]!, seed });
+  for (const options of isShortRun ? chosen.slice(0, 2) : chosen) await run(options);
+  // Any change of the broker's code changes all runs, so no seed is sure to reach a rare state, or to meet a bug again.
+  // Further seeds run until all states are reached. Every second one draws its own shape and faults.
+  for (let seed = 1000; unseen.size > 0 && seed < 1060; seed++)
+    await run(seed % 2 === 0 ? { seed } : { ...chosen[(seed >> 1) % chosen.length]!, seed });
   t.same([...unseen], [], 'the runs reached every rare state');
 });
 

@@ -2,7 +2,7 @@ import { copyFileSync, readFileSync, truncateSync, unlinkSync, writeFileSync } f
 import { join } from 'node:path';
 
 import { connect } from '@lockstep/client';
-import { lostCommand } from '@lockstep/core';
+import { ImportWriter, lostCommand } from '@lockstep/core';
 import { NodeDisk } from '@lockstep/platform';
 import { acceptMissingSegments, entryKind, makeEntry, recordHeaderBytes, surveyData } from '@lockstep/raft-log/offline';
 import t from 'tap';
@@ -110,6 +110,27 @@ t.test('repair reports the messages of a durable subscription whose creation is 
   t.match(await lockstep(['repair', data, '--yes']), { code: 0, stdout: loss });
   t.match(await lockstep(['repair', data]), { code: 0, stdout: /nothing to repair/ });
 });
+
+t.test(
+  'a lost topic message that its subscribers have acknowledged counts as lost if the broker has links',
+  async (t) => {
+    const linkIdentity = new ImportWriter().linkIdentity('lockstep', 1);
+    const { data } = await makeImport(t.testdir({}), [linkIdentity]);
+    const node = started(['start', '--data', data, '--stomp', '127.0.0.1:0']);
+    const client = await connect(`tcp://${String((await node.serving())['stomp'])}`, { headers: { 'client-id': 'c' } });
+    const subscription = await client.subscribe('/topic/t', { headers: { 'activemq.subscriptionName': 's' } });
+    await client.send('/topic/t', 'perhaps not forwarded');
+    for await (const message of subscription) {
+      await message.ack();
+      break;
+    }
+    await client.close();
+    node.child.kill('SIGTERM');
+    await node.ended;
+    damageText(data, 'perhaps not forwarded');
+    t.match((await report(data)).damages, [{ weight: 'lost' }]);
+  },
+);
 
 t.test('repair replaces votes that are older than the log', async (t) => {
   const single = await makeImport(t.testdir({}));

@@ -94,6 +94,25 @@ t.test('a message that a consumer has had arrives as redelivered', (t) => {
   t.end();
 });
 
+t.test('a broker in the middle passes on the mark of a topic message that may be a repetition', (t) => {
+  const net = new Net('a', 'b', 'c');
+  net.link('a', 'b');
+  net.link('b', 'c');
+  const [a, c] = [net.at('a'), net.at('c')];
+  c.subscribeDurably('s', '/topic/t', 's');
+  net.run();
+  a.publish('/topic/t', 'new');
+  net.run();
+  // A restored broker marks the messages of its backup like this.
+  net.tamper = (from, said) =>
+    from === a && 'message' in said ? [{ ...said, message: { ...said.message, redelivered: true } }] : [said];
+  a.publish('/topic/t', 'restored');
+  net.run();
+  t.same(c.given, ['s new', 's restored']);
+  t.same([...c.redelivered], [1]);
+  t.end();
+});
+
 t.test('a static link takes dead letters back to the broker from which their messages came', (t) => {
   const net = new Net('hub', 'branch');
   net.link('branch', 'hub', { statics: [deadLetterQueue] });

@@ -158,6 +158,24 @@ t.test('a new subscription to a pattern gets the two topics of a transaction in 
   t.end();
 });
 
+t.test('a new subscription to a pattern gets a message that waits at its node before a later one', (t) => {
+  const net = createChain();
+  const a = net.at('a');
+  net.at('c').subscribe('earlier', '/topic/u');
+  net.run();
+  a.isStopped = true;
+  net.at('b').subscribe('s', '/topic/>');
+  net.run();
+  // The first topic message waits behind the queue's, and no broker has asked for it yet. The second is wanted.
+  a.publish('/queue/q', 'queued');
+  a.publish('/topic/t', '1');
+  a.publish('/topic/u', '2');
+  a.isStopped = false;
+  net.run();
+  t.same(net.at('b').given, ['s 1', 's 2']);
+  t.end();
+});
+
 t.test('messages that return from a series keep their place before those that wait for the link', (t) => {
   const net = new Net('a', 'b');
   const [a, b] = [net.at('a'), net.at('b')];
