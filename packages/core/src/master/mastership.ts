@@ -91,7 +91,9 @@ export class Mastership {
     return this.#parts.links.open();
   }
 
-  /** Nodes that have not attached to this master, and may hold messages or have subscribers to other brokers' topics. */
+  /**
+   * Nodes that have not attached to this master, and may hold messages or have subscribers to other brokers' topics.
+   */
   get awaitedNodes(): readonly string[] {
     return this.#parts.awaited.names;
   }

@@ -21,7 +21,10 @@ export class Proposer {
   readonly #reservations: Reservations;
   /** Entries in the log have this position or a lower one; later proposals have higher ones. */
   position: number;
-  /** Clients may have the RECEIPTs of messages up to this position before they are applied: see `EdgeSession.answerAccepted`. */
+  /**
+   * Clients may have the RECEIPTs of messages up to this position before they are applied: see
+   * `EdgeSession.answerAccepted`.
+   */
   answeredThrough = 0;
   /**
    * The position of the last entry that removes superseded messages. The clients that have replaced these messages

@@ -72,7 +72,9 @@ export class Scheduler {
     this.#parts.addAll();
   }
 
-  /** Starts long work. Its first slice runs before the call returns. The task ends with the mastership at the latest. */
+  /**
+   * Starts long work. Its first slice runs before the call returns. The task ends with the mastership at the latest.
+   */
   run(steps: TaskSteps, pace: Pace): Task {
     const task = new RunningTask(steps, pace);
     this.#continue(task);

@@ -51,7 +51,9 @@ export const featureLevels = {
   foreignPolicies: 5,
   /** A collector has the time to live of its queue. */
   collectorLifetimes: 5,
-  /** Subscribers of Artemis' `A::Q` with `MULTICAST` consume `/queue/A::Q`, so that a SEND to that name can go there. */
+  /**
+   * Subscribers of Artemis' `A::Q` with `MULTICAST` consume `/queue/A::Q`, so that a SEND to that name can go there.
+   */
   qualifiedNames: 5,
 
   /** Messages that return from a link to a repaired or restored broker are marked as redelivered. */
@@ -62,11 +64,15 @@ export const featureLevels = {
   removingHosts: 6,
   /** The owner of temporary queues is registered with its virtual host. */
   hostedOwners: 6,
-  /** The state knows what it has of the logs of lost clusters, and an import can end without reaching linked brokers. */
+  /**
+   * The state knows what it has of the logs of lost clusters, and an import can end without reaching linked brokers.
+   */
   reconciliations: 6,
   /** The master checks the limits of virtual hosts for all messages, and refuses them with the code `host-full`. */
   hostAdmission: 6,
-  /** Policies have `ackTimeout` and `alarmAfter`, and nodes hide the queues in an alarm from users who may not see them. */
+  /**
+   * Policies have `ackTimeout` and `alarmAfter`, and nodes hide the queues in an alarm from users who may not see them.
+   */
   stallAlarms: 6,
   /** A session can ask that its requests still take effect after an earlier one was refused. */
   independentRequests: 6,
@@ -113,7 +119,10 @@ export const featureLevels = {
   /** A message can return with a delay, and without a counted delivery. */
   postponements: 8,
 
-  /** Masters deliver only within the dispatch ranges of the queues, and the end of a lease marks only what a node may hold. */
+  /**
+   * Masters deliver only within the dispatch ranges of the queues, and the end of a lease marks only what a node may
+   * hold.
+   */
   dispatchRanges: 9,
   /** The master has the replicas forget aged duplicate ids. */
   agedIds: 9,

@@ -49,8 +49,8 @@ export interface BrokerOptions {
   /** The plain names with which the permissions of the session's client begin, up to their wildcards. */
   readonly grantedPrefixes: (session: SessionId) => readonly string[];
   /**
-   * True if the permissions show that each writer of the queue may write to the topics, and each reader of the topics may
-   * read the queue. A subscription to the topics can then take the queue's messages.
+   * True if the permissions show that each writer of the queue may write to the topics, and each reader of the topics
+   * may read the queue. A subscription to the topics can then take the queue's messages.
    */
   readonly mayJoin: (queue: string, topics: string) => boolean;
   /** True if the sender has written `/amq/queue/NAME`, which also means the subscription with `x-queue-name:NAME`. */
@@ -105,7 +105,9 @@ export interface BrokerOptions {
    * never are.
    */
   readonly indexBytesMax: number;
-  /** Maximum memory for queues, declarations and the other objects that `Cost.heapBytes` counts: see `stateHeapShare`. */
+  /**
+   * Maximum memory for queues, declarations and the other objects that `Cost.heapBytes` counts: see `stateHeapShare`.
+   */
   readonly heapBytesMax: number;
   /** The unsettled messages of queues at which the windows of one node's consumers freeze: see `DeliveryCap`. */
   readonly deliveriesMax: number;

@@ -13,8 +13,8 @@ export interface SequenceListener {
    */
   opened(node: string, run: string, epoch: number): void;
   /**
-   * Command `number` of that open sequence is complete. `accepted` false: it ended a transaction that had no effect. `parts`:
-   * the transaction's messages. `key`: the result of a message with a key.
+   * Command `number` of that open sequence is complete. `accepted` false: it ended a transaction that had no effect.
+   * `parts`: the transaction's messages. `key`: the result of a message with a key.
    */
   completed(epoch: number, number: number, accepted: boolean, parts: readonly TransactionPart[], key?: KeyResult): void;
   /** The commands `number` to `through` of that open sequence are complete and had no effect. */
@@ -22,8 +22,8 @@ export interface SequenceListener {
   /** The sequence's node may hold messages of these queues, or (`on` false) no longer does. */
   registered(epoch: number, queues: readonly string[], on: boolean): void;
   /**
-   * The node's lease expired: its messages may go to other consumers, and its registrations are removed. The sequence stays open
-   * unless `opened` follows.
+   * The node's lease expired: its messages may go to other consumers, and its registrations are removed. The sequence
+   * stays open unless `opened` follows.
    */
   leaseExpired(epoch: number): void;
 }

@@ -3,8 +3,9 @@ export const stateSnapshotVersion = 7;
 
 /**
  * A snapshot is a series of length-prefixed sections; a chunk may end anywhere in them. The first byte of a section is
- * its type. The order is: head, parts of the open transaction, each sequence with its parts, registrations, refused sessions and
- * owners of temporary queues, each queue with its name and messages, end. Numbers are encoded by `ByteWriter`.
+ * its type. The order is: head, parts of the open transaction, each sequence with its parts, registrations, refused
+ * sessions and owners of temporary queues, each queue with its name and messages, end. Numbers are encoded by
+ * `ByteWriter`.
  */
 export const sectionType = {
   head: 1,

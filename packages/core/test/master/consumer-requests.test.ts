@@ -1,8 +1,8 @@
-import { TurnList } from '@lockstep/kernel';
 import t from 'tap';
 import type { AttachedNode } from '../../src/master/nodes/attached-node.ts';
 import { ConsumerRequests } from '../../src/master/declarations/consumer-requests.ts';
 import { EdgeConnection } from '../../src/master/nodes/edge-connection.ts';
+import { Scheduler } from '../../src/master/scheduler.ts';
 import { defaultPolicy } from '../../src/model/destination-policy.ts';
 import type { ConsumerRequest } from '../../src/protocol/messages.ts';
 import { Timers } from '../../src/time/timers.ts';
@@ -21,18 +21,18 @@ function answers(queue: string, node: string, waitMs: number): readonly (string 
     options: { policyOf: () => defaultPolicy },
     changes: { isInFlight: () => false },
     dispatcher: { countConsumers: () => ({ consumers }), consumersOf: () => [{ receiver: { node: 'a' } }] },
-    attachments: { subscribe: () => {} },
+    consumers: { subscribe: () => {} },
     timers,
-    turns: new TurnList(false),
+    scheduler: new Scheduler(timers, false),
   };
-  const bound = new ConsumerRequests(context as never, { isDeclared: () => false } as never);
+  const requests = new ConsumerRequests(context as never, { isDeclared: () => false } as never);
   const request = { consumer: 7, destination: queue, binding } as unknown as ConsumerRequest;
   const answer = (): string | undefined => {
-    bound.flush();
+    requests.flush();
     const [message] = connection.takeMessages(0);
     return message?.type === 'subscribed' ? (message.refusal?.code ?? 'accepted') : undefined;
   };
-  bound.subscribe(connection, connection.lastAttachedNode, request);
+  requests.subscribe(connection, connection.lastAttachedNode, request);
   const first = answer();
   nowMs += waitMs;
   timers.run();

@@ -1,5 +1,4 @@
 import type { LogPosition } from '@lockstep/kernel';
-import { TurnList } from '@lockstep/kernel';
 import t from 'tap';
 import { DeclarationChanges } from '../../src/master/declarations/declaration-changes.ts';
 import { Reservations } from '../../src/master/limits/reservations.ts';
@@ -10,7 +9,7 @@ t.test('changes are forgotten at the end of the turn in which they are applied',
   let position = 0;
   const proposer = new Proposer({ propose: () => ++position as LogPosition }, 0, new Reservations());
   const settlements = { propose: () => null };
-  const ports = { state, proposer, now: () => 0, turns: new TurnList(false) };
+  const ports = { state, proposer, now: () => 0, scheduler: { wake() {} } };
   const changes = new DeclarationChanges(ports as never, settlements as never);
   for (const queue of ['/queue/a', '/queue/b', '/queue/a']) changes.declare({ kind: 'auto-delete', queue });
   state.applied = 2;

@@ -76,8 +76,9 @@ export class AgedIds {
 }
 
 /**
- * Returns how many ids each host must lose, so that `totalMax` are left. The hosts with the most lose them, because a busy
- * host must not displace the ids of a quiet one. For example, hosts with 10, 70 and 90 ids keep 10, 45 and 45 of 100.
+ * Returns how many ids each host must lose, so that `totalMax` are left. The hosts with the most lose them, because a
+ * busy host must not displace the ids of a quiet one. For example, hosts with 10, 70 and 90 ids keep 10, 45 and 45 of
+ * 100.
  */
 function findExcess(counts: ReadonlyMap<string, number>, totalMax: number): ReadonlyMap<string, number> {
   const excess = new Map<string, number>();

@@ -34,8 +34,8 @@ export class MasterRecordReader {
   }
 
   /**
-   * See `MasterEvents.handleRecords`. The call also brings the records that other parts of the master have requested, and
-   * these are ignored.
+   * See `MasterEvents.handleRecords`. The call also brings the records that other parts of the master have requested,
+   * and these are ignored.
    */
   read(positions: readonly LogPosition[], records: readonly (Uint8Array | null)[]): void {
     const received: [number, Uint8Array | null][] = [];

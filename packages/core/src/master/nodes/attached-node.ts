@@ -25,8 +25,8 @@ const fastProducerWaitMs = 2;
 const receiptsPerProbe = 256;
 
 /**
- * The master's state for one *epoch* of a node, which is the life of one of its processes. Created when the node first attaches, kept while it is detached, and
- * discarded when its lease expires.
+ * The master's state for one *epoch* of a node, which is the life of one of its processes. Created when the node first
+ * attaches, kept while it is detached, and discarded when its lease expires.
  */
 export class AttachedNode implements ConsumerNode {
   readonly node: string;
@@ -53,7 +53,10 @@ export class AttachedNode implements ConsumerNode {
   refusesConsumers = false;
   /** By registration, the number of the node's consumers that need it: see `NodeRegistrations`. */
   readonly neededRegistrations: Map<string, number> = new Map();
-  /** For each registration, how many changes are in flight, and whether the last change sets or removes the registration. */
+  /**
+   * For each registration, how many changes are in flight, and whether the last change sets or removes the
+   * registration.
+   */
   readonly registrationsInFlight: Map<string, { count: number; on: boolean }> = new Map();
   /** The node's topic messages that are not complete yet. */
   readonly publisher: TopicPublisher = new TopicPublisher();

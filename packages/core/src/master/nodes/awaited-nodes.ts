@@ -5,8 +5,8 @@ import { exclusiveRegistrationOf } from './node-registrations.ts';
 import type { MasterPorts } from '../master-ports.ts';
 
 /**
- * `registrations` is the state's own set, and needs no copy. It does not change until the node has attached, because a lease
- * expiry replaces the set instead of emptying it.
+ * `registrations` is the state's own set, and needs no copy. It does not change until the node has attached, because a
+ * lease expiry replaces the set instead of emptying it.
  */
 type AwaitedNode = Pick<ProposalSequenceView, 'node' | 'registrations'>;
 
@@ -17,8 +17,8 @@ type AwaitedNode = Pick<ProposalSequenceView, 'node' | 'registrations'>;
  *
  * A node's *registrations* in the replicated state name the queues whose messages its clients may hold
  * (`NodeRegistrations`). Such a queue delivers nothing until the node has attached or its lease has expired. The
- * exception is an *early delivery*: that of a message beyond the queue's former *dispatch range*, which no earlier master
- * can have delivered (`DispatchRanges`).
+ * exception is an *early delivery*: that of a message beyond the queue's former *dispatch range*, which no earlier
+ * master can have delivered (`DispatchRanges`).
  *
  * For example, workers at the nodes a and b share a queue of 10,000 messages, and a falls silent. Node b attaches and
  * reports its worker. The first 4,096 messages wait for the lease of a, and b's worker gets the others meanwhile.
@@ -29,15 +29,18 @@ export class AwaitedNodes {
   /** The position of this master's first entry. No earlier master has delivered a message from there on. */
   readonly ownFrom: number;
   /**
-   * True if this node has started again, and does not sync every write. A power failure of all nodes may then have undone
-   * acknowledgements, so that the dispatch ranges end before delivered messages.
+   * True if this node has started again, and does not sync every write. A power failure of all nodes may then have
+   * undone acknowledgements, so that the dispatch ranges end before delivered messages.
    */
   readonly mayLackAcknowledgements: boolean;
-  /** The awaited nodes by epoch. Invariant: they are taken from the state when the mastership begins, and only leave. */
+  /**
+   * The awaited nodes by epoch. Invariant: they are taken from the state when the mastership begins, and only leave.
+   */
   readonly #byEpoch = new Map<number, AwaitedNode>();
   readonly #range: DispatchRange;
   /**
-   * The queues that wait and have a *reattached consumer*: one without a selector, from before the change of master, at a node that has attached. Without one, an early delivery could overtake the messages of the queue's only consumer.
+   * The queues that wait and have a *reattached consumer*: one without a selector, from before the change of master, at
+   * a node that has attached. Without one, an early delivery could overtake the messages of the queue's only consumer.
    */
   readonly #withReattachedConsumers = new Set<string>();
   /** By queue, the end of its dispatch range before this master has moved that range. */
@@ -82,7 +85,10 @@ export class AwaitedNodes {
     return [...this.#byEpoch.values()].filter(({ registrations }) => registrations.has(queue)).map(({ node }) => node);
   }
 
-  /** True if an awaited node has this registration. With a queue's name: true if such a node may hold messages of that queue. */
+  /**
+   * True if an awaited node has this registration. With a queue's name: true if such a node may hold messages of that
+   * queue.
+   */
   hasRegistration(registration: string): boolean {
     if (this.#byEpoch.size === 0) return false;
     for (const { registrations } of this.#byEpoch.values()) if (registrations.has(registration)) return true;
@@ -90,8 +96,8 @@ export class AwaitedNodes {
   }
 
   /**
-   * The attaching node of that epoch reports a consumer of the queue. That consumer counts as reattached if the queue also
-   * waits for another node. A consumer with a selector does not count: it may be the only consumer of the messages
+   * The attaching node of that epoch reports a consumer of the queue. That consumer counts as reattached if the queue
+   * also waits for another node. A consumer with a selector does not count: it may be the only consumer of the messages
    * that it selects, and must then get them in order.
    */
   noteReported(epoch: number, queue: string, selector: string): void {
@@ -105,14 +111,19 @@ export class AwaitedNodes {
     return this.hasRegistration(queue) && !this.#withReattachedConsumers.has(queue);
   }
 
-  /** For a queue that waits for a node: true if the registrations let the queue deliver the messages from `heldBelow` on. */
+  /**
+   * For a queue that waits for a node: true if the registrations let the queue deliver the messages from `heldBelow`
+   * on.
+   */
   allowsEarlyDeliveries(queue: string): boolean {
     // Before the ranges were enabled, a master may have set no registrations for exclusive consumers.
     if (!this.areSilent || !this.#range.isEnabled) return false;
     return this.#withReattachedConsumers.has(queue) && !this.hasRegistration(exclusiveRegistrationOf(queue));
   }
 
-  /** Returns the position below which the awaited nodes may hold messages of the queue. Call it before early deliveries. */
+  /**
+   * Returns the position below which the awaited nodes may hold messages of the queue. Call it before early deliveries.
+   */
   heldBelow(queue: Queue): number {
     const known = this.#formerEnds.get(queue.name);
     if (known !== undefined) return known;

@@ -71,10 +71,10 @@ export class LeaseExpiry {
   }
 
   /**
-   * Returns for each registered queue the position below which the node may hold messages. For a node that has attached to
-   * this master, that position follows from the messages of the node's consumers. For an awaited node, it follows from
-   * the dispatch range that the previous master has left. The list has at most `queuePositionsMax` queues. In further
-   * queues, all present messages within the dispatch range count as possibly held.
+   * Returns for each registered queue the position below which the node may hold messages. For a node that has attached
+   * to this master, that position follows from the messages of the node's consumers. For an awaited node, it follows
+   * from the dispatch range that the previous master has left. The list has at most `queuePositionsMax` queues. In
+   * further queues, all present messages within the dispatch range count as possibly held.
    */
   #findHeld({ epoch, registrations }: ProposalSequenceView): HeldBelow {
     const { state, names } = this.#ports;

@@ -36,7 +36,9 @@ export class NodeConsumers {
    * the attribute `exclusive` while it still needs the exclusive registration.
    */
   readonly #exclusive = new Set<DispatchConsumer>();
-  /** The queues whose new consumers are registered only when the queue has stopped waiting: see `#startIfRegistered`. */
+  /**
+   * The queues whose new consumers are registered only when the queue has stopped waiting: see `#startIfRegistered`.
+   */
   readonly #postponed = new Set<string>();
 
   constructor(awaited: AwaitedNodes, dispatcher: Dispatcher, registrations: NodeRegistrations) {
@@ -178,9 +180,9 @@ export class NodeConsumers {
     );
     if (missing.length === 0) return consumer.dispatch.line.start(consumer);
     // Suppose that the queue's only consumer was at node a, which has not attached to this master, and a new consumer
-    // subscribes at node b. That consumer gets no registration until the wait for a has ended. Otherwise, after another change
-    // of master, the registrations of a and b would look as if both had shared the queue. That master would deliver messages to
-    // b early, ahead of those that a holds.
+    // subscribes at node b. That consumer gets no registration until the wait for a has ended. Otherwise, after another
+    // change of master, the registrations of a and b would look as if both had shared the queue. That master would
+    // deliver messages to b early, ahead of those that a holds.
     const { name } = consumer.dispatch.queue;
     if (this.#awaited.lacksReattachedConsumer(name)) return void this.#postponed.add(name);
     for (const registration of missing) this.#registrations.scheduleCheck(attachedNode, registration);

@@ -37,8 +37,8 @@ export class NodeInbox {
   }
 
   /**
-   * If a run of topic messages begins at the index `from`, stores as many of them as possible together. Returns the index
-   * of the next message for `receive`.
+   * If a run of topic messages begins at the index `from`, stores as many of them as possible together. Returns the
+   * index of the next message for `receive`.
    */
   storeTopicRun(node: string, messages: readonly NodeMessage[], from: number): number {
     const isTopicAt = (at: number): boolean => at >= 0 && at < messages.length && messages[at]!.type === 'publish';

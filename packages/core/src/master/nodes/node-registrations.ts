@@ -26,7 +26,11 @@ export function queueOfRegistration(registration: string): string {
  */
 export class NodeRegistrations {
   readonly #ports: MasterPorts;
-  /** By node, the registrations to compare. Invariant: for every other one, the log with the changes in flight agrees with `AttachedNode.neededRegistrations`. For example, if a consumer comes and leaves within one turn, its queue is listed here, and the comparison finds nothing to propose. */
+  /**
+   * By node, the registrations to compare. Invariant: for every other one, the log with the changes in flight agrees
+   * with `AttachedNode.neededRegistrations`. For example, if a consumer comes and leaves within one turn, its queue is
+   * listed here, and the comparison finds nothing to propose.
+   */
   readonly #toCheck = new Map<AttachedNode, Set<string>>();
 
   constructor(ports: MasterPorts) {

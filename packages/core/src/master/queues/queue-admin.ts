@@ -229,7 +229,10 @@ export class QueueAdmin {
     return through === null ? null : { messages: 0, through };
   }
 
-  /** Refuses further messages for these hosts, until the returned function is called and all proposals so far are applied. */
+  /**
+   * Refuses further messages for these hosts, until the returned function is called and all proposals so far are
+   * applied.
+   */
   closeHosts(hosts: readonly string[]): () => void {
     const endAt = this.#context.limits.closedHosts.close(hosts);
     return () => endAt(this.#context.proposer.position);

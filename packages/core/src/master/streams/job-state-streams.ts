@@ -11,7 +11,9 @@ import type { MasterPorts } from '../master-ports.ts';
 
 const hourMs = 3_600_000;
 
-/** Lockstep's client declares the stream for the states of a queue's jobs with this name and these limits (ADR 0051). */
+/**
+ * Lockstep's client declares the stream for the states of a queue's jobs with this name and these limits (ADR 0051).
+ */
 const declared = { suffix: '.job-states', ageMs: 7 * 24 * hourMs, bytes: 128 * 1024 * 1024 } as const;
 /** States that are younger than this are never removed to make room. */
 const keptMs = hourMs;
@@ -22,7 +24,9 @@ const keptMs = hourMs;
 const roomShare = 0.75;
 /** When the states take more than this part of the room, SENDs are about to be refused. */
 const urgentShare = 0.95;
-/** Small streams keep this part of the room together in any case, since it would put off a refusal only for a moment. */
+/**
+ * Small streams keep this part of the room together in any case, since it would put off a refusal only for a moment.
+ */
 const sparedShare = 0.02;
 /** Messages that one call of `findExcess` walks over. */
 const foundAtOnceMax = 16_000;

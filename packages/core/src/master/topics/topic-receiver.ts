@@ -46,7 +46,9 @@ export class TopicReceiver {
     context.distribution.onWork = () => context.scheduler.wake(this);
   }
 
-  /** Accepts a message; one that was accepted before is ignored. `later`: the log does not accept commands at present. */
+  /**
+   * Accepts a message; one that was accepted before is ignored. `later`: the log does not accept commands at present.
+   */
   receive(attachedNode: AttachedNode, received: Publish): 'accepted' | 'later' {
     const { number, destination, timestampMs, message } = received;
     if (number <= attachedNode.publisher.lastReceived) attachedNode.publisher.repeatResult();
@@ -61,8 +63,8 @@ export class TopicReceiver {
   }
 
   /**
-   * The fast path of `receive`: stores the messages from the index `from` on with one admission and one proposal. It stops
-   * before the first message that is not simply stored, and returns how many it has accepted.
+   * The fast path of `receive`: stores the messages from the index `from` on with one admission and one proposal. It
+   * stops before the first message that is not simply stored, and returns how many it has accepted.
    */
   storeTogether(attachedNode: AttachedNode, messages: readonly NodeMessage[], from: number): number {
     const { limits, distribution, scheduler } = this.#context;
@@ -86,7 +88,9 @@ export class TopicReceiver {
     return batch.messages.length;
   }
 
-  /** `ids`: the index within the batch for each `duplicateKey`. The commands are valid until the next use of `#scratch`. */
+  /**
+   * `ids`: the index within the batch for each `duplicateKey`. The commands are valid until the next use of `#scratch`.
+   */
   #collect(
     { epoch, publisher }: AttachedNode,
     messages: readonly NodeMessage[],
@@ -227,8 +231,9 @@ export class TopicReceiver {
   }
 
   /**
-   * Passes the message on. Returns the position of its record, or 0 if there is none. `done`: nothing more follows
-   * from it, since it is a repetition, a duplicate or a completed command. A refusal gives the reason. Null: not decided yet.
+   * Passes the message on. Returns the position of its record, or 0 if there is none. `done`: nothing more follows from
+   * it, since it is a repetition, a duplicate or a completed command. A refusal gives the reason. Null: not decided
+   * yet.
    */
   #decide({ epoch, publisher }: AttachedNode, publication: ReceivedPublication): number | 'done' | Refusal | null {
     const { state, router, distribution } = this.#context;

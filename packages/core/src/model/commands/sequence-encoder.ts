@@ -6,8 +6,8 @@ import { commandType, commandVersion } from './format.ts';
 import type { SequencedType } from './format.ts';
 
 /**
- * Opens a proposal sequence for a node's process. The command's position becomes the sequence's epoch. `run`: the random id
- * of the process.
+ * Opens a proposal sequence for a node's process. The command's position becomes the sequence's epoch. `run`: the
+ * random id of the process.
  */
 export function writeOpenSequence(out: ByteWriter, node: string, run: string): void {
   out.byte(commandVersion);
@@ -106,8 +106,8 @@ export function writeLeaseExpiry(
 }
 
 /**
- * Raises the `Queue.rangeStart` of queues; without `starts`, that of each registered queue to its end. The first such entry
- * sets `DispatchRange.messages` to `rangeMessages`.
+ * Raises the `Queue.rangeStart` of queues; without `starts`, that of each registered queue to its end. The first such
+ * entry sets `DispatchRange.messages` to `rangeMessages`.
  */
 export function writeRangeStarts(out: ByteWriter, rangeMessages: number, starts: readonly QueuePosition[]): void {
   out.byte(commandVersion);

@@ -24,7 +24,9 @@ export class MessageKeys {
     this.#costs = costs;
   }
 
-  /** Sets or removes the key of the message that the queue's list has just found. No other current message may have it. */
+  /**
+   * Sets or removes the key of the message that the queue's list has just found. No other current message may have it.
+   */
   setFound(queue: Queue, key: StoredKey | undefined): void {
     const { position, size, key: old } = queue.list.found;
     if (old === key) return;

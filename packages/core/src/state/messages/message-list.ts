@@ -90,7 +90,9 @@ export class MessageList {
     return count;
   }
 
-  /** Returns the position of the message that follows the first `count` ones from `from` on; Infinity: there is none. */
+  /**
+   * Returns the position of the message that follows the first `count` ones from `from` on; Infinity: there is none.
+   */
   positionAfter(from: number, count: number): number {
     if (this.#length <= count) return Infinity;
     let left = count;

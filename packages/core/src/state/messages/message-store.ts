@@ -296,8 +296,8 @@ export class MessageStore {
   }
 
   /**
-   * Starts a snapshot epoch. The queues' current chunks do not change any more, so a snapshot can keep them. `capture` is
-   * told of changes until `endCapture`.
+   * Starts a snapshot epoch. The queues' current chunks do not change any more, so a snapshot can keep them. `capture`
+   * is told of changes until `endCapture`.
    */
   beginSnapshotEpoch(capture: NonNullable<QueueEpochs['capture']>): void {
     this.#epochs.capture?.finish();

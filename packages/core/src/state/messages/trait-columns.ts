@@ -27,8 +27,8 @@ export function addDelayed(one: DelayedCount, other: DelayedCount): DelayedCount
 }
 
 /**
- * The traits and keys of a chunk's messages, with one array per kind. An array is allocated with the first message that needs
- * it.
+ * The traits and keys of a chunk's messages, with one array per kind. An array is allocated with the first message that
+ * needs it.
  */
 export class TraitColumns {
   readonly #capacity: number;

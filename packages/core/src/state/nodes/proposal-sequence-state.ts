@@ -95,8 +95,8 @@ export class ProposalSequences {
 }
 
 /**
- * The messages of incomplete transactions. Each proposal sequence has at most one such transaction at a time. One further
- * transaction can belong to no sequence, and has the key `null`.
+ * The messages of incomplete transactions. Each proposal sequence has at most one such transaction at a time. One
+ * further transaction can belong to no sequence, and has the key `null`.
  */
 export class TransactionParts {
   readonly #messages: MessageStore;

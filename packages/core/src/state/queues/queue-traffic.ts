@@ -111,7 +111,10 @@ export class QueueTraffic {
     return this.#failures?.describe(this.#consumed?.total ?? 0, hasMessages, nowMs) ?? null;
   }
 
-  /** Counts since this object exists. `removed` includes `moved`, which are in another queue now or superseded, and `destroyed`. */
+  /**
+   * Counts since this object exists. `removed` includes `moved`, which are in another queue now or superseded, and
+   * `destroyed`.
+   */
   get totals(): Readonly<Record<'added' | 'removed' | 'moved' | 'destroyed', number>> {
     const [moved, destroyed] = [this.#moved?.total ?? 0, this.#destroyed?.total ?? 0];
     const removed = (this.#consumed?.total ?? 0) + moved + destroyed;
