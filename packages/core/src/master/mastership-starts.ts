@@ -4,9 +4,18 @@ import { hasFeature } from '../model/features.ts';
 import type { MastershipStart } from '../state/replicated-state.ts';
 import type { MasterPorts } from './master-ports.ts';
 
-/** Logs the start of a mastership, and logs it again when the broker's time was set. */
+/**
+ * Proposes the *start entry*, which is the first entry of each mastership. It has the broker's time and the limits for
+ * duplicate ids, so the master logs another one when these change. Each start entry also voids an unfinished import.
+ *
+ * The first entry can begin an `OffsetHistory`. Readers of streams remember offsets, which would be wrong if this
+ * process had started on an old copy of the data. So its offsets get a random name, their *origin*, and a reader that
+ * comes with another origin gets a gap. If it turns out that no data was replaced, the history is *joined* to the one
+ * before it. `options.run` is the random id of this process.
+ */
 export class MastershipStarts {
   readonly #ports: MasterPorts;
+  /** The start entries that this mastership has proposed, oldest first. */
   readonly #entries: MastershipStart[] = [];
   #hasBegunHistory = false;
   /** This master has proposed to join the histories after this position: see `OffsetHistory.isJoined`. */
@@ -56,10 +65,10 @@ export class MastershipStarts {
   joinHistories(epoch: number): boolean {
     const { state, proposer } = this.#ports;
     if (epoch >= this.#joinedAfter) return true;
-    const hasPassedOne =
+    const hasRunAcrossBeginning =
       (this.#hasBegunHistory && epoch < this.startPosition!) ||
       state.messages.streams.offsets.histories.some(({ position, isJoined }) => position > epoch && !isJoined);
-    if (!hasPassedOne) return true;
+    if (!hasRunAcrossBeginning) return true;
     if (proposer.propose([joinHistoriesCommand(epoch)]) === null) return false;
     this.#joinedAfter = epoch;
     return true;

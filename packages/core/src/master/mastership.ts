@@ -32,7 +32,7 @@ const noMessages: ReadonlyMap<string, readonly MasterMessage[]> = new Map();
  * The master's side of the broker, from one election until this node stops being the master. The object is then
  * discarded as a whole. It learns about nodes only from their messages, even about the node on which it runs.
  *
- * This class is only the entrance: it passes each call to a part (`master-parts.ts`). In a turn of the event loop, the
+ * This class is the entrance, and leaves the work to its parts (`master-parts.ts`). In a turn of the event loop, the
  * node reports applied entries (`handleApplied`), passes in the nodes' messages (`handleNodeMessage`), ends the turn
  * (`flush`), and collects the answers and deliveries (`takeMessages`). `docs/internals/state.md` has a picture.
  */

@@ -45,11 +45,11 @@ interface Pending {
   readonly attachedNode: AttachedNode | null;
   /** The node reported the consumer when it attached. */
   readonly isReattached: boolean;
-  /** Other consumers did not leave the queue within the grace period. */
-  isLate: boolean;
-  /** Other consumers did not leave within the longer grace period `otherNodeGraceMs`. */
-  isOverdue: boolean;
-  /** Cancels the timer that sets `isLate`. */
+  /** The grace period has ended: `graceMs` at first, and `otherNodeGraceMs` once `#trySubscribe` has restarted it. */
+  isGraceOver: boolean;
+  /** `otherNodeGraceMs` has passed since the request arrived. */
+  isLongGraceOver: boolean;
+  /** Cancels the timer that sets `isGraceOver`. */
   cancelGrace: Cancel;
   /** The node of the exclusive queue's owner was detached when the request was last checked. */
   waitsForNode: boolean;
@@ -164,8 +164,8 @@ export class ConsumerRequests {
       attachedNode,
       consumerRequest,
       isReattached,
-      isLate: false,
-      isOverdue: false,
+      isGraceOver: false,
+      isLongGraceOver: false,
       cancelGrace() {},
       waitsForNode: false,
     };
@@ -174,15 +174,15 @@ export class ConsumerRequests {
     this.#context.scheduler.wake(this);
     this.#startGrace(pending, graceMs);
     this.#context.timers.after(otherNodeGraceMs, () => {
-      pending.isOverdue = true;
+      pending.isLongGraceOver = true;
     });
   }
 
   #startGrace(pending: Pending, delayMs: number): void {
     pending.cancelGrace();
-    pending.isLate = false;
+    pending.isGraceOver = false;
     pending.cancelGrace = this.#context.timers.after(delayMs, () => {
-      pending.isLate = true;
+      pending.isGraceOver = true;
     });
   }
 
@@ -201,6 +201,7 @@ export class ConsumerRequests {
     if (changes.isInFlight(queue)) return false;
     const wanted = requestedDeclaration(consumerRequest);
     if (wanted?.kind === 'stream') return this.#tryStream(pending, consumerRequest, wanted);
+    // A user who may not set `x-expires` for this queue still gets its consumer, without the expiry.
     if (wanted?.kind === 'expiry' && !declared.isInScope(wanted.queue, requestedScope(consumerRequest))) {
       this.#answer(pending, consumerRequest, null);
       return true;
@@ -217,7 +218,8 @@ export class ConsumerRequests {
     // owner's old connection has ended. So the grace period starts again.
     if (pending.waitsForNode && answer !== 'wait') this.#startGrace(pending, otherNodeGraceMs);
     pending.waitsForNode = answer === 'wait';
-    if (answer === 'wait' || (typeof answer === 'object' && !pending.isLate)) return false;
+    const isRefusal = typeof answer === 'object';
+    if (answer === 'wait' || (isRefusal && !pending.isGraceOver)) return false;
     if (answer === 'declare') return wanted !== null && this.#declare(pending, consumerRequest, wanted);
     this.#answer(pending, consumerRequest, answer === 'take' ? null : answer);
     return true;
@@ -232,10 +234,13 @@ export class ConsumerRequests {
     pending.arrivedAt ??= proposer.position;
     if (state.applied < pending.arrivedAt || changes.isInFlight(queue)) return false;
     const answer = this.#declared.decideStream(wanted, requestedScope(consumerRequest));
-    if (answer !== 'take' && 'kind' in answer) return this.#declare(pending, consumerRequest, answer);
+    const needsDeclaration = answer !== 'take' && 'kind' in answer;
+    if (needsDeclaration) return this.#declare(pending, consumerRequest, answer);
+    // A stream that collects a topic also needs its binding.
     if (answer === 'take' && topic !== '' && state.declarations.get(queue) === undefined)
       return this.#declare(pending, consumerRequest, { kind: 'binding', queue, topic, selector: '', notFrom: '' });
-    if (answer === 'take' || pending.isLate || state.messages.streams.isDeclared(queue)) {
+    // A refusal waits for consumers to leave the queue, unless it is a conflict with an existing stream.
+    if (answer === 'take' || pending.isGraceOver || state.messages.streams.isDeclared(queue)) {
       this.#answer(pending, consumerRequest, answer === 'take' ? null : answer);
       return true;
     }
@@ -255,12 +260,13 @@ export class ConsumerRequests {
       options.policyOf(splitComposite(wanted.topic)[0]!).sharedSubscriptions;
     const isShared = isSame && canBeShared;
     const { node } = pending.connection;
+    // The other consumer may be this client's old connection at another node, which gets longer to end.
     const mayBeOwn = !canBeShared && ![...dispatcher.consumersOf(queue)].some(({ receiver }) => receiver.node === node);
-    const isLate = mayBeOwn ? pending.isOverdue : pending.isLate;
+    const isGraceOver = mayBeOwn ? pending.isLongGraceOver : pending.isGraceOver;
     // A queue `A::Q` can have consumers before it is first bound to its topic. They need not leave, because the first
     // binding deletes none of the queue's messages.
     const isFirstBinding = existing === undefined && qualifiedTopicOf(queue) !== null;
-    const refusal = isShared || isFirstBinding ? null : this.#inUse(queue, isLate);
+    const refusal = isShared || isFirstBinding ? null : this.#inUse(queue, isGraceOver);
     if (refusal === 'wait') return false;
     if (refusal === null && !isSame) return this.#declare(pending, consumerRequest, wanted);
     this.#answer(pending, consumerRequest, refusal);
@@ -307,11 +313,11 @@ export class ConsumerRequests {
     connection.send({ type: 'subscribed', consumer: consumerRequest.consumer, refusal });
   }
 
-  #tryUnbind({ connection, isLate }: Pending, { number, queue }: Unbind): boolean {
+  #tryUnbind({ connection, isGraceOver }: Pending, { number, queue }: Unbind): boolean {
     const { changes } = this.#context;
     if (changes.isInFlight(queue)) return false;
     const existing = this.#context.state.declarations.get(queue);
-    const refusal = existing === undefined ? null : this.#inUse(queue, isLate);
+    const refusal = existing === undefined ? null : this.#inUse(queue, isGraceOver);
     if (refusal === 'wait') return false;
     if (existing !== undefined && refusal === null) {
       changes.remove(existing);
@@ -325,8 +331,8 @@ export class ConsumerRequests {
    * Decides about a request that needs a queue without consumers. Null: the queue has none. `wait`: they may still
    * leave.
    */
-  #inUse(queue: string, isLate: boolean): Refusal | 'wait' | null {
+  #inUse(queue: string, isGraceOver: boolean): Refusal | 'wait' | null {
     if (this.#context.dispatcher.countConsumers(queue).consumers === 0) return null;
-    return isLate ? durableSubscriptionInUse(queue) : 'wait';
+    return isGraceOver ? durableSubscriptionInUse(queue) : 'wait';
   }
 }

@@ -10,7 +10,7 @@ import type { MasterContext } from '../master-context.ts';
 /** Queues deleted in one turn. */
 const deletedAtOnceMax = 1000;
 
-const notForever = 'an exclusive or auto-delete queue cannot become a stream: use another name';
+const endsWithConsumer = 'an exclusive or auto-delete queue cannot become a stream: use another name';
 const notPermitted = 'only a user with read or admin permission can make this queue a stream';
 const inUse = 'it has messages or consumers, and cannot become a stream: use another name';
 const aliasInUse = `this is another name of an ordinary queue; ${inUse}`;
@@ -20,6 +20,8 @@ const aliasInUse = `this is another name of an ordinary queue; ${inUse}`;
  * deletes an exclusive queue when its owner's connection ends. A declaration must not cause the deletion of a queue
  * that other clients rely on. So a queue that has messages or consumers does not become exclusive, and an auto-delete
  * consumer uses such a queue without making it auto-delete.
+ *
+ * For the same reason, it decides whether a client may make a queue a stream (`decideStream`).
  */
 export class DeclaredQueues {
   readonly #context: MasterContext;
@@ -115,7 +117,7 @@ export class DeclaredQueues {
     if (!hasFeature(options, 'streams')) return streamsUnavailable(queue);
     const existing = state.declarations.streamOf(queue);
     if (existing !== undefined) return findConflict(options, existing, wanted) ?? 'take';
-    if (isDeclaredByConsumer(state.declarations.get(queue))) return streamRefusal(queue, notForever);
+    if (isDeclaredByConsumer(state.declarations.get(queue))) return streamRefusal(queue, endsWithConsumer);
     const isPermitted = this.isInScope(queue, scope);
     if (isStreamByPolicy(options, queue)) return isPermitted ? wanted : policyStream(queue);
     if (wanted.isByPolicy)
@@ -133,8 +135,8 @@ export class DeclaredQueues {
   isInScope(queue: string, scope: DeclaringScope): boolean {
     if (scope !== 'new') return scope === 'any';
     const { state, consumers } = this.#context;
-    const isDeclared = state.declarations.keeps(queue) || state.declarations.expiryOf(queue) !== undefined;
-    return !isDeclared && !state.queues.has(queue) && !consumers.isUsed(queue);
+    const hasDeclaration = state.declarations.keeps(queue) || state.declarations.expiryOf(queue) !== undefined;
+    return !hasDeclaration && !state.queues.has(queue) && !consumers.isUsed(queue);
   }
 
   /**

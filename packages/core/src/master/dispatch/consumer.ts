@@ -45,12 +45,14 @@ export interface ConsumerQueue extends InspectionClient {
  */
 export class Consumer<Queue extends ConsumerQueue = ConsumerQueue> {
   readonly key: ConsumerKey;
+  /** The node that gets the deliveries. */
   readonly receiver: ConsumerNode;
   /** The dispatch of the queue to which the consumer has subscribed. */
   readonly dispatch: Queue;
   /** Identifies the consumer in `QueueMessages.holder`: see `nextHolderId`. */
   readonly holderId: number;
   readonly window: PrefetchWindow;
+  /** How the client works through its messages: see `ConsumerRequest.client`. */
   readonly client: ConsumerRequest['client'];
   /** The attributes change only for a link's consumer and for a draining consumer: see `ConsumerLine.update`. */
   attributes: ConsumerAttributes;
@@ -220,6 +222,7 @@ export class Consumer<Queue extends ConsumerQueue = ConsumerQueue> {
     if (!list.find(position)) return false;
     const { found } = list;
     if (found.holder !== this.holderId) return false;
+    // See `message-holder.ts`: the id plus one means that the settlement is in flight.
     found.noteDelivery(this.holderId + 1, found.deliveryNumber);
     this.free(found);
     this.lastSettled = found.deliveryNumber;

@@ -70,7 +70,12 @@ export interface DispatcherOptions extends Pick<
 }
 
 /**
- * Delivers messages to consumers on all nodes. It exists only on the master, for one mastership, and persists nothing.
+ * Delivers the messages of all queues to the consumers on all nodes. It exists only on the master, for one mastership,
+ * and persists nothing.
+ *
+ * Each queue with consumers has a `QueueDispatch`, which does the real work. This class creates and drops those, calls
+ * the ones that are *awake* within the budget of a turn, and holds what they share (`DispatchContext`). The other parts
+ * of the master use it to reach a queue's dispatch by name: to settle messages, and to count or describe them.
  */
 export class Dispatcher implements DispatchContext<QueueDispatch> {
   readonly #state: ReplicatedState;
@@ -79,14 +84,18 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
   readonly #options: DispatcherOptions;
   readonly now: () => number;
   readonly timers: Timers;
+  /** Reads the records that selectors need. */
   readonly inspection: SelectorScan<QueueDispatch>;
   readonly awaitedLinks: AwaitedLinks;
   readonly groupRoom: GroupRoom;
+  /** By queue. Invariant: a queue is here exactly while it has consumers or messages in flight. */
   readonly #dispatches = new Map<string, QueueDispatch>();
+  /** By `Consumer.holderId`. */
   readonly #consumers = new Map<number, DispatchConsumer>();
+  /** The dispatches that may have something to deliver, in the order of their turns. */
   #awake: QueueDispatch[] = [];
   #lastHolderId = 0;
-  #linkConsumers: LinkReceiver | null = null;
+  #linkReceiver: LinkReceiver | null = null;
   /** Destinations that gained or lost a consumer; the reader clears the set. Null: not tracked. */
   changedDestinations: Set<string> | null = null;
   /** Queues that were created or deleted; the reader clears the set. Null: not tracked. */
@@ -120,6 +129,7 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
     state.messages.beginMastershipEpoch();
   }
 
+  /** True if the master knows who holds the queue's messages. Until then, the queue makes only early deliveries. */
   canDispatch(queue: string): boolean {
     return !this.awaited.hasRegistration(queue);
   }
@@ -173,6 +183,7 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
 
   #addAckTimeout(consumer: DispatchConsumer): void {
     const { receiver, client, attributes } = consumer;
+    // A client that handles one message at a time has one `ConnectionProgress` for all its subscriptions.
     if (typeof client === 'number' && consumer.connection === undefined)
       receiver.connections?.set(client, new ConnectionProgress());
     const shared = this.#windows.ackTimeoutsOf(consumer);
@@ -189,7 +200,7 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
 
   /** Like `subscribe`, for the consumers that represent linked brokers. */
   subscribeLink(receiver: LinkReceiver, request: ConsumerRequest, window: PrefetchWindow): DispatchConsumer {
-    this.#linkConsumers = receiver;
+    this.#linkReceiver = receiver;
     const consumer = this.#addConsumer(receiver, request, () => window);
     consumer.dispatch.linkConsumers++;
     return consumer;
@@ -218,7 +229,7 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
     if (consumer.connection?.timeouts.size === 0) consumer.receiver.connections!.delete(consumer.client as SessionKey);
     this.#state.messages.changes.note(consumer.dispatch.queue);
     this.#options.onConsumerLeft?.(consumer.dispatch.queue.name);
-    if (consumer.receiver === this.#linkConsumers) consumer.dispatch.linkConsumers--;
+    if (consumer.receiver === this.#linkReceiver) consumer.dispatch.linkConsumers--;
     else {
       this.changedDestinations?.add(consumer.dispatch.queue.name);
       this.publishConsumerEvent(consumer, 'stopped');
@@ -322,7 +333,7 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
     return this.#dispatches.get(destination)?.consumers ?? [];
   }
 
-  /** Queues with consumers that are clients of this broker. */
+  /** Queues with consumers other than links. */
   *consumedQueues(): Iterable<string> {
     for (const [name, { clients }] of this.#dispatches) if (clients > 0) yield name;
   }
@@ -359,7 +370,7 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
     let messages = 0;
     for (const consumer of this.consumersOf(destination)) {
       const { window, dispatch, receiver, isClosing } = consumer;
-      const isClient = receiver !== this.#linkConsumers && receiver.isAttached && !isClosing;
+      const isClient = receiver !== this.#linkReceiver && receiver.isAttached && !isClosing;
       if (!isClient || !window.hasCapacity || dispatch.queue.paused || dispatch.exclusive.isStandby(consumer)) continue;
       const byBytes = Math.ceil((window.bytesMax - window.bytes) / Math.max(1, size));
       messages += Math.max(1, Math.min(window.messagesMax - window.messages, byBytes));
@@ -430,7 +441,7 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
 
   filterOf(selector: string): MessageFilter {
     return selector.startsWith(linkSelectorPrefix)
-      ? this.#linkConsumers!.filterOf(selector.slice(linkSelectorPrefix.length))
+      ? this.#linkReceiver!.filterOf(selector.slice(linkSelectorPrefix.length))
       : this.#options.filterOf(selector);
   }
 

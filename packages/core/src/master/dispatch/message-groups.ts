@@ -94,10 +94,13 @@ export class MessageGroups {
       return cursorDecision.take;
     }
     const { owner, inFlight } = group;
+    // Nobody may overtake a message that is on its way back to the queue.
     if (group.returning.size > 0) return this.#keepForOwner(consumer.view, group);
     if (owner === consumer && !isReassigned(group)) return cursorDecision.take;
     if (owner !== null && owner !== consumer) {
       if (inFlight === 0 && !isActive(owner)) return this.#assign(group, consumer);
+      // If the owner's selector rejects the message, the group must change its owner, or the message would wait for
+      // ever.
       if (owner.view !== consumer.view && owner.view.filter !== null) {
         const selected = selects(owner.view);
         if (selected === cursorDecision.wait) return selected;
@@ -117,10 +120,12 @@ export class MessageGroups {
     const group = this.#groups.get(key) ?? this.#add(key);
     group.inFlight++;
     group.isUsed = true;
+    // After a fail-over, nodes report their messages in any order. The holder of the latest one is the owner.
     if (consumer === null || position < group.latest) return;
     group.latest = position;
     if (group.owner !== consumer) this.#assign(group, consumer);
-    if (value !== key) group.isLeaving = true;
+    const closesGroup = value !== key;
+    if (closesGroup) group.isLeaving = true;
   }
 
   /** Notes that the message is being returned. */
@@ -272,6 +277,7 @@ export class MessageGroups {
     return list.find(position) && list.holder === noHolder;
   }
 
+  /** `leaving`: search the groups that are `isReassigned` instead of the others. */
   #findFirstIn(consumer: Consumer, leaving: boolean): boolean {
     const share = this.#assignments.of(consumer);
     if (share === undefined) return false;

@@ -105,7 +105,7 @@ export class QueueDispatch implements QueueListener {
     return this.queue.list.length > this.inFlight.count && !this.line.ready.isEmpty;
   }
 
-  /** Consumers that are clients of this broker. */
+  /** The number of consumers other than links. In a queue of schedules, that is the master's own consumer. */
   get clients(): number {
     return this.consumers.size - this.linkConsumers;
   }

@@ -9,7 +9,7 @@ const examinedMax = 256;
 
 /**
  * The progress of all consumers with one selector through their queue. A message that the selector rejects is examined
- * again only if it is returned.
+ * again only if it is returned, or the view is restarted.
  */
 export class SelectorView {
   readonly selector: string;

@@ -66,10 +66,13 @@ export interface Fullness {
 /**
  * Decides whether commands may enter the log (ADR 0035). Commands in flight count as applied.
  *
- * An *owner* is a part of the broker with quotas of its own, such as a virtual host or all streams together. Only a
- * request that would make an owner grow beyond a quota is refused. A *swap* is a request that also removes
- * something (`NetCost.isSwap`), such as a transaction with an ACK and a SEND. If a swap frees as much as it
- * adds, it passes in a full broker.
+ * An *owner* is a part of the broker with quotas of its own, such as a virtual host or all streams together. A quota
+ * refuses only a request that would make its owner grow beyond it. A full queue, a closed host and a full disk refuse
+ * too. A *swap* is a request that also removes something (`NetCost.isSwap`), such as a transaction with an ACK and a
+ * SEND. If a swap frees as much as it adds, it passes in a full broker.
+ *
+ * Invariant: the state's `CostAccount` and the `reservations` together count each admitted command exactly once. The
+ * class also tells alarms and `explain` how full the owners are.
  */
 export class CostAdmission {
   readonly queues: QueueLimits;
@@ -140,7 +143,7 @@ export class CostAdmission {
   admit(cost: NetCost | Refusal, index: number = Infinity): Refusal | null {
     if (!(cost instanceof NetCost)) return cost;
     const refusal = this.#refusalOf(cost, 'request');
-    if (refusal === null) this.#noteRoom(cost);
+    if (refusal === null) this.#clearOverdrafts(cost);
     else if (!cost.isSwap || !this.#passesAsOverdraft(cost)) return refusal;
     return this.#accept(cost, index);
   }
@@ -159,12 +162,14 @@ export class CostAdmission {
     const refusal = this.#refusalOf(cost.addRemovals(queueOfSchedules, ended), 'request');
     const host = hostOf(queueOfSchedules);
     if (refusal === null) {
-      this.#noteRoom(cost);
+      this.#clearOverdrafts(cost);
       return this.#accept(cost, Infinity);
     }
-    if (this.#scheduleOverdraft.exceeds(host, 0))
-      return cost.isSwap && this.#passesAsOverdraft(cost) ? this.#accept(cost, Infinity) : refusal;
-    const [opened, { size = 0 }] = [this.#openedQueuesOf(cost), this.#reader.read(command) ?? {}];
+    // While the queues of an earlier run are still overdrawn, only a last run may pass, like any other swap.
+    const isOverdrawn = this.#scheduleOverdraft.exceeds(host, 0);
+    if (isOverdrawn) return cost.isSwap && this.#passesAsOverdraft(cost) ? this.#accept(cost, Infinity) : refusal;
+    const opened = this.#openedQueuesOf(cost);
+    const size = this.#reader.read(command)?.size ?? 0;
     for (const queue of opened) cost.waiveOpening(queue, size);
     if (this.#refusalOf(cost, 'request') !== null) return refusal;
     this.#scheduleOverdraft.add(host, opened);
@@ -195,7 +200,7 @@ export class CostAdmission {
   admitAll(commands: readonly Uint8Array[]): boolean {
     const cost = this.costOf(commands);
     if (!(cost instanceof NetCost) || this.#refusalOf(cost, 'batch') !== null) return false;
-    this.#noteRoom(cost);
+    this.#clearOverdrafts(cost);
     this.reservations.add(cost, Infinity);
     return true;
   }
@@ -347,8 +352,10 @@ export class CostAdmission {
       added.push([{ kind: 'forwards', within: this.#hostOwner(name) }, cost.forwards]);
     for (const [owner, cost] of added) {
       let resource = cost && this.#findExceeded(owner, cost);
+      // Members of older versions need more heap for the same messages.
       if (owner === allForwards && fillsOlderHeap(this.#options, this.#state.costs)) resource ??= 'heapBytes';
       if (resource === null) continue;
+      // Small backlogs pass whichever share is full, so that one unreachable broker does not stop the other links.
       if (this.forwards.fitsWindows(passing!)) return null;
       const limit = resource === 'bytes' ? 'maxBytes' : limitNameOf(this.#options, resource);
       const refusal = storeFull(forwardDestination, `backlogs of links take their share of ${limit}`);
@@ -368,7 +375,9 @@ export class CostAdmission {
       const fitsOnce =
         kind !== 'batch' &&
         usedBytes + Math.max(0, cost.bytes - cost.repeatedBytes) <= this.#options.hostBytesMax(name);
-      const resource = this.#findExceeded(owner, cost, kind === 'received', fitsOnce ? 'bytes' : null);
+      const hasAllowance = kind === 'received';
+      const exempt = fitsOnce ? 'bytes' : null;
+      const resource = this.#findExceeded(owner, cost, hasAllowance, exempt);
       if (resource === null) continue;
       const refusal = hostFull(
         name,
@@ -381,7 +390,10 @@ export class CostAdmission {
     return null;
   }
 
-  /** `hasAllowance`: see `ForwardLimits.allowanceOf`. */
+  /**
+   * Returns the first resource, apart from `except`, whose quota the cost would exceed. `hasAllowance`: see
+   * `ForwardLimits.allowanceOf`.
+   */
   #findExceeded(owner: Owner, added: Cost, hasAllowance = false, except: Resource | null = null): Resource | null {
     const { costs } = this.#state;
     const kept = costOfOwner(costs, owner);
@@ -457,7 +469,7 @@ export class CostAdmission {
    * Clears the overdraft of a host when a request has put bytes into an empty queue there, without an overdraft and
    * without removing anything. That shows that the host has room again.
    */
-  #noteRoom({ all, opened, isSwap }: NetCost): void {
+  #clearOverdrafts({ all, opened, isSwap }: NetCost): void {
     if (opened === null || isSwap || all.bytes === 0) return;
     for (const queue of opened)
       for (const overdraft of [this.#swapOverdraft, this.#scheduleOverdraft]) overdraft.forget(hostOf(queue));

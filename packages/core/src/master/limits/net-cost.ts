@@ -34,6 +34,7 @@ import { fullGrowth, growthOf, receiversOf, streamGrowthOf } from '../../state/s
 import { retainShare, streamShare } from './quotas.ts';
 import { keepsOut, removesOldest } from './queue-limits.ts';
 import { routedBrokers } from '../../state/messages/enqueue-message.ts';
+import type { MessageAttributes } from '../../model/attributes.ts';
 import type { MessageKey } from '../../model/message-key.ts';
 
 const noNames: readonly string[] = [];
@@ -64,8 +65,13 @@ export interface PricedMessage extends SequencedMessage {
 /**
  * What commands that enter the log together will add to the `CostAccount`, less what they will free. Most commands
  * concern only the broker, so the other parts are null until they are needed.
+ *
+ * Each *owner* (`quotas.ts`) is charged separately. The broker pays for a message's bytes once, because its queues share
+ * one record. A virtual host and the streams pay for them once for each queue. For example, a message of 100 bytes for a
+ * topic with three subscriptions adds 100 bytes to `all` and 300 to its host, and three entries of the index to both.
  */
 export class NetCost {
+  /** The cost for the whole broker. The next four are those for the other owners. */
   readonly all: Cost = new Cost();
   streams: Cost | null = null;
   forwards: Cost | null = null;
@@ -74,7 +80,8 @@ export class NetCost {
   /** The messages for each queue whose policy keeps new messages out when it is full. */
   queues: QueueAmounts | null = null;
   /**
-   * The messages for each forward queue that grows, and for each other queue with a limit that gets them from a link.
+   * The messages that `ForwardLimits` counts: those for each forward queue that grows, and for each other queue with a
+   * limit that gets them from a link.
    */
   passing: QueueAmounts | null = null;
   /** The empty queues that get messages. */
@@ -111,17 +118,21 @@ export class NetCost {
     const isOfTopic = known === undefined && isTopic(destination);
     const isAddressed = isOfTopic || (known === undefined && isTemporaryQueue(destination));
     const brokers = isAddressed ? this.#brokersFor(message) : noNames;
-    const isPassing = addressees?.includesThisBroker === false || (!isOfTopic && brokers.length > 0);
+    // The message only passes through: it is addressed to other brokers, or is a reply to another broker's client.
+    const skipsLocalQueues = addressees?.includesThisBroker === false || (!isOfTopic && brokers.length > 0);
     let receivers = noNames;
-    if (!isPassing) receivers = known === undefined ? receiversOf(state, options, destination) : [destination];
-    const waits =
+    if (!skipsLocalQueues) receivers = known === undefined ? receiversOf(state, options, destination) : [destination];
+    // A message waits in the queue of schedules if it repeats or is for a topic. A delayed message for a stream does
+    // too, because a stream has no delays.
+    const isSchedule =
       Boolean(attributes?.schedule) &&
       (isScheduleMessage(destination, attributes) ||
         receivers.some((queue) => state.messages.streams.isDeclared(queue)));
     const isHosted = known?.isHosted ?? hasHostMark(destination);
     if (isHosted && closedHosts.has(hostOf(destination))) this.closedHost = hostOf(destination);
     const host = isHosted ? this.#hostOf(destination) : null;
-    const before = host?.bytes ?? 0;
+    const hostBytesBefore = host?.bytes ?? 0;
+    // The size of the record, as far as any queue grows by it.
     let recordBytes = 0;
     this.destination ||= destination;
     this.writtenBytes += size + count * recordOverheadBytes;
@@ -129,29 +140,21 @@ export class NetCost {
       this.isSwap ||= known?.keys?.positionOf(attributes.key.name) !== undefined;
       return this;
     }
-    if (attributes?.key !== undefined && !waits) this.#addKey(destination, attributes.key, host);
+    if (attributes?.key !== undefined && !isSchedule) this.#addKey(destination, attributes.key, host);
     if (attributes?.schedule?.named !== undefined) {
-      const old = findNamesake(state.messages, destination, attributes);
-      const isRemoval = isScheduleRemoval(attributes.schedule);
-      this.isSwap ||= old !== undefined;
-      // A schedule that replaces another pays only for its growth. If the new schedule is smaller, the difference is
-      // not subtracted, because several commands in flight can replace the same schedule, and each would subtract it.
-      const addedBytes =
-        old && !isRemoval ? size - state.messages.directory.findScheduleQueue(old.position)!.list.size : 0;
-      for (const cost of [this.all, host]) cost?.addMessages(0, Math.max(0, addedBytes), 0, 0);
-      if (old !== undefined || isRemoval) return this;
-      const nameBytes = scheduleNameBytesOf(scheduleKeyOf(destination, attributes.schedule.named.name));
-      for (const cost of [this.all, host]) if (cost !== null) cost.heapBytes += nameBytes;
+      const isNew = this.#addNamedSchedule(destination, attributes, size, host);
+      if (!isNew) return this;
     }
     for (const queue of receivers) {
       // If a schedule's queues have no room for its message now, its run would probably wait for ever. So the queues
       // are checked when the schedule is sent, although the message is charged to them only when it runs.
-      recordBytes = Math.max(recordBytes, this.#addToQueue(queue, count, size, waits ? null : this.all, host));
+      recordBytes = Math.max(recordBytes, this.#addToQueue(queue, count, size, isSchedule ? null : this.all, host));
       if (this.streams !== null) this.streamDestination ||= destination;
-      if (options.hasQueueLimits() && !(waits && isOfTopic) && !attributes?.schedule?.named)
-        this.#addToLimit(queue, count, size, isOfTopic);
+      // The policies' limits apply to the runs of a named schedule, and of one for a topic, but not to the schedule.
+      const isCheckedLater = (isSchedule && isOfTopic) || attributes?.schedule?.named !== undefined;
+      if (options.hasQueueLimits() && !isCheckedLater) this.#addToLimit(queue, count, size, isOfTopic);
     }
-    if (waits) {
+    if (isSchedule) {
       recordBytes = this.#addToQueue(inHostOf(destination, scheduleQueue), count, size, this.all, host);
       for (const cost of [this.all, host]) cost?.addSchedules(count);
     } else if (brokers.length > 0) {
@@ -159,8 +162,25 @@ export class NetCost {
       recordBytes = size;
     }
     this.all.bytes += recordBytes;
-    if (host !== null) host.repeatedBytes += host.bytes - before - recordBytes;
+    if (host !== null) host.repeatedBytes += host.bytes - hostBytesBefore - recordBytes;
     return this;
+  }
+
+  /** Adds what the name of a schedule costs. False: the SEND replaces or removes a schedule, and costs nothing more. */
+  #addNamedSchedule(destination: string, attributes: MessageAttributes, size: number, host: Cost | null): boolean {
+    const { messages } = this.#ports.state;
+    const schedule = attributes.schedule!;
+    const old = findNamesake(messages, destination, attributes);
+    const isRemoval = isScheduleRemoval(schedule);
+    this.isSwap ||= old !== undefined;
+    // A schedule that replaces another pays only for its growth. If the new schedule is smaller, the difference is not
+    // subtracted, because several commands in flight can replace the same schedule, and each would subtract it.
+    const addedBytes = old && !isRemoval ? size - messages.directory.findScheduleQueue(old.position)!.list.size : 0;
+    for (const cost of [this.all, host]) if (cost !== null) cost.bytes += Math.max(0, addedBytes);
+    if (old !== undefined || isRemoval) return false;
+    const nameBytes = scheduleNameBytesOf(scheduleKeyOf(destination, schedule.named!.name));
+    for (const cost of [this.all, host]) if (cost !== null) cost.heapBytes += nameBytes;
+    return true;
   }
 
   /** Subtracts messages that leave a queue for good. */
@@ -219,6 +239,7 @@ export class NetCost {
    * a schedule passes the size of its message here, and a swap passes 0.
    */
   waiveOpening(queue: string, bytes: number): void {
+    // The arguments subtract one message, its bytes, its overhead and one queue.
     this.all.addMessages(-1, 0, overheadBytesOf(queue), -1, queue);
     this.#hostOf(queue)?.addMessages(-1, -bytes, overheadBytesOf(queue), -1, queue);
   }
@@ -239,6 +260,7 @@ export class NetCost {
 
   #addForwards(route: string, brokers: readonly string[], count: number, size: number, host: HostCost | null): void {
     const { state, options } = this.#ports;
+    // The first waiting message of a topic also pays for the note of that topic and its path (`ForwardWays`).
     const ways = state.messages.forwardWays.hasTopic(readRouteTopic(route)) ? 0 : 1;
     const growth = new Cost();
     let records = 0;
@@ -301,6 +323,7 @@ export class NetCost {
       this.streams ??= new Cost();
       if (messages + bytes > 0) this.streamShare = Math.min(this.streamShare, this.#shareOf(name));
     }
+    // `all` gets no bytes here: the caller adds them once for the shared record.
     for (const cost of [all, all && host, isStream ? this.streams : null]) {
       if (cost === null) continue;
       cost.addMessages(messages, cost === all ? 0 : bytes, overheadBytes, Number(opens), name);

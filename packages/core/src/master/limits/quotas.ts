@@ -11,6 +11,9 @@ export const streamShare = 0.5;
  */
 export const retainShare = 0.8;
 
+/** Streams, and forward queues, get at most this part of what the other owners leave. */
+const leftShare = retainShare;
+
 /** The share of all forward queues: in the broker, and in a virtual host with `maxBytes`. */
 export const forwardShare = 0.5;
 /**
@@ -25,13 +28,17 @@ export interface HostOwner {
   readonly maxBytes: number;
 }
 
-/** The owners of `CostAccount`, with what their quotas depend on. */
+/**
+ * An *owner* is a part of the broker that has quotas of its own. These are the owners of `CostAccount`, with what their
+ * quotas depend on.
+ */
 export type Owner =
   | { readonly kind: 'broker' | 'declarations' }
   | { readonly kind: 'streams'; readonly share: number }
   | { readonly kind: 'forwards'; readonly within: HostOwner | null }
   | HostOwner;
 
+/** The fields of `Cost` that have quotas. `storeBytes` is the room in the log: `bytes` and `overheadBytes` together. */
 export type Resource = 'bytes' | 'overheadBytes' | 'storeBytes' | 'indexBytes' | 'heapBytes';
 
 const resourcesByOwner: Readonly<Record<Owner['kind'], readonly Resource[]>> = {
@@ -84,9 +91,10 @@ export function quotaOf(options: BrokerOptions, owner: Owner, resource: Resource
     return forwardShare * quotaOf(options, owner.within, resource, own, all);
   const capacity = capacityOf(options, resource);
   const left = capacity - Math.max(0, all[resource === 'overheadBytes' ? 'storeBytes' : resource] - own);
-  if (owner.kind === 'streams') return Math.min(owner.share * capacity, retainShare * left);
+  if (owner.kind === 'streams') return Math.min(owner.share * capacity, leftShare * left);
   if (owner.kind === 'forwards')
-    return Math.min(forwardShare * capacity, retainShare * left, resource === 'heapBytes' ? forwardHeapBytesMax : left);
+    return Math.min(forwardShare * capacity, leftShare * left, resource === 'heapBytes' ? forwardHeapBytesMax : left);
+  // What remains besides a host is the owner `declarations`.
   if (owner.kind !== 'host') return left / 2;
   // Each host gets an equal part of half the capacity, or its `maxBytes` if that is more, so that a large host is not
   // stopped long before its `maxBytes`.

@@ -29,10 +29,10 @@ function lanesOf({ message: { destination, to } }: ReceivedTransfer): readonly s
  *
  * A refusal can also close *shared lanes*, each with all topics of a full queue (`findSharedLanes`). A retry passes such
  * a lane without opening it, because it may be the retry of another lane with the same topic. The lane opens with the
- * round after its own retry, which reports the refusals as settled.
+ * first transfers after its own retry, which report the refusals as settled.
  */
 export class ClosedLanes {
-  /** By sender and link. */
+  /** By sender and link, which `seriesLane` joins into one key. */
   readonly #bySender = new Map<string, SeriesLanes>();
 
   /** Whether the transfer must be refused, even if there is room for it. */
@@ -74,6 +74,7 @@ export class ClosedLanes {
     const { refused } = lanes;
     for (const lane of lanesOf(transfer)) {
       if (number <= (refused.get(lane) ?? 0)) continue;
+      // A lane that is refused again moves to the end of the map, whose order `forgetSettled` relies on.
       if (refusal === 'destination' || transfer.isRetry === true) refused.delete(lane);
       if (refusal === 'destination') refused.set(lane, number);
     }

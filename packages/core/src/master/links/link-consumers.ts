@@ -22,7 +22,7 @@ import type { DispatchConsumer } from '../dispatch/queue-dispatch.ts';
 import { PrefetchWindow } from '../../model/prefetch-window.ts';
 import { linkSelectorPrefix } from '../dispatch/dispatcher.ts';
 
-/** Lower than every client's priority, so that all local consumers with capacity get messages first. */
+/** For demand at a distance. It is lower than every client's priority, so that local consumers with room come first. */
 const lowestPriority = -1_000_000_000;
 /** Higher than every client's priority: the links have already compared the exclusive consumers of all brokers. */
 const exclusivePriority = Number.MAX_SAFE_INTEGER;
@@ -235,11 +235,11 @@ export class LinkConsumers implements ConsumerNode {
    */
   #waitsForBroker(known: LinkConsumer, next: RemoteConsumer | undefined): boolean {
     const { consumer, remote } = known;
-    const losesMessages = remote.exclusive
+    const losesOwnership = remote.exclusive
       ? next?.exclusive !== true
       : next === undefined && consumer.dispatch.picker.hasGroups;
     const host = hostOf(consumer.dispatch.queue.name);
-    if (!losesMessages || remote.brokers.every((broker) => this.#remoteDemand.isReachable(broker, host))) return false;
+    if (!losesOwnership || remote.brokers.every((broker) => this.#remoteDemand.isReachable(broker, host))) return false;
     if (known.lostAtMs !== null) return known.lostAtMs !== -Infinity;
     const lostAtMs = (known.lostAtMs = this.#ports.dispatcher.now());
     this.#ports.timers.after(linkPatienceMs, () => {
@@ -250,7 +250,10 @@ export class LinkConsumers implements ConsumerNode {
     return true;
   }
 
-  /** Whether the link takes the message at which the queue's list stands. */
+  /**
+   * Decides whether the link takes the message at which the queue's list stands. If so, it sets `chosen` for `deliver`.
+   * If not, and the reason may pass, it has the message offered again later.
+   */
   #takes(known: LinkConsumer, message: Message, selects: (selector: string) => boolean): boolean {
     const { consumer, remote } = known;
     const { name, list } = consumer.dispatch.queue;
@@ -265,6 +268,7 @@ export class LinkConsumers implements ConsumerNode {
     const choice =
       this.#ports.refused.findRetryMs(name, list.position, remote.peer) ??
       this.#remoteDemand.choose(offered, remote.link);
+    // A number is the time at which to ask again.
     if (typeof choice === 'number') {
       this.#ports.dispatcher.examineAt(name, list.position, choice);
       return false;

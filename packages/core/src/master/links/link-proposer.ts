@@ -27,8 +27,8 @@ function withoutPath(change: InterestChange): InterestChange {
 
 /**
  * Proposes the entries about links. It adds redundancy for the repair of a damaged log, so that the loss of one entry
- * does not change the meaning of later ones: an entry that binds or settles ends with a `SeriesNote`, and an entry with
- * interests or with a broker's links is written twice.
+ * does not change the meaning of later ones: an entry that binds or settles ends with a `SeriesNote`, which repeats the
+ * numbers that the series has reached, and an entry with interests or with a broker's links is written twice.
  */
 export class LinkProposer {
   readonly #ports: MasterPorts;
@@ -47,16 +47,19 @@ export class LinkProposer {
     return true;
   }
 
+  /** True while an entry that opens the link's series, or binds messages to it, is in flight. */
   isSeriesChanging(link: string): boolean {
     return (this.#lastChanges.get(link) ?? 0) > this.#ports.state.applied;
   }
 
+  /** Counts the messages whose binding to the link is in flight. */
   countBinding(link: string): number {
     const series = this.#ports.state.links.bound.get(link)?.series;
     return series === undefined ? 0 : this.#proposalsFor(series).messages;
   }
 
   #propose(entry: LinkEntry): boolean {
+    // Entries with `messages` bind them to a link, and entries with `refused` settle or end a series.
     if ('messages' in entry) return this.#proposeNoted(entry, entry.link);
     if (entry.type === 'endSeries' && !hasFeature(this.#ports.options, 'doubtfulTransfers'))
       return this.#proposeNoted({ ...entry, isDoubtful: false }, entry.series.link);

@@ -16,20 +16,29 @@ import { ConvertedExpiry } from '../../upgrade/converted-expiry.ts';
 /** Messages that one entry of `purge` removes. */
 const purgedPerEntryMax = 4000;
 
-/** The forward queues as the master's links use them. */
+/**
+ * The *forward queues*, as the master's links use them. A stored topic message for another broker waits in that broker's
+ * forward queue until a link takes it. `ForwardPort` describes each public method.
+ *
+ * Besides reading, binding and purging those messages, this class logs the two kinds of notes that decide what may stay
+ * in the queues: the `LinkList`s, which say what each link can reach, and the `Founding`s, which say that a broker has
+ * come back with empty data. Links use a note at once, and `flush` proposes it until the log has accepted it.
+ */
 export class MasterForwardPort implements ForwardPort {
   readonly #context: MasterContext;
   readonly #proposer: LinkProposer;
   readonly #changes: LinkChanges;
-  /** Null until the entry `beginForwardQueues` is applied. */
+  /** Expires messages that older versions have queued. Null until the entry `beginForwardQueues` is applied. */
   converted: ConvertedExpiry | null = null;
   #hasProposedBegin = false;
+  /** The lists of links. Invariant: they are those of the log, with `#newLinkLists` and the entries in flight. */
   readonly routes: NetworkLinks = new NetworkLinks();
   /**
    * The changes of `routes` that the log has not accepted yet. The map has the latest change for each link or broker,
    * in the order of these changes.
    */
   readonly #newLinkLists = new Map<string, LinkList>();
+  /** The foundings of the forward queues that keep messages for a broker's former cluster, by queue. */
   readonly kept: Map<string, Founding>;
   /** The foundings that the log has not accepted yet, by name. */
   readonly #newFoundings = new Map<string, Founding>();
@@ -39,17 +48,22 @@ export class MasterForwardPort implements ForwardPort {
    * The running purges, by queue. The positions from `from` to `through` remain to be deleted, and the next step waits
    * until the entry at `after` is applied.
    */
-  readonly #purges = new Map<string, { from: number; readonly through: number; after: number }>();
+  readonly #purges = new Map<string, { readonly from: number; readonly through: number; readonly after: number }>();
 
   constructor(context: MasterContext, proposer: LinkProposer, changes: LinkChanges) {
     this.#context = context;
     this.#proposer = proposer;
     this.#changes = changes;
-    for (const route of context.state.links.routes.all.values()) this.routes.set(route);
+    for (const list of context.state.links.routes.all.values()) this.routes.set(list);
     this.kept = new Map([...context.state.links.foundings].filter(([name]) => name !== ownFounding));
   }
 
   get mayRemove(): boolean {
+    return this.#hasForwardQueues;
+  }
+
+  /** False in data of older versions, until the entry `beginForwardQueues` is applied. */
+  get #hasForwardQueues(): boolean {
     return this.#context.state.links.hasQueues;
   }
 
@@ -85,18 +99,19 @@ export class MasterForwardPort implements ForwardPort {
     return { destination, path, arrivedMs, position: list.position, bytes: list.size, isLeaving };
   }
 
+  /** Returns the messages that have entered a forward queue behind a link's cursor since the last call. */
   takeLate(): LinkChanges['late'] {
     return this.#changes.late.splice(0);
   }
 
   isExcluded({ destination, path }: WaitingForward, broker: string): boolean {
-    return this.mayRemove && this.#context.state.links.isExcluded(destination, broker, path);
+    return this.#hasForwardQueues && this.#context.state.links.isExcluded(destination, broker, path);
   }
 
-  noteLinkList(route: LinkList): void {
-    if (!this.routes.set(route)) return;
-    this.#newLinkLists.delete(linkListKeyOf(route));
-    this.#newLinkLists.set(linkListKeyOf(route), route);
+  noteLinkList(list: LinkList): void {
+    if (!this.routes.set(list)) return;
+    this.#newLinkLists.delete(linkListKeyOf(list));
+    this.#newLinkLists.set(linkListKeyOf(list), list);
     this.#proposeLinkLists();
   }
 
@@ -119,7 +134,7 @@ export class MasterForwardPort implements ForwardPort {
   }
 
   drop(queue: string, positions: readonly number[], reason: 'dropped' | 'purged'): boolean {
-    return this.mayRemove && this.#context.settlements.propose(queue, positions, reason) !== null;
+    return this.#hasForwardQueues && this.#context.settlements.propose(queue, positions, reason) !== null;
   }
 
   purge(queue: string, through?: number): void {
@@ -132,6 +147,7 @@ export class MasterForwardPort implements ForwardPort {
     return (state.queues.get(queue)?.list.length ?? 0) > 0 || limits.forwards.countHeld(queue).messages > 0;
   }
 
+  /** The queue's broker has come back with empty data. Its present messages stay for the former cluster. */
   keep(queue: string, incarnation: number): void {
     const founding = { name: queue, incarnation, through: this.#context.proposer.position };
     setFounding(this.kept, founding);
@@ -146,11 +162,15 @@ export class MasterForwardPort implements ForwardPort {
 
   /** Proposes what has waited for the log or for the feature level. Call it in each turn. */
   flush(): void {
-    if (this.#newLinkLists.size > 0 || !this.mayRemove) this.#proposeLinkLists();
+    if (this.#newLinkLists.size > 0 || !this.#hasForwardQueues) this.#proposeLinkLists();
     if (this.#newFoundings.size > 0) this.#proposeFoundings();
-    if (this.mayRemove) this.converted ??= new ConvertedExpiry(this.#context);
+    if (this.#hasForwardQueues) this.converted ??= new ConvertedExpiry(this.#context);
+    if (this.#purges.size > 0) this.#continuePurges();
+  }
+
+  #continuePurges(): void {
+    const { state, proposer } = this.#context;
     for (const [queue, purge] of this.#purges) {
-      const { state, proposer } = this.#context;
       if (state.applied < purge.after) continue;
       const list = state.queues.get(queue)?.list;
       const positions: number[] = [];
@@ -160,7 +180,8 @@ export class MasterForwardPort implements ForwardPort {
         positions.push(list.position);
       }
       if (positions.length === 0) this.#purges.delete(queue);
-      else if (this.drop(queue, positions, 'purged')) [purge.from, purge.after] = [from, proposer.position];
+      else if (this.drop(queue, positions, 'purged'))
+        this.#purges.set(queue, { ...purge, from, after: proposer.position });
     }
   }
 
@@ -175,10 +196,10 @@ export class MasterForwardPort implements ForwardPort {
   #proposeLinkLists(): void {
     const { state, options } = this.#context;
     if (!state.links.hasLinked || !hasFeature(options, 'forwardQueues')) return;
-    this.#hasProposedBegin ||= this.mayRemove || this.#proposer.propose({ type: 'beginForwardQueues' });
+    this.#hasProposedBegin ||= this.#hasForwardQueues || this.#proposer.propose({ type: 'beginForwardQueues' });
     if (!this.#hasProposedBegin) return;
-    for (const [key, route] of this.#newLinkLists) {
-      if (!this.#proposer.propose({ type: 'route', route })) return;
+    for (const [key, list] of this.#newLinkLists) {
+      if (!this.#proposer.propose({ type: 'route', route: list })) return;
       this.#newLinkLists.delete(key);
     }
   }

@@ -31,6 +31,11 @@ const onlyHere = { includesThisBroker: true, others: [] };
  */
 const overtakenMax = 10_000;
 
+/** False for a sender of an older version, whose order `OlderSenders` keeps. */
+function marksRetries({ isRetry }: ReceivedTransfer): boolean {
+  return isRetry !== undefined;
+}
+
 /** Only topic messages for this broker's own queues share lanes. */
 function mayShareLanes({ sharesLanes, message }: ReceivedTransfer, { addressees }: PricedMessage): boolean {
   return sharesLanes === true && addressees!.includesThisBroker && isTopic(message.destination);
@@ -38,7 +43,10 @@ function mayShareLanes({ sharesLanes, message }: ReceivedTransfer, { addressees 
 
 /**
  * Takes the messages that arrive over links. A stored message becomes an entry of the log, even if it is refused: the
- * entry then uses up its number, and the sender keeps the message.
+ * entry then uses up its number, and the sender keeps the message. A `TransferRefusal` names what is at fault: the
+ * `message` is too large, its `destination` has no room, or its temporary queue is `gone`. A topic message or a reply
+ * names its receiving brokers in `to`; for a queue's message that list is empty. `IncomingPort` describes each public
+ * method.
  *
  * Topic messages reach subscribers in two ways, and must keep their order across both. Suppose that a link brings the
  * stored message S1, the non-stored message N, and the stored message S2:
@@ -147,10 +155,10 @@ export class MasterIncomingPort implements IncomingPort {
     };
   }
 
+  /** True if the message must be refused for now: there is no room, or it would overtake a refused one. */
   #staysAtSender(transfer: ReceivedTransfer, priced: PricedMessage): boolean {
     if (mayShareLanes(transfer, priced) && this.#closedLanes.findShared(transfer).length > 0) return true;
-    if (transfer.isRetry !== undefined)
-      return this.#closedLanes.holdsBack(transfer) || this.#lacksRoom(transfer, priced);
+    if (marksRetries(transfer)) return this.#closedLanes.holdsBack(transfer) || this.#lacksRoom(transfer, priced);
     const isFull = this.#lacksRoom(transfer, priced);
     return transfer.message.to.length === 0 ? isFull : this.#olderSenders.refuses(transfer, isFull);
   }
@@ -215,7 +223,7 @@ export class MasterIncomingPort implements IncomingPort {
     const position = proposer.propose([command]);
     if (position === null) return false;
 
-    if (transfer.isRetry !== undefined) this.#closedLanes.note(transfer, this.#sharedLanesClosedBy(transfer, priced));
+    if (marksRetries(transfer)) this.#closedLanes.note(transfer, this.#sharedLanesClosedBy(transfer, priced));
     if (refusal === 'message') this.#noteOvertaken(transfer.message);
     if (refusal !== null) return true;
     if (isTopic(destination)) {
@@ -228,6 +236,7 @@ export class MasterIncomingPort implements IncomingPort {
     return true;
   }
 
+  /** Gives a topic message that is not stored to this broker's subscribers. */
   deliverUnstored({ destination, timestampMs, ...message }: ForwardedMessage): void {
     const { advisories, topicDispatcher, distribution, streams, options, state } = this.#context;
     const received = { ...advisories.nextId(), stored: 0, destination, timestampMs, message: copyMessage(message) };
@@ -252,6 +261,7 @@ export class MasterIncomingPort implements IncomingPort {
     streams.noteMissed(destination, isRetained);
   }
 
+  /** Passes a topic message that is not stored on to the further brokers that it names. */
   relayUnstored(message: ForwardedMessage): void {
     const { state } = this.#context;
     const { destination, path } = message;
@@ -266,6 +276,10 @@ export class MasterIncomingPort implements IncomingPort {
     });
   }
 
+  /**
+   * Takes a queue's message of which the sender keeps no copy. False: the log accepts nothing now; true: it is stored
+   * or dropped.
+   */
   enqueueUnnumbered(message: ForwardedMessage): boolean {
     const { limits, proposer } = this.#context;
     const { destination, timestampMs, headerBlock, body } = message;

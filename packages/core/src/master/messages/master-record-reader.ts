@@ -17,7 +17,7 @@ export class MasterRecordReader {
 
   /**
    * Returns the record, and drops it from the cache. Null: the record must be read first (`request`). Undefined: the
-   * record is unreadable.
+   * record is unreadable. Note that `RecordCache.get` uses the two the other way round.
    */
   take(position: LogPosition): Uint8Array | null | undefined {
     const found = this.#port.payload(position) ?? this.#cache.get(position);
@@ -34,8 +34,8 @@ export class MasterRecordReader {
   }
 
   /**
-   * See `MasterEvents.handleRecords`. The call also brings the records that other parts of the master have requested,
-   * and these are ignored.
+   * Takes in records that were read: see `MasterEvents.handleRecords`. The call also brings the records that other
+   * parts of the master have requested, and these are ignored.
    */
   read(positions: readonly LogPosition[], records: readonly (Uint8Array | null)[]): void {
     const received: [number, Uint8Array | null][] = [];

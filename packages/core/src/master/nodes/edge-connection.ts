@@ -8,7 +8,7 @@ export class EdgeConnection {
   readonly node: string;
   /** The state of the epoch with which the node last attached, until its lease expires. */
   lastAttachedNode: AttachedNode | null = null;
-  /** The node sent an invalid message: nothing more is accepted from the node before it attaches again. */
+  /** The node sent an invalid message: nothing more is accepted until its channel has been closed. */
   isBroken = false;
   /** The last topic message that the node has confirmed or gets from the log: see `TopicDistribution`. */
   confirmed = 0;

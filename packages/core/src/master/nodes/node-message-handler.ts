@@ -19,7 +19,7 @@ import type { ProposalAcceptance } from './sequence-proposals.ts';
 import type { MasterContext } from '../master-context.ts';
 
 /** A queue with messages gets this many consumers although memory is short. */
-const drainingConsumersMax = 8;
+const consumersWhenShortMax = 8;
 
 /** The parts, besides those of the context, to which the nodes' messages go. */
 export interface NodeMessageParts {
@@ -139,12 +139,17 @@ export class NodeMessageHandler {
     return 'accepted';
   }
 
+  /** Tells the node how far it must apply the log to see everything that any client has a RECEIPT for. */
   #answerSync(connection: EdgeConnection, number: number): ProposalAcceptance {
     const applied = Math.max(this.#context.state.applied, this.#context.proposer.answeredThrough);
     connection.send({ type: 'synced', number, applied });
     return 'accepted';
   }
 
+  /**
+   * Lets the node confirm its non-persistent messages before their commit (ADR 0026). While a session of the node is
+   * refused, some proposed numbers are refusals, so the node has to wait for the log.
+   */
   #reportAccepted(connection: EdgeConnection, attachedNode: AttachedNode): void {
     if (attachedNode.refused.size > 0) return;
     const { proposer } = this.#context;
@@ -191,12 +196,13 @@ export class NodeMessageHandler {
     const { options, state, dispatcher } = this.#context;
     const share = options.memoryShare();
     if (share < memorySteps.limitingHosts && !node.refusesConsumers) return null;
+    // Virtual hosts with a limit are refused at a lower share than the others.
     const isShort = share >= memorySteps.refusing || options.hostBytesMax(hostOf(destination)) !== Infinity;
     if (!isShort && !node.refusesConsumers) return null;
     if (isClientDestination(destination) || isAuxiliaryKey(destination)) return null;
     const { consumers } = dispatcher.countConsumers(destination);
     const hasMessages = (state.queues.get(destination)?.list.length ?? 0) > 0;
-    if (window === 0 ? hasMessages && consumers < drainingConsumersMax : consumers === 0) return null;
+    if (window === 0 ? hasMessages && consumers < consumersWhenShortMax : consumers === 0) return null;
     return shortOfMemory(destination, node.refusesConsumers ? 'this node' : 'the master');
   }
 
@@ -229,6 +235,7 @@ export class NodeMessageHandler {
     // The attachment also waits while an exclusive queue of one of the node's clients is being deleted, because the
     // node learns only from the applied log which queues its clients have lost.
     if (this.#parts.declared.isDeletingAt(connection.node)) return 'later';
+    // The node's former attachment ends. These steps run again after each `later`, and then change nothing.
     this.#context.topicDispatcher.removeNode(connection);
     this.#parts.requests.dropRequests(connection);
     connection.lastAttachedNode?.detach();
@@ -251,6 +258,7 @@ export class NodeMessageHandler {
     const { applied } = this.#context.state;
     const { windowBytes } = this.#parts.sendLimits;
     const timeMs = this.#parts.timekeeping.addNode(connection);
+    // This answer comes first, because the node ignores the master's other messages until it is attached.
     connection.send({ type: 'attached', applied, number: sequence.number, windowBytes, leaseExpired, timeMs });
     this.#parts.sendLimits.sendTo(connection);
     for (const interest of topics) this.#context.topicDispatcher.updateInterest(connection, interest);

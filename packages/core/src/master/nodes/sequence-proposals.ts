@@ -29,8 +29,8 @@ type Settle = Extract<NodeMessage, { type: 'settle' }>;
 type Commit = Extract<NodeMessage, { type: 'commit' }>;
 
 /**
- * `later`: the log does not accept commands at present, and nothing has changed. `invalid`: the message does not match
- * the sequence.
+ * `later`: nothing was proposed, and the message must be handled again, for example because the log is busy. `invalid`:
+ * the message does not match the sequence.
  */
 export type ProposalAcceptance = 'accepted' | 'later' | 'invalid';
 

@@ -109,6 +109,7 @@ export class AliasForwarder {
     return bindings.length > 0 && !bindings.some(({ topic }) => this.#mayJoin(name, topic));
   }
 
+  /** The policy's `subscribeByName`, which sets `subscribedTopics`, permits the move whatever the permissions say. */
   #mayJoin(name: string, topic: string): boolean {
     const { options } = this.#context;
     return options.policyOf(name).subscribedTopics !== null || options.mayJoin(name, topic);
@@ -129,13 +130,13 @@ export class AliasForwarder {
     for (const [name, from] of this.#due) {
       if (examined++ === queuesPerTurn) return scheduler.wakeAfter(this, 0);
       this.#due.delete(name);
-      const [queue, alias] = [state.queues.get(name), aliasTargetOf(name)];
+      const queue = state.queues.get(name);
       if (!queue?.list.length || !this.#isSource(name)) {
         this.#unreadable.delete(name);
         continue;
       }
       const isFree = (name === interrupted || !this.#hasClients(name)) && this.#mayMoveFrom(queue);
-      const forwarding = isFree ? (alias === null ? this.#toNamed(name) : this.#toAlias(alias)) : null;
+      const forwarding = isFree ? this.#forwardingOf(name) : null;
       if (forwarding !== null) {
         this.#forward(queue, forwarding, from);
         if (this.#due.size > 0) scheduler.wakeAfter(this, 0);
@@ -145,6 +146,12 @@ export class AliasForwarder {
     }
   }
 
+  #forwardingOf(name: string): Forwarding | null {
+    const plainQueue = aliasTargetOf(name);
+    return plainQueue === null ? this.#toSubscription(name) : this.#toPlainQueue(plainQueue);
+  }
+
+  /** True if the queue is the first of such a pair. */
   #isSource(name: string): boolean {
     const { messages, declarations } = this.#context.state;
     return messages.qualified.aliases.has(name) || declarations.named.has(name);
@@ -153,6 +160,7 @@ export class AliasForwarder {
   #mayMoveFrom({ name, paused }: Queue): boolean {
     const { state, dispatcher } = this.#context;
     if (paused || this.#isStream(name) || !dispatcher.canDispatch(name)) return false;
+    // The messages of an exclusive queue are locked for every connection but its owner, and so for the master.
     return !this.#isWantedRemotely(name) && !state.declarations.isLockedFor('', name);
   }
 
@@ -167,8 +175,10 @@ export class AliasForwarder {
     return streams.isDeclared(queue) || (streams.isEnabled && isStreamByPolicy(options, queue));
   }
 
-  #toAlias(target: string): Forwarding | null {
+  /** For the move from `A::A` to `A`. Null: nobody needs it. */
+  #toPlainQueue(target: string): Forwarding | null {
     const { state, options } = this.#context;
+    // The clients of a declared queue do not read `A::A` by themselves, and neither do those behind a link.
     const isWanted = this.#hasClients(target)
       ? state.declarations.get(target) !== undefined
       : this.#isWantedRemotely(target);
@@ -184,7 +194,7 @@ export class AliasForwarder {
    * `subscribeByName`, the queue may have nothing to do with these subscriptions. Then only messages that were sent to
    * `/amq/queue/NAME` move, and only if the permissions allow it (`BrokerOptions.mayJoin`).
    */
-  #toNamed(name: string): Forwarding | null {
+  #toSubscription(name: string): Forwarding | null {
     const { state, options, changes } = this.#context;
     // Until the policies are in force, the node does not know the permissions either.
     if (!options.arePoliciesInForce()) return null;
@@ -206,6 +216,15 @@ export class AliasForwarder {
     return oldest === undefined ? null : { target: oldest.queue, selects };
   }
 
+  /**
+   * Moves the next batch of the queue, from that position on. It stops at the first message that cannot move yet. What
+   * follows depends on the reason:
+   *
+   * - It has made progress: the queue is examined again from there, once the move is applied.
+   * - A record is being read: `handleRecords` continues.
+   * - A settlement is in flight: the move continues when that is applied (`#interrupted`).
+   * - Anything else, such as a full target: it is tried again after `retryMs`.
+   */
   #forward({ name, list }: Queue, { target, selects }: Forwarding, from: number): void {
     const { limits, dispatcher, proposer } = this.#context;
     const room = limits.queues.countFree(target);
@@ -220,7 +239,8 @@ export class AliasForwarder {
       return i === 0 || bytes <= bytesPerTurn;
     });
     const chosen: number[] = [];
-    let [next, isSettling] = [from, false];
+    let next = from;
+    let isSettling = false;
     for (const [i, position] of positions.entries()) {
       const record = this.#records.take(position);
       if (record === null) {

@@ -56,7 +56,7 @@ export interface BrowsedMessage extends MessageReference {
 /**
  * Administrative operations on queues. Unacknowledged messages stay with their consumers unless the operation is
  * `forced`. Each call proposes one change, which is small enough for a turn and for the log if it names at most some
- * thousand messages. Null: the log does not accept commands at present, and nothing has changed.
+ * thousand messages. Null: the log does not accept commands at present, and the call can be repeated.
  */
 export class QueueAdmin {
   readonly #context: MasterContext;

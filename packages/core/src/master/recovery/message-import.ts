@@ -34,6 +34,10 @@ export interface ImportedBinding extends Binding {
 
 type Wanted = ImportedBinding | Declaration<'stream'>;
 
+function isStream(wanted: Wanted): wanted is Declaration<'stream'> {
+  return 'kind' in wanted;
+}
+
 /** The log that an import writes to: that of a master (`importTargetOf`), or that of a stopped node. */
 export interface ImportTarget {
   readonly state: ReplicatedState;
@@ -95,14 +99,20 @@ export interface LimitedQueue {
 /**
  * Imports messages into a log. All of them become visible when the command of `end` is applied. Until then, they are
  * parts of a transaction outside of sequences, which any mastership start entry voids.
+ *
+ * The caller sets `origin`, calls `declare` for each binding and stream, and `add` for each message. When `isStored`, it
+ * may pass the queues from `findLimitedQueues` to `protect`, and may call `declareSubscriptions`. Then it calls `end`.
+ *
+ * A *reconciliation* is an import of messages that the broker once had itself, after a disaster (ADR 0038).
  */
 export class MessageImport {
   /** `StreamOffsets.origin` of the broker that has made the export; empty: unknown. Set it before the first message. */
   origin = '';
-  /** Null: this is not a reconciliation. */
+  /** The instructions of a reconciliation, such as the messages to remove; null: this is an ordinary import. */
   readonly order: ReconciliationOrder | null;
   readonly #target: ImportTarget;
-  readonly #bound: ReadonlySet<string> | null;
+  /** The only queues that a reconciliation may bind to topics; null: an ordinary import binds all. */
+  readonly #bindable: ReadonlySet<string> | null;
   readonly #writer = new ImportWriter();
   /**
    * The bindings and streams that `end` declares. Until then, clients can declare the same queues, so `end` checks for
@@ -121,13 +131,14 @@ export class MessageImport {
   #omitted: readonly number[] = [];
   /** Whether the messages are those of another broker; null: it is not decided yet. */
   #isForeign: boolean | null = null;
+  /** The position of the last added message. */
   #last: number;
   /** An encoded message that the log has not accepted yet. */
   #command: Uint8Array | null = null;
 
   constructor(target: ImportTarget, startPosition: number, commandBytesMax: number, order: ReconciliationOrder | null) {
     this.order = order;
-    this.#bound = order && new Set(order.bound);
+    this.#bindable = order && new Set(order.bound);
     this.#commandBytesMax = commandBytesMax;
     this.#target = target;
     this.#startPosition = startPosition;
@@ -152,6 +163,7 @@ export class MessageImport {
     return this.#heapBytes;
   }
 
+  /** Another reconciliation has ended since this one compared the two logs. */
   get #isOvertaken(): boolean {
     return (this.#target.state.recoveries.reconciliations.at(-1)?.position ?? 0) > (this.order?.comparedAt ?? Infinity);
   }
@@ -195,7 +207,7 @@ export class MessageImport {
    * the queue cannot get it.
    */
   declare(wanted: Wanted): string | null {
-    if (!('kind' in wanted) && this.#bound?.has(wanted.queue) === false) return null;
+    if (!isStream(wanted) && this.#bindable?.has(wanted.queue) === false) return null;
     const missing = this.#findMissing(wanted);
     if (typeof missing === 'string') return missing;
     this.#wanted.push(wanted);
@@ -210,7 +222,7 @@ export class MessageImport {
   #findMissing(wanted: Wanted): readonly Declaration[] | string {
     const { state, level, isQueueInUse } = this.#target;
     const { queue } = wanted;
-    if ('kind' in wanted) {
+    if (isStream(wanted)) {
       if (level() < featureLevels.streams) return streamsUnavailable(queue).message;
       if (state.messages.streams.isDeclared(queue)) return [];
       return isQueueInUse(queue) ? `${queue} is a stream in the export, but a queue in use here` : [wanted];
@@ -231,22 +243,21 @@ export class MessageImport {
    * find the subscriptions. Returns null if all are proposed, and otherwise the same as `end`.
    */
   declareSubscriptions(): 'later' | { readonly conflict: string } | null {
-    return this.#declareWanted(this.#wanted.filter((one) => !('kind' in one) && !isRetainedQueue(one.queue)));
+    return this.#declareWanted(this.#wanted.filter((one) => !isStream(one) && !isRetainedQueue(one.queue)));
   }
 
   /** Proposes the declarations that `some` need. Null: all are proposed. If there is a conflict, none is proposed. */
   #declareWanted(some: readonly Wanted[]): 'later' | { readonly conflict: string } | null {
-    const changes = this.#target;
+    const target = this.#target;
     const missing: (readonly Declaration[])[] = [];
     for (const wanted of some) {
       const { queue } = wanted;
-      if (!isRetainedQueue(queue) && (changes.isInFlight(queue) || changes.isInFlight(streamKey(queue))))
-        return 'later';
+      if (!isRetainedQueue(queue) && (target.isInFlight(queue) || target.isInFlight(streamKey(queue)))) return 'later';
       const found = this.#findMissing(wanted);
       if (typeof found === 'string') return { conflict: found };
       missing.push(found);
     }
-    const refused = missing.findIndex((ofOne) => !ofOne.every((declaration) => changes.declare(declaration)));
+    const refused = missing.findIndex((ofOne) => !ofOne.every((declaration) => target.declare(declaration)));
     const declared = new Set(refused === -1 ? some : some.slice(0, refused));
     this.#wanted = this.#wanted.filter((one) => !declared.has(one));
     return refused === -1 ? null : 'later';
@@ -309,8 +320,11 @@ export class MessageImport {
     // being forwarded to linked brokers like a new message of that topic.
     const isLocal = state.links.hasLinked && level() >= featureLevels.reconciliations;
     const omissions: ImportOmissions | null = this.omitted > 0 ? { omitted: toRanges(this.#omitted) } : null;
-    const order = this.order === null ? omissions : finalOrder(this.order, (schedule) => this.#isWaiting(schedule));
-    const command = this.#writer.end(order === null ? (isLocal ? '' : null) : JSON.stringify(order));
+    const instructions =
+      this.order === null ? omissions : finalOrder(this.order, (schedule) => this.#isWaiting(schedule));
+    // Any text makes the import local, so one without instructions gets an empty text.
+    const emptyText = isLocal ? '' : null;
+    const command = this.#writer.end(instructions === null ? emptyText : JSON.stringify(instructions));
     if (command.length > this.#commandBytesMax) return 'too-large';
     const obstacle = this.#declareWanted(this.#wanted);
     if (obstacle !== null) return obstacle;

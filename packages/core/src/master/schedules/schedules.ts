@@ -29,8 +29,8 @@ interface ScheduleRun {
   /** The schedule ends with this run, and its room is free then. */
   readonly isLast: boolean;
   /**
-   * The line of `WaitingSchedules` in which the run waits if it is refused. The name of the line begins with the
-   * destination; empty: the command sends no message.
+   * The line of `WaitingSchedules` in which the run waits if it is refused. The name is the destination and
+   * `isLast`. It is the time zone if that is unknown, and empty if the command sends no message.
    */
   readonly line: string;
 }
@@ -138,7 +138,8 @@ export class Schedules implements ConsumerNode {
   }
 
   /**
-   * False: the schedule must be tried again. `isWaiting`: the schedule is the first of its line in `WaitingSchedules`.
+   * True: the caller is done with the schedule, because it has run, is gone, is unreadable, or now waits in a line.
+   * False: it must be tried again. `isWaiting`: the schedule is the first of its line in `WaitingSchedules`.
    */
   #runSchedule(position: LogPosition, isWaiting: boolean): boolean {
     const { state, options, limits } = this.#context;
@@ -161,9 +162,11 @@ export class Schedules implements ConsumerNode {
     const run = this.#runOf(position, record, dueMs);
     if (run === null) return false;
     const { command, line, isLast } = run;
+    // A run does not overtake those that wait for the same destination.
     const isNext = (isWaiting || !this.#waiting.has(line)) && this.#hasSpareDiskSpace();
     if (isNext && command !== null && limits.admitRun(command, queue.name, isLast ? [position] : []) === null) {
       if (!this.#propose(queue.name, position, command)) return false;
+      // The line of a run begins with its destination.
       if (isTopic(line)) this.#context.router.reportMissed();
     } else if (isWaiting) return false;
     else this.#waiting.add(line, { position, size, consumer: this.#consumers.get(queue.name)! });
@@ -197,6 +200,7 @@ export class Schedules implements ConsumerNode {
     }
     const zone = schedule.named?.zone ?? '';
     if (!isTimeZone(zone)) return { command: null, isLast: false, line: zone };
+    // A schedule that follows the clock is stored without a due time. This command only gives it its first one.
     if (followsClock(schedule) && dueMs === 0) {
       const { sinceMs = message.timestampMs, ranMs = 0 } = state.messages.scheduleNames.at(schedulePosition) ?? {};
       writeSchedulePostponement(out, { schedulePosition, nextMs: firstRun(schedule, Math.max(sinceMs, ranMs)) });

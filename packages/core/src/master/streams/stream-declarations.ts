@@ -12,14 +12,17 @@ import type { DeclarationChanges } from '../declarations/declaration-changes.ts'
 import type { MasterPorts } from '../master-ports.ts';
 
 /**
- * The most holes in one command. A *hole* records that a stream has missed a message (`StreamHole`). If this many holes
+ * The most holes in one command (`StreamHole`). If this many holes
  * wait and the log refuses their command, further holes are merged into one hole in all streams.
  */
 const missedMax = 100;
 
 /**
- * Makes the records of streams follow the policies: it begins and ends streams, and logs which topics retain messages.
- * It proposes such commands when the policies change, or when a queue or topic gets its first message.
+ * Keeps the log's knowledge of streams in line with the policies. It proposes three kinds of commands:
+ *
+ * - It declares and removes streams, when the policies change or when a queue or topic gets its first message.
+ * - It logs the rules that say which topics retain messages.
+ * - It logs *holes*: notes that a stream has missed a message. A reader that passes a hole gets `gap:true`.
  */
 export class StreamDeclarations {
   readonly #ports: MasterPorts;
@@ -35,7 +38,7 @@ export class StreamDeclarations {
    * removed its policy.
    */
   readonly #hadPolicy = new WeakSet<StreamRecord>();
-  /** The places of the holes that the log has yet to accept. */
+  /** The holes that the log has yet to accept, each as the name of its stream or of its retaining topic. */
   readonly #missed = new Set<string>();
 
   constructor(ports: MasterPorts, changes: DeclarationChanges) {
@@ -97,12 +100,18 @@ export class StreamDeclarations {
     const retains = retainsMessages(options.policyOf(topic)) && isNamedTopic(topic);
     if (!retains && state.declarations.size === 0 && !this.#changes.hasAny) return true;
     const queue = retainedQueueName(topic);
-    const bound = state.declarations.bindingOf(queue);
+    const binding = state.declarations.bindingOf(queue);
     const proposed = this.#changes.proposedFor(queue);
+    // Behind a proposed change, the message goes on only if that change gives the topic the stream that it needs.
     if (proposed !== null) return retains && proposed === 'declaration';
-    if (retains === (bound !== undefined) || this.#changes.isInFlight(queue)) return true;
-    if (bound === undefined) return this.#declareIfRoom(topic);
-    return bound.topic !== topic || (this.#changes.remove(bound) && this.#changes.proposedFor(queue) === null);
+    const isAsPolicyWants = retains === (binding !== undefined);
+    // A change that is in flight, and not proposed yet, is the slow removal of a large stream.
+    if (isAsPolicyWants || this.#changes.isInFlight(queue)) return true;
+    if (binding === undefined) return this.#declareIfRoom(topic);
+    if (binding.topic !== topic) return true;
+    if (!this.#changes.remove(binding)) return false;
+    // The message waits for a removal that is proposed at once, but not for the slow one.
+    return this.#changes.proposedFor(queue) === null;
   }
 
   /** Returns the stream that the topic needs and does not have in the state yet; null: there is none. */
@@ -126,10 +135,14 @@ export class StreamDeclarations {
     const { streams } = state.messages;
     const record = streams.records.get(queue);
     if (isRetainedQueue(queue)) return record === undefined || this.#followRetention(queue, record);
+    // A stream that a client has declared does not depend on the policy.
     if (!streams.isEnabled || record?.declaration?.isByPolicy === false) return true;
     const stored = state.declarations.streamOf(queue);
     const isWanted = isStreamByPolicy(options, queue);
-    if (stored === undefined ? !isWanted || !state.queues.get(queue)?.list.length : isWanted) return true;
+    // A queue is declared only with its first message.
+    const mustBegin = stored === undefined && isWanted && (state.queues.get(queue)?.list.length ?? 0) > 0;
+    const mustEnd = stored !== undefined && !isWanted;
+    if (!mustBegin && !mustEnd) return true;
     if (this.#changes.isInFlight(streamKey(queue))) return false;
     return stored === undefined ? this.#changes.declare(policyStream(queue)) : this.#changes.remove(stored);
   }

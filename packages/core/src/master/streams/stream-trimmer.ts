@@ -123,14 +123,22 @@ export class StreamTrimmer {
       if (!streams.followPolicy(name)) this.#due.add(name);
       this.#jobStates.note(name);
       const queue = state.queues.get(name);
-      const excess = !queue ? null : cost < costMax ? this.#findExcess(queue, costMax - cost) : undefined;
-      if (excess === null) this.#later.set(name, this.#nextLookMs(name, queue));
-      else this.#due.add(name);
-      if (!excess) continue;
+      if (queue !== undefined && cost >= costMax) {
+        // This proposal is full, so the stream waits for the next one.
+        this.#due.add(name);
+        continue;
+      }
+      const excess = queue === undefined ? null : this.#findExcess(queue, costMax - cost);
+      if (excess === null) {
+        this.#later.set(name, this.#finishLook(name, queue));
+        continue;
+      }
+      this.#due.add(name);
       const { positions, reason } = excess;
       cost += positions.length;
       for (let from = 0; from < positions.length; from += removedAtOnceMax) {
         const part = positions.slice(from, from + removedAtOnceMax);
+        // Below feature level 5, the log has no command that trims, and the messages are settled one by one.
         if (state.messages.streams.isEnabled) {
           const out = new ByteWriter(0);
           writeTrim(out, names.bytesOf(name), part.at(-1)!, reason);
@@ -172,7 +180,7 @@ export class StreamTrimmer {
    * Returns when to examine a stream that is within its limits; Infinity: only after a change. The method also deletes
    * a topic's stream that it finds empty for the second time in a row.
    */
-  #nextLookMs(name: string, queue: Queue | undefined): number {
+  #finishLook(name: string, queue: Queue | undefined): number {
     const { state, options, changes, now } = this.#context;
     const wasEmpty = this.#empty.delete(name);
     // The result is always after the last tick. With an earlier time, the stream would be due again in every turn.
@@ -207,6 +215,7 @@ export class StreamTrimmer {
     const isOld = list.position < newer;
     const positions: number[] = [];
     for (const limit of findStreamExcess(queue, policy, newer, { messages: list.length, bytes: queue.bytes })) {
+      // A command has one reason, so the list ends where the messages stop being too old.
       if (positions.length >= max || isOld !== (limit === 'retainFor')) break;
       positions.push(list.position);
     }

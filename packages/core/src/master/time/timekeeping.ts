@@ -18,7 +18,7 @@ export class Timekeeping {
   /** Total of all changes by which the time was set, milliseconds. */
   #offsetMs = 0;
   #idleFromMs = 0;
-  /** The log has yet to store the changed time. */
+  /** The log needs another start entry, with the changed time or with the normal age of duplicate ids. */
   #mustLogStart = false;
   /** Cancels the timer that ends the longer window for duplicates. */
   #cancelWindowEnd: Cancel | null = null;

@@ -35,7 +35,11 @@ interface Entry {
 export class TopicDistribution {
   readonly #ports: MasterPorts;
   readonly #topicDispatcher: TopicDispatcher;
-  /** The messages after `#completed`. */
+  /**
+   * The messages after `#completed`. Invariants: `#completed` ≤ `#released` ≤ `last`, and `#logged` ≤ `last`. For
+   * example, the messages 1 to 5 are forwarded and 1 to 3 confirmed, when a node becomes late. `#mustLog` rises to 5,
+   * and `#released` falls back to 3, because 4 and 5 now count only once their entries are applied.
+   */
   readonly #entries = new Fifo<Entry>();
   #completed = 0;
   /** The messages up to this number are forwarded or applied. */
@@ -98,7 +102,9 @@ export class TopicDistribution {
     this.onWork();
   }
 
-  /** Proposes the incomplete messages, so that the next entry follows them. False: the log accepts nothing at present. */
+  /**
+   * Proposes the incomplete messages, so that the next entry follows them. False: the log accepts nothing at present.
+   */
   logIncomplete(): boolean {
     this.#requireLog();
     return this.#writeLog();
@@ -143,6 +149,7 @@ export class TopicDistribution {
    */
   handleAttached(connection: EdgeConnection): void {
     this.#requireLog();
+    // The node need not confirm what was released before it attached, and must not count as late for it.
     connection.confirmed = Math.max(this.#released, this.#overdue);
     this.#isBarrierSent = false;
   }

@@ -23,14 +23,31 @@ type Publish = Extract<NodeMessage, { type: 'publish' }>;
 const scratchBytesKept = 64 * 1024;
 
 /**
+ * What has become of a topic message.
+ *
+ * - A number: it was passed on. The number is the position of its record, or `notStored`.
+ * - `done`: nothing more follows from it, since it is a repetition, a duplicate or a completed command.
+ * - A `Refusal`: the limits have refused it.
+ * - Null: it cannot be decided yet, and is tried again in a later turn.
+ */
+type Decision = number | 'done' | Refusal | null;
+const notStored = 0;
+
+/**
  * Receives topic messages, which are not part of the nodes' sequences. This class decides which of these messages are
  * stored, passes all of them on in each node's order, and tells the node when they are complete.
+ *
+ * Each message waits in its node's `TopicPublisher` through two stages: it is *decided* (`#decide`), and later
+ * *complete*, when `TopicDistribution` has brought it to all nodes. For example, a message whose topic is just getting
+ * a durable subscription stays undecided until that binding is applied, and so do the node's later messages.
+ *
+ * A message to the topic for schedule commands is not passed on. It is decided when its schedules are removed.
  */
 export class TopicReceiver {
   readonly #context: MasterContext;
   /** Log positions of topic messages in flight by duplicate id (`duplicateKey`). */
   readonly #idsInFlight = new Map<string, number>();
-  /** The positions in `committedTopicIds` that this master has published. */
+  /** The log positions of transactions' topic messages that this master has published: see `#replaceOriginal`. */
   readonly #published = new RecentSet<number>(committedTopicIdsMax);
   /**
    * The running removal for each message that a client has sent to the topic for schedule commands; null: the message
@@ -63,15 +80,15 @@ export class TopicReceiver {
   }
 
   /**
-   * The fast path of `receive`: stores the messages from the index `from` on with one admission and one proposal. It
+   * The fast path of `receive`: stores the messages from the index `start` on with one admission and one proposal. It
    * stops before the first message that is not simply stored, and returns how many it has accepted.
    */
-  storeTogether(attachedNode: AttachedNode, messages: readonly NodeMessage[], from: number): number {
+  storeTogether(attachedNode: AttachedNode, messages: readonly NodeMessage[], start: number): number {
     const { limits, distribution, scheduler } = this.#context;
     const { publisher } = attachedNode;
     const mustWait = publisher.decidedCount < publisher.waiting.size || publisher.hasUnconfirmedRefusal;
     if (mustWait || !distribution.isConfirmed) return 0;
-    const { batch, ids } = this.#collect(attachedNode, messages, from);
+    const { batch, ids } = this.#collect(attachedNode, messages, start);
     if (batch.commands.length === 0 || !limits.admitAll(batch.commands)) return 0;
     let completeWith = distribution.last;
     const first = distribution.storeAll(batch.commands);
@@ -94,20 +111,20 @@ export class TopicReceiver {
   #collect(
     { epoch, publisher }: AttachedNode,
     messages: readonly NodeMessage[],
-    from: number,
+    start: number,
   ): { readonly batch: TopicBatch; readonly ids: ReadonlyMap<string, number> } {
     const { state } = this.#context;
     const batch = new TopicBatch(this.#context, epoch, this.#scratch);
     const ids = new Map<string, number>();
     let last = Math.max(publisher.lastReceived, state.openSequence(epoch)?.published ?? 0);
-    for (let at = from; at < messages.length; at++) {
+    for (let at = start; at < messages.length; at++) {
       const next = messages[at]!;
       if (next.type !== 'publish' || next.number <= last || next.stored !== 0 || publisher.isRefused(next.from)) break;
       const known = { destination: next.destination, id: duplicateIdOf(next.message), timestampMs: next.timestampMs };
       const key = known.id === '' ? null : duplicateKey(known);
       if (key !== null && (ids.has(key) || this.#isDuplicate(known, key))) break;
       if (!batch.add(next)) break;
-      if (key !== null) ids.set(key, at - from);
+      if (key !== null) ids.set(key, at - start);
       last = next.number;
     }
     this.#scratch.clear();
@@ -155,7 +172,7 @@ export class TopicReceiver {
     for (const attachedNode of nodes) this.#decideWaiting(attachedNode);
     distribution.flush(mayForward);
     for (const attachedNode of nodes) this.#completeWaiting(attachedNode);
-    // The node that has used the router's budget of this turn comes last in the next.
+    // The first node may have used up the router's budget of this turn, so it comes last in the next.
     if (nodes.length > 1 && this.#waiting.delete(nodes[0]!)) this.#waiting.add(nodes[0]!);
     for (const [key, position] of this.#idsInFlight) {
       if (position > state.applied) break;
@@ -203,7 +220,7 @@ export class TopicReceiver {
       if (publication.number <= publisher.awaited) this.#context.distribution.expedite();
       publication.message = null;
       if (typeof decided === 'number') countIfUnreachable(this.#context, message!.destination);
-      if (decided === 0)
+      if (decided === notStored)
         publication.unstored = this.#context.topicDispatcher.outgoing?.sendPublished(message!.keep()) ?? null;
       if (typeof decided !== 'object') continue;
       publication.refusal = decided;
@@ -230,18 +247,14 @@ export class TopicReceiver {
     else this.#waiting.delete(attachedNode);
   }
 
-  /**
-   * Passes the message on. Returns the position of its record, or 0 if there is none. `done`: nothing more follows from
-   * it, since it is a repetition, a duplicate or a completed command. A refusal gives the reason. Null: not decided
-   * yet.
-   */
-  #decide({ epoch, publisher }: AttachedNode, publication: ReceivedPublication): number | 'done' | Refusal | null {
+  /** Passes the message on, if it may. */
+  #decide({ epoch, publisher }: AttachedNode, publication: ReceivedPublication): Decision {
     const { state, router, distribution } = this.#context;
-    const { number, stored, destination, timestampMs, message, sender, from } = publication;
+    const { number, stored, destination, timestampMs, message, sender, from: session } = publication;
     // The later messages of a refused session are refused too. The exception is a message that a transaction has
     // stored, below feature level 3. Its node has already sent the RECEIPT, and the client would not repeat the
     // message.
-    if (publisher.isRefused(from) && (stored === 0 || distribution.isConfirmed)) return predecessorRefused();
+    if (publisher.isRefused(session) && (stored === 0 || distribution.isConfirmed)) return predecessorRefused();
     // Later messages wait until the node has confirmed the last refusal. A node that misses a refusal sends the refused
     // message again. If a later number were stored by then, that message would be taken for a repetition.
     if (publisher.hasUnconfirmedRefusal && distribution.isConfirmed) {
@@ -257,7 +270,8 @@ export class TopicReceiver {
     }
     // After a fail-over, the node repeats a message although an earlier master has stored this message or a later one.
     // From feature level 3 on, all nodes have got the repeated message by then.
-    if (number <= (state.openSequence(epoch)?.published ?? 0)) {
+    const lastStoredNumber = state.openSequence(epoch)?.published ?? 0;
+    if (number <= lastStoredNumber) {
       if (!distribution.isConfirmed) distribution.add(publication.keep());
       return 'done';
     }
@@ -277,7 +291,7 @@ export class TopicReceiver {
     const refusal = isStored ? null : this.#context.limits.refusalOfUnstored(destination);
     if (refusal !== null) return refusal;
     if (!isStored) distribution.add(publication.keep());
-    const outcome = isStored ? this.#store(publication, route ?? encodeEmptyRoute(destination)) : 0;
+    const outcome = isStored ? this.#store(publication, route ?? encodeEmptyRoute(destination)) : notStored;
     if (typeof outcome === 'number') router.reportMissed();
     return outcome;
   }
@@ -296,8 +310,8 @@ export class TopicReceiver {
     // Nodes of older versions would deliver both the original and the duplicate.
     if (!hasFeature(options, 'topicOriginals')) return;
     const stored = state.committedTopicIds.get(duplicateKey({ destination: publication.destination, id }));
-    if (stored === undefined || this.#published.add(stored))
-      distribution.add({ ...publication, stored: stored ?? unknownOriginal });
+    const isUnpublished = stored === undefined || this.#published.add(stored);
+    if (isUnpublished) distribution.add({ ...publication, stored: stored ?? unknownOriginal });
   }
 
   #store(publication: ReceivedPublication, route: string): number | Refusal | null {
