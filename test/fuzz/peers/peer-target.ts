@@ -48,6 +48,7 @@ class PeerNode {
         frameBytesMax: 100_000,
         bufferedBytesMax: 100_000,
         detours: { recall: () => null, remember() {}, forget() {} },
+        commitIndex: () => 0,
         log: { ...silentLogger, warn: (text) => void this.warnings.push(text) },
         parseRecords: (bytes) => {
           this.parsed++;

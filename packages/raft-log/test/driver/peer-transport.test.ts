@@ -69,6 +69,7 @@ class TestPeer {
         network,
         log,
         detours: new DetourFile(this.process.disk, clock, log),
+        commitIndex: () => 0,
         parseRecords: (bytes) => (bytes[0] === 0 ? null : [record(bytes.length)]),
         frameBytesMax: 4 * 1024 * 1024,
         bufferedBytesMax: 256 * 1024,

@@ -142,6 +142,7 @@ export class Cluster {
         local: () => this.localIdentity,
         peers: members.peers,
         detours: this.#detours,
+        commitIndex: () => this.#context.raft?.commitIndex ?? 0,
         parseRecords: recordParser(machine.formats),
         frameBytesMax: settings.payloadBytesMax + settings.appendBytesMax + envelopeBytesMax,
         bufferedBytesMax: settings.peerBufferedBytesMax,
@@ -224,7 +225,7 @@ export class Cluster {
 
   /** For this node's hellos. */
   get localIdentity(): LocalIdentity {
-    const { options, levels, members } = this.#context;
+    const { options, levels, members, raft } = this.#context;
     const { broker, node, about, witness = false } = options;
     const { clusterId, state, incarnation } = this.bootstrap;
     const { notice } = this.site;
@@ -240,6 +241,7 @@ export class Cluster {
       level: members.level,
       ...(options.holdsLevel === true && ({ holdsLevel: true } as const)),
       run: this.run,
+      ...(raft !== null && { logEnd: raft.persistedIndex }),
       condition: { role: this.#role, restore: this.gate.phase, isStandby: members.isStandby(true) },
     };
     return notice === undefined ? local : { ...local, takeover: notice };

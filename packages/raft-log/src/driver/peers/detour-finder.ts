@@ -77,6 +77,11 @@ export class DetourFinder {
     this.#successors.noteCall(hello);
   }
 
+  /** See `SuccessorCheck.noteCommitted`. */
+  noteCommitted(index: number): void {
+    this.#successors.noteCommitted(index);
+  }
+
   /** Called when the outgoing connection has been accepted. */
   connected(hello: PeerHello): void {
     const { address, detour, run } = this.#outgoing;

@@ -72,11 +72,13 @@ export interface LocalIdentity {
   readonly run: string;
   /** Versions before 0.7 leave it out. */
   readonly condition?: NodeCondition;
+  /** The index of the last entry on the node's disk. It follows the condition. Versions before 0.10 leave it out. */
+  readonly logEnd?: number;
   /** The takeover that has made or replaced the node's cluster; left out: none. */
   readonly takeover?: TakeoverNotice;
   /**
-   * From a leader to one of its members, instead of `takeover`: the member's cluster, which the leader's has replaced, and
-   * the leader's address.
+   * From a leader to one of its members, instead of `takeover`: the member's cluster, which the leader's has replaced,
+   * and the leader's address.
    */
   readonly replaces?: { readonly clusterId: string; readonly address: string };
 }
@@ -235,16 +237,22 @@ const standbyBit = 16;
 const holdBit = 32;
 
 /**
- * The extension of a hello: a notice, and then the condition. Each program ignores the bytes that it does not know:
- * below feature level 5 the whole extension, below `conditionLevel` everything after the notice, and this program
- * everything after the condition.
+ * The extension of a hello: a notice, the condition, and the end of the log. Each program ignores the bytes that it does
+ * not know: below feature level 5 the whole extension, below `conditionLevel` everything after the notice, below
+ * version 0.10 everything after the condition, and this program everything after the end of the log.
  */
 function writeExtension(hello: PeerHello): Uint8Array {
   const notice = writeNotice(hello);
   if (hello.condition === undefined || hello.levels.max < conditionLevel) return notice ?? new Uint8Array(0);
   const { role, restore, isStandby } = hello.condition;
   const condition = roles.indexOf(role) | (phases.indexOf(restore) << 2) | (isStandby ? standbyBit : 0);
-  return Uint8Array.of(...(notice ?? [noNoticeTag]), condition | (hello.holdsLevel ? holdBit : 0));
+  const writer = new Writer()
+    .raw(notice ?? Uint8Array.of(noNoticeTag))
+    .byte(condition | (hello.holdsLevel ? holdBit : 0));
+  const extension = writer.done();
+  // A long notice leaves no room, since the length of the extension is one byte.
+  const hasRoom = extension.length + Float64Array.BYTES_PER_ELEMENT <= textBytesMax;
+  return hello.logEnd !== undefined && hasRoom ? writer.wholeNumber(hello.logEnd).done() : extension;
 }
 
 function writeNotice({ takeover, replaces }: PeerHello): Uint8Array | null {
@@ -259,7 +267,7 @@ function writeNotice({ takeover, replaces }: PeerHello): Uint8Array | null {
 function readExtension(
   bytes: Uint8Array,
   leaderText: string,
-): Pick<PeerHello, 'takeover' | 'replaces' | 'condition' | 'holdsLevel'> {
+): Pick<PeerHello, 'takeover' | 'replaces' | 'condition' | 'holdsLevel' | 'logEnd'> {
   const reader = new Reader(bytes);
   const notice = readNotice(reader, leaderText);
   if (notice === null) return {};
@@ -267,7 +275,13 @@ function readExtension(
   const role = roles[byte & 3];
   if (!reader.isValid || role === undefined) return notice;
   const condition = { role, restore: phases[(byte >> 2) & 3]!, isStandby: (byte & standbyBit) !== 0 };
-  return { ...notice, condition, ...((byte & holdBit) !== 0 && { holdsLevel: true }) };
+  const logEnd = reader.wholeNumber();
+  return {
+    ...notice,
+    condition,
+    ...((byte & holdBit) !== 0 && { holdsLevel: true }),
+    ...(reader.isValid && { logEnd }),
+  };
 }
 
 /** Null: its layout is unknown or invalid. */

@@ -19,6 +19,7 @@ import { isRefused, OutgoingPeerConnection } from './outgoing-peer-connection.ts
 import { discardConnection, HandshakeRun } from './handshake-run.ts';
 import type { HandshakeResult, PeerPorts } from './handshake-run.ts';
 import { dialChannel } from './dial-channel.ts';
+import { commitSampleMs } from './successor-check.ts';
 
 export interface PeerTransportOptions extends PeerPorts {
   /** The initial addresses of the other members. */
@@ -27,6 +28,8 @@ export interface PeerTransportOptions extends PeerPorts {
   readonly listen: Address | null;
   readonly log: Logger;
   readonly detours: DetourMemory;
+  /** The index of the last entry that this node knows to be committed. */
+  readonly commitIndex: () => number;
   /** A peer with more buffered bytes than this gets no entries. */
   readonly bufferedBytesMax: number;
 }
@@ -107,7 +110,9 @@ interface Peer {
   /** Entries were dropped because the buffer was full. */
   hasDroppedEntries: boolean;
   idleMs: number;
-  /** For how long this node has reached the peer since the peer's connection fell silent; null: that has not happened. */
+  /**
+   * For how long this node has reached the peer since the peer's connection fell silent; null: that has not happened.
+   */
   uncalledMs: number | null;
 }
 
@@ -123,6 +128,7 @@ export class PeerTransport {
   /** The connections of accepted callers that are not peers, until their first message. */
   readonly #introducing: Set<IncomingPeerConnection> = new Set();
   #listener: Listener | null = null;
+  #untilSampleMs = commitSampleMs;
   #hasUnflushed = false;
   #closed = false;
 
@@ -230,6 +236,8 @@ export class PeerTransport {
    * has arrived meanwhile is still unread, and the peers would seem silent.
    */
   tick(ms: number): void {
+    this.#untilSampleMs -= ms;
+    if (this.#untilSampleMs <= 0) this.#sampleCommitIndex();
     for (const peer of this.#peers.values()) {
       peer.idleMs += ms;
       if (peer.idleMs >= aliveMs) {
@@ -249,6 +257,12 @@ export class PeerTransport {
       peer.uncalledMs = 0;
       this.disconnect(peer.id);
     }
+  }
+
+  #sampleCommitIndex(): void {
+    this.#untilSampleMs = commitSampleMs;
+    const commitIndex = this.#options.commitIndex();
+    for (const { outgoing, detours } of this.#peers.values()) if (outgoing.isUp) detours.noteCommitted(commitIndex);
   }
 
   #awaitCall(peer: Peer, ms: number): void {

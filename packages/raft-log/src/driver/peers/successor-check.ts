@@ -7,6 +7,8 @@ const noticeMsMax = 3000;
 /** Long enough for an orchestrator to replace a lost machine. */
 const absenceMsMax = 15 * 60_000;
 const callersMax = 8;
+/** The interval of `noteCommitted`. A healthy member lags less, even with the time until its silence is noticed. */
+export const commitSampleMs = 5000;
 
 /**
  * Tells whether a process that calls as a peer is the successor of the process to which this node was last connected.
@@ -15,7 +17,8 @@ const callersMax = 8;
  * the old machine starts again with its outdated log. It can call, but nobody sends to it, so it neither votes nor
  * confirms entries. With a detour it would do both, and a second majority could form. So a successor
  *
- * - has the disk of the earlier process, or an empty one,
+ * - has an empty disk, or that of the earlier process with all entries that were committed some seconds before that
+ *   process was lost, which an older copy of the disk lacks,
  * - has not called while the earlier process was still connected, and
  * - follows it within `absenceMsMax`.
  *
@@ -24,6 +27,10 @@ const callersMax = 8;
 export class SuccessorCheck {
   readonly #clock: Pick<Clock, 'monotonicMs'>;
   #connected: Pick<PeerHello, 'run' | 'incarnation'> | null = null;
+  /** The log of the earlier process has reached this index, unless that process was lagging. */
+  #logEndMin = 0;
+  /** The last index of `noteCommitted`, which the earlier process may not have had yet. */
+  #lastCommitted = 0;
   /** Null while the connection is open. */
   #lostAtMs: number | null = null;
   /** The time of each process's first call, by run. -Infinity: it cannot be the successor. */
@@ -33,10 +40,18 @@ export class SuccessorCheck {
     this.#clock = clock;
   }
 
-  noteConnected({ run, incarnation }: PeerHello): void {
+  noteConnected({ run, incarnation, logEnd = 0 }: PeerHello): void {
+    this.#logEndMin = logEnd;
+    this.#lastCommitted = 0;
     this.#connected = { run, incarnation };
     this.#lostAtMs = null;
     for (const caller of this.#firstCalls.keys()) this.#firstCalls.set(caller, -Infinity);
+  }
+
+  /** Call it every `commitSampleMs` while the connection is open, with this node's commit index. */
+  noteCommitted(index: number): void {
+    this.#logEndMin = Math.max(this.#logEndMin, this.#lastCommitted);
+    this.#lastCommitted = index;
   }
 
   /** May be called repeatedly. */
@@ -45,9 +60,10 @@ export class SuccessorCheck {
   }
 
   /** An authenticated process has called, whether it was accepted or refused as a second one. */
-  noteCall({ run, state, incarnation }: PeerHello): void {
+  noteCall({ run, state, incarnation, logEnd = -1 }: PeerHello): void {
     if (this.#firstCalls.has(run)) return;
-    const hasFittingDisk = state === 'blank' || incarnation === this.#connected?.incarnation;
+    const hasSameDisk = incarnation === this.#connected?.incarnation && logEnd >= this.#logEndMin;
+    const hasFittingDisk = state === 'blank' || hasSameDisk;
     this.#firstCalls.set(run, hasFittingDisk ? this.#clock.monotonicMs() : -Infinity);
     const [oldest] = this.#firstCalls.keys();
     if (this.#firstCalls.size > callersMax) this.#firstCalls.delete(oldest!);

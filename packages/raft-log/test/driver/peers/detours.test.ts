@@ -137,7 +137,8 @@ for (const losesDisk of [true, false]) {
     cluster.world.wires.aliases.set('b', 'b2');
     await cluster.pass(100);
     t.ok(await connectsSoon(cluster), 'the connections to the vanished machine are replaced');
-    await cluster.pass(10_000);
+    await cluster.commit('after the copy');
+    await cluster.pass(11_000);
     return () => {
       const real = cluster.member('b');
       cluster.start('b', {}, 'b3');
@@ -169,13 +170,40 @@ for (const losesDisk of [true, false]) {
     const cluster = await startCluster('former');
     const startFormer = await replace(t, cluster);
     cluster.kill('b');
-    // In the first minutes, a copy cannot be told from a member that has moved again.
-    await cluster.pass(losesDisk ? 1000 : 16 * 60_000);
+    await cluster.pass(1000);
     startFormer();
     await cluster.pass(10_000);
     t.notOk(tookDetour(cluster));
   });
 }
+
+t.test('a member that has been away for a quarter of an hour waits for its name', async (t) => {
+  const cluster = await startCluster('away');
+  const moved = slaveOf(cluster);
+  const { device } = cluster.member(moved).process.host;
+  cluster.kill(moved);
+  await cluster.pass(16 * 60_000);
+  cluster.world.host('late').replaceDisk(device);
+  cluster.start(moved, {}, 'late');
+  t.notOk(await connectsSoon(cluster));
+});
+
+t.test('a member whose machine vanishes while entries are committed is still reached after its move', async (t) => {
+  const cluster = await startCluster('busy');
+  const moved = slaveOf(cluster);
+  const old = cluster.member(moved).process.host;
+  for (let second = 0; second < 30; second++) {
+    if (second === 14) {
+      cluster.kill(moved);
+      old.crash({ survival: 1, silent: true });
+    }
+    await cluster.commit(`at ${second}`);
+    await cluster.pass(1000);
+  }
+  cluster.world.host('new').replaceDisk(old.device);
+  cluster.start(moved, {}, 'new');
+  t.ok(await connectsSoon(cluster));
+});
 
 t.test('a member that has lost its disk can move again', async (t) => {
   const cluster = await startCluster('twice');
