@@ -398,7 +398,7 @@ export class NodeSecurity implements NodeAccess {
     if (name !== undefined && (login === undefined || login === name))
       return this.#enter(policy, name, { by: 'certificate' });
     const isGuest = policy.anonymous && login === undefined && !this.#isTokenLogin(claim);
-    if (isGuest && this.refusesGuests !== null) return refused(this.refusesGuests);
+    if (isGuest && this.refusesGuests !== null) return refused(this.refusesGuests, 'login-required');
     return isGuest ? this.#enter(policy, null, { by: 'anonymous' }) : null;
   }
 

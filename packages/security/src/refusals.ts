@@ -5,7 +5,7 @@ const tooManyWaiting = 'too many logins are waiting for their password check';
 
 export const tooManyLogins: Admission = { outcome: 'overloaded', message: tooManyWaiting };
 
-/** Ends the message for a login that could not be checked. Clients rely on these words. */
+/** Ends the message for a login that could not be checked. Released clients rely on these words. */
 export const tryAgainLater = 'try again later';
 
 /** Whether the reason for a refused login says nothing about its name and passcode. */
@@ -13,13 +13,15 @@ export function isUnchecked(reason: string): boolean {
   return reason.endsWith(`: ${tryAgainLater}`) || reason === tooManyWaiting;
 }
 
-export function refused(why: string): Admission {
-  const refusal = { outcome: 'refused', message: `CONNECT: ${why}` } as const;
-  return isUnchecked(why) ? { ...refusal, hint: "The login may be correct. The node's log has the reason." } : refusal;
+export function refused(why: string, code?: 'login-required'): Admission {
+  const refusal = { outcome: 'refused', message: `CONNECT: ${why}`, ...(code && { code }) } as const;
+  if (!isUnchecked(why)) return refusal;
+  return { ...refusal, code: 'unavailable', hint: "The login may be correct. The node's log has the reason." };
 }
 
 export function missingLogin(isSecure: boolean): Admission {
-  const refusal = { outcome: 'refused', message: 'CONNECT: this broker asks for a login and a passcode' } as const;
+  const message = 'CONNECT: this broker asks for a login and a passcode';
+  const refusal = { outcome: 'refused', code: 'login-required', message } as const;
   const hint = 'A web page can log in with a client certificate only if `origins` of the listener lists the page.';
   return isSecure ? { ...refusal, hint } : refusal;
 }

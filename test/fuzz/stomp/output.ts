@@ -14,7 +14,7 @@ const ALWAYS: Readonly<Record<string, readonly string[]>> = {
   CONNECTED: ['version', 'session', 'server', 'heart-beat'],
   MESSAGE: ['destination', 'message-id', 'subscription'],
   RECEIPT: ['receipt-id'],
-  ERROR: ['message', 'content-type', 'content-length'],
+  ERROR: ['message', 'error-code', 'content-type', 'content-length'],
 };
 
 /** Parses the output of the server. Throws if it violates STOMP. */

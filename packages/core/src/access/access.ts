@@ -149,7 +149,13 @@ export interface RenewableToken {
  */
 export type Admission =
   | { readonly outcome: 'admitted'; readonly access: Access }
-  | { readonly outcome: 'refused'; readonly message: string; readonly hint?: string }
+  | {
+      readonly outcome: 'refused';
+      readonly message: string;
+      readonly hint?: string;
+      /** The `error-code` of the ERROR; absent: `login-refused`. */
+      readonly code?: 'login-required' | 'unavailable' | 'unsupported' | 'limit-reached';
+    }
   | { readonly outcome: 'overloaded'; readonly message: string };
 
 /** Decides which clients are accepted. */

@@ -132,7 +132,7 @@ export class LinkConnection {
     this.#isOver = true;
     this.#beats?.stop();
     const receiptId = refused === null ? undefined : String(refused);
-    writeError(this.#writer, { message: reason, body: reason, receiptId });
+    writeError(this.#writer, { code: 'link-closed', message: reason, body: reason, receiptId });
     this.#writeOut();
     this.#connection.end();
   }

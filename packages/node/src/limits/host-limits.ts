@@ -62,7 +62,7 @@ export class HostLimits {
       const { host = defaultHost } = admission.access;
       const refusal = this.#findRefusal(host);
       if (refusal === null) this.#count((counted = host), 1);
-      answer(refusal === null ? admission : { outcome: 'refused', message: `CONNECT: ${refusal}` });
+      answer(refusal ?? admission);
     };
     return {
       admit: (claim, from, answer) => control.admit(claim, from, (admission) => decide(admission, answer)),
@@ -106,12 +106,15 @@ export class HostLimits {
     return this.#ports.access?.virtualHosts?.get(host) ?? unlimited;
   }
 
-  #findRefusal(host: string): string | null {
-    if (host !== defaultHost && this.#ports.level() < featureLevels.virtualHosts)
-      return `virtual hosts need feature level ${featureLevels.virtualHosts}: upgrade and start all members first`;
+  #findRefusal(host: string): Admission | null {
+    if (host !== defaultHost && this.#ports.level() < featureLevels.virtualHosts) {
+      const message = `CONNECT: virtual hosts need feature level ${featureLevels.virtualHosts}: upgrade and start all members first`;
+      return { outcome: 'refused', code: 'unsupported', message };
+    }
     const { maxConnections } = this.#limitsOf(host);
     if (maxConnections === 0 || (this.#connections.get(host) ?? 0) < maxConnections) return null;
-    return `virtual host ${host} has reached its limit of ${maxConnections} connections at this node (maxConnections)`;
+    const message = `CONNECT: virtual host ${host} has reached its limit of ${maxConnections} connections at this node (maxConnections)`;
+    return { outcome: 'refused', code: 'limit-reached', message };
   }
 
   #count(host: string, change: number): void {

@@ -12,6 +12,7 @@ import {
 import { isConnectFrame } from './command.ts';
 import { escapeText, mayNeedEscaping } from './escaping.ts';
 import type { Command } from './command.ts';
+import type { ErrorCode } from './error-codes.ts';
 import type { EscapingRule, StompVersion } from './escaping.ts';
 
 export interface FrameWriterOptions {
@@ -264,6 +265,7 @@ export class FrameWriter {
 
 /** The content of an ERROR frame. `headers` are additional, such as `version` when there is no common version. */
 export interface ErrorFrame {
+  readonly code: ErrorCode;
   /** Truncated to 200 bytes on the wire. */
   readonly message: string;
   /** Plain text, truncated to 4,096 bytes. */
@@ -282,6 +284,7 @@ export function writeError(writer: FrameWriter, error: ErrorFrame): void {
   writer.begin('ERROR');
   writer.header('message', truncateToBytes(error.message, errorMessageBytesMax, isSpecialUnit).toString('utf8'));
   if (error.receiptId !== undefined) writer.header('receipt-id', error.receiptId);
+  writer.header('error-code', error.code);
   for (const [name, value] of error.headers ?? []) writer.header(name, value);
   if (error.headers?.some(([name]) => name === 'content-type') !== true) writer.header('content-type', 'text/plain');
   writer.number('content-length', body.length);

@@ -13,6 +13,8 @@ export { FrameWriter, writeError, encodeFrame } from './frame-writer.ts';
 export type { ErrorFrame, FrameWriterOptions, FrameToEncode } from './frame-writer.ts';
 export { HeaderNameSet, markWithheld, stripHeaders, transcodeHeaderBlock } from './header-block.ts';
 export { HeaderSearch } from './header-search.ts';
+export { errorCodes } from './error-codes.ts';
+export type { ErrorCode } from './error-codes.ts';
 export { StompError } from './stomp-error.ts';
 export type { StompErrorCode } from './stomp-error.ts';
 export type { ClientCommand, Command, ServerCommand } from './command.ts';

@@ -27,7 +27,9 @@ export class ClientAdmission {
     const { connectMs } = options.limits;
     this.#connectTimer = options.clock.setTimer(connectMs, () => {
       if (!session.isAdmitting)
-        return session.finish(new FrameError({ message: `No CONNECT frame within ${connectMs} ms` }));
+        return session.finish(
+          new FrameError({ code: 'timed-out', message: `No CONNECT frame within ${connectMs} ms` }),
+        );
       log('warn', 'client rejected: node overloaded', { reason: `login not checked within ${connectMs} ms` });
       session.drop('turned-away');
     });

@@ -1,7 +1,8 @@
 import { blockedTooLong } from '../session/frame-error.ts';
+import type { SendObstacle } from '../session/frame-error.ts';
 import { namesJobStates } from '../session/keys/send-key.ts';
 import { frameMemoryBytes } from './buffered-frames.ts';
-import type { BlockedProducer, BrokerPort, SessionEndpoint } from '@lockstep/core';
+import type { BrokerPort, SessionEndpoint } from '@lockstep/core';
 import { BudgetShare } from '@lockstep/kernel';
 import type { Timer } from '@lockstep/kernel';
 import type { Frame } from '../codec/index.ts';
@@ -24,7 +25,7 @@ interface DeferredFrame {
   readonly destinations: readonly string[];
   readonly sinceMs: number;
   /** The full queue for which it waits, or for which an earlier frame waits. */
-  blocked: BlockedProducer;
+  blocked: SendObstacle;
 }
 
 /** The frames that wait for one destination, in order. */
@@ -72,7 +73,7 @@ export class DeferredSends {
   }
 
   /** Returns why the frame may not pass the waiting ones; null: it may. */
-  findObstacle(frame: Frame): BlockedProducer | null {
+  findObstacle(frame: Frame): SendObstacle | null {
     if (this.#frames.size === 0) return null;
     for (const destination of this.#parts.session.destinationsOf(frame)) {
       const lane = this.#lanes.get(destination);
@@ -85,7 +86,7 @@ export class DeferredSends {
    * Keeps a copy of a frame that has to wait. Returns false if no memory is left for the copy, or if the frame must
    * follow all deferred frames. The whole connection must then wait with the frame.
    */
-  add(frame: Frame, blocked: BlockedProducer): boolean {
+  add(frame: Frame, blocked: SendObstacle): boolean {
     const { session, limits, producers, clock } = this.#parts;
     const bytes = frameMemoryBytes(frame);
     if (this.#followsAll(frame) || this.#share.bytes >= limits.parkedBytes) return false;
@@ -169,7 +170,7 @@ export class DeferredSends {
     for (const destination of deferred.destinations) {
       const status = port.sendStatusOf(destination);
       if (status?.isFull !== true) continue;
-      deferred.blocked = { destination, reason: status.reason };
+      deferred.blocked = { code: 'queue-full', destination, reason: status.reason };
       port.callWhenNotFull(endpoint, destination);
       return false;
     }
@@ -215,7 +216,7 @@ export class DeferredSends {
       }
       const frame = this.#remove(deferred);
       producers.countRefusal('held-up');
-      session.refuse(frame, blockedTooLong(frame, undefined, limits.sendWaitMs, deferred.blocked.reason));
+      session.refuse(frame, blockedTooLong(frame, undefined, limits.sendWaitMs, deferred.blocked));
     }
     if (this.#frames.size > 0) {
       this.#timer = clock.setTimer(nextMs, () => this.#check());

@@ -1,11 +1,11 @@
 import { StompError } from '../codec/index.ts';
 import { FrameError, blockedTooLong } from '../session/frame-error.ts';
+import type { SendObstacle } from '../session/frame-error.ts';
 import { namesSchedule } from '../session/schedules/named-schedule.ts';
 import { asksOrRemoves } from '../session/keys/send-key.ts';
 import { BlockedTimer } from './blocked-timer.ts';
 import { BufferedFrames } from './buffered-frames.ts';
 import { DeferredSends } from './deferred-sends.ts';
-import type { BlockedProducer } from '@lockstep/core';
 import type { InputScheduler, TurnQueue } from '@lockstep/kernel';
 import type { Frame, FrameParser } from '../codec/index.ts';
 import type { FrameReservation } from '../frame-reservation.ts';
@@ -252,7 +252,7 @@ export class FrameQueue {
   }
 
   /** Lets the frame wait apart from the others, if its client allows that. */
-  #defer(frame: Frame, blocked: BlockedProducer): boolean {
+  #defer(frame: Frame, blocked: SendObstacle): boolean {
     const { session, port, endpoint } = this.#parts;
     port.callWhenNotFull(endpoint, blocked.destination);
     if (!session.context.continuesAfterRefusals) return false;
@@ -260,14 +260,14 @@ export class FrameQueue {
   }
 
   /** The full queue for which the frame must wait; null: there is none. */
-  #findObstacle(frame: Frame): BlockedProducer | null {
+  #findObstacle(frame: Frame): SendObstacle | null {
     const { session, port } = this.#parts;
     const earlier = this.#deferred?.findObstacle(frame) ?? null;
     if (earlier !== null || !port.hasQueueLimits) return earlier;
     for (const destination of session.destinationsOf(frame)) {
       const status = port.sendStatusOf(destination);
       if (status?.isFull === true && !namesSchedule(frame) && !asksOrRemoves(frame))
-        return { destination, reason: status.reason };
+        return { code: 'queue-full', destination, reason: status.reason };
     }
     return null;
   }
@@ -276,7 +276,7 @@ export class FrameQueue {
     const { session } = this.#parts;
     if (!this.#waitingFrames.add(frame)) {
       session.finish(
-        new FrameError({ message: `${frame.command}: ${this.#waitingFrames.refusal}` }),
+        new FrameError({ code: 'broker-full', message: `${frame.command}: ${this.#waitingFrames.refusal}` }),
         frame.header('receipt'),
       );
     }
@@ -312,19 +312,20 @@ export class FrameQueue {
     else this.#continueWait(first, blocked);
   }
 
-  #findReason(first: Frame | null): BlockedProducer | null {
+  #findReason(first: Frame | null): SendObstacle | null {
     const { session, port } = this.#parts;
     const destination = first === null ? '' : (session.destinationsOf(first)[0] ?? '');
-    if (!port.isAccepting) return { destination, reason: port.blockedReason };
+    if (!port.isAccepting) return { code: 'unavailable', destination, reason: port.blockedReason };
     if (this.#hasTooManyInFlight || (first !== null && session.mustWait(first)))
-      return { destination, reason: "what it sent before waits for the members' disks" };
+      return { code: 'unavailable', destination, reason: "what it sent before waits for the members' disks" };
     this.#memoryWait = port.checkMemory();
-    if (first !== null && this.#waitsForMemory(first)) return { destination, reason: this.#memoryWait! };
+    if (first !== null && this.#waitsForMemory(first))
+      return { code: 'broker-full', destination, reason: this.#memoryWait! };
     if (first !== null) return this.#findObstacle(first);
-    return this.#parts.reservation.isWaiting ? { destination, reason: budgetReason } : null;
+    return this.#parts.reservation.isWaiting ? { code: 'broker-full', destination, reason: budgetReason } : null;
   }
 
-  #continueWait(first: Frame | null, blocked: BlockedProducer): void {
+  #continueWait(first: Frame | null, blocked: SendObstacle): void {
     const { session, port, producers, limits, flow } = this.#parts;
     if (session.isFinishing) return;
     if (this.#blockedTimer.reason === null) producers.addBlocked(blocked);
@@ -347,6 +348,7 @@ export class FrameQueue {
     // The client always learns which of its frames was not processed.
     const { oldest } = this.#unanswered;
     const receipt = first === null ? oldest?.receipts?.[0] : first.header('receipt');
-    session.finish(blockedTooLong(first, oldest, limits.sendWaitMs, end === 'held-up' ? reason : parked), receipt);
+    const obstacle = end === 'held-up' ? blocked : { ...blocked, reason: parked };
+    session.finish(blockedTooLong(first, oldest, limits.sendWaitMs, obstacle), receipt);
   }
 }

@@ -201,6 +201,8 @@ export const brokerFrames: readonly (readonly [frame: string, headers: readonly 
     [
       ['message', 'The error, in one line. The body says how to correct it.'],
       ['receipt-id', '`receipt` of the frame that was refused.'],
+      ['error-code', 'The cause, as a stable [code for programs](../clients/errors.md#error-codes).'],
+      ['max-subscriptions', 'After a SUBSCRIBE beyond a limit of subscriptions: that limit.'],
       ['refused', 'The connection stays open. `temporary`: the same frame may pass later. Otherwise `permanent`.'],
       ['version', 'After a CONNECT without a common version: the versions that the broker supports.'],
     ],

@@ -37,7 +37,11 @@ export class HeaderMatrix<Kind extends string> {
       const found = this.findRefused(frame, kind);
       if (found === null) continue;
       const cause = `${quoteForError(destination)} ${this.kinds[kind].predicate}`;
-      return new FrameError({ message: `${frame.command}: ${found.header}, but ${cause}`, hint: found.remedy });
+      return new FrameError({
+        code: 'unsupported',
+        message: `${frame.command}: ${found.header}, but ${cause}`,
+        hint: found.remedy,
+      });
     }
     return null;
   }

@@ -73,6 +73,7 @@ export function readHeader<Value>(
 
 function badValue(command: string, name: string, value: string, allowed: string): FrameError {
   return new FrameError({
+    code: 'invalid-frame',
     message: `${command}: bad ${name}: ${quoteForError(value)}`,
     hint: `${name} must be ${allowed}.`,
   });

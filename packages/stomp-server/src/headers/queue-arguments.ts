@@ -189,9 +189,10 @@ export function refuseQueueArguments(
     const { argument, owner } = unmet[0]!;
     const message = `${command}: queue argument ${argument} differs from the policy of ${quoteForError(destination)}`;
     if (!isNamedDestination(owner))
-      return new FrameError({ message, hint: 'Leave the argument out for this destination.' });
+      return new FrameError({ code: 'unsupported', message, hint: 'Leave the argument out for this destination.' });
     const words = [destination, ...new Set(unmet.flatMap(({ settings }) => settings))].map(quoteForShell);
     return new FrameError({
+      code: 'unsupported',
       message,
       hint: `An administrator can set it with: lockstep policies set ${words.join(' ')}`,
     });

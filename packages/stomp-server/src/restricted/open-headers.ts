@@ -54,6 +54,7 @@ export function refuseClosedHeaders(frame: Frame): FrameError | null {
   const { command } = frame;
   const refuse = (header: string): FrameError =>
     new FrameError({
+      code: 'forbidden',
       message: `${command}: ${header} is closed to restricted users`,
       hint: restrictedHint,
     });

@@ -160,8 +160,10 @@ function exceeded(
   what: string,
 ): FrameError {
   return new FrameError({
+    code: 'limit-reached',
     message: `${command}: ${describeUser(user)} has reached its limit of ${limits[key]} ${what} at this node`,
     hint: `The limit is restricted.${key} in the settings. It counts for all connections of the user together.`,
+    headers: key === 'maxSubscriptions' ? [['max-subscriptions', String(limits[key])]] : [],
     isTemporary: true,
   });
 }

@@ -27,7 +27,11 @@ export interface ConnectRequest {
 export function readConnect(frame: Frame): ConnectRequest | FrameError {
   const { command } = frame;
   if (command !== 'CONNECT' && command !== 'STOMP') {
-    return new FrameError({ message: `${command}: not connected`, hint: 'The first frame must be CONNECT or STOMP.' });
+    return new FrameError({
+      code: 'invalid-frame',
+      message: `${command}: not connected`,
+      hint: 'The first frame must be CONNECT or STOMP.',
+    });
   }
   const version = negotiateVersion(frame.header('accept-version'));
   if (version instanceof FrameError) return version;
@@ -36,6 +40,7 @@ export function readConnect(frame: Frame): ConnectRequest | FrameError {
   const clientId = frame.header('client-id') ?? '';
   if (Buffer.byteLength(clientId) > clientIdBytesMax) {
     return new FrameError({
+      code: 'invalid-frame',
       message: `${command}: client-id longer than ${clientIdBytesMax} bytes: ${quoteForError(clientId)}`,
     });
   }
@@ -59,10 +64,13 @@ export function readConnect(frame: Frame): ConnectRequest | FrameError {
 
 /** Why the client may not open a link; null if it may. */
 export function refuseLink({ version }: ConnectRequest, access: Access, takesLinks: boolean): FrameError | null {
-  if (!takesLinks) return new FrameError({ message: 'CONNECT: lockstep-link: this broker takes no links' });
-  if (version !== '1.2') return new FrameError({ message: 'CONNECT: lockstep-link: links speak STOMP 1.2' });
+  if (!takesLinks)
+    return new FrameError({ code: 'unsupported', message: 'CONNECT: lockstep-link: this broker takes no links' });
+  if (version !== '1.2')
+    return new FrameError({ code: 'unsupported', message: 'CONNECT: lockstep-link: links speak STOMP 1.2' });
   if (access.mayLink) return null;
   return new FrameError({
+    code: 'forbidden',
     message: `CONNECT: lockstep-link: ${describeUser(access.user)} may not act as a link${access.restriction ? ', because it is restricted' : ''}`,
     hint: 'Its user needs `link: true` in `users` of the configuration, and must not be restricted.',
   });
@@ -79,6 +87,7 @@ function negotiateVersion(accepted: string | undefined): StompVersion | FrameErr
   const version = VERSIONS.find((ours) => theirs.includes(ours));
   if (version !== undefined) return version;
   return new FrameError({
+    code: 'unsupported',
     message: `CONNECT: no common version: the client accepts ${quoteForError(accepted)}`,
     hint: 'Supported protocol versions are 1.0, 1.1 and 1.2.',
     headers: [['version', '1.0,1.1,1.2']],
@@ -97,6 +106,7 @@ function negotiateHeartBeat(requested: string | undefined, version: StompVersion
   const match = /^ *(\d{1,15}) *, *(\d{1,15}) *$/.exec(requested);
   if (match === null) {
     return new FrameError({
+      code: 'invalid-frame',
       message: `CONNECT: bad heart-beat: ${quoteForError(requested)}`,
       hint: 'heart-beat is two numbers of milliseconds, 0 for none: 10000,10000.',
     });

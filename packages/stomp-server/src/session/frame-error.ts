@@ -1,9 +1,10 @@
-import { witnessLimit } from '@lockstep/core';
+import type { BlockedProducer } from '@lockstep/core';
 import { hostOption, messageFragmentsMax, quoteForError } from '@lockstep/kernel';
-import type { Frame, StompError, StompErrorCode } from '../codec/index.ts';
+import type { ErrorCode, Frame, StompError, StompErrorCode } from '../codec/index.ts';
 import type { PendingBrokerRequest } from './pending-broker-request.ts';
 
 interface FrameErrorFields {
+  readonly code: ErrorCode;
   /** One line that names the frame, the error and its location. Truncated to 200 bytes on the wire. */
   readonly message: string;
   /** Plain text for the body: how to correct the error. */
@@ -35,6 +36,10 @@ export class FrameError {
 
   constructor(fields: FrameErrorFields) {
     this.#fields = fields;
+  }
+
+  get code(): ErrorCode {
+    return this.#fields.code;
   }
 
   get message(): string {
@@ -76,7 +81,11 @@ export function hintInHost(host: string, hint: string): string {
 }
 
 export function missingHeader(command: string, name: string, version: string): FrameError {
-  return new FrameError({ message: `${command}: missing header ${name}`, hint: `STOMP ${version} requires it.` });
+  return new FrameError({
+    code: 'invalid-frame',
+    message: `${command}: missing header ${name}`,
+    hint: `STOMP ${version} requires it.`,
+  });
 }
 
 /**
@@ -85,7 +94,18 @@ export function missingHeader(command: string, name: string, version: string): F
  */
 export function unsupportedFeature(command: string, what: string, hint?: string): FrameError {
   const message = `${command}: ${what} is not supported in this version`;
-  return new FrameError({ message, hint });
+  return new FrameError({ code: 'unsupported', message, hint });
+}
+
+/** An ability that the members can use only from a higher feature level on. `problem` names both. */
+export function belowFeatureLevel(command: string, problem: string): FrameError {
+  const hint = 'Upgrade and start all members first.';
+  return new FrameError({ code: 'unsupported', message: `${command}: ${problem}`, hint });
+}
+
+/** Why a producer waits. `code` is that of its ERROR if it waits too long. */
+export interface SendObstacle extends BlockedProducer {
+  readonly code: 'queue-full' | 'broker-full' | 'unavailable';
 }
 
 /**
@@ -96,35 +116,17 @@ export function blockedTooLong(
   frame: Frame | null,
   oldest: PendingBrokerRequest | undefined,
   waitMs: number,
-  reason: string,
+  { code, reason }: SendObstacle,
 ): FrameError {
   const command = frame?.command ?? oldest?.command ?? 'The frame';
   const destination = frame === null ? (oldest?.destination ?? '') : (frame.header('destination') ?? '');
   const where = destination === '' ? '' : ` ${quoteForError(destination)}`;
-  const what = frame === null && oldest !== undefined ? 'no answer' : 'not taken';
-  return new FrameError({ message: `${command}${where}: ${what} within ${waitMs} ms: ${reason}`, isTemporary: true });
-}
-
-/** The ERROR for a request that the broker has refused. `message`: the broker's reason. */
-export function refusedByBroker({ command, destination }: PendingBrokerRequest, message: string): FrameError {
-  const where = quoteForError(destination);
-  if (where === '') return new FrameError({ message: `${command}: ${message}` });
-  // Some messages already begin with the destination.
-  return new FrameError({ message: `${command} ${message.startsWith(`${where}: `) ? '' : `${where}: `}${message}` });
-}
-
-/** Like `refusedByBroker`, for a limit of the client's virtual host. */
-export function hostIsFull({ command }: PendingBrokerRequest, message: string): FrameError {
-  const hint = 'Its consumers must take messages first, or an administrator raises `maxBytes` in `virtualHosts`.';
-  return new FrameError({ message: `${command}: ${message}`, hint });
-}
-
-/** Like `refusedByBroker`, for a limit of the whole broker. */
-export function storeIsFull(request: PendingBrokerRequest, message: string): FrameError {
-  const hint = message.includes(witnessLimit)
-    ? 'The broker accepts it when the absent node is back, or an operator has acted. `lockstep alarms` names the remedy.'
-    : 'The broker accepts it when consumers or an operator have made room. `lockstep alarms` names what takes the room.';
-  return refusedByBroker(request, message).with({ hint });
+  const isUnanswered = frame === null && oldest !== undefined;
+  return new FrameError({
+    code: isUnanswered ? 'outcome-unknown' : code,
+    message: `${command}${where}: ${isUnanswered ? 'no answer' : 'not taken'} within ${waitMs} ms: ${reason}`,
+    isTemporary: true,
+  });
 }
 
 /** The configuration key of each limit that a frame can exceed. */
@@ -137,9 +139,13 @@ const limitConfigKeys: Readonly<Partial<Record<StompErrorCode, string>>> = {
 /** The ERROR for input that is not a valid frame, or exceeds a limit. */
 export function invalidFrame({ code, message }: Pick<StompError, 'code' | 'message'>): FrameError {
   const limit = limitConfigKeys[code];
-  return limit === undefined
-    ? new FrameError({ message })
-    : new FrameError({ message, hint: `The limit is ${limit} in the configuration of this node.` });
+  if (limit === undefined)
+    return new FrameError({ code: code === 'input-budget' ? 'broker-full' : 'invalid-frame', message });
+  return new FrameError({
+    code: 'too-large',
+    message,
+    hint: `The limit is ${limit} in the configuration of this node.`,
+  });
 }
 
 /** The ERROR for a WebSocket message with too many bytes or fragments. */
@@ -150,6 +156,7 @@ export function messageTooLong(unit: 'bytes' | 'fragments', bodyBytes: number): 
       message: `The message is too long: a body may have ${bodyBytes} bytes`,
     });
   return new FrameError({
+    code: 'too-large',
     message: `The WebSocket message has more than ${messageFragmentsMax} fragments`,
     hint: 'Send larger fragments, or split the frame into several WebSocket messages.',
   });
@@ -158,6 +165,7 @@ export function messageTooLong(unit: 'bytes' | 'fragments', bodyBytes: number): 
 /** The ERROR for a client whose heart-beats have stopped. Its message also fits into a WebSocket's Close frame. */
 export function missedHeartBeats(promisedMs: number): FrameError {
   return new FrameError({
+    code: 'timed-out',
     message: `No heart-beat for ${promisedMs * 2} ms: the client has promised one every ${promisedMs} ms`,
     hint: "Send heart-beats also while the program is busy, or promise a longer interval in CONNECT. Browsers slow down the timers of hidden tabs: with stompjs, set heartbeatStrategy to 'worker'.",
     // With exactly `text/plain`, stompit 1.0 throws an exception that ends the program, which should only reconnect.
@@ -168,6 +176,7 @@ export function missedHeartBeats(promisedMs: number): FrameError {
 /** The ERROR for a client that has left a transaction open. */
 export function idleTransaction(id: string, ageMs: number): FrameError {
   return new FrameError({
+    code: 'rolled-back',
     message: `Transaction ${quoteForError(id)}: open for ${ageMs} ms without a further frame (limits.transactionAge)`,
     hint: 'The transaction had no effect. Messages acknowledged in it return to their queues.',
   });

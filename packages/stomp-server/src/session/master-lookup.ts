@@ -41,6 +41,7 @@ async function retryWithQueues(frame: Frame, first: FrameError, parts: LookupPar
     const answers = await Promise.all(names.map((name) => master.hasQueue(context.broker.toCanonical(name))));
     if (answers.includes(null))
       return new FrameError({
+        code: 'unavailable',
         message: `${refusal.message}, and no master says whether the queue exists`,
         isTemporary: true,
       });

@@ -7,7 +7,7 @@ import { OpenTransactions } from './transactions/transaction.ts';
 import { findDenied, fullAccess, isHiddenTopic, withExistingQueues } from '@lockstep/core';
 import type { Access, ConnectCredentials, Action, Plan, StatisticsSource } from '@lockstep/core';
 import type { ExchangeNames, InputBudget, Random, SessionId } from '@lockstep/kernel';
-import type { Frame, FrameWriter } from '../codec/index.ts';
+import type { ErrorCode, Frame, FrameWriter } from '../codec/index.ts';
 import type { HeartBeat } from '../connection/heart-beats.ts';
 import { restrictedHint } from '../restricted/open-headers.ts';
 import type { RestrictedSession, RestrictedUsers } from '../restricted/restricted-users.ts';
@@ -45,6 +45,12 @@ export interface MasterQuestions {
   appliedPosition(): Promise<number | null>;
 }
 
+/** Why a request has failed that the session carries out itself, such as the renewal of a token. */
+export interface SessionRequestFailure {
+  readonly code: ErrorCode;
+  readonly reason: string;
+}
+
 /** Tells a session's connection of the changes that need a socket or a timer. */
 export interface SessionEvents {
   /** The result follows through `Session.completeLogin`, during or after this call. */
@@ -62,7 +68,7 @@ export interface SessionEvents {
    * A request that does not go to the broker is done: a new token has been checked, or statistics have been sent. The
    * connection passes this on to `Session.complete`.
    */
-  onCompleted?(request: number, refusal: string | null): void;
+  onCompleted?(request: number, refusal: SessionRequestFailure | null): void;
   /** The broker has refused one of the client's requests. */
   onRefused?(code: string): void;
   /** The client has got an ERROR with this message, and its connection stays open. */
@@ -168,6 +174,7 @@ export class SessionContext {
     } = denied;
     const needsQueue = denial.permission === 'create' && (action === 'read' || action === 'write');
     return new FrameError({
+      code: 'forbidden',
       message: `${command}${role === undefined ? '' : `: ${role}`} ${denied.reason}`,
       hint: denial.isRestricted
         ? restrictedHint

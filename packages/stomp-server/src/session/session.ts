@@ -1,10 +1,10 @@
-import { isTemporaryRefusal } from '@lockstep/core';
 import { assert, defaultHost, withPlainNames } from '@lockstep/kernel';
 
 import { writeError } from '../codec/index.ts';
 import { readConnect, refuseLink, writeConnected } from './connect.ts';
 import { findFailedDelivery, toSettlementError } from './deliveries/failed-delivery.ts';
-import { FrameError, hintInHost, hostIsFull, invalidFrame, refusedByBroker, storeIsFull } from './frame-error.ts';
+import { closedByBroker, failedRequest, refusedByBroker } from './broker-refusals.ts';
+import { FrameError, hintInHost, invalidFrame } from './frame-error.ts';
 import { writeStartReceipt } from './deliveries/message-frame.ts';
 import { mayPassWithMaster, retryWithMaster } from './master-lookup.ts';
 import { SendHandler } from './send/send-handler.ts';
@@ -22,7 +22,7 @@ import type { Frame, FrameWriter, StompError } from '../codec/index.ts';
 import type { ConnectRequest } from './connect.ts';
 import type { FailedDelivery } from './deliveries/failed-delivery.ts';
 import type { PendingBrokerRequest } from './pending-broker-request.ts';
-import type { SessionEvents, SessionOptions } from './session-context.ts';
+import type { SessionRequestFailure, SessionEvents, SessionOptions } from './session-context.ts';
 import type { WrittenMessages } from './subscribe/subscription.ts';
 import type { SessionBroker } from './names/host-broker.ts';
 import { writeKeyReceipt } from './keys/send-key.ts';
@@ -227,7 +227,8 @@ export class Session {
     const request = this.#connecting;
     assert(request !== null, 'a session keeps its CONNECT until the client is accepted');
     if (admission.outcome === 'overloaded') return this.drop('turned-away');
-    if (admission.outcome === 'refused') return this.finish(new FrameError(admission), request.receipt);
+    if (admission.outcome === 'refused')
+      return this.finish(new FrameError({ code: 'login-refused', ...admission }), request.receipt);
     const { context } = this;
     context.access = admission.access;
     context.broker.host = admission.access.host ?? defaultHost;
@@ -248,11 +249,11 @@ export class Session {
   }
 
   /** See `SessionEvents.onCompleted`. */
-  complete(token: number, refusal: string | null): void {
+  complete(token: number, refusal: SessionRequestFailure | null): void {
     if (refusal === null) return this.handleEffect({ type: 'reply', session: this.context.id, token, refusal });
     const request = this.context.unanswered.takeAnswered(token);
     if (request === undefined || this.#phase === stateOver) return;
-    const frameError = refusedByBroker(request, refusal);
+    const frameError = failedRequest(request, refusal.code, refusal.reason);
     this.#statistics?.startNext();
     if (this.#continuesAfter(request, frameError)) return;
     this.#beginFinishing(
@@ -293,7 +294,9 @@ export class Session {
   /** The client has closed its side of the connection. */
   handleInputEnd(insideFrame: boolean): void {
     if (this.isFinishing) return;
-    const refusal = insideFrame ? new FrameError({ message: 'The stream ended inside a frame: no NUL' }) : null;
+    const refusal = insideFrame
+      ? new FrameError({ code: 'invalid-frame', message: 'The stream ended inside a frame: no NUL' })
+      : null;
     this.#beginFinishing({ refusal, receipt: undefined, how: 'lost' });
   }
 
@@ -333,7 +336,7 @@ export class Session {
         return;
       case 'closeSession':
         this.#isAttached = false;
-        this.#ending = { refusal: new FrameError({ message: effect.message }), receipt: undefined, how: 'clean' };
+        this.#ending = { refusal: closedByBroker(effect), receipt: undefined, how: 'clean' };
         return this.finishNow();
     }
   }
@@ -420,11 +423,11 @@ export class Session {
 
   /** `continues`: the connection stays open, which the header `refused` tells the client. */
   #writeError(refusal: FrameError, receiptId: string | undefined, continues: boolean): void {
-    const { hint, headers: own, isTemporary } = refusal;
+    const { code, hint, headers: own, isTemporary } = refusal;
     const message = this.#toClientText(refusal.message);
     const body = hint === undefined ? message : `${message}\n${hintInHost(this.context.broker.host, hint)}`;
     const headers = continues ? [...own, ['refused', isTemporary ? 'temporary' : 'permanent'] as const] : own;
-    writeError(this.context.writer, { message, body, receiptId, headers });
+    writeError(this.context.writer, { code, message, body, receiptId, headers });
     if (continues) this.context.events.onContinued?.(message);
   }
 
@@ -450,10 +453,7 @@ export class Session {
   #handleRefusal(token: number, request: PendingBrokerRequest, refusal: Refusal): void {
     const { context } = this;
     if (this.#refusedToken === Infinity) context.events.onRefused?.(refusal.code);
-    const message = context.withoutHiddenNames(refusal.message, request);
-    const { code } = refusal;
-    const toFrameError = code === 'host-full' ? hostIsFull : code === 'store-full' ? storeIsFull : refusedByBroker;
-    const frameError = toFrameError(request, message).with({ isTemporary: isTemporaryRefusal(refusal) });
+    const frameError = refusedByBroker(request, refusal, context.withoutHiddenNames(refusal.message, request));
     if (this.#continuesAfter(request, frameError, token)) return;
     // The session ends with an ERROR. Settlements that the client sent after the refused request may have succeeded,
     // and get their receipts before this ERROR. Messages that it sent after the refused request are refused as well,
@@ -516,7 +516,10 @@ export class Session {
   #completeClaim(request: ConnectRequest, refusal: Refusal | null): void {
     if (refusal === null) this.#accept(request);
     else if (refusal.code === 'client-id-in-use')
-      this.finish(new FrameError({ message: `CONNECT: ${refusal.message}` }), request.receipt);
+      this.finish(
+        new FrameError({ code: 'client-id-in-use', message: `CONNECT: ${refusal.message}` }),
+        request.receipt,
+      );
     else this.drop('turned-away');
   }
 
@@ -570,12 +573,15 @@ export class Session {
         return null;
       case 'CONNECT':
       case 'STOMP':
-        return new FrameError({ message: `${frame.command}: already connected` });
+        return new FrameError({ code: 'invalid-frame', message: `${frame.command}: already connected` });
       case 'CONNECTED':
       case 'MESSAGE':
       case 'RECEIPT':
       case 'ERROR':
-        return new FrameError({ message: `${frame.command}: only the broker sends such a frame` });
+        return new FrameError({
+          code: 'invalid-frame',
+          message: `${frame.command}: only the broker sends such a frame`,
+        });
     }
   }
 }

@@ -15,10 +15,13 @@ function headerLine(name: string, value: string, version: StompVersion, command:
   return text.slice(command.length + 1, -3);
 }
 
-function errorOf(error: ErrorFrame, version: StompVersion = '1.2'): { headers: Map<string, string>; body: Buffer } {
+function errorOf(
+  error: Omit<ErrorFrame, 'code'>,
+  version: StompVersion = '1.2',
+): { headers: Map<string, string>; body: Buffer } {
   const writer = new FrameWriter();
   writer.version = version;
-  writeError(writer, error);
+  writeError(writer, { code: 'invalid-frame', ...error });
   const [frame] = parse(writer.take(), version).frames;
   return { headers: new Map(frame!.headers), body: Buffer.from(frame!.body, 'latin1') };
 }
@@ -127,6 +130,7 @@ t.test('an ERROR contains plain text with its length, and the receipt id', async
     [
       ['message', 'no such transaction: t1'],
       ['receipt-id', 'r:1'],
+      ['error-code', 'invalid-frame'],
       ['version', '1.0,1.1,1.2'],
       ['content-type', 'text/plain'],
       ['content-length', '7'],

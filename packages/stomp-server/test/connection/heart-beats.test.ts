@@ -40,7 +40,10 @@ t.test('a silent client is disconnected after twice the agreed heart-beat interv
   t.notOk(client.ended, 'a line end counts as a heart-beat');
   await bench.pass(250);
   t.ok(client.ended);
-  t.match(client.received.toString(), /ERROR\nmessage:No heart-beat for 2000 ms.*one every 1000 ms\n/);
+  t.match(
+    client.received.toString(),
+    /ERROR\nmessage:No heart-beat for 2000 ms.*one every 1000 ms\nerror-code:timed-out\n/,
+  );
   t.same(bench.broker.asked, ['endSession lost']);
   await bench.pass(3100);
   t.equal(bench.count.open, 0, 'the broker does not wait for the client to close');

@@ -157,6 +157,7 @@ t.test('a SEND or COMMIT that waits too long for a full queue is answered with a
     t.notOk(client.ended);
     await bench.until(() => client.ended);
     t.equal(errorOf(client.frames), `${what}: not taken within 3000 ms: the queue is full`);
+    t.match(client.frames.at(-1), '\nerror-code:queue-full\n');
     t.match(client.frames.at(-1), 'receipt-id:1');
     t.same(bench.broker.asked, ['endSession clean']);
   }
@@ -194,6 +195,7 @@ t.test('a transaction without new frames for limits.transactionAge ends with an 
   }
   t.ok(idle.ended);
   t.equal(errorOf(idle.frames), 'Transaction t: open for 4000 ms without a further frame (limits.transactionAge)');
+  t.match(idle.frames.at(-1), '\nerror-code:rolled-back\n');
   t.notOk(busy.ended);
   busy.send('COMMIT\ntransaction:t\nreceipt:1\n\n\0');
   await bench.until(() => busy.frames.length === 2);

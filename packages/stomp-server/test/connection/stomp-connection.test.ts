@@ -185,6 +185,7 @@ t.test('a SEND that the broker does not accept in time is answered with an ERROR
   t.equal(client.frames.length, 1, 'the SEND waits');
   t.ok(await bench.until(() => client.ended));
   t.equal(errorOf(client.frames), 'SEND /queue/a: not taken within 3000 ms: the test says so');
+  t.match(client.frames.at(-1), '\nerror-code:unavailable\n');
   t.match(client.frames[1], 'receipt-id:1');
   t.same(bench.broker.asked, ['endSession clean']);
 });
@@ -199,6 +200,7 @@ t.test('a SEND that the broker accepts, but does not confirm in time, is answere
   client.send('\n');
   t.ok(await bench.until(() => client.ended));
   t.equal(errorOf(client.frames), 'SEND /queue/a: no answer within 3000 ms: the test says so');
+  t.match(client.frames.at(-1), '\nerror-code:outcome-unknown\n');
   t.match(client.frames[1], 'receipt-id:1');
 });
 

@@ -97,7 +97,9 @@ t.test('the end of the input ends the session after its receipts, and is an ERRO
 t.test('a session that the broker closes sends an ERROR, and no endSession request', async () => {
   const bench = SessionBench.connected('1.2');
   bench.session.handleEffect({ type: 'closeSession', session: bench.id, code: 'slow-consumer', message: 'too slow' });
-  t.equal(errorOf(bench.written()), 'too slow');
+  const frames = bench.written();
+  t.equal(errorOf(frames), 'too slow');
+  t.match(frames.at(-1), '\nerror-code:subscription-lost\n');
   t.ok(bench.session.isOver);
   t.same(bench.asked(), []);
 });

@@ -259,7 +259,10 @@ export class Deliveries {
       const named = frame.header('subscription');
       const subscription = named === undefined ? undefined : this.#byId.get(named);
       if (named !== undefined && subscription === undefined && !this.#endedIds.has(named)) {
-        return new FrameError({ message: `${command}: no subscription ${quoteForError(named)} on this connection` });
+        return new FrameError({
+          code: 'invalid-frame',
+          message: `${command}: no subscription ${quoteForError(named)} on this connection`,
+        });
       }
       held = named === undefined ? this.#findInAny(id) : subscription?.find(id);
     } else if (version === '1.0') held ??= this.#findInAny(id);
@@ -279,6 +282,7 @@ export class Deliveries {
     // An id with `v` belongs to a topic message, which no queue delivers again.
     if (this.#isFromEarlierConnection(position)) return messageId.startsWith('v') ? 'settled' : 'void';
     return new FrameError({
+      code: 'invalid-frame',
       message: `${command}: unknown message: this session was never given ${name} ${quoteForError(id)}`,
       hint: 'No message of this broker has that id.',
       unknownPosition: position,

@@ -4,7 +4,7 @@ import { quoteForError } from '@lockstep/kernel';
 import { readHeaders } from '../../headers/header-rule.ts';
 import { nackHeaders } from '../../headers/settle-headers.ts';
 import { toSettlementError } from './failed-delivery.ts';
-import { FrameError } from '../frame-error.ts';
+import { belowFeatureLevel, FrameError } from '../frame-error.ts';
 import { committing } from '../transactions/transaction.ts';
 import type { Transaction } from '../transactions/transaction.ts';
 import type { Frame } from '../../codec/index.ts';
@@ -73,6 +73,7 @@ export class SettleHandler {
     if (held instanceof FrameError) return held;
     if (held.transaction === committing)
       return new FrameError({
+        code: 'unavailable',
         message: `${command}: message ${held.messageId} waits for the answer to a COMMIT`,
         isTemporary: true,
       });
@@ -83,6 +84,7 @@ export class SettleHandler {
       if (held.transaction === transactionId || isRepeated) return this.#context.writeReceipt(frame);
       const where = `transaction ${quoteForError(held.transaction)}`;
       return new FrameError({
+        code: 'invalid-frame',
         message: `${command}: message ${held.messageId} is already settled in ${where}, which is open`,
       });
     }
@@ -200,12 +202,10 @@ function readNackAction(frame: Frame, { broker }: SessionContext): SettlementAct
   if (outcome === 'release') return { outcome: 'return' };
   if (outcome === 'forget') return FORGET;
   if (outcome === 'dead-letter' || outcome === 'discard') return { outcome };
-  if (outcome === 'postpone' && !broker.hasFeature('postponements')) {
-    const message = `NACK: action postpone needs feature level ${featureLevels.postponements}`;
-    return new FrameError({ message, hint: 'Upgrade and start all members first.' });
-  }
+  if (outcome === 'postpone' && !broker.hasFeature('postponements'))
+    return belowFeatureLevel('NACK', `action postpone needs feature level ${featureLevels.postponements}`);
   if (delayMs !== null) return { outcome: outcome === 'postpone' ? 'return' : 'delay', delayMs };
   if (outcome === 'requeue') return { outcome };
   const hint = 'delay is the time in milliseconds before the message can be delivered again.';
-  return new FrameError({ message: `NACK: action ${outcome} without a header delay`, hint });
+  return new FrameError({ code: 'invalid-frame', message: `NACK: action ${outcome} without a header delay`, hint });
 }

@@ -7,7 +7,7 @@ import type { Frame, FrameWriter } from '../../codec/index.ts';
 import { readHeader } from '../../headers/header-rule.ts';
 import { jobQueueHeader, keyHeaders } from '../../headers/key-headers.ts';
 import type { KeyHeaders } from '../../headers/key-headers.ts';
-import { FrameError } from '../frame-error.ts';
+import { belowFeatureLevel, FrameError } from '../frame-error.ts';
 import { resolveDestinations } from '../names/destination.ts';
 import { unresolvedTemporaryNames } from '../names/temporary-destinations.ts';
 import type { SessionContext } from '../session-context.ts';
@@ -24,7 +24,8 @@ let lastHandle: { readonly queue: string; readonly checks: Plan } = { queue: '',
 const statesSuffix = '.job-states';
 const statesOf = (queue: string): string => queue + statesSuffix;
 export const namesJobStates = (destination: string): boolean => destination.endsWith(statesSuffix);
-const refuse = (problem: string, hint: string): FrameError => new FrameError({ message: `SEND: ${problem}`, hint });
+const refuse = (problem: string, hint: string): FrameError =>
+  new FrameError({ code: 'invalid-frame', message: `SEND: ${problem}`, hint });
 
 /** A quick test that decodes nothing. False: the frame certainly has no header of a key or a handle. */
 export function mayHaveKey({ head: { bytes, base, lines } }: Frame): boolean {
@@ -79,8 +80,7 @@ export function readKey(frame: Frame, destination: string, { broker }: SessionCo
     const isMeant = key.action !== null || key.alias !== '' || frame.header(KEY) === '';
     return isMeant ? refuse(`${KEY} is missing or empty`, 'Write the key of the message.') : null;
   }
-  if (!broker.hasFeature('keys'))
-    return refuse(`keys need feature level ${featureLevels.keys}`, 'Upgrade and start all members first.');
+  if (!broker.hasFeature('keys')) return belowFeatureLevel('SEND', `keys need feature level ${featureLevels.keys}`);
   if (isComposite(destination)) return refuse(`${KEY} for several destinations`, 'A key belongs to one queue.');
   if (key.action === 'ask' && frame.header('transaction') !== undefined)
     return refuse(`${ACTION}:ask in a transaction`, 'Ask outside the transaction.');

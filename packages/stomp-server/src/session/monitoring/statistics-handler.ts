@@ -97,8 +97,8 @@ export class StatisticsHandler {
       const token = unanswered.add('SEND: reply-to', destination, undefined, message.body.length);
       broker.submit({ type: 'send', session, token, destination, message });
     }
-    const refusal = replies === null ? `more than ${repliesMax} destinations match: use a narrower pattern` : null;
-    events.onCompleted?.(request.token, refusal);
+    const reason = `more than ${repliesMax} destinations match: use a narrower pattern`;
+    events.onCompleted?.(request.token, replies === null ? { code: 'too-large', reason } : null);
   }
 }
 
@@ -122,6 +122,7 @@ function refuseRequest(frame: Frame, { subject, destination }: StatisticsName): 
   const isTooLong = Buffer.byteLength(bareName(destination)) > bareNameBytesMax;
   if (hasBareName(destination) && !destination.includes(',') && !isTooLong) return null;
   return new FrameError({
+    code: 'invalid-destination',
     message: `SEND: statistics of ${quoteForError(destination)}: not one name or pattern`,
     hint: 'Send a request for each destination, or use a pattern such as orders.>.',
   });

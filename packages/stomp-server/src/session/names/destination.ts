@@ -69,7 +69,7 @@ export function resolveDestination(
   const kind = kindOf(canonical);
   if (kind === null || !CLIENT_KINDS.has(kind) || hasHostMark(canonical)) {
     const message = `${command}: no such kind of destination: ${quoteForError(written)}`;
-    return unknownExchange(command, address) ?? new FrameError({ message, hint: FORMS });
+    return unknownExchange(command, address) ?? new FrameError({ code: 'invalid-destination', message, hint: FORMS });
   }
   const refusal =
     checkName(command, written, bareName(canonical)) ??
@@ -88,12 +88,14 @@ export function namesForwardQueue(written: string): boolean {
 function checkName(command: string, written: string, name: string): FrameError | null {
   if (name === '')
     return new FrameError({
+      code: 'invalid-destination',
       message: `${command}: destination without a name: ${quoteForError(written)}`,
       hint: FORMS,
     });
   // oxlint-disable-next-line no-control-regex -- the expression must match control characters
   if (/[\u0000-\u001f\u007f]/.test(name)) {
     return new FrameError({
+      code: 'invalid-destination',
       message: `${command}: control character in destination ${quoteForError(written)}`,
       hint: FORMS,
     });
@@ -106,6 +108,7 @@ function checkLength(command: string, written: string, canonical: string): Frame
   if (isSend ? Buffer.byteLength(bareName(canonical)) <= bareNameBytesMax : isReadableLength(canonical)) return null;
   const bytesMax = isSend ? bareNameBytesMax : readableNameBytesMax;
   return new FrameError({
+    code: 'invalid-destination',
     message: `${command}: destination longer than ${bytesMax} bytes: ${quoteForError(written)}`,
   });
 }
@@ -114,21 +117,27 @@ function checkWildcards(command: string, written: string, canonical: string): Fr
   if (command === 'SEND') {
     if (!/(?:^|\.)[*>#](?:\.|$)/.test(bareName(canonical))) return null;
     return new FrameError({
+      code: 'invalid-destination',
       message: `SEND: a wildcard in a destination: ${quoteForError(written)}`,
       hint: 'SEND needs an exact name.',
     });
   }
   if (hasInnerMultiLevelWildcard(canonical) && !isNamedTopic(canonical)) {
     return new FrameError({
+      code: 'invalid-destination',
       message: `${command}: a multi-level wildcard must be the last level: ${quoteForError(written)}`,
       hint: WILDCARDS,
     });
   }
   if (hasWildcard(canonical) && (isOwnTemporary(canonical) || isTemporary(canonical))) {
-    return new FrameError({ message: `SUBSCRIBE: a wildcard in a temporary destination: ${quoteForError(written)}` });
+    return new FrameError({
+      code: 'invalid-destination',
+      message: `SUBSCRIBE: a wildcard in a temporary destination: ${quoteForError(written)}`,
+    });
   }
   if (!hasWildcard(canonical) || !isDurableQueue(canonical)) return null;
   return new FrameError({
+    code: 'invalid-destination',
     message: `SUBSCRIBE: a wildcard in the queue of a durable subscription: ${quoteForError(written)}`,
   });
 }
@@ -138,13 +147,18 @@ function checkMeaning(command: string, canonical: string): FrameError | null {
   if (command === 'SEND' && isDurableQueue(canonical)) {
     const hint = 'It receives messages only through its topic: send to the topic.';
     return new FrameError({
+      code: 'invalid-destination',
       message: `SEND: to the queue of a durable subscription: ${quoteForError(canonical)}`,
       hint,
     });
   }
   if (command === 'SEND' && isAdvisoryTopic(canonical)) {
     const hint = 'Only the broker sends advisories. Clients can subscribe to them.';
-    return new FrameError({ message: `SEND: to an advisory topic: ${quoteForError(canonical)}`, hint });
+    return new FrameError({
+      code: 'invalid-destination',
+      message: `SEND: to an advisory topic: ${quoteForError(canonical)}`,
+      hint,
+    });
   }
   return null;
 }
@@ -172,6 +186,7 @@ export function resolveDestinations(
   const texts = written.split(',');
   if (texts.length > partsMax) {
     return new FrameError({
+      code: 'invalid-destination',
       message: `${command}: more than ${partsMax} destinations in one: ${quoteForError(written)}`,
     });
   }
@@ -180,6 +195,7 @@ export function resolveDestinations(
     // a topic outside the exchange.
     const hint = 'A comma separates destinations. In a list with an exchange, each of them needs its prefix.';
     return new FrameError({
+      code: 'invalid-destination',
       message: `${command}: a comma in the key of an exchange: ${quoteForError(written)}`,
       hint,
     });

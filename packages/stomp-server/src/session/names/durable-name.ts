@@ -34,6 +34,7 @@ export function toDurableName(
   if (subscriptionName !== null) {
     if (clientId !== null) return durableName(clientId, subscriptionName);
     return new FrameError({
+      code: 'invalid-frame',
       message: `${command}: durable subscription ${quoteForError(subscriptionName)}, but CONNECT had no client-id`,
       hint: 'Send a client-id in CONNECT: it is part of the name of a durable subscription.',
     });
@@ -75,6 +76,7 @@ function joinName(owner: string, name: string): string | FrameError {
   const whole = `${owner}.${escapeSubscriptionName(name, false)}`;
   if (whole.length <= nameLengthMax) return whole;
   return new FrameError({
+    code: 'invalid-frame',
     message: `The name of a durable subscription is too long, with its client-id: ${quoteForError(name)}`,
   });
 }

@@ -47,7 +47,11 @@ export class ExchangeDestinations {
     if (parsed === null || exchange === undefined) return null;
     if (parsed.key === null) {
       const message = `${command}: a slash in the key of an exchange: ${quoteForError(address)}`;
-      return new FrameError({ message, hint: 'Write a slash as %2F. Dots separate the levels of a key.' });
+      return new FrameError({
+        code: 'invalid-destination',
+        message,
+        hint: 'Write a slash as %2F. Dots separate the levels of a key.',
+      });
     }
     const topic = readName(address, { exchanges: this.declared, isPattern: command === 'SUBSCRIBE' });
     const destination = { address, exchange, topic };
@@ -74,11 +78,17 @@ export function unknownExchange(command: string, address: string): FrameError | 
   const name = parseExchangeAddress(address)?.name;
   if (name === undefined) return null;
   const message = `${command}: no such exchange: ${quoteForError(address)}`;
-  if (name === '') return new FrameError({ message, hint: 'In place of the default exchange, use /queue/NAME.' });
+  if (name === '')
+    return new FrameError({
+      code: 'invalid-destination',
+      message,
+      hint: 'In place of the default exchange, use /queue/NAME.',
+    });
   // The hint suggests a command. A name that the command would take for a pattern or an option is replaced by `NAME`.
   const word = /^-|\*$/.test(name) || name.length > 255 ? 'NAME' : quoteForShell(name);
   const type = name === 'amq.headers' || name === 'amq.match' ? 'headers' : 'topic';
   return new FrameError({
+    code: 'invalid-destination',
     message,
     hint: `An administrator can add it with: lockstep exchanges set ${word} type=${type}\nThe types are topic, direct, fanout and headers.`,
   });

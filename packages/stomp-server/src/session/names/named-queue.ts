@@ -39,6 +39,7 @@ export function findNamedQueue(
   return (
     context.check('SUBSCRIBE', checks) ??
     new FrameError({
+      code: 'invalid-destination',
       message: `SUBSCRIBE: x-queue-name names ${quoteForError(queue)}, which does not collect ${quoteForError(missing)}`,
       hint: 'Use another name, or ask an administrator to add the topic to `topics` in the policy of the queue.',
     })

@@ -83,6 +83,7 @@ export class TemporaryDestinations {
     if (refusal !== null) return refusal;
     if (this.#canonical.size >= this.#max && !this.#dropUnused()) {
       return new FrameError({
+        code: 'limit-reached',
         message: `${command} ${quoteForError(written)}: more than ${this.#max} temporary destinations on one connection`,
         hint: 'Use one for all requests, and identify replies by correlation-id. Temporary destinations are deleted with their connection.',
       });
@@ -109,6 +110,7 @@ export class TemporaryDestinations {
     if (!isTemporary(canonical)) return null;
     if (this.#written.has(canonical)) return null;
     return new FrameError({
+      code: 'not-found',
       message: `SUBSCRIBE: ${quoteForError(canonical)} is not a temporary destination of this connection`,
       hint: 'Only the connection that created it, as /temp-queue/NAME or /temp-topic/NAME, can subscribe to it.',
     });

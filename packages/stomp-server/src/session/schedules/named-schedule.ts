@@ -7,7 +7,7 @@ import { HeaderSearch } from '../../codec/index.ts';
 import type { HeaderSource } from '../../headers/header-rule.ts';
 import type { SendHeaders } from '../../headers/send-headers.ts';
 import { versionOf } from '../../codec/envelope.ts';
-import { FrameError } from '../frame-error.ts';
+import { belowFeatureLevel, FrameError } from '../frame-error.ts';
 import type { HostBroker } from '../names/host-broker.ts';
 
 const NAME = 'lockstep-schedule';
@@ -16,7 +16,8 @@ const REMOVAL = 'lockstep-unschedule';
 /** These headers differ from SEND to SEND, so the digest of a schedule's definition leaves them out. */
 const UNCOMPARED = ['duplicate-id', '_AMQ_DUPL_ID', 'timestamp'].map((name) => new HeaderSearch(name));
 
-const refuse = (problem: string, hint: string): FrameError => new FrameError({ message: `SEND: ${problem}`, hint });
+const refuse = (problem: string, hint: string): FrameError =>
+  new FrameError({ code: 'invalid-frame', message: `SEND: ${problem}`, hint });
 
 /**
  * Whether the frame defines or removes a named schedule. Such a SEND does not wait for a full queue, because its sender
@@ -55,10 +56,8 @@ export function completeNamedSchedule(
   destination: string,
   broker: Pick<HostBroker, 'hasFeature' | 'scheduleDigestOf'>,
 ): NewMessage | FrameError {
-  if (!broker.hasFeature('namedSchedules')) {
-    const problem = `named schedules need feature level ${featureLevels.namedSchedules}`;
-    return refuse(problem, 'Upgrade and start all members first.');
-  }
+  if (!broker.hasFeature('namedSchedules'))
+    return belowFeatureLevel('SEND', `named schedules need feature level ${featureLevels.namedSchedules}`);
   if (isComposite(destination))
     return refuse('a named schedule for several destinations', 'A name belongs to one queue or topic.');
   const { envelope, headerBlock, body } = message;

@@ -172,16 +172,22 @@ function toSchedule({
   if (cron !== '' && !isCron(cron)) {
     const hint =
       'Write five fields: minute, hour, day of the month, month, day of the week. `0 * * * *` is every hour.';
-    return new FrameError({ message: `SEND: bad AMQ_SCHEDULED_CRON: ${quoteForError(cron)}`, hint });
+    return new FrameError({
+      code: 'invalid-frame',
+      message: `SEND: bad AMQ_SCHEDULED_CRON: ${quoteForError(cron)}`,
+      hint,
+    });
   }
   if (repeat > 0 && periodMs === 0) {
     return new FrameError({
+      code: 'invalid-frame',
       message: 'SEND: AMQ_SCHEDULED_REPEAT without AMQ_SCHEDULED_PERIOD',
       hint: 'AMQ_SCHEDULED_PERIOD is the time between two repetitions, in milliseconds.',
     });
   }
   if (dueAtMs > 0 && cron !== '') {
     return new FrameError({
+      code: 'invalid-frame',
       message: 'SEND: AMQ_SCHEDULED_CRON together with a time of delivery',
       hint: 'Leave out either AMQ_SCHEDULED_CRON, or AMQ_SCHEDULED_TIME and _AMQ_SCHED_DELIVERY.',
     });

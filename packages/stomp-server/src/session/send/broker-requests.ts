@@ -77,13 +77,16 @@ function renewToken(frame: Frame, written: string, { context }: RequestParts): F
   const refusal = refuseRequestHeaders(frame, written);
   if (refusal !== null) return refusal;
   const { access, unanswered, events, limits } = context;
-  const refuse = (why: string): FrameError => new FrameError({ message: `SEND ${TOKEN_DESTINATION}: ${why}` });
+  const refuse = (why: string): FrameError =>
+    new FrameError({ code: 'invalid-frame', message: `SEND ${TOKEN_DESTINATION}: ${why}` });
   if (access.token === undefined) return refuse('this connection has not logged in with a token');
   if (frame.bodyLength > limits.headerBytes) return refuse('the body is too long for a token');
   context.expedite();
   const request = unanswered.add('SEND', TOKEN_DESTINATION, frame.header('receipt'), frame.bodyLength);
   const token = Buffer.from(frame.body).toString().trim();
-  void access.token.renew(token).then((tokenRefusal) => events.onCompleted?.(request, tokenRefusal));
+  void access.token
+    .renew(token)
+    .then((reason) => events.onCompleted?.(request, reason === null ? null : { code: 'login-refused', reason }));
   return null;
 }
 

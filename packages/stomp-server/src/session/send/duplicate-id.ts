@@ -86,6 +86,7 @@ function isBeyondAscii(octet: number): boolean {
 export function refuseAnonymousDuplicateKey(key: string): FrameError | null {
   if (key === '' || key.length >= anonymousKeyCharactersMin) return null;
   return new FrameError({
+    code: 'invalid-frame',
     message: `SEND: without a login, a duplicate-id needs at least ${anonymousKeyCharactersMin} characters`,
     hint: 'Another client could choose the same id. Use a random one, such as crypto.randomUUID(), or leave the header out.',
   });

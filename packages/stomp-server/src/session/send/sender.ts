@@ -43,6 +43,7 @@ export function withOriginalSender(block: Uint8Array, frame: Frame, sender: stri
 
 export function forgedSender(sender: string, user: string | null): FrameError {
   return new FrameError({
+    code: 'forbidden',
     message: `SEND: user-id ${quoteForError(sender)}, but the sender is ${describeUser(user)}`,
     hint: 'user-id identifies the sender, so it must be the login of CONNECT. Leave it out, or use another header.',
   });

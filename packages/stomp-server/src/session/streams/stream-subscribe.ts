@@ -21,7 +21,11 @@ export function withStreamHeaders<Parsed extends ReaderRequest>(
   const { destination, attributes, options } = parsed;
   const selector = withStreamFilter(attributes?.selector ?? '', asked);
   if (asked.filter !== '' && !(parseSelector(selector) instanceof Selector))
-    return new FrameError({ message: 'SUBSCRIBE: x-stream-filter is too long', hint: 'Use fewer or shorter values.' });
+    return new FrameError({
+      code: 'invalid-frame',
+      message: 'SUBSCRIBE: x-stream-filter is too long',
+      hint: 'Use fewer or shorter values.',
+    });
   const filtered =
     asked.filter === '' ? parsed : { ...parsed, attributes: { ...(attributes ?? noConsumerAttributes), selector } };
   if (asked.start === null && declared === null) return filtered;

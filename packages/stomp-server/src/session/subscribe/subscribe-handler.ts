@@ -142,11 +142,16 @@ export class SubscribeHandler {
   #refuseSubscription(command: string, id: string, replaced?: Subscription): FrameError | null {
     const { deliveries, limits, restricted } = this.#context;
     if ((deliveries.findById(id) ?? replaced) !== replaced)
-      return new FrameError({ message: `${command}: subscription id ${quoteForError(id)} is already in use` });
+      return new FrameError({
+        code: 'invalid-frame',
+        message: `${command}: subscription id ${quoteForError(id)} is already in use`,
+      });
     if (replaced !== undefined) return null;
     if (deliveries.count >= limits.subscriptions)
       return new FrameError({
+        code: 'limit-reached',
         message: `${command}: more than ${limits.subscriptions} subscriptions on one connection`,
+        headers: [['max-subscriptions', String(limits.subscriptions)]],
       });
     return restricted?.refuseSubscription(command) ?? null;
   }

@@ -23,9 +23,10 @@ export function planSubscribe(request: ParsedSubscribe, context: SessionContext)
 /** Returns why a client with these permissions may not be connected, or have its subscriptions; null: it may. */
 export function findSessionRefusal(context: SessionContext, access: Access): FrameError | null {
   const { revoked } = access;
-  if (revoked !== null) return new FrameError({ message: revoked });
+  if (revoked !== null) return new FrameError({ code: 'login-expired', message: revoked });
   if (Boolean(access.restriction) !== (context.restricted !== null))
     return new FrameError({
+      code: 'login-expired',
       message: `This user is ${access.restriction ? 'restricted now' : 'no longer restricted'}: connect again`,
     });
   return context.check('SUBSCRIBE', [...context.deliveries.all()].flatMap(planContinuation), access);

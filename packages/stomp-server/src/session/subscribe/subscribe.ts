@@ -161,7 +161,7 @@ function checkSelector(text: string): string | FrameError {
   const selector = parseSelector(text);
   if (selector instanceof Selector) return selector.selectsAll ? '' : selector.text;
   const [place = '', ...lines] = explainSelectorError(text, selector).split('\n');
-  return new FrameError({ message: `SUBSCRIBE: ${place}`, hint: lines.join('\n') });
+  return new FrameError({ code: 'invalid-selector', message: `SUBSCRIBE: ${place}`, hint: lines.join('\n') });
 }
 
 /** The queue declaration in a SUBSCRIBE, as RabbitMQ's clients send it; null if there is none. */
@@ -194,6 +194,7 @@ function refuseDurable(destination: string): FrameError | null {
   if (!splitComposite(destination).some(hasInnerMultiLevelWildcard)) return null;
   const message = `SUBSCRIBE: a durable subscription to ${quoteForError(destination)}: a multi-level wildcard must be the last level`;
   return new FrameError({
+    code: 'invalid-destination',
     message,
     hint: 'Put the wildcard for several levels at the end, and select messages with a selector.',
   });

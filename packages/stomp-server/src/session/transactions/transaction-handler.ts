@@ -46,7 +46,12 @@ export class TransactionHandler {
     if (transaction.invalidatedBy !== null) {
       const where = `subscription ${quoteForError(transaction.invalidatedBy)}`;
       const message = `COMMIT: messages acknowledged in ${quoteForError(transaction.id)} went back when ${where} ended`;
-      return new FrameError({ message, hint: 'The transaction had no effect.', isTemporary: true });
+      return new FrameError({
+        code: 'rolled-back',
+        message,
+        hint: 'The transaction had no effect.',
+        isTemporary: true,
+      });
     }
     if (transaction.wouldRepeatSends) return this.#refuseRepetition(frame, transaction);
     const denied = this.#findForbidden(transaction);
@@ -78,7 +83,11 @@ export class TransactionHandler {
    * message, or asks for a receipt.
    */
   #refuseRepetition(frame: Frame, transaction: Transaction): FrameError | null {
-    const refusal = new FrameError({ message: `COMMIT: ${notUnacknowledged().message}`, isTemporary: true });
+    const refusal = new FrameError({
+      code: 'rolled-back',
+      message: `COMMIT: ${notUnacknowledged().message}`,
+      isTemporary: true,
+    });
     // If the transaction also has valid ACKs, the ERROR cannot wait. The client believes these messages settled, and
     // only the end of the session returns them.
     if (frame.header('receipt') !== undefined || !transaction.settlesNothing) return refusal;

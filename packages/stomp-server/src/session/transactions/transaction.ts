@@ -159,10 +159,13 @@ export class OpenTransactions {
   /** `generation`: of the client's permissions. */
   begin(id: string, generation: number): FrameError | null {
     if (this.#byId.has(id))
-      return new FrameError({ message: `BEGIN: transaction ${quoteForError(id)} is already open` });
+      return new FrameError({
+        code: 'invalid-frame',
+        message: `BEGIN: transaction ${quoteForError(id)} is already open`,
+      });
     if (this.#byId.size >= this.#limits.transactions) {
       const message = `BEGIN: more than ${this.#limits.transactions} open transactions on one connection`;
-      return new FrameError({ message, hint: hintOf('transactions') });
+      return new FrameError({ code: 'limit-reached', message, hint: hintOf('transactions') });
     }
     const transaction = new Transaction(id, generation);
     this.#byId.set(id, transaction);
@@ -199,11 +202,11 @@ export class OpenTransactions {
     const { transactionFrames, transactionBytes } = this.#limits;
     if (transaction.frameCount >= transactionFrames) {
       const message = `${command}: more than ${transactionFrames} frames in transaction ${quoteForError(id)}`;
-      return new FrameError({ message, hint: hintOf('transactionFrames') });
+      return new FrameError({ code: 'too-large', message, hint: hintOf('transactionFrames') });
     }
     if (this.#bytes + bytes > transactionBytes) {
       const message = `${command}: more than ${transactionBytes} bytes in open transactions, with ${quoteForError(id)}`;
-      return new FrameError({ message, hint: hintOf('transactionBytes') });
+      return new FrameError({ code: 'too-large', message, hint: hintOf('transactionBytes') });
     }
     const isNewPlan = plan !== undefined && plan !== transaction.plans.at(-1);
     const nameBytes = isNewPlan ? 2 * Math.max(0, plan.destination.length - usualNameLength) : 0;
@@ -232,7 +235,7 @@ export class OpenTransactions {
 
   #reserve(command: string, transaction: Transaction, bytes: number): FrameError | null {
     if (!this.#share.resize(this.#share.bytes + bytes))
-      return new FrameError({ message: `${command}: ${this.#share.refusal}`, isTemporary: true });
+      return new FrameError({ code: 'broker-full', message: `${command}: ${this.#share.refusal}`, isTemporary: true });
     transaction.chargedBytes += bytes;
     return null;
   }
@@ -251,6 +254,7 @@ export class OpenTransactions {
 
 function unknownTransaction(command: string, id: string): FrameError {
   return new FrameError({
+    code: 'invalid-frame',
     message: `${command}: unknown transaction ${quoteForError(id)}`,
     hint: 'A transaction is opened by BEGIN.',
   });

@@ -1,0 +1,80 @@
+// The ERRORs for requests that a session has submitted, and that the broker has refused.
+import { isTemporaryRefusal, witnessLimit } from '@lockstep/core';
+import type { Effect, Refusal } from '@lockstep/core';
+import { quoteForError } from '@lockstep/kernel';
+import type { ErrorCode } from '../codec/index.ts';
+import { FrameError } from './frame-error.ts';
+import type { PendingBrokerRequest } from './pending-broker-request.ts';
+
+type CloseSession = Extract<Effect, { type: 'closeSession' }>;
+
+const codesOfRefusals: Readonly<Record<Refusal['code'], ErrorCode>> = {
+  'store-full': 'broker-full',
+  'host-full': 'broker-full',
+  'queue-full': 'queue-full',
+  'client-id-in-use': 'client-id-in-use',
+  overloaded: 'unavailable',
+  'behind-refused': 'unavailable',
+  'no-such-message': 'rolled-back',
+  'too-large': 'too-large',
+  'bad-destination': 'invalid-destination',
+};
+
+/**
+ * The causes that share the refusal `bad-destination`. The codes of refusals are stored in the log, and a master of an
+ * earlier version sends no finer ones, so only the text tells these causes apart. The first match counts. A destination's
+ * name cannot match, because `shortenName` leaves no blanks in it.
+ */
+const causesOfBadDestination: readonly (readonly [RegExp, ErrorCode])[] = [
+  [/ has no \w+ permission| is restricted, and |: only a user with |that the user may not read/, 'forbidden'],
+  [/, but it is a stream: /, 'unsupported'],
+  [/: resource-locked: |subscription has a subscriber|become a stream: |the stream of another topic/, 'in-use'],
+  [/ is no stream|: the topic retains nothing/, 'not-found'],
+  [/ need feature level | differs from the stream's | has no offsets|: a stream needs /, 'unsupported'],
+];
+
+const codesOfClosedSessions: Readonly<Record<CloseSession['code'], ErrorCode>> = {
+  'slow-consumer': 'subscription-lost',
+  'missed-messages': 'subscription-lost',
+  'lost-turn': 'subscription-lost',
+  refused: 'broker-full',
+};
+
+function errorCodeOf({ code, message }: Refusal): ErrorCode {
+  // Below the feature `hostAdmission`, a master reports a full virtual host as a full queue.
+  if (code === 'queue-full' && /^(?:x-expires: )?virtual host /.test(message)) return 'broker-full';
+  const cause = code === 'bad-destination' ? causesOfBadDestination.find(([words]) => words.test(message)) : undefined;
+  return cause?.[1] ?? codesOfRefusals[code];
+}
+
+/** The ERROR for a request that has failed for that reason. */
+export function failedRequest(
+  { command, destination }: PendingBrokerRequest,
+  code: ErrorCode,
+  reason: string,
+): FrameError {
+  const where = quoteForError(destination);
+  if (where === '') return new FrameError({ code, message: `${command}: ${reason}` });
+  // Some reasons already begin with the destination.
+  const message = `${command} ${reason.startsWith(`${where}: `) ? '' : `${where}: `}${reason}`;
+  return new FrameError({ code, message });
+}
+
+/** `reason`: the text of the refusal, as far as the client may see it. */
+export function refusedByBroker(request: PendingBrokerRequest, refusal: Refusal, reason: string): FrameError {
+  const error = failedRequest(request, errorCodeOf(refusal), reason).with({ isTemporary: isTemporaryRefusal(refusal) });
+  if (refusal.code === 'host-full') {
+    const hint = 'Its consumers must take messages first, or an administrator raises `maxBytes` in `virtualHosts`.';
+    return error.with({ message: `${request.command}: ${reason}`, hint });
+  }
+  if (refusal.code !== 'store-full') return error;
+  const hint = reason.includes(witnessLimit)
+    ? 'The broker accepts it when the absent node is back, or an operator has acted. `lockstep alarms` names the remedy.'
+    : 'The broker accepts it when consumers or an operator have made room. `lockstep alarms` names what takes the room.';
+  return error.with({ hint });
+}
+
+/** The ERROR for a session that the broker has ended. */
+export function closedByBroker({ code, message }: CloseSession): FrameError {
+  return new FrameError({ code: codesOfClosedSessions[code], message });
+}
