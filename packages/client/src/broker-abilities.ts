@@ -46,7 +46,8 @@ export class BrokerAbilities {
 
   /** The error for a call that this broker would not obey. */
   lacks(call: string, ability: string, advice: string): StompClientError {
-    return new StompClientError('refused', `${call}: ${this.#server} cannot ${ability}`, undefined, advice);
+    const message = `${call}: ${this.#server} cannot ${ability}`;
+    return new StompClientError('refused', message, undefined, advice, false, { errorCode: 'unsupported' });
   }
 
   /** The broker closes the connection for a frame that exceeds its limits, so the client refuses such a frame itself. */
@@ -66,5 +67,6 @@ export class BrokerAbilities {
 
 function excess(command: string, count: number, unit: string, max: number): StompClientError {
   const advice = 'Send less, or raise the limit in the section `limits` of the configuration of the broker.';
-  return new StompClientError('refused', `${command}: ${count} ${unit}, allowed are ${max}`, undefined, advice);
+  const message = `${command}: ${count} ${unit}, allowed are ${max}`;
+  return new StompClientError('refused', message, undefined, advice, false, { errorCode: 'too-large' });
 }

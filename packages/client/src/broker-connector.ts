@@ -161,13 +161,13 @@ export class BrokerConnector {
 }
 
 /** Whether the node could not check the login, because it cannot reach its directory or the issuer of tokens. */
-function isUncheckedLogin({ code, message }: StompClientError): boolean {
-  return code === 'refused' && message.endsWith('try again later');
+function isUncheckedLogin({ errorCode }: StompClientError): boolean {
+  return errorCode === 'unavailable';
 }
 
 /** Whether the virtual host or the restricted user has reached its `maxConnections`, which each node counts for itself. */
-function isFullNode({ code, message }: StompClientError): boolean {
-  return code === 'refused' && /has reached its limit of \d+ connections at this node/.test(message);
+function isFullNode({ errorCode }: StompClientError): boolean {
+  return errorCode === 'limit-reached';
 }
 
 /** Returns the error's message, followed by the message of the network error that caused it. */

@@ -450,12 +450,18 @@ export abstract class FailoverClient implements Omit<api.StompClient, keyof api.
     else if (frame.command === 'MESSAGE') this.#deliver(frame);
     else if (this.broker.continuesAfterRefusal && frame.header('refused') !== undefined) {
       this.#requests.answer(frame, toClientError(frame));
-    } else {
-      const error = toClientError(frame);
-      if (error.code === 'refused') this.#requests.refuse(frame.header('receipt-id'), error);
-      this.dropConnection(error);
-    }
+    } else this.#handleLastError(frame);
     this.#controlFlow();
+  }
+
+  /** The broker closes the connection after this ERROR. */
+  #handleLastError(frame: ReceivedFrame): void {
+    const error = toClientError(frame);
+    // The heart-beats have stopped. The broker has refused no frame, so the connection counts as lost.
+    if (error.errorCode === 'timed-out')
+      return this.dropConnection(new StompClientError('lost', error.message, undefined, undefined, false, error));
+    this.#requests.refuse(frame.header('receipt-id'), error);
+    this.dropConnection(error);
   }
 
   #deliver(frame: ReceivedFrame): void {

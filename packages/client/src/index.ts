@@ -6,6 +6,7 @@
  */
 export { connect } from './connect.ts';
 export { levelOfUser } from '@lockstep/stomp-server/codec';
+export type { ErrorCode } from '@lockstep/stomp-server/codec';
 export { HandlerError, StompClientError } from './connection/client-error.ts';
 export type { StompClientErrorCode } from './connection/client-error.ts';
 export type {

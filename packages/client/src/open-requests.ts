@@ -1,6 +1,6 @@
 import { checkNotAborted, onAbort } from './abort.ts';
 import { checkDestination, checkMs, checkOptions } from './check-arguments.ts';
-import { HandlerError, StompClientError } from './connection/client-error.ts';
+import { HandlerError, StompClientError, withAdvice } from './connection/client-error.ts';
 import { REPEATED_REQUEST } from './incoming-message.ts';
 import { hasHeader, frameWithBody, toHeaderList } from './outgoing-message.ts';
 import { REPLY_ERROR } from './responder.ts';
@@ -137,8 +137,8 @@ function markRepeated(frame: OutgoingFrame): OutgoingFrame {
   return { ...frame, headers: [[REPEATED_REQUEST, 'true'], ...frame.headers] };
 }
 
-function mayHaveRun({ code, message, cause, isTemporary }: StompClientError): StompClientError {
-  return new StompClientError(code, message, cause, MAY_HAVE_RUN, isTemporary);
+function mayHaveRun(error: StompClientError): StompClientError {
+  return withAdvice(error, MAY_HAVE_RUN);
 }
 
 function checkRequest(destination: string, options: RequestOptions): RequestOptions {

@@ -1,5 +1,5 @@
 import { abortable } from './abort.ts';
-import { IN_DOUBT, NOT_SENT, StompClientError } from './connection/client-error.ts';
+import { IN_DOUBT, NOT_SENT, StompClientError, withAdvice } from './connection/client-error.ts';
 import { KEY_HEADER, lacksKeys } from './message-keys.ts';
 import { hasHeader } from './outgoing-message.ts';
 import { SendWindows } from './send-windows.ts';
@@ -167,7 +167,7 @@ export class RequestQueue {
     if (named !== undefined) return this.#take(named.id)?.reject(error);
     // The broker ends a session whose token has expired, as when the SEND with the new token has waited behind blocked
     // frames. No request has caused this ERROR, so no search begins.
-    if (/^The token of .* has expired/.test(error.message)) return;
+    if (error.errorCode === 'login-expired') return;
     if (this.#isSearching && written.length === 1) this.#take(written[0]!.id)?.reject(error);
     this.#isSearching = this.#requests.size > 0;
   }
@@ -248,9 +248,8 @@ export class RequestQueue {
 
 /** The error of the connection or the client as that of a request, with advice that holds for this request. */
 function failureOf({ isInDoubt }: QueuedRequest, error: StompClientError): StompClientError {
-  const { code, message, cause } = error;
-  if (isInDoubt) return new StompClientError(code, message, cause, IN_DOUBT);
-  return code === 'lost' ? new StompClientError(code, message, cause, NOT_SENT) : error;
+  if (isInDoubt) return withAdvice(error, IN_DOUBT);
+  return error.code === 'lost' ? withAdvice(error, NOT_SENT) : error;
 }
 
 /**
@@ -259,7 +258,7 @@ function failureOf({ isInDoubt }: QueuedRequest, error: StompClientError): Stomp
  */
 function refusalOf({ isRepeated }: QueuedRequest, refusal: StompClientError): StompClientError {
   if (!isRepeated || !refusal.isTemporary) return refusal;
-  return new StompClientError('refused', refusal.message, undefined, IN_DOUBT, true);
+  return withAdvice(refusal, IN_DOUBT);
 }
 
 function write(connection: ProgramConnection, request: QueuedRequest): void {

@@ -1,6 +1,7 @@
 import { encodeUtf8, FrameWriter, HeartBeats, StompError } from '@lockstep/stomp-server/codec';
-import type { ClientCommand, Command, Frame, StompVersion } from '@lockstep/stomp-server/codec';
+import type { ClientCommand, Command, ErrorCode, Frame, StompVersion } from '@lockstep/stomp-server/codec';
 
+import { errorCodeInText, maxSubscriptionsInText } from '../upgrade/error-texts.ts';
 import { CLOSED_EARLY, StompClientError, WrongPortError } from './client-error.ts';
 import { LookupError } from './host-lookups.ts';
 import { describeEndpoint, setInputTimer } from './streams.ts';
@@ -385,19 +386,20 @@ export function toClientError(frame: ReceivedFrame): StompClientError {
   if (frame.command !== 'ERROR') return new StompClientError('refused', `unexpected frame ${frame.command}`);
   const [line = '', ...hint] = new TextDecoder().decode(frame.body).trim().split('\n');
   const message = refusalText(frame.header('message') ?? '', line);
-  // With this ERROR, Lockstep ends a connection whose heart-beats have stopped. It has refused no frame, so the
-  // connection counts as lost.
-  if (message.startsWith('No heart-beat for ')) return new StompClientError('lost', message);
   // ActiveMQ sends a Java stack trace, which is of no use to the reader.
   const isTrace = hint.some((text) => /^\s+at |^Caused by:/.test(text));
   const advice = isTrace ? '' : hint.join('\n').trim();
-  return new StompClientError(
-    'refused',
-    message,
-    undefined,
-    advice || undefined,
-    frame.header('refused') === 'temporary',
-  );
+  const isTemporary = frame.header('refused') === 'temporary';
+  return new StompClientError('refused', message, undefined, advice || undefined, isTemporary, causeOf(frame, message));
+}
+
+function causeOf(frame: ReceivedFrame, message: string): Pick<StompClientError, 'errorCode' | 'maxSubscriptions'> {
+  const code = frame.header('error-code') as ErrorCode | undefined;
+  const limit = code === undefined ? maxSubscriptionsInText(message) : frame.header('max-subscriptions');
+  return {
+    errorCode: code ?? errorCodeInText(message),
+    maxSubscriptions: limit === undefined ? undefined : Number(limit),
+  };
 }
 
 /**

@@ -1,3 +1,5 @@
+import type { ErrorCode } from '@lockstep/stomp-server/codec';
+
 /**
  * - `refused`: the broker answered with an ERROR frame, whose text is in `message`, or it cannot do what the call asks
  * - `lost`: the connection broke before the answer, so it is unknown whether the request took effect
@@ -54,6 +56,13 @@ export class StompClientError extends Error {
   readonly advice: string;
   /** Lockstep has refused the call for a cause that passes, such as a full queue. The same call may succeed later. */
   readonly isTemporary: boolean;
+  /**
+   * Why Lockstep has refused the call or ended the connection, such as `queue-full`. Other brokers give no such code, and
+   * Lockstep 0.9.0 and earlier only for common causes. Later versions may add codes.
+   */
+  readonly errorCode: ErrorCode | undefined;
+  /** The limit that has refused a further subscription, with the `errorCode` `limit-reached`. */
+  readonly maxSubscriptions: number | undefined;
 
   constructor(
     code: StompClientErrorCode,
@@ -61,12 +70,20 @@ export class StompClientError extends Error {
     cause?: unknown,
     advice: string = ADVICE[code],
     isTemporary: boolean = false,
+    details: Partial<Pick<StompClientError, 'errorCode' | 'maxSubscriptions'>> = {},
   ) {
     super(message, cause === undefined ? undefined : { cause });
     this.code = code;
     this.advice = advice;
     this.isTemporary = isTemporary;
+    this.errorCode = details.errorCode;
+    this.maxSubscriptions = details.maxSubscriptions;
   }
+}
+
+/** Returns a copy of the error with other advice. */
+export function withAdvice(error: StompClientError, advice: string): StompClientError {
+  return new StompClientError(error.code, error.message, error.cause, advice, error.isTemporary, error);
 }
 
 /** The client waits this long before it repeats a frame of its own after a temporary refusal. */

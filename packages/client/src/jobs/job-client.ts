@@ -333,7 +333,7 @@ function withHandle(frame: OutgoingFrame, queue: string, id: string, idAs: strin
 }
 
 function refusesKey(error: unknown): boolean {
-  return isLastingRefusal(error) && (error as Error).message.includes(`SEND: ${KEY_HEADER}:`);
+  return isLastingRefusal(error) && (error as StompClientError).errorCode === 'unsupported';
 }
 
 function abortedCall(reason: unknown): StompClientError {

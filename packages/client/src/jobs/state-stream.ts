@@ -130,7 +130,7 @@ export class StateStream {
         .catch((other: unknown) => {
           // If the second refusal only says that the queue is not a stream, the first refusal is more useful: it says
           // why the declaration has failed.
-          throw /is no stream/.test((other as Error).message) ? error : other;
+          throw (other as StompClientError).errorCode === 'not-found' ? error : other;
         });
       this.#declaration = NO_HEADERS;
       return result;

@@ -2,8 +2,6 @@ import { pauseUnlessAborted } from '../abort.ts';
 import { StompClientError } from '../connection/client-error.ts';
 import type { ClientClock } from '../connection/streams.ts';
 
-/** The refusals for `limits.subscriptions` and for `restricted.maxSubscriptions`. */
-const LIMIT_REACHED = /(?:more than|its limit of) (\d+) subscriptions/;
 const defaultLimit = 1000;
 /** The part of the limit that unused readers leave to other subscriptions. */
 const spareShare = 0.1;
@@ -12,8 +10,7 @@ const retriesMax = 10;
 
 /** Returns the limit of subscriptions that has caused the error; null: it has another cause. */
 export function subscriptionLimitOf(error: unknown): number | null {
-  const found = error instanceof StompClientError ? LIMIT_REACHED.exec(error.message) : null;
-  return found && Number(found[1]);
+  return error instanceof StompClientError ? (error.maxSubscriptions ?? null) : null;
 }
 
 /** Keeps the readers of all state streams of a client within the broker's limit of subscriptions. */

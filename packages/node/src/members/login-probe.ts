@@ -53,7 +53,7 @@ export class LoginProbe {
       return false;
     } catch (error) {
       if (!(error instanceof StompClientError)) throw error;
-      return /asks for a login/.test(error.message) ? true : null;
+      return error.errorCode === 'login-required' ? true : null;
     }
   }
 }
