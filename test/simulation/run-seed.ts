@@ -17,6 +17,7 @@ import { SettingsChanges } from './settings-changes.ts';
 import { SimCluster } from './sim-cluster.ts';
 import type { ClusterMutation } from './sim-cluster.ts';
 import { watchWitnesses } from './witness-watch.ts';
+import { knownSeeds } from './known-seeds.ts';
 import { Workload } from './workload.ts';
 import { checkAccounts } from './account-check.ts';
 
@@ -48,6 +49,7 @@ export interface SeedReport {
 
 /** The simulated time after the last fault within which the cluster must converge. */
 const convergeMs = 60_000;
+const pullsChance = 0.25;
 const deepCheckEvery = 1000;
 /** The interval in simulated time at which the end condition is checked. */
 const checkIntervalMs = 10;
@@ -67,7 +69,9 @@ export async function runSeed({
   // With a mutant, the log starts at 0: a pinned seed detects its mutant only if the rest of the run stays the same.
   const logStart = isMutated ? 0 : drawLogStart(random.fork('log'), seed);
   const drawn = { ...drawScenario(random, nodes), logStart };
-  const scenario = features === undefined ? drawn : { ...drawn, load: { ...drawn.load, features } };
+  const isPinned = isMutated || knownSeeds.some((known) => known.seed === seed);
+  const later = !isPinned && random.fork('pulls').chance(pullsChance) ? (['pulls'] as const) : [];
+  const scenario = { ...drawn, load: { ...drawn.load, features: features ?? [...drawn.load.features, ...later] } };
   const nodeLog = log === undefined ? null : (name: string): Logger => log(name, () => simulation.nowMs);
   const cluster = new SimCluster(world, scenario, mutation, nodeLog);
   const invariants = new Invariants();

@@ -138,6 +138,13 @@ export interface SubscribeOptions {
   readonly signal?: AbortSignal;
 }
 
+export interface PullOptions extends Pick<SubscribeOptions, 'headers'> {
+  /** How long the broker waits for a message, in milliseconds; `Infinity`: for ever. Default 0. */
+  readonly waitMs?: number;
+  /** Ends the wait. The call then rejects with the code `aborted`. */
+  readonly signal?: AbortSignal;
+}
+
 export interface ReadOptions extends Pick<SubscribeOptions, 'headers'> {
   /** A message's `resumeFrom`, an offset, a time, or one of the words. Default `next`: only new messages. */
   readonly from?: 'first' | 'last' | 'next' | number | Date | StreamPlace;
@@ -490,6 +497,18 @@ export interface StompClient extends JobCalls {
    * ```
    */
   subscribe<Data = unknown>(destination: string, options?: SubscribeOptions): Promise<ClientSubscription<Data>>;
+  /**
+   * Gets one message of a queue, which the program must acknowledge. Resolves with null if the broker has none within
+   * `waitMs`. It needs Lockstep 0.10 or newer.
+   *
+   * @example
+   * ```ts
+   * const message = await client.pull('/queue/reports', { waitMs: 5000 });
+   * console.log(message?.text() ?? 'nothing to do');
+   * await message?.ack();
+   * ```
+   */
+  pull<Data = unknown>(destination: string, options?: PullOptions): Promise<ReceivedMessage<Data> | null>;
   /**
    * Reads a stream, or the retained messages of topics. The messages need no acknowledgement. After a fail-over, the
    * reader continues behind the last message that the program has got.

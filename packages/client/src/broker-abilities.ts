@@ -18,6 +18,8 @@ export class BrokerAbilities {
   readonly knowsKeys: boolean;
   /** The broker knows `action:forget` in NACK. */
   readonly knowsForget: boolean;
+  /** The broker obeys or refuses `lockstep-pull`. */
+  readonly knowsPulls: boolean;
   /** This connection may use keys: all members know them, and its user is not restricted. */
   readonly permitsKeys: boolean;
   /** A refused frame leaves the connection open, and frames pass a SEND that waits for a full queue. */
@@ -37,6 +39,7 @@ export class BrokerAbilities {
     this.knowsWorkers = this.isLockstep && !/^lockstep\/0\.[0-5]\./.test(server);
     this.knowsKeys = this.isLockstep && !/^lockstep\/0\.[0-6]\./.test(server);
     this.knowsForget = this.isLockstep && !/^lockstep\/0\.\d\./.test(server);
+    this.knowsPulls = this.knowsForget;
     this.permitsKeys = connection.connectedHeader('lockstep-keys') === 'true';
     this.continuesAfterRefusal = connection.connectedHeader('on-refusal') === 'continue';
     this.#bodyBytesMax = limit('max-body-bytes');

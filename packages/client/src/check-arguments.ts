@@ -3,6 +3,7 @@ import type {
   ClientTlsOptions,
   ConnectOptions,
   NackOptions,
+  PullOptions,
   ReadOptions,
   RequestOptions,
   RespondOptions,
@@ -23,6 +24,7 @@ interface OptionsOf {
   readonly sendAll: SendAllOptions;
   readonly subscribe: SubscribeOptions;
   readonly nack: NackOptions;
+  readonly pull: PullOptions;
   readonly read: ReadOptions;
   readonly work: WorkOptions;
   readonly request: RequestOptions;
@@ -51,6 +53,7 @@ const OPTIONS: { readonly [Call in keyof OptionsOf]: Names<OptionsOf[Call]> } = 
   sendAll: { window: true, signal: true },
   subscribe: { ack: true, prefetch: true, from: true, headers: true, signal: true },
   nack: { requeue: true, headers: true, delayMs: true, error: true },
+  pull: { waitMs: true, headers: true, signal: true },
   read: { from: true, prefetch: true, headers: true, signal: true },
   work: {
     concurrency: true,

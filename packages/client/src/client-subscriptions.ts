@@ -259,9 +259,8 @@ function placeHeaders({ offset, origin }: StreamPlace): HeaderList {
   return [[OFFSET, `offset=${offset}`], ...(origin === null ? [] : [[ORIGIN, origin] as const])];
 }
 
-function resumeAt(subscribe: OutgoingFrame, { nextOffset, origin }: MessageStream): OutgoingFrame {
-  if (nextOffset === null) return subscribe;
-  const place = placeHeaders({ offset: nextOffset, origin });
+function resumeAt(subscribe: OutgoingFrame, { nextOffset, origin, renewedHeaders }: MessageStream): OutgoingFrame {
+  const place = nextOffset === null ? (renewedHeaders?.() ?? []) : placeHeaders({ offset: nextOffset, origin });
   const others = subscribe.headers.filter(([name]) => !place.some(([replaced]) => replaced === name));
   return { ...subscribe, headers: [...others, ...place] };
 }

@@ -13,6 +13,7 @@ import { defaultConnectTimeoutMs, toConnectionOptions } from './connection-optio
 import { IncomingMessage } from './incoming-message.ts';
 import { ALIAS_HEADER, headersOfKey } from './message-keys.ts';
 import { messageFrame, NO_HEADERS } from './outgoing-message.ts';
+import { pullMessage } from './pull-message.ts';
 import { readCounts } from './queue-counts.ts';
 import { RequestQueue } from './request-queue.ts';
 import { REPLIES, OpenRequests } from './open-requests.ts';
@@ -180,6 +181,13 @@ export abstract class FailoverClient implements Omit<api.StompClient, keyof api.
     checkOptions('subscribe', options);
     const ack = options.ack ?? 'client-individual';
     return (await this.#subscribe('subscribe', destination, options, ack)) as api.ClientSubscription<Data>;
+  }
+
+  pull<Data>(destination: string, options: api.PullOptions = {}): Promise<api.ReceivedMessage<Data> | null> {
+    const message = pullMessage(options, this.broker, this.#runtime.clock, (given) =>
+      this.#subscribe('pull', destination, given, 'client-individual'),
+    );
+    return message as Promise<api.ReceivedMessage<Data> | null>;
   }
 
   async read<Data>(destination: string, options: api.ReadOptions = {}): Promise<api.ClientSubscription<Data>> {

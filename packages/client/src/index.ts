@@ -25,6 +25,7 @@ export type {
   MessageHandler,
   MessageToSend,
   NackOptions,
+  PullOptions,
   QueueCounts,
   ReadOptions,
   ReceivedMessage,

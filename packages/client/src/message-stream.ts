@@ -2,6 +2,7 @@ import { Backlog } from './backlog.ts';
 import { RELEASE } from './incoming-message.ts';
 import type { StompClientError } from './connection/client-error.ts';
 import type { ClientSubscription, ReceivedMessage, SubscribeOptions } from './api.ts';
+import type { HeaderList } from './connection/client-connection.ts';
 import type { ClientClock, ClientTimer } from './connection/streams.ts';
 import type { IncomingMessage, SourceSubscription } from './incoming-message.ts';
 
@@ -43,6 +44,8 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
    * `#hasNewOffset` tells whether `nextOffset` is such an offset.
    */
   sender: { origin: string | null } = { origin: null };
+  /** Returns the headers that change when the subscription is renewed over another connection. */
+  renewedHeaders: (() => HeaderList) | null = null;
   #hasNewOffset = false;
   readonly #ack: AcknowledgedBy;
   readonly #clock: ClientClock;

@@ -79,6 +79,8 @@ export {
 export type { RetentionRule } from './model/retention-rules.ts';
 export { retainShare, streamShare } from './master/limits/quotas.ts';
 export { deadLetterErrorBytesMax, joinDeadLetterReason, splitDeadLetterReason } from './model/dead-letter-reason.ts';
+export { emptyReasons } from './model/pulls.ts';
+export type { EmptyReason, PullWait } from './model/pulls.ts';
 export { featureLevels } from './model/features.ts';
 export type { Feature } from './model/features.ts';
 export type { DeclarationsOutcome } from './model/requests.ts';

@@ -23,6 +23,7 @@ const subscribe: Samples<typeof subscribeHeaders & typeof routingHeaders> = {
   ackMode: ['client', { 'prefetch-count': '0' }],
   prefetchCount: ['7'],
   windowBytes: ['0'],
+  pull: ['0'],
   selector: ['a = 1'],
   isBrowser: ['true'],
   priority: ['3'],

@@ -19,7 +19,7 @@ import type { Delivered } from './grammar.ts';
 type Requested<T extends Request['type']> = Extract<Request, { type: T }>;
 type Answerable = Exclude<
   Request,
-  { type: 'endSession' | 'confirmClient' | 'expedite' | 'expireQueue' | 'beginIndependent' | 'drain' }
+  { type: 'endSession' | 'confirmClient' | 'expedite' | 'expireQueue' | 'beginIndependent' | 'drain' | 'keep' }
 >;
 
 interface Consumer {
@@ -147,7 +147,7 @@ export class FuzzBroker implements BrokerPort {
       return;
     }
     if (request.type === 'confirmClient' || request.type === 'expedite' || request.type === 'expireQueue') return;
-    if (request.type === 'beginIndependent' || request.type === 'drain') return;
+    if (request.type === 'beginIndependent' || request.type === 'drain' || request.type === 'keep') return;
     check(request.token > client.lastToken, 'tokens ascend');
     client.lastToken = request.token;
     this.#note(client, request);
@@ -252,7 +252,8 @@ export class FuzzBroker implements BrokerPort {
         return;
       case 'askKey':
       case 'cancelDelayed':
-        // This broker has no keys, and delays no messages.
+      case 'pull':
+        // This broker has no keys, delays no messages, and delivers without a pull.
         return;
     }
   }

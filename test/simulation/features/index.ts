@@ -10,6 +10,7 @@ import type { FeatureName } from './names.ts';
 import { FullQueues } from './full-queues.ts';
 import { AckTimeouts } from './ack-timeouts.ts';
 import { PlainSubscribers } from './plain-subscribers.ts';
+import { Pulls } from './pulls.ts';
 import { RequestReply } from './request-reply.ts';
 import { Selectors } from './selectors.ts';
 import { Streams } from './streams.ts';
@@ -28,6 +29,7 @@ export const features: Readonly<Record<FeatureName, (context: FeatureContext) =>
   'request and reply': (context) => new RequestReply(context),
   'non-persistent messages': (context) => new NonPersistentMessages(context),
   'retroactive subscribers': (context) => new RetroactiveSubscribers(context),
+  pulls: (context) => new Pulls(context),
   streams: (context) => new Streams(context),
   'virtual hosts': (context) => new VirtualHosts(context),
   'full queues': (context) => new FullQueues(context),

@@ -14,5 +14,5 @@ export const featureNames = [
   'full queues',
 ] as const;
 
-/** Half of all scenarios have `plain subscribers`, and half have `streams`, besides the others. `virtual hosts` must be asked for. */
-export type FeatureName = (typeof featureNames)[number] | 'plain subscribers' | 'streams' | 'virtual hosts';
+/** Half of all scenarios have `plain subscribers`, half have `streams` and a quarter have `pulls`, besides the others. `virtual hosts` must be asked for. */
+export type FeatureName = (typeof featureNames)[number] | 'plain subscribers' | 'streams' | 'pulls' | 'virtual hosts';

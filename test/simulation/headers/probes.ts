@@ -200,6 +200,7 @@ export const subscribeProbes: Probes = {
   ack: scenario(acknowledgement),
   'prefetch-count': scenario(selection),
   'consumer-window-size': scenario(selection),
+  'lockstep-pull': scenario(selection),
   selector: scenario(selection),
   browser: scenario(async (trial) => (await trial.open(trial.probed, plain(1))).labels),
   'activemq.priority': scenario(rivalry),
@@ -248,8 +249,21 @@ const deadLetterErrors: Scenario = async (trial) => {
   return messages.map(({ frame }) => frame.header('dead-letter-error'));
 };
 
+/** Whether a NACK brings the next message, and whether its own message can still be acknowledged in a transaction. */
+const keeping: Scenario = async (trial) => {
+  const inbox = await trial.open({ ...single, ...trial.form.headers }, plain(2));
+  const id = inbox.messages[0]!.frame.header('ack')!;
+  await trial.client.request('NACK', { id, ...trial.probed });
+  await trial.broker.pass(momentMs);
+  for (const transaction of ['t', 'u']) await trial.client.request('BEGIN', { transaction });
+  await trial.client.request('ACK', { id, transaction: 't' });
+  const counts = inbox.messages.map(({ frame }) => frame.header('delivery-count'));
+  return [inbox.labels, counts, await attempt(trial.client.request('ACK', { id, transaction: 'u' }))];
+};
+
 export const nackProbes: Probes = {
   transaction: scenario(settlement('NACK')),
+  'action:keep': scenario(keeping),
   action: scenario(rejection('NACK')),
   delay: scenario(rejection('NACK')),
   requeue: scenario(rejection('NACK')),
@@ -278,7 +292,18 @@ const draining: Scenario = async (trial) => {
   return [inbox.labels, await attempt(trial.client.request('SUBSCRIBE', { id: 's', destination: '/queue/next' }))];
 };
 
+/** Whether a message that the client has left behind comes again with a mark. */
+const marks: Scenario = async (trial) => {
+  const headers = { ...manual, ...trial.form.headers };
+  await trial.open(headers, plain(1));
+  const successor = await trial.subscribe(headers, 'successor');
+  await trial.client.request('UNSUBSCRIBE', { id: 's', ...trial.probed });
+  await trial.broker.pass(momentMs);
+  return successor.messages.map(({ frame }) => frame.header('redelivered'));
+};
+
 export const unsubscribeProbes: Probes = {
+  'lockstep-last-seen': scenario(marks),
   drain: scenario(draining),
   'activemq.subscriptionName': scenario(ending(false)),
   'x-queue-name': scenario(ending(true), { holdsAnyway: ['x-queue-name'] }),

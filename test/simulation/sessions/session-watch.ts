@@ -258,6 +258,9 @@ class ObservedConnection implements ConnectionObserver {
       this.#clientId = frame.header('client-id') ?? '_';
       this.#promisedMs = Number.parseInt(frame.header('heart-beat') ?? '0');
     }
+    // These frames neither begin a subscription nor settle a message.
+    if (frame.header('lockstep-pull') !== undefined && this.#subscriptions.has(frame.header('id') ?? '')) return;
+    if (frame.header('action') === 'keep') return;
     if (command === 'SUBSCRIBE') this.#subscriptions.set(frame.header('id') ?? '', this.#subscriptionOf(frame));
     else if (command === 'UNSUBSCRIBE')
       for (const delivery of this.#subscriptions.get(frame.header('id') ?? '')?.unsettled ?? [])
@@ -277,7 +280,7 @@ class ObservedConnection implements ConnectionObserver {
     // An ERROR ends the connection. Other checks read its text.
     if (frame.command === 'ERROR') this.#state = 'leaving';
     if (isAboutHeartBeats(frame)) this.#checkSilence();
-    if (frame.command === 'MESSAGE') this.#checkDelivery(frame);
+    if (frame.command === 'MESSAGE' && frame.header('lockstep-pull') === undefined) this.#checkDelivery(frame);
     if (frame.command === 'MESSAGE' || frame.command === 'RECEIPT') this.#countFailOver();
   }
 

@@ -47,6 +47,11 @@ function traceClient(client: api.StompClient, spans: MessageSpans): api.StompCli
     respond: async (destination, handler, options = {}) =>
       client.respond(destination, traceHandler(handler, spans), traceErrors('respond', options, spans)),
     subscribe: async (destination, options) => traceSubscription(await client.subscribe(destination, options), spans),
+    async pull<Data>(destination: string, options?: api.PullOptions) {
+      const message = await client.pull<Data>(destination, options);
+      if (message !== null) spans.receive(message);
+      return message;
+    },
     read: async (destination, options) => traceSubscription(await client.read(destination, options), spans),
     begin: () => traceTransaction(client.begin(), spans),
     // A schedule gets no trace, which would otherwise contain all its runs for ever.

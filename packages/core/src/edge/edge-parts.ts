@@ -14,6 +14,7 @@ import { MultiQueueSubscriptions } from './queues/multi-queue-subscriptions.ts';
 import { NodeOutbox } from './nodes/node-outbox.ts';
 import { PendingTopicRequests } from './topics/pending-topic-requests.ts';
 import { ProposalSequence } from './nodes/proposal-sequence.ts';
+import { Pulls } from './queues/pulls.ts';
 import { QueueSubscriptions } from './queues/queue-subscriptions.ts';
 import { SettlementBatch } from './queues/settlement-batch.ts';
 import { MergeRoom } from './streams/stream-merge.ts';
@@ -48,6 +49,7 @@ export class EdgeParts implements EdgeContext {
   readonly cancellations: DelayCancellations = new DelayCancellations(this, this.sequence);
   readonly keyQuestions: KeyQuestions = new KeyQuestions(this, this.sequence);
   readonly topics: TopicFanOut;
+  readonly pulls: Pulls;
   readonly topicMessages: TopicMessages;
   readonly topicRequests: PendingTopicRequests = new PendingTopicRequests(this.outbox);
   readonly unbindings: DurableUnsubscribes = new DurableUnsubscribes(this.outbox);
@@ -65,6 +67,7 @@ export class EdgeParts implements EdgeContext {
     this.state = state;
     this.turns = new TurnList(options.checksInvariants);
     this.topics = new TopicFanOut(this, closeSlow);
+    this.pulls = new Pulls(this, this.multiQueue, this.topics);
     this.readers = new StreamReaders(this);
     this.localCopies.onRemoved = (subscription) => this.readers.remove(subscription);
     this.topicMessages = new TopicMessages(this, this.topics, this.sequence);

@@ -65,6 +65,7 @@ export class Edge {
       topics,
       settlements,
       consumers,
+      this.#parts.pulls,
       cancellations,
       sequence.publications,
     ]);
@@ -160,20 +161,30 @@ export class Edge {
     const { localCopies, consumers, multiQueue, outbox } = this.#parts;
     if (attachment === localAttachment) return localCopies.confirmDelivery(delivery, record);
     const consumer = attachment === this.#attachment.number ? consumers.get(key) : undefined;
-    if (consumer === undefined || !consumer.isReceiving || !multiQueue.confirmAccess(consumer)) return false;
+    if (consumer === undefined || !consumer.isReceiving || !multiQueue.confirmAccess(consumer))
+      return this.#dropDelivery(delivery);
     if (delivery.revocations === consumer.revocations) consumer.revokedAt = null;
-    else if (consumer.isRevokedSince(delivery.revocations!, position)) return false;
+    else if (consumer.isRevokedSince(delivery.revocations!, position)) return this.#dropDelivery(delivery);
+    // A pull stays in transit until the next attachment, because each further delivery would be held back too.
     if (this.holdsBack) {
       this.#heldBackIn = attachment;
       return false;
     }
     if (expiresAtMs !== 0 && expiresAtMs <= this.#options.wallMs()) {
       outbox.send({ type: 'release', consumer: key, positions: [position] });
-      return false;
+      return this.#dropDelivery(delivery);
     }
     consumer.noteWritten(delivery.tag, position, deliveryCount, priority);
     if (delivery.hasGroup === true) consumer.noteGrouped(position);
+    consumer.pulls?.endTransit(true);
     return true;
+  }
+
+  /** The pull that the delivery has answered waits again. Its consumer may be gone, while its subscription goes on. */
+  #dropDelivery({ attachment, session, subscription }: StoredDelivery): false {
+    if (attachment === this.#attachment.number)
+      this.#sessions.findSubscription(session, subscription)?.pulls?.endTransit(false);
+    return false;
   }
 
   /** True if `holdsBack` has voided a delivery. The master learns of that only when the node attaches again. */
@@ -195,6 +206,7 @@ export class Edge {
     if (attachment === this.#attachment.number && consumers.get(consumer)?.isOpen === true) {
       outbox.send({ type: 'undeliverable', consumer, position, size });
     }
+    this.#dropDelivery(delivery);
     return state.queues.get(destination)?.list.find(position) === true;
   }
 
@@ -305,12 +317,13 @@ export class Edge {
 
   /** See `Broker.needsTurn`. */
   get needsTurn(): boolean {
-    return this.#parts.turnBudget.isLow || this.#parts.multiQueue.turnBudget.isLow;
+    const { turnBudget, multiQueue, pulls } = this.#parts;
+    return turnBudget.isLow || multiQueue.turnBudget.isLow || pulls.needsTurn;
   }
 
   /** See `Broker.nextTimerMs`. */
   get nextTimerMs(): number {
-    return this.#parts.readers.pace.nextInMs;
+    return Math.min(this.#parts.readers.pace.nextInMs, this.#parts.pulls.nextInMs);
   }
 
   /** Ends a turn: runs the parts that have work, and proposes the turn's settlements. */

@@ -19,6 +19,7 @@ import { RecordCopier } from './messages/record-copier.ts';
 import { Attachments } from './nodes/attachments.ts';
 import { AwaitedNodes } from './nodes/awaited-nodes.ts';
 import { FollowUps } from './nodes/follow-ups.ts';
+import { Grants } from './nodes/grants.ts';
 import { LeaseExpiry } from './nodes/lease-expiry.ts';
 import { NodeConsumers } from './nodes/node-consumers.ts';
 import { NodeInbox } from './nodes/node-inbox.ts';
@@ -59,6 +60,7 @@ interface NamedParts extends MasterContext {
   readonly declared: DeclaredQueues;
   readonly requests: ConsumerRequests;
   readonly clientIds: ClientIds;
+  readonly grants: Grants;
   readonly queueAdmin: QueueAdmin;
   readonly expiry: Expiry;
   readonly idleBindings: IdleBindingExpiry;
@@ -112,6 +114,8 @@ function listParts(parts: NamedParts): readonly MasterPart[] {
     parts.expiry,
     parts.schedules,
     parts.aliases,
+    // It follows `requests`, so that it sees the consumers that have joined in this turn.
+    parts.grants,
     // These have no `flush`. They handle events, and most of them work in `dispatchMessages`.
     parts.scheduleCorrection,
     parts.dispatcher,
@@ -121,7 +125,7 @@ function listParts(parts: NamedParts): readonly MasterPart[] {
 }
 
 /** Ends a turn in which the master may dispatch. It follows the parts, which start consumers and remove messages. */
-export function dispatchMessages({ links, dispatcher, ranges, schedules, overflow, now }: MasterParts): void {
+export function dispatchMessages({ links, dispatcher, ranges, schedules, grants, overflow, now }: MasterParts): void {
   // The links first update the consumers that stand for other brokers.
   links.port?.beforeDispatch();
   if (dispatcher.hasWork) {
@@ -133,6 +137,8 @@ export function dispatchMessages({ links, dispatcher, ranges, schedules, overflo
   }
   // The links log the messages that the dispatcher has given them.
   links.port?.afterDispatch();
+  // Pulls get their empty answers only after the links have seen their demand.
+  if (grants.ending.size > 0) grants.answer();
   // Full queues lose their oldest messages last, so that consumers get what they have room for.
   overflow.trim();
 }
@@ -212,7 +218,9 @@ function addOtherParts(context: MasterContext, gap: MastershipGap): NamedParts {
   const declared = new DeclaredQueues(context);
   const requests = new ConsumerRequests(context, declared);
   const clientIds = new ClientIds(context);
-  const handler = new NodeMessageHandler(context, { timekeeping, sendLimits, receiver, declared, requests, clientIds });
+  const grants = new Grants(context, context.dispatcher, (node, pull) => requests.isJoining(node, pull));
+  const handled = { timekeeping, sendLimits, receiver, declared, requests, clientIds, grants };
+  const handler = new NodeMessageHandler(context, handled);
   const queueAdmin = new QueueAdmin(context);
   const expiry = new Expiry(context);
   const links = new LinkPortHolder(context, () => timekeeping.steadyMs);
@@ -224,6 +232,7 @@ function addOtherParts(context: MasterContext, gap: MastershipGap): NamedParts {
     declared,
     requests,
     clientIds,
+    grants,
     queueAdmin,
     expiry,
     idleBindings: new IdleBindingExpiry(context, timekeeping, expiry, queueAdmin),

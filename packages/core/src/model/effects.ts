@@ -1,6 +1,7 @@
 import type { LogPosition, SessionId } from '@lockstep/kernel';
 import type { MessageAttributes } from './attributes.ts';
 import type { DestinationPolicy } from './destination-policy.ts';
+import type { EmptyReason } from './pulls.ts';
 import type { Refusal } from './requests.ts';
 import type { KeyResult, StoredKey } from './message-key.ts';
 
@@ -97,6 +98,13 @@ export type Effect =
       readonly session: SessionId;
       readonly subscription: number;
       readonly destination: string;
+    }
+  /** Answers a pull for which there is no message. `reason` null: none waits that the subscription could get. */
+  | {
+      readonly type: 'pulledNothing';
+      readonly session: SessionId;
+      readonly subscription: number;
+      readonly reason: EmptyReason | null;
     }
   /** The subscription has lost these deliveries by its acknowledgement timeout, or with its node's lease. */
   | {

@@ -128,6 +128,9 @@ export const featureLevels = {
   agedIds: 9,
   /** The duplicate id of a SEND that removes a key is remembered even if no message has the key. */
   removalIds: 9,
+
+  /** A consumer can pull single messages, keep messages outside its window, and return those that it has not seen. */
+  pulls: 10,
 } as const;
 
 export type Feature = keyof typeof featureLevels;

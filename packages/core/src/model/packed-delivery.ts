@@ -6,6 +6,12 @@ export function packDelivery(deliveryCount: number, isRedelivered: boolean): num
   return deliveryCount * 2 + (isRedelivered ? 1 : 0);
 }
 
+/**
+ * Stands for the first delivery of a message that another consumer has returned unseen. It may follow later messages,
+ * and is no redelivery even then. Needs feature level 10.
+ */
+export const unseenDelivery = 0;
+
 export function unpackDelivery(packed: number): { readonly deliveryCount: number; readonly redelivered: boolean } {
-  return { deliveryCount: packed >>> 1, redelivered: packed % 2 === 1 };
+  return { deliveryCount: packed >>> 1 || 1, redelivered: packed % 2 === 1 };
 }

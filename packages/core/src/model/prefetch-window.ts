@@ -21,6 +21,8 @@ export class PrefetchWindow {
   #bytes = 0;
   #pauses = 0;
   #pausedFor = 0;
+  /** The sizes of the messages of `keep`, by their keys; null: there were none so far. */
+  kept: Map<number, number> | null = null;
   readonly #freeze: Readonly<WindowFreeze>;
 
   constructor(messagesMax: number, bytesMax: number, freeze: Readonly<WindowFreeze> = noFreeze) {
@@ -79,6 +81,24 @@ export class PrefetchWindow {
   /** A `remove` must follow, which wakes the consumers that share the window. */
   resume(): void {
     this.#pauses--;
+  }
+
+  /**
+   * Widens the window by one of its messages, until `endKeep`. The message still counts in `messages` and `bytes`, and so
+   * for a freeze and for all other limits. `key`: its position or tag.
+   */
+  keep(key: number, bytes: number): void {
+    if ((this.kept ??= new Map()).has(key)) return;
+    this.kept.set(key, bytes);
+    this.widen(1, bytes);
+  }
+
+  /** Call it before `remove`. Has no effect for a message that is not kept. */
+  endKeep(key: number): void {
+    const bytes = this.kept?.get(key);
+    if (bytes === undefined) return;
+    this.kept!.delete(key);
+    this.widen(-1, -bytes);
   }
 
   /** Negative numbers narrow it. */

@@ -1,6 +1,7 @@
 import type { SessionId } from '@lockstep/kernel';
 
 import type { MessageAttributes } from './attributes.ts';
+import type { PullWait } from './pulls.ts';
 import type { ConsumerAttributes } from './consumer-attributes.ts';
 import type { QueueDeclaration, StreamDeclaration } from './declarations.ts';
 
@@ -139,6 +140,11 @@ export type Request =
       readonly acknowledges?: boolean;
       /** The client has asked for `lockstep-worker`: see `ConsumerRequest.client`. */
       readonly isWorker?: boolean;
+      /**
+       * The subscription gets a message only for a `pull`, and has no prefetch window. This is its first pull. Not for
+       * browsers, readers and retroactive subscribers. It needs the feature `pulls`.
+       */
+      readonly firstPull?: PullWait;
       /** If present, a subscription to the one queue `Q` also consumes `/queue/Q::Q`. */
       readonly qualifiedSelector?: QualifiedSelector;
       /** The client has named that queue without a prefix, and so consumes each `/queue/A::Q`. */
@@ -189,6 +195,33 @@ export type Request =
       readonly session: SessionId;
       readonly subscription: number;
       readonly withdrawn: readonly number[];
+      /**
+       * The withdrawn messages, and those in transit, stay unmarked even if their next consumer has got later messages
+       * before. It needs the feature `pulls`.
+       */
+      readonly isUnseen?: true;
+    }
+  /**
+   * Asks for the next message of a subscription with `firstPull`, in place of a pull that still waits. The answer is one
+   * delivery or `pulledNothing`, and follows the reply. `again`: the client has not got the last delivery, so its pull
+   * waits again.
+   */
+  | {
+      readonly type: 'pull';
+      readonly session: SessionId;
+      readonly token: number;
+      readonly subscription: number;
+      readonly wait: PullWait | 'again';
+    }
+  /**
+   * The client has taken these messages and will settle them later, so they leave the subscription's window. It
+   * overtakes the session's waiting requests, and needs the feature `pulls`.
+   */
+  | {
+      readonly type: 'keep';
+      readonly session: SessionId;
+      readonly subscription: number;
+      readonly tags: readonly number[];
     }
   /** Deletes the durable subscription with its messages. Succeeds if it does not exist. */
   | {

@@ -204,6 +204,8 @@ export interface ConsumerDetails {
   readonly messagesMax: number;
   readonly bytesMax: number;
   readonly isFull: boolean;
+  /** It gets a message only when it pulls one. `isFull` then means that no pull waits. */
+  readonly pulls?: boolean;
   /** The position of a job that is suspected of crashing its worker. The subscription gets no further job meanwhile. */
   readonly runsAlone?: number;
   /**

@@ -1,6 +1,7 @@
 import type { LogPosition } from '@lockstep/kernel';
 import type { AdvisoryEvent } from '../model/advisories.ts';
 import type { ConsumerAttributes } from '../model/consumer-attributes.ts';
+import type { EmptyReason } from '../model/pulls.ts';
 import type { NackAction, NewMessage, Refusal } from '../model/requests.ts';
 import type { DeclarationTexts } from '../model/declaration-encoding.ts';
 
@@ -54,6 +55,11 @@ export interface ConsumerRequest {
    * feature level 8.
    */
   readonly client?: SessionKey | 'worker' | undefined;
+  /**
+   * The node's number of a pulling subscription. Its consumers get a message only for a `grant`, whatever their windows.
+   * Needs feature level 10.
+   */
+  readonly pull?: number | undefined;
 }
 
 /**
@@ -146,6 +152,19 @@ export type NodeMessage =
   | { readonly type: 'drain'; readonly consumer: ConsumerKey; readonly held: readonly number[] }
   /** Like `drain`, for a consumer that acknowledges: it keeps its groups and its exclusive place. Needs feature level 7. */
   | { readonly type: 'drainWorker'; readonly consumer: ConsumerKey; readonly held: readonly number[] }
+  /** Like `drainWorker`. The other messages come again as `unseenDelivery`. Needs feature level 10, like the next four. */
+  | { readonly type: 'drainUnseen'; readonly consumer: ConsumerKey; readonly held: readonly number[] }
+  /** The messages leave the consumer's window, and stay with the consumer. A node repeats this after each `attach`. */
+  | { readonly type: 'keep'; readonly consumer: ConsumerKey; readonly positions: readonly number[] }
+  /**
+   * The master may deliver one message to the consumers with this `ConsumerRequest.pull`. The grant lasts until that
+   * delivery, until `grantEnded`, or until the node attaches again. A subscription has one grant at a time.
+   */
+  | { readonly type: 'grant'; readonly pull: number }
+  /** The master must use the grant if it has a message, and otherwise answer `grantEnded`. Ignored if it has used it. */
+  | { readonly type: 'endGrant'; readonly pull: number }
+  /** The delivery for a grant has found no waiting pull. The message comes again as `unseenDelivery`. */
+  | { readonly type: 'giveBack'; readonly consumer: ConsumerKey; readonly position: number }
   /**
    * The client of a consumer with an acknowledgement timeout has settled a delivery that it had already lost. Needs
    * feature level 7. From level 8 on, it is also sent for a consumer without a timeout, because another subscription of
@@ -261,6 +280,17 @@ export type MasterMessage =
       readonly consumer: ConsumerKey;
       readonly applied: number;
       readonly positions: readonly number[];
+    }
+  /**
+   * The grant has ended without a delivery. `isEmpty`: it answers `endGrant`, and there was no message for the
+   * subscription when the log was applied up to `applied`. Otherwise the delivery was revoked before it was sent.
+   */
+  | {
+      readonly type: 'grantEnded';
+      readonly pull: number;
+      readonly applied: number;
+      readonly isEmpty: boolean;
+      readonly reason: EmptyReason | null;
     }
   /** Answers each `interest`, also those with 0 consumers. */
   | { readonly type: 'interested'; readonly topic: string }

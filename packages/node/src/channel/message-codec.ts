@@ -1,4 +1,4 @@
-import { decodeAttributes, encodeAttributes, refusalCodeOf, refusalNumbers } from '@lockstep/core';
+import { decodeAttributes, emptyReasons, encodeAttributes, refusalCodeOf, refusalNumbers } from '@lockstep/core';
 import type {
   AdvisoryEvent,
   AttachedConsumer,
@@ -113,7 +113,7 @@ const refusal: FrameField<Refusal | null> = {
 };
 
 /** The fields of a request that follow `consumer`, `client` and `destination`. */
-const consumerTerms: Fields<Omit<ConsumerRequest, 'consumer' | 'client' | 'destination'>> = {
+const consumerTerms: Fields<Omit<ConsumerRequest, 'consumer' | 'client' | 'pull' | 'destination'>> = {
   prefetchMessages: number,
   prefetchBytes: number,
   window: number,
@@ -131,17 +131,24 @@ const consumerTerms: Fields<Omit<ConsumerRequest, 'consumer' | 'client' | 'desti
   ),
 };
 
+/** No destination has this name. */
+const pullMark = 'pull';
+
 /**
  * Encodes a consumer's request. From feature level 8 on, the request can have a `client`. The frame then has an empty
  * text, the client and the destination, where it otherwise has only the destination. The number 0 stands for the client
- * `worker`, because no session has that key.
+ * `worker`, because no session has that key. From level 10 on, `pullMark` and `pull` can precede all that.
  */
 function consumerRequest<Rest>(
   rest: FrameField<Rest>,
-): FrameField<Pick<ConsumerRequest, 'consumer' | 'client' | 'destination'> & Rest> {
+): FrameField<Pick<ConsumerRequest, 'consumer' | 'client' | 'pull' | 'destination'> & Rest> {
   return {
     write(out, request) {
       out.number(request.consumer);
+      if (request.pull !== undefined) {
+        out.text(pullMark);
+        out.number(request.pull);
+      }
       if (request.client !== undefined) {
         out.text('');
         out.number(request.client === 'worker' ? 0 : request.client);
@@ -151,9 +158,11 @@ function consumerRequest<Rest>(
     },
     read(frame) {
       const consumer = frame.number();
-      const first = frame.text();
-      if (first !== '') return { consumer, destination: first, ...rest.read(frame) };
-      return { consumer, client: frame.number() || 'worker', destination: frame.text(), ...rest.read(frame) };
+      const mark = frame.text();
+      const pull = mark === pullMark ? { pull: frame.number() } : null;
+      const first = pull === null ? mark : frame.text();
+      if (first !== '') return { consumer, ...pull, destination: first, ...rest.read(frame) };
+      return { consumer, ...pull, client: frame.number() || 'worker', destination: frame.text(), ...rest.read(frame) };
     },
   };
 }
@@ -249,6 +258,11 @@ const fromNode = codecOf<Exclude<NodeMessage, Attach>>({
   drainWorker: [110, { consumer: number, held: numbers }],
   settledLate: [112, { consumer: number }],
   pressure: [125, { freezesWindows: flag, refusesConsumers: flag }],
+  grant: [126, { pull: number }],
+  endGrant: [127, { pull: number }],
+  giveBack: [129, { consumer: number, position: number }],
+  keep: [130, { consumer: number, positions: numbers }],
+  drainUnseen: [131, { consumer: number, held: numbers }],
 });
 
 const fromMaster = codecOf<MasterMessage>({
@@ -274,6 +288,7 @@ const fromMaster = codecOf<MasterMessage>({
   accepted: [76, { number }],
   revoked: [111, { consumer: number, applied: number }],
   revokedSome: [113, { consumer: number, applied: number, positions: numbers }],
+  grantEnded: [128, { pull: number, applied: number, isEmpty: flag, reason: nullable(oneOf(emptyReasons)) }],
 });
 
 export function writeHello(out: ChannelFrameWriter, { node, run }: Omit<ChannelHello, 'type'>): void {

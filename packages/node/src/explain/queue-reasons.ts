@@ -250,7 +250,10 @@ function waitingReasons(
       ? `${subject}, ${formatClient(named[0]!)}, holds ${formatHeldMessages(named[0]!)}`
       : `each of its ${served.length} consumers has reached its limit of unacknowledged messages; ${formatOldestHolder(named[0]!, served.length)}`;
   const { inPerSecond, outPerSecond } = queue;
-  const text = `${formatWaiting(countDue(dispatch))}: ${holding}. ${formatFlowAdvice(flowOf(queue, served))}`;
+  const cause = served.every(({ pulls }) => pulls)
+    ? 'its consumers pull single messages (lockstep-pull), and none asks for one at the moment'
+    : `${holding}. ${formatFlowAdvice(flowOf(queue, served))}`;
+  const text = `${formatWaiting(countDue(dispatch))}: ${cause}`;
   const rates = { inPerSecond, outPerSecond };
   return [{ code: 'windows-full', text, ready, count: served.length, consumers: named, ...rates }];
 }

@@ -157,6 +157,11 @@ export const brokerFrames: readonly (readonly [frame: string, headers: readonly 
       ['x-stream-offset', 'For the reader of a [stream](../clients/streams.md): the same as `message-id`.'],
       ['gap', '`true` if this reader may have missed messages before this one.'],
       ['browser', '`end`: there are no more messages to browse.'],
+      ['lockstep-pull', '`empty`: there is no message for the [pull](../clients/queues.md#pull-one-message).'],
+      [
+        'lockstep-pull-reason',
+        'Why a pull has got none of the waiting messages: the queue is `paused`, or at its `rate-limit` or `max-unacknowledged`; the consumer is on `standby`; or it must first settle messages, after a timeout or a crash (`held`) or because the node is short of `memory`.',
+      ],
     ],
   ],
   [

@@ -45,6 +45,15 @@ export const millisecondsType: HeaderType<number> = {
   parse: (text) => (/^ *\d+ *$/.test(text) ? Math.min(Number(text), timeMaxMs) : undefined),
 };
 
+/** The time limit of a pull. */
+export const pullWaitType: HeaderType<number | 'none'> = {
+  allowed: 'a whole number of milliseconds, forever or none',
+  parse: (text) => {
+    const word = text.trim().toLowerCase();
+    return word === 'none' ? word : word === 'forever' ? Infinity : millisecondsType.parse(text);
+  },
+};
+
 /** A number of at least 1, with up to nine decimals. */
 export const factorType: HeaderType<number> = {
   allowed: 'a number of 1 or more',

@@ -4,18 +4,23 @@ import type { NackAction } from '@lockstep/core';
 import type { HeaderTable } from './header-rule.ts';
 
 export interface NackHeaders {
-  readonly action: NackAction | 'release' | 'postpone' | 'forget' | null;
+  readonly action: NackAction | 'release' | 'postpone' | 'forget' | 'keep' | null;
   readonly delayMs: number | null;
   readonly isRequeued: boolean;
   readonly error: string | null;
 }
 
-export const drainHeaders: HeaderTable<{ readonly drains: boolean }> = {
+export const drainHeaders: HeaderTable<{ readonly drains: boolean; readonly lastSeen: string | null }> = {
   drains: headerRule(
     'drain',
     booleanType,
     false,
     'The subscription gets no more messages, and the client can still settle those that it has: see [stop a worker](../clients/workers.md#stop-a-worker). Another UNSUBSCRIBE ends it. Without effect with `ack:auto`.',
+  ),
+  lastSeen: optionalHeader(
+    'lockstep-last-seen',
+    textType(),
+    'The `message-id` of the last message that the application has seen, or `none`. Later messages [return without a mark](../clients/queues.md#return-unseen-messages). Without effect with `ack:auto`.',
   ),
 };
 
@@ -23,8 +28,8 @@ export const drainHeaders: HeaderTable<{ readonly drains: boolean }> = {
 export const nackHeaders: HeaderTable<NackHeaders> = {
   action: optionalHeader(
     'action',
-    choiceType(['requeue', 'delay', 'dead-letter', 'discard', 'release', 'postpone', 'forget']),
-    'Return the message to its place in the queue (the default), return it after `delay`, move it to the dead letters, or discard it. `release` returns it at once, and counts no delivery. `postpone` does the same after `delay`. `forget` answers the [notice `revoked`](../clients/workers.md#acknowledgement-timeout), also in a transaction at once, and has no effect on a delivery that the notice has not listed.',
+    choiceType(['requeue', 'delay', 'dead-letter', 'discard', 'release', 'postpone', 'forget', 'keep']),
+    'Return the message to its place in the queue (the default), return it after `delay`, move it to the dead letters, or discard it. `release` returns it at once, and counts no delivery. `postpone` does the same after `delay`. `forget` answers the [notice `revoked`](../clients/workers.md#acknowledgement-timeout), also in a transaction at once, and has no effect on a delivery that the notice has not listed. `keep` settles nothing: the client [will settle the message later](../clients/queues.md#keep-messages-beyond-the-prefetch), and it no longer counts for the prefetch.',
   ),
   delayMs: optionalHeader(
     'delay',

@@ -25,6 +25,7 @@ const nackUses: Uses<typeof nackHeaders> = {
     { example: 'discard', treatments: removal },
     { example: 'dead-letter', treatments: removal },
     { example: 'release', treatments: removal },
+    { example: 'keep', treatments: forSubscriptions(obeyed) },
     { example: 'postpone', others: { delay: '100' }, treatments: removal },
   ],
   delayMs: { example: '1000', treatments: delay },
@@ -51,7 +52,13 @@ const unsubscribeUses: Uses<typeof durableHeaders> = {
   isDeletedWhenUnused: { example: 'false', treatments: forSubscriptions(noEffect('`durable` decides alone.')) },
 };
 
-const drainUses: Uses<typeof drainHeaders> = { drains: { example: 'true', treatments: forSubscriptions(obeyed) } };
+const drainUses: Uses<typeof drainHeaders> = {
+  drains: { example: 'true', treatments: forSubscriptions(obeyed) },
+  lastSeen: {
+    example: 'none',
+    treatments: { ...forSubscriptions(noEffect('Its messages do not return to a queue.')), ...forConsumers(obeyed) },
+  },
+};
 
 export const ackRows: readonly HeaderRow<SubscriptionKind>[] = rowsOf(transactionHeaders, transactionUses);
 export const nackRows: readonly HeaderRow<SubscriptionKind>[] = [...ackRows, ...rowsOf(nackHeaders, nackUses)];

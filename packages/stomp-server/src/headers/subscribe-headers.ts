@@ -1,6 +1,15 @@
 import { optionalHeader, headerRule } from './header-rule.ts';
-import { booleanType, factorType, intMax, integerType, millisecondsType, choiceType, textType } from './header-type.ts';
-import type { AckMode } from '@lockstep/core';
+import {
+  booleanType,
+  factorType,
+  intMax,
+  integerType,
+  millisecondsType,
+  choiceType,
+  pullWaitType,
+  textType,
+} from './header-type.ts';
+import type { AckMode, PullWait } from '@lockstep/core';
 import type { HeaderTable } from './header-rule.ts';
 import type { HeaderType } from './header-type.ts';
 
@@ -59,6 +68,7 @@ export interface SubscribeHeaders {
   readonly prefetchCount: number | null;
   /** -1: no limit. */
   readonly windowBytes: number | null;
+  readonly pull: PullWait | null;
   readonly selector: string;
   readonly isBrowser: boolean;
   readonly priority: number;
@@ -92,6 +102,11 @@ export const subscribeHeaders: HeaderTable<SubscribeHeaders> = {
     'consumer-window-size',
     { ...integerType(-1, intMax), allowed: 'a number of bytes, or -1' },
     'Artemis: no further message is delivered while the unacknowledged ones have this size. 0: one message at a time; -1: like `prefetch-count:0`.',
+  ),
+  pull: optionalHeader(
+    'lockstep-pull',
+    pullWaitType,
+    '[Pulls one message](../clients/queues.md#pull-one-message), and waits so long for it. Another SUBSCRIBE with the same `id` and `destination` pulls the next one. `none` asks for nothing. The subscription has no prefetch.',
   ),
   selector: headerRule(
     ['selector', 'activemq.selector'],

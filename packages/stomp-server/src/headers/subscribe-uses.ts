@@ -66,6 +66,14 @@ const subscribeUses: HeaderUses<typeof subscribeHeaders, SubscriptionKind> = {
   ackMode: { example: 'client-individual', treatments: everywhere },
   prefetchCount: { example: '1', treatments: everywhere },
   windowBytes: { example: '0', treatments: everywhere },
+  pull: {
+    example: '0',
+    treatments: {
+      ...everywhere,
+      ...forReaders(refusedWith('Read a stream with prefetch-count:1, and acknowledge each message to get the next.')),
+      browser: refusedWith('Browse with prefetch-count:1, and acknowledge each message to get the next.'),
+    },
+  },
   selector: { example: 'JMSPriority > 4', treatments: everywhere },
   isBrowser: {
     example: 'true',

@@ -18,10 +18,10 @@ const openHeaders: Readonly<Record<keyof typeof headerMatrices, readonly string[
   SUBSCRIBE: [
     ...['ack', 'prefetch-count', 'consumer-window-size', 'selector', 'browser', 'transformation'],
     ...['activemq.noLocal', 'activemq.retroactive', 'activemq.maximumPendingMessageLimit'],
-    ...['ack-timeout', 'max-deliveries', 'redelivery-delay', 'redelivery-backoff', 'lockstep-worker'],
+    ...['ack-timeout', 'max-deliveries', 'redelivery-delay', 'redelivery-backoff', 'lockstep-worker', 'lockstep-pull'],
     ...['x-stream-offset', 'x-stream-origin', 'x-stream-filter', 'x-stream-match-unfiltered'],
   ],
-  UNSUBSCRIBE: ['drain'],
+  UNSUBSCRIBE: ['drain', 'lockstep-last-seen'],
   ACK: ['transaction'],
   NACK: ['transaction', 'action', 'delay', 'requeue', 'error'],
 };

@@ -17,7 +17,7 @@ const slowedWarning =
 /** The parts of `SessionContext` that count for the limits. */
 interface CountedSession {
   readonly access: Access;
-  readonly deliveries: { readonly count: number };
+  readonly deliveries: { readonly count: number; readonly keptBytes: number };
   readonly temporary: { readonly created: number };
   readonly transactions: Pick<OpenTransactions, 'chargedBytes' | 'find'>;
   readonly events: { onWaitEnded?(): void };
@@ -114,6 +114,13 @@ export class RestrictedSession {
   refuseSubscription(command: string): FrameError | null {
     if (this.#sum(({ deliveries }) => deliveries.count) < this.#limits.maxSubscriptions) return null;
     return exceeded(command, this.#context.access, this.#limits, 'maxSubscriptions', 'subscriptions');
+  }
+
+  /** Pulled and kept messages lie outside the small windows of a restricted user, so they have a limit of their own. */
+  refuseKeeping(command: string): FrameError | null {
+    if (this.#sum(({ deliveries }) => deliveries.keptBytes) < this.#limits.maxBytesPerSecond) return null;
+    const what = 'bytes in unacknowledged messages outside its prefetch';
+    return exceeded(command, this.#context.access, this.#limits, 'maxBytesPerSecond', what);
   }
 
   /** A temporary queue can hold messages until its connection ends, so it counts that long. */

@@ -64,6 +64,10 @@ export class PendingBrokerRequests {
     return token === this.#dropped + this.#firstUnanswered + 1;
   }
 
+  isUnanswered(token: number): boolean {
+    return this.#requests[token - this.#dropped - 1] !== undefined;
+  }
+
   /** Whether the broker may delay the answer to the latest request. The answers to earlier ones come no later. */
   get canWait(): boolean {
     return this.#requests[this.#requests.length - 1]?.canWait ?? false;

@@ -4,8 +4,8 @@ import { PendingBrokerRequests } from './pending-broker-request.ts';
 import type { PendingBrokerRequest } from './pending-broker-request.ts';
 import { TemporaryDestinations } from './names/temporary-destinations.ts';
 import { OpenTransactions } from './transactions/transaction.ts';
-import { findDenied, fullAccess, isHiddenTopic, withExistingQueues } from '@lockstep/core';
-import type { Access, ConnectCredentials, Action, Plan, StatisticsSource } from '@lockstep/core';
+import { featureLevels, findDenied, fullAccess, isHiddenTopic, withExistingQueues } from '@lockstep/core';
+import type { Access, ConnectCredentials, Action, Feature, Plan, PullWait, StatisticsSource } from '@lockstep/core';
 import type { ExchangeNames, InputBudget, Random, SessionId } from '@lockstep/kernel';
 import type { ErrorCode, Frame, FrameWriter } from '../codec/index.ts';
 import type { HeartBeat } from '../connection/heart-beats.ts';
@@ -15,7 +15,7 @@ import type { BrokerIdentity } from './connect.ts';
 import type { StompLimits } from './limits.ts';
 import type { Subscription } from './subscribe/subscription.ts';
 import { HostBroker } from './names/host-broker.ts';
-import { FrameError } from './frame-error.ts';
+import { belowFeatureLevel, FrameError } from './frame-error.ts';
 import type { SessionBroker } from './names/host-broker.ts';
 
 export interface SessionOptions {
@@ -141,11 +141,14 @@ export class SessionContext {
           subscription.ownTopics = { generation, areClosed: !this.permits('readOwn', subscription.destination) };
         return isHiddenTopic(this.access, destination, topic, subscription.ownTopics.areClosed);
       },
-      leaveOut: ({ number, destination, hasEnded }, tag) => {
+      leaveOut: (subscription, tag) => {
+        const { number, destination, hasEnded, lastPull } = subscription;
         if (hasEnded) return;
         const token = this.unanswered.add('SUBSCRIBE', destination, undefined, 0, true);
         const settlement = { subscription: number, outcome: 'auto-ack', tags: [tag] } as const;
         this.broker.submit({ type: 'settle', session, token, settlement, canWait: true });
+        // The message has answered a pull. If a later pull has no reply yet, it has replaced that one.
+        if (lastPull !== null && !this.unanswered.isUnanswered(lastPull)) this.submitPull(subscription, 'again');
       },
     });
     this.transactions = new OpenTransactions(limits, budget);
@@ -153,6 +156,19 @@ export class SessionContext {
 
   get continuesAfterRefusals(): boolean {
     return this.completions !== null;
+  }
+
+  /** See the request `pull`. */
+  submitPull(subscription: Subscription, wait: PullWait | 'again', receipt?: string): void {
+    const token = this.unanswered.add('SUBSCRIBE', subscription.destination, receipt, 0);
+    if (wait !== 'again') subscription.lastPull = token;
+    this.broker.submit({ type: 'pull', session: this.id, token, subscription: subscription.number, wait });
+  }
+
+  /** Returns the error for a header that needs a feature which is not in use yet; otherwise null. */
+  refuseUnsupported(feature: Feature, command: string, header: string): FrameError | null {
+    if (this.broker.hasFeature(feature)) return null;
+    return belowFeatureLevel(command, `${header} needs feature level ${featureLevels[feature]}`);
   }
 
   /** Counts the session of a restricted user, or returns the reason to refuse it. */

@@ -331,6 +331,8 @@ export class Session {
         return;
       case 'revoked':
         return this.#phase === stateOpen ? this.context.deliveries.reportRevoked(effect) : undefined;
+      case 'pulledNothing':
+        return this.#phase === stateOpen ? this.context.deliveries.reportEmpty(effect) : undefined;
       case 'browsed':
         if (this.#phase === stateOpen) this.context.deliveries.endBrowse(effect.subscription);
         return;

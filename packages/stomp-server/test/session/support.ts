@@ -219,6 +219,10 @@ export function summary(request: Request): string {
       return `unsubscribe ${request.subscription}`;
     case 'drain':
       return `drain ${request.subscription}`;
+    case 'pull':
+      return `pull ${request.subscription} ${request.wait}`;
+    case 'keep':
+      return `keep ${request.subscription} ${request.tags.join(',')}`;
     case 'settle': {
       const { subscription, outcome, tags } = request.settlement;
       return `settle ${subscription} ${outcome} ${tags.join(',')}`;

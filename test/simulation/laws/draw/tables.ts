@@ -61,6 +61,7 @@ const textValues: Readonly<Record<string, readonly string[]>> = {
   AMQ_SCHEDULED_CRON: ['* * * * *'],
   scheduledJobId: ['{seen scheduledJobId 0}', '{seen message-id 0 0 1}'],
   'message-id': ['{own message-id 0}', '{seen message-id 0 0 1}'],
+  'lockstep-last-seen': ['none', '{own message-id 0}'],
   subscription: ['{own subscription 0}'],
 };
 

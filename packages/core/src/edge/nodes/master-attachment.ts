@@ -185,8 +185,9 @@ export class MasterAttachment {
     if (this.#parts.freeze.isOn || this.#parts.refusesConsumers) this.reportPressure();
     sequence.resendFrom(this.#completedNumber() + 1);
     this.#answeredByAttachment.push(...this.#parts.unbindings.resendAll((queue) => state.declarations.get(queue)));
-    for (const { consumer: key } of consumers) subscriptions.reportDraining(subscriptions.get(key)!);
+    for (const { consumer: key } of consumers) subscriptions.reportAfterAttach(subscriptions.get(key)!);
     subscriptions.flush();
+    this.#parts.pulls.restart();
   }
 
   #isDue(message: EdgeMessage): boolean {
@@ -245,6 +246,8 @@ export class MasterAttachment {
         return consumers.handleRevoked(message.consumer, null, effects);
       case 'revokedSome':
         return consumers.handleRevoked(message.consumer, new Set(message.positions), effects);
+      case 'grantEnded':
+        return this.#parts.pulls.handleGrantEnded(message);
       case 'contested':
         return consumers.handleContested(message.consumer, effects);
       case 'subscribed':
@@ -345,6 +348,7 @@ export class MasterAttachment {
     localCopies.clear();
     multiQueue.clear();
     this.#parts.bare.clear();
+    this.#parts.pulls.clear();
     topicRequests.takeAll();
     unbindings.clear();
     this.#answeredByAttachment = [];

@@ -59,6 +59,8 @@ interface CopyRequest {
  */
 export class LocalCopySubscription {
   readonly kind = 'local-copy';
+  /** It cannot pull. */
+  readonly pulls = null;
   readonly key: number;
   readonly session: EdgeSession;
   readonly subscription: number;
@@ -170,11 +172,18 @@ export class LocalCopySubscription {
     return isSelected;
   }
 
+  /** See `PrefetchWindow.keep`. Unknown or settled tags have no effect. */
+  keep(tag: number): void {
+    const size = this.#unsettled.get(tag);
+    if (size !== undefined) this.#window.keep(tag, size);
+  }
+
   /** Returns the window space of that delivery. Unknown or settled tags have no effect. */
   settle(tag: number): void {
     const size = this.#unsettled.get(tag);
     if (size === undefined) return;
     this.#unsettled.delete(tag);
+    this.#window.endKeep(tag);
     this.#window.remove(size);
   }
 }

@@ -4,6 +4,7 @@ import type { DeclarationTexts } from '../../model/declaration-encoding.ts';
 import type { QueueMessages } from '../../state/queues/queue-messages.ts';
 import type { ConsumerRequest, SettlementGroup } from '../../protocol/messages.ts';
 import type { EdgeSession, SessionSubscribeRequest } from '../sessions/edge-session.ts';
+import type { PullState } from './pull-state.ts';
 import type { TopicSubscription } from '../topics/topic-subscription.ts';
 
 /** Settlements of one consumer that this node has not applied yet. */
@@ -18,7 +19,9 @@ export interface PendingSettlements extends SettlementGroup {
 }
 
 export interface NewConsumer
-  extends Omit<ConsumerRequest, 'consumer' | 'client'>, Pick<SessionSubscribeRequest, 'acknowledges' | 'isWorker'> {
+  extends
+    Omit<ConsumerRequest, 'consumer' | 'client' | 'pull'>,
+    Pick<SessionSubscribeRequest, 'acknowledges' | 'isWorker' | 'pulls'> {
   /** The topics of a durable subscription. */
   readonly topic?: string;
 }
@@ -29,8 +32,8 @@ export type LedgerAction = Pick<SettlementGroup, 'outcome' | 'delayMs' | 'error'
 /** The ledger has this value instead of a delivery count if the message has gone back to its queue: see `revoke`. */
 const returned = 0;
 
-/** A subscription looks for settled messages among those with a group only when it has noted this many. */
-const groupedSweepMin = 64;
+/** A subscription looks for settled messages among the grouped or kept ones only when it has noted this many. */
+const sweepMin = 64;
 
 /** A subscription to a queue on its client's node, with the ledger of the client's unacknowledged messages. */
 export class QueueSubscription {
@@ -48,6 +51,10 @@ export class QueueSubscription {
   /** The client settles its messages itself. */
   readonly acknowledges: boolean;
   readonly isWorker: boolean;
+  /** Shared by all consumers of a pulling subscription; null: the subscription has a prefetch window. */
+  readonly pulls: PullState | null;
+  /** The client has named the messages that it has not seen: see `isUnseen` of the request `drain`. */
+  returnsUnseen = false;
   /**
    * Counts the calls of `revoke` and `revokeSome`. A delivery can wait, for example for the disk, before it is written
    * to the client, and the master may take its message back meanwhile. So each delivery carries the value that
@@ -89,6 +96,8 @@ export class QueueSubscription {
    * queue cannot tell this after a lease has expired, because another consumer may have removed the messages by then.
    */
   #grouped: Set<number> | null = null;
+  /** The messages in the ledger that the client keeps outside its window, and some that have left it; null: none so far. */
+  #kept: Set<number> | null = null;
   /** Oldest first. */
   readonly outstanding: PendingSettlements[] = [];
   /** By priority: the highest position written to the client, and the highest one in flight to it. */
@@ -107,6 +116,7 @@ export class QueueSubscription {
     this.binding = request.binding;
     this.acknowledges = request.acknowledges === true;
     this.isWorker = request.isWorker === true;
+    this.pulls = request.pulls ?? null;
   }
 
   /** False once the client has unsubscribed or its session has ended. */
@@ -165,16 +175,35 @@ export class QueueSubscription {
       (this.#repeated ??= new Set()).add(position);
     }
     if (priority !== null && position > (this.#newestWritten[priority] ?? 0)) this.#newestWritten[priority] = position;
+    this.#kept?.delete(position);
     this.parent?.noteWritten(tag, this, position);
   }
 
   /** The message that was just written belongs to a group. */
   noteGrouped(position: number): void {
-    const grouped = (this.#grouped ??= new Set()).add(position);
-    if (grouped.size < groupedSweepMin + 2 * this.ledger.size) return;
+    this.#grouped = this.#withoutSettled((this.#grouped ?? new Set()).add(position));
+  }
+
+  /** The client keeps the message outside its window. False: it does not have the message. */
+  noteKept(position: number): boolean {
+    if (!this.ledger.has(position)) return false;
+    this.#kept = this.#withoutSettled((this.#kept ?? new Set()).add(position));
+    return true;
+  }
+
+  /** The kept messages in the ledger: all, or those among `positions`. */
+  listKept(positions: Iterable<number> = this.ledger.keys()): number[] {
+    const kept = this.#kept;
+    return kept === null ? [] : [...positions].filter((position) => kept.has(position));
+  }
+
+  /** Removes the settled messages from a set of positions, once they are the majority. */
+  #withoutSettled(noted: Set<number>): Set<number> {
+    if (noted.size < sweepMin + 2 * this.ledger.size) return noted;
     // A refused transaction puts its messages back into the ledger.
-    const undecided = this.outstanding.flatMap(({ state, positions }) => (state === 'in-transaction' ? positions : []));
-    this.#grouped = new Set([...this.ledger.keys(), ...undecided].filter((one) => grouped.has(one)));
+    const undecided = this.outstanding.filter(({ state }) => state === 'in-transaction').map((one) => one.positions);
+    if (noted.size < 2 * undecided.reduce((sum, { length }) => sum + length, 0)) return noted;
+    return new Set([...this.ledger.keys(), ...undecided.flat()].filter((one) => noted.has(one)));
   }
 
   /**
@@ -339,6 +368,8 @@ export class MultiQueueSubscription {
   isOpen = true;
   /** See `QueueSubscription.isDraining`. It gets no more consumers. */
   isDraining = false;
+  /** See `QueueSubscription.returnsUnseen`. */
+  returnsUnseen = false;
   /** Number of consumers at which idle ones are searched for. */
   sweepAt: number = idleMin;
   /** Unacknowledged messages by tag, in the order in which they were written to the client. */
@@ -358,6 +389,10 @@ export class MultiQueueSubscription {
     this.patterns = queues.patterns;
   }
 
+  get pulls(): PullState | null {
+    return this.request.pulls ?? null;
+  }
+
   /** False while its request waits for the master's answer about a consumer. */
   get isConfirmed(): boolean {
     for (const { token } of this.consumers.values()) if (token !== null) return false;
@@ -372,6 +407,10 @@ export class MultiQueueSubscription {
   /** Notes that the client holds the message. */
   noteWritten(tag: number, consumer: QueueSubscription, position: number): void {
     this.#delivered.set(tag, { consumer, position });
+  }
+
+  find(tag: number): Delivered | undefined {
+    return this.#delivered.get(tag);
   }
 
   isUnsettled(tag: number): boolean {

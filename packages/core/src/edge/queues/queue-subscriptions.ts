@@ -1,7 +1,7 @@
 import { isClientDestination } from '../../model/destinations/client-id.ts';
 import { isAuxiliaryKey } from '../../model/declaration-encoding.ts';
 import type { BrokerEffect, StoredDelivery } from '../../model/effects.ts';
-import { unpackDelivery } from '../../model/packed-delivery.ts';
+import { unpackDelivery, unseenDelivery } from '../../model/packed-delivery.ts';
 import { isLastDelivery } from '../../state/queues/last-delivery.ts';
 import type { Queue } from '../../state/queues/queue.ts';
 import type { SubscriptionDetails } from '../../model/status.ts';
@@ -27,6 +27,8 @@ export class QueueSubscriptions {
   readonly #byKey = new Map<ConsumerKey, QueueSubscription>();
   /** Consumers that ended since the last `flush`. The master learns of them after their settlements. */
   #ended: QueueSubscription[] = [];
+  /** The messages that clients have kept since the last `flush`. */
+  readonly #newlyKept = new Map<QueueSubscription, number[]>();
   #lastKey = 0;
   #namedCount = 0;
   /**
@@ -63,9 +65,22 @@ export class QueueSubscriptions {
     return consumer;
   }
 
-  #describeClient({ acknowledges, isWorker, session }: QueueSubscription): Pick<ConsumerRequest, 'client'> {
-    if (!acknowledges || !hasFeature(this.#context.options, 'consumerClients')) return {};
-    return { client: isWorker ? 'worker' : session.key };
+  #describeClient({
+    acknowledges,
+    isWorker,
+    session,
+    pulls,
+  }: QueueSubscription): Pick<ConsumerRequest, 'client' | 'pull'> {
+    const pull = pulls === null ? {} : { pull: pulls.key };
+    if (!acknowledges || !hasFeature(this.#context.options, 'consumerClients')) return pull;
+    return { client: isWorker ? 'worker' : session.key, ...pull };
+  }
+
+  /** Takes the message out of the consumer's window. The master learns of it at the end of the turn. */
+  keep(consumer: QueueSubscription, position: number): void {
+    if (!consumer.noteKept(position) || this.#newlyKept.get(consumer)?.push(position) !== undefined) return;
+    this.#newlyKept.set(consumer, [position]);
+    this.#context.turns.add(this);
   }
 
   /**
@@ -136,6 +151,7 @@ export class QueueSubscriptions {
   clear(): void {
     this.#byKey.clear();
     this.#namedCount = 0;
+    this.#newlyKept.clear();
     this.#ended = [];
     this.#settledSinceAttach = null;
   }
@@ -145,6 +161,8 @@ export class QueueSubscriptions {
    * held longest counts a delivery. If a transaction is pending, `completeSettlements` completes the end.
    */
   end(consumer: QueueSubscription, how: 'clean' | 'lost'): void {
+    // The consumers of a multi-queue subscription drain in steps, which may not have reached this one.
+    if (consumer.parent?.returnsUnseen === true) this.reportDraining(consumer);
     consumer.close();
     if (consumer.isInTransaction) {
       consumer.pendingEnd = how;
@@ -164,15 +182,26 @@ export class QueueSubscriptions {
   reportDraining(consumer: QueueSubscription): void {
     if (!consumer.isDraining || consumer.hasLeft) return;
     const held = consumer.listForMaster(this.#context.state.queues.get(consumer.destination)?.list);
-    this.#context.outbox.send({ type: consumer.acknowledges ? 'drainWorker' : 'drain', consumer: consumer.key, held });
+    const { returnsUnseen } = consumer.parent ?? consumer;
+    const type = returnsUnseen ? 'drainUnseen' : consumer.acknowledges ? 'drainWorker' : 'drain';
+    this.#context.outbox.send({ type, consumer: consumer.key, held });
+  }
+
+  /** Tells the master what an attachment does not say about the consumer. */
+  reportAfterAttach(consumer: QueueSubscription): void {
+    this.reportDraining(consumer);
+    for (const position of consumer.listKept()) this.keep(consumer, position);
   }
 
   get hasWork(): boolean {
-    return this.#ended.length > 0;
+    return this.#ended.length > 0 || this.#newlyKept.size > 0;
   }
 
-  /** Tells the master of ended subscriptions. Their settlements have been sent before. */
+  /** Tells the master of kept messages, and of ended subscriptions, whose settlements have been sent before. */
   flush(): void {
+    for (const [{ key }, positions] of this.#newlyKept)
+      this.#context.outbox.send({ type: 'keep', consumer: key, positions });
+    this.#newlyKept.clear();
     for (const { key } of this.#ended) this.#context.outbox.send({ type: 'unsubscribe', consumer: key });
     this.#ended = [];
   }
@@ -191,6 +220,8 @@ export class QueueSubscriptions {
       const consumer = this.#byKey.get(group.consumer);
       if (consumer === undefined) continue;
       consumer.complete(group, accepted);
+      // The master has put the messages of a refused transaction back into the window.
+      if (!accepted) for (const position of consumer.listKept(group.positions)) this.keep(consumer, position);
       const removes = group.outcome === 'ack' || group.outcome === 'auto-ack' || group.outcome === 'discard';
       if (accepted && !removes)
         this.#settledSinceAttach?.push({ number, consumer: group.consumer, positions: group.positions });
@@ -282,18 +313,20 @@ export class QueueSubscriptions {
         consumer = this.#byKey.get(key);
         queue = consumer === undefined ? undefined : this.#context.state.queues.get(consumer.destination);
       }
-      if (consumer === undefined || !consumer.isReceiving) continue;
+      if (consumer === undefined) continue;
       const position = positions[i]! as StoredDelivery['position'];
+      if (consumer.pulls === null ? !consumer.isReceiving : !this.#answersPull(consumer, position)) continue;
       const size = sizes[i]!;
       const { deliveryCount, redelivered } = unpackDelivery(counts[i]!);
       if (queue === undefined || !queue.list.find(position)) {
         this.#context.outbox.send({ type: 'undeliverable', consumer: key, position, size });
+        consumer.pulls?.endTransit(false);
         continue;
       }
       const { list } = queue;
-      // A message with a group or a delivery time is often overtaken by later messages, so its order shows no
-      // redelivery.
-      const isInTurn = list.group === 0 && list.notBeforeMs === 0;
+      // A message with a group or a delivery time is often overtaken by later messages, and so is one that another
+      // consumer has returned unseen. Its order then shows no redelivery.
+      const isInTurn = list.group === 0 && list.notBeforeMs === 0 && counts[i] !== unseenDelivery;
       const comesLate = isInTurn && consumer.isOutOfOrder(list.priority, position);
       effects.push({
         type: 'deliverStored',
@@ -317,6 +350,15 @@ export class QueueSubscriptions {
         ackTimeoutMs: consumer.isWorker && consumer.acknowledges ? (consumer.attributes?.ackTimeoutMs ?? 0) : 0,
       });
     }
+  }
+
+  /** Handles the delivery for a grant. False: the client does not get the message. */
+  #answersPull({ key, pulls, isReceiving }: QueueSubscription, position: number): boolean {
+    const isWanted = pulls!.receive();
+    if (!isWanted) this.#context.outbox.send({ type: 'giveBack', consumer: key, position });
+    // A subscription to several queues goes on when one of its consumers has ended.
+    else if (!isReceiving) pulls!.endTransit(false);
+    return isWanted && isReceiving;
   }
 
   #isLast({ destination, attributes }: QueueSubscription, { list }: Queue, deliveryCount: number): boolean {

@@ -10,12 +10,14 @@ import { Fifo } from '../../model/fifo.ts';
 import { predecessorRefused } from '../../model/refusals.ts';
 import type { NewMessage, Refusal, Request } from '../../model/requests.ts';
 import type { KeyQuestion } from '../keys/key-questions.ts';
+import type { PullState } from '../queues/pull-state.ts';
 import type { SessionKey } from '../../protocol/messages.ts';
 import { independentKeyBase } from '../../protocol/refused-sessions.ts';
 import { clearOrder } from './session-states.ts';
 import type { RefusalState, Continuity, GateState, TopicOrder } from './session-states.ts';
 
-export type SessionSubscribeRequest = Extract<Request, { type: 'subscribe' }>;
+/** `pulls`: set by this node for a request with `firstPull`. */
+export type SessionSubscribeRequest = Extract<Request, { type: 'subscribe' }> & { readonly pulls?: PullState };
 /** The part of a `subscribe` request that says what the subscription reads. */
 export type SubscribedSource = Pick<SessionSubscribeRequest, 'destination' | 'attributes' | 'options' | 'stream'>;
 
@@ -42,7 +44,7 @@ export type UnloggedStep =
   /** Answered once the master has published the messages. */
   | { readonly type: 'publish'; readonly token: number; readonly sends: readonly PendingTopicSend[] }
   | { readonly type: 'answerKey'; readonly token: number; readonly question: KeyQuestion }
-  | Extract<Request, { type: 'subscribe' | 'unsubscribe' | 'endDurable' }>;
+  | Extract<Request, { type: 'subscribe' | 'pull' | 'unsubscribe' | 'endDurable' }>;
 
 /**
  * A non-persistent SEND to a queue. It is answered once the master has accepted it for its log, so that its producer
@@ -134,10 +136,12 @@ export class EdgeSession {
 
   /**
    * Whether the step is due, because all earlier requests are complete. A SUBSCRIBE that declares a queue does not wait
-   * for the registration of the queue's owner: the client's next SEND may already name that queue for a reply.
+   * for the registration of the queue's owner: the client's next SEND may already name that queue for a reply. A pull
+   * waits only for other steps, or it would wait for the disks after each ACK.
    */
   mayRun(step: UnloggedStep): boolean {
     if (this.hasNoPendingRequests) return true;
+    if (step.type === 'pull') return this.#waitingSteps === 0;
     const waitsOnlyForOwner = this.#requests.size === 1 && this.#requests.peek() === this.#ownerToken;
     return waitsOnlyForOwner && step.type === 'subscribe' && step.options?.declares !== undefined;
   }

@@ -106,6 +106,7 @@ export class EdgeSessions {
       this.#sessions.set(session.id, session);
     }
     if (request.type === 'drain') return this.#subscriptions.drain(session, request);
+    if (request.type === 'keep') return this.#subscriptions.keep(session, request);
     // The frequent requests never close the gate, so they skip it while it is open.
     const isPlainSend = request.type === 'send' && !request.stream && !request.message.attributes?.schedule;
     if (session.gate === 'open' && (isPlainSend || request.type === 'settle')) this.#handle(session, request, effects);
@@ -171,8 +172,10 @@ export class EdgeSessions {
         return this.#askKey(session, request, effects);
       case 'beginIndependent':
       case 'drain':
+      case 'keep':
         return;
       case 'subscribe':
+      case 'pull':
       case 'unsubscribe':
       case 'endDurable':
         this.#runInTurn(session, request, effects);
@@ -489,6 +492,9 @@ export class EdgeSessions {
           if (refusal !== null) session.reply(token, refusal, effects);
         }
         return;
+      case 'pull':
+        session.reply(token, null, effects);
+        return this.#subscriptions.pull(session, step);
       case 'answerKey':
         return this.#answerKey(session, step);
       case 'endDurable':

@@ -27,6 +27,8 @@ import type { PendingTopicRequest } from '../topics/pending-topic-requests.ts';
 import { firstLiveTag } from '../topics/topic-subscription.ts';
 import type { TopicSubscription } from '../topics/topic-subscription.ts';
 import { expandQueues } from '../queues/multi-queue-subscriptions.ts';
+import { keepDeliveries } from '../queues/keep-deliveries.ts';
+import type { PullSources } from '../queues/pulls.ts';
 import { hasFeature } from '../../model/features.ts';
 
 /** What a session has subscribed to: one queue, topics, several queues (and topics), or copies of stored messages. */
@@ -106,7 +108,23 @@ export class SessionSubscriptions {
     if (this.of(session).has(subscription)) return subscriptionInUse(subscription);
     if (this.#isShortOfMemory(destination) && !this.#isWorker(session, request, parts))
       return shortOfMemory(destination, 'this node');
-    return this.#add(session, request, parts);
+    if (request.firstPull === undefined) return this.#add(session, request, parts);
+    const pulls = this.#parts.pulls.add(session, subscription, () => pullSourcesOf(this.of(session).get(subscription)));
+    const refusal = this.#add(session, { ...request, pulls }, parts);
+    if (refusal === null) this.#parts.pulls.pull(pulls, request.firstPull);
+    else this.#parts.pulls.remove(pulls);
+    return refusal;
+  }
+
+  pull(session: EdgeSession, { subscription, wait }: Extract<Request, { type: 'pull' }>): void {
+    const pulls = this.of(session).get(subscription)?.pulls;
+    if (pulls) this.#parts.pulls.pull(pulls, wait);
+  }
+
+  /** Takes messages out of their subscription's window. */
+  keep(session: EdgeSession, { subscription: number, tags }: Extract<Request, { type: 'keep' }>): void {
+    const subscription = this.of(session).get(number);
+    if (subscription !== undefined && subscription.pulls === null) keepDeliveries(this.#parts, subscription, tags);
   }
 
   #isShortOfMemory(destination: string): boolean {
@@ -191,8 +209,10 @@ export class SessionSubscriptions {
   forgetRefused(consumer: QueueSubscription): void {
     const { session, destination, parent } = consumer;
     this.#forgetBare(consumer);
-    if (parent === null) this.of(session).delete(consumer.subscription);
-    else parent.consumers.delete(destination);
+    if (parent === null) {
+      this.of(session).delete(consumer.subscription);
+      this.#parts.pulls.remove(consumer.pulls);
+    } else parent.consumers.delete(destination);
     const isOwn = this.#parts.state.declarations.exclusiveOf(destination)?.owner === session.owner;
     if (session.declared?.get(destination)?.kind === 'exclusive' && !isOwn) session.declared.delete(destination);
     else this.#endDeclaration(session, destination);
@@ -283,6 +303,7 @@ export class SessionSubscriptions {
     const subscription = this.of(session).get(number);
     this.of(session).delete(number);
     this.#forgetBare(subscription);
+    this.#parts.pulls.remove(subscription?.pulls ?? null);
     switch (subscription?.kind) {
       case undefined:
         return token;
@@ -313,9 +334,15 @@ export class SessionSubscriptions {
    * consumer to the new master with a prefetch of 0, like one that has left, and the master stores no binding for such a
    * consumer. The client would then get a RECEIPT for a subscription that does not exist.
    */
-  drain(session: EdgeSession, { subscription: number, withdrawn }: Extract<Request, { type: 'drain' }>): void {
+  drain(
+    session: EdgeSession,
+    { subscription: number, withdrawn, isUnseen }: Extract<Request, { type: 'drain' }>,
+  ): void {
     if (!hasFeature(this.#parts.options, 'drainingConsumers')) return;
     const subscription = this.of(session).get(number);
+    this.#parts.pulls.remove(subscription?.pulls ?? null);
+    if (isUnseen && (subscription?.kind === 'queue' || subscription?.kind === 'multi-queue'))
+      subscription.returnsUnseen = true;
     if (subscription?.kind === 'queue' && subscription.token === null) {
       this.#forgetBare(subscription);
       subscription.startDraining(withdrawn);
@@ -371,6 +398,7 @@ export class SessionSubscriptions {
   end(session: EdgeSession, how: 'clean' | 'lost'): void {
     for (const subscription of this.of(session).values()) {
       this.#forgetBare(subscription);
+      this.#parts.pulls.remove(subscription.pulls);
       if (subscription.kind === 'topic') this.#leaveTopics(subscription, null);
       else if (subscription.kind === 'local-copy') this.#parts.localCopies.remove(subscription);
       else if (subscription.kind === 'multi-queue') this.#endMultiQueue(subscription, how, null);
@@ -487,6 +515,11 @@ export class SessionSubscriptions {
     for (const tag of tags) if (!isKept(tag)) consumer.settle(tag, outcome, this.#parts.options.policyOf);
     if (consumer.hasWork) this.#parts.topics.wake(consumer);
   }
+}
+
+function pullSourcesOf(subscription: SessionSubscription | undefined): PullSources {
+  if (subscription?.kind === 'multi-queue') return { queues: 'several', topic: subscription.topic };
+  return subscription?.kind === 'topic' ? { queues: 'none', topic: subscription } : { queues: 'one', topic: null };
 }
 
 /** The consumer of the one queue that the request names; undefined: it names several, or a pattern. */

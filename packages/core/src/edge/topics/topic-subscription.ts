@@ -9,6 +9,7 @@ import type { TopicDropListener } from '../../model/topic-drops.ts';
 import { memoryBytesOf, memoryOverheadBytes } from '../../state/limits/costs.ts';
 import type { SessionKey } from '../../protocol/messages.ts';
 import type { LocalCopySubscription } from '../queues/local-copy-subscription.ts';
+import type { PullState } from '../queues/pull-state.ts';
 import type { RetainedReplay } from '../streams/retained-replay.ts';
 import type { EdgeSession, SessionSubscribeRequest } from '../sessions/edge-session.ts';
 import type { TopicFilter } from './topic-filters.ts';
@@ -54,7 +55,12 @@ class DeliveredMessages {
     return tag;
   }
 
-  /** Removes and returns the message with that tag; null: the tag is unknown or already settled. */
+  /** Null: the tag is unknown or already settled. */
+  find(tag: number): Message | null {
+    return (tag < this.#firstTag ? this.#stragglers?.get(tag) : this.#messages[tag - this.#firstTag]) ?? null;
+  }
+
+  /** Like `find`, but removes the message. */
   take(tag: number): Delivery | null {
     const messages = this.#messages;
     const message = (tag < this.#firstTag ? this.#stragglers?.get(tag) : messages[tag - this.#firstTag]) ?? null;
@@ -108,6 +114,8 @@ export class TopicSubscription {
   readonly filter: TopicFilter | null;
   /** See `SubscriptionOptions.pendingMessagesMax`; Infinity: no limit. */
   readonly pendingMessagesMax: number;
+  /** Null: the subscription has a prefetch window. */
+  readonly pulls: PullState | null;
   /** Session whose messages the subscription excludes; 0: none. */
   readonly #notFrom: SessionKey;
   readonly #window: PrefetchWindow;
@@ -151,9 +159,13 @@ export class TopicSubscription {
     this.subscription = request.subscription;
     this.destination = request.destination;
     this.after = after;
+    this.pulls = request.pulls ?? null;
     this.pendingMessagesMax = request.options?.pendingMessagesMax ?? Infinity;
     this.#deliveriesMax = request.attributes?.maxDeliveries ?? null;
-    this.#window = new PrefetchWindow(request.prefetchMessages, request.prefetchBytes, freeze);
+    this.#window =
+      this.pulls === null
+        ? new PrefetchWindow(request.prefetchMessages, request.prefetchBytes, freeze)
+        : new PrefetchWindow(Infinity, Infinity, freeze);
   }
 
   /** Memory that the waiting messages take. */
@@ -220,7 +232,7 @@ export class TopicSubscription {
   }
 
   get hasWork(): boolean {
-    return this.#isLive && this.hasWaiting && this.#window.hasCapacity;
+    return this.#isLive && this.hasWaiting && this.#window.hasCapacity && this.pulls?.waiting !== null;
   }
 
   /** Delivers the retained messages; null: there is no replay. */
@@ -304,6 +316,7 @@ export class TopicSubscription {
     const delivered = this.#delivered.take(tag);
     if (delivered === null) return;
     const { message, count } = delivered;
+    if (this.#window.kept !== null) this.#window.endKeep(tag);
     this.#window.remove(messageBytes(message));
     if (outcome === 'return') return this.#returned.push({ message, count });
     const comesBack = outcome === 'requeue' || outcome === 'delay';
@@ -313,10 +326,16 @@ export class TopicSubscription {
       this.#onDrop(message.destination, 'rejected', this.session);
   }
 
+  /** See `PrefetchWindow.keep`. Unknown or settled tags have no effect. */
+  keep(tag: number): void {
+    const message = this.#delivered.find(tag);
+    if (message !== null) this.#window.keep(tag, messageBytes(message));
+  }
+
   /** `now` is called only for messages that can expire. */
   dispatch(effects: BrokerEffect[], now: () => number): void {
     if (!this.#isLive) return;
-    while (this.#window.hasCapacity) {
+    while (this.#window.hasCapacity && this.pulls?.waiting !== null) {
       const returned = this.#returned.shift();
       const message = returned?.message ?? this.#backlog.shift();
       if (message === undefined) return;
@@ -329,6 +348,7 @@ export class TopicSubscription {
       const deliveryCount = returned?.count ?? 1;
       const tag = this.#delivered.add(message, deliveryCount);
       this.#window.add(messageBytes(message));
+      this.pulls?.answer();
       const { session, subscription } = this;
       const redelivered = deliveryCount > 1 || message.isRepeated === true;
       effects.push({ type: 'deliver', session, subscription, tag, message, redelivered, deliveryCount });

@@ -112,6 +112,14 @@ export class ConsumerRequests {
     }
   }
 
+  /** Whether a consumer with that `ConsumerRequest.pull` waits to be accepted. */
+  isJoining(node: AttachedNode, pull: number): boolean {
+    return this.#pending.some(
+      ({ attachedNode, consumerRequest }) =>
+        attachedNode === node && 'consumer' in consumerRequest && consumerRequest.pull === pull,
+    );
+  }
+
   /** Drops the request of a consumer that is gone. */
   unsubscribe(attachedNode: AttachedNode, consumer: number): void {
     if (this.#pending.length === 0) return;

@@ -17,6 +17,14 @@ export const notStalled = 0;
 /** `Consumer.currentPriority` of a stalled consumer. It is below the priority of any other consumer. */
 export const stalledPriority: number = -Infinity;
 
+/** A node's permission to deliver one message to a pulling subscription: see `Grants`. */
+export interface OpenGrant {
+  /** It is used, or void. */
+  end(): void;
+  /** The consumer has searched its queue, and there is no message that it may have. */
+  noteNothingFound(consumer: Consumer): void;
+}
+
 /** The node of a consumer. It collects the deliveries for its clients. */
 export interface ConsumerNode {
   readonly node: string;
@@ -56,6 +64,8 @@ export class Consumer<Queue extends ConsumerQueue = ConsumerQueue> {
   readonly client: ConsumerRequest['client'];
   /** The attributes change only for a link's consumer and for a draining consumer: see `ConsumerLine.update`. */
   attributes: ConsumerAttributes;
+  /** Shared by the consumers of a pulling subscription; `key` is its `ConsumerRequest.pull`. Null: it does not pull. */
+  pull: { readonly key: number; readonly grant: OpenGrant | null } | null = null;
   /** Shared with all consumers of the queue that have the same selector. */
   readonly view: SelectorView;
   /** True while the consumer is in its queue's `ReadyConsumers`. That list maintains `previous` and `next`. */
@@ -202,6 +212,7 @@ export class Consumer<Queue extends ConsumerQueue = ConsumerQueue> {
   /** Takes a message out of the window, when the consumer has stopped holding it. */
   free(found: MessageListView): void {
     if (this.#isolated !== null && this.#isolated === found.position) this.#endIsolation();
+    if (this.window.kept !== null) this.window.endKeep(found.position);
     this.window.remove(found.size);
   }
 

@@ -35,6 +35,7 @@ function consumerDetails(consumer: DispatchConsumer, timeOf: TimeOf): ConsumerDe
     messagesMax: window.messagesMax,
     bytesMax: window.bytesMax,
     isFull: !window.hasCapacity || dispatch.line.isRationed(consumer),
+    ...(consumer.pull !== null && { pulls: true }),
     ...(window.pausedFor !== null && { runsAlone: window.pausedFor }),
     longestSinceMs: oldestDelivery === 0 ? null : timeOf(oldestDelivery),
     oldestDelivery,

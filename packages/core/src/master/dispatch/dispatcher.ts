@@ -32,6 +32,7 @@ import { QueueDispatch } from './queue-dispatch.ts';
 import type { DispatchConsumer } from './queue-dispatch.ts';
 import type { DispatchContext } from './dispatch-context.ts';
 import { SharedPrefetchWindows } from './shared-prefetch-windows.ts';
+import type { PullWindow } from './shared-prefetch-windows.ts';
 import type { PrefetchWindow } from '../../model/prefetch-window.ts';
 import { DispatchBudget } from './dispatch-budget.ts';
 
@@ -181,6 +182,10 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
     return consumer;
   }
 
+  pullWindowOf(receiver: ConsumerNode, pull: number): PullWindow {
+    return this.#windows.pullWindowOf(receiver, pull);
+  }
+
   #addAckTimeout(consumer: DispatchConsumer): void {
     const { receiver, client, attributes } = consumer;
     // A client that handles one message at a time has one `ConnectionProgress` for all its subscriptions.
@@ -241,13 +246,13 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
    * `held`. A worker keeps the groups of the `held` messages, and its place as the exclusive consumer. A consumer with
    * `ack:auto` hands its groups and that place over to other consumers, after at most `handOverMs`.
    */
-  drain(consumer: DispatchConsumer, held: readonly number[], isWorker: boolean): void {
+  drain(consumer: DispatchConsumer, held: readonly number[], type: 'drain' | 'drainWorker' | 'drainUnseen'): void {
     const { dispatch } = consumer;
     consumer.isClosing = true;
     dispatch.line.stop(consumer);
-    dispatch.inFlight.releaseOthers(consumer, new Set(held));
+    dispatch.inFlight.releaseOthers(consumer, new Set(held), type === 'drainUnseen');
     this.changedDestinations?.add(dispatch.queue.name);
-    if (isWorker) return;
+    if (type !== 'drain') return;
     const handOver = (): void => {
       consumer.hasHandedOver = true;
       dispatch.handOver(consumer);

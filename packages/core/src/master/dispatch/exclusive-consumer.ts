@@ -38,6 +38,11 @@ export class ExclusiveConsumer {
     return this.#exclusive !== null && this.excludes(consumer);
   }
 
+  /** The consumer is on standby, or its place as the exclusive consumer waits for the messages of its predecessor. */
+  waitsForOther(consumer: Consumer): boolean {
+    return this.isStandby(consumer) || (this.#exclusive !== null && this.#awaitsPrevious);
+  }
+
   /**
    * Adds a consumer of the queue. If it has a higher priority than the exclusive consumer, or the exclusive consumer
    * has stalled, `assign` must choose again.

@@ -7,6 +7,9 @@ import type { DispatchParts, SharedDispatch } from './dispatch-context.ts';
 import { isSettling, noHolder, setAside, settledByOther } from './message-holder.ts';
 import { UnreadableMessages } from './unreadable-messages.ts';
 
+/** A queue remembers at most this many messages that have returned unseen. Further ones may come marked. */
+const unseenMax = 100_000;
+
 /**
  * Tracks the messages of one queue from their delivery until the log has applied their settlement.
  *
@@ -49,6 +52,8 @@ export class InFlightMessages {
    * consumer returns, or those that the queue's only consumer has lost by stalling.
    */
   awaitsReturns = false;
+  /** The ready messages that a consumer has returned unseen: see `unseenDelivery`. Null: there were none so far. */
+  unseen: Set<number> | null = null;
   readonly #dispatch: DispatchParts;
   readonly #queue: Queue;
   readonly #line: ConsumerLine;
@@ -101,14 +106,34 @@ export class InFlightMessages {
     this.#line.listIfReady(consumer);
   }
 
-  /** Makes the consumer's unacknowledged messages ready again, except the `kept` ones. */
-  releaseOthers(consumer: Consumer, kept: ReadonlySet<number>): void {
+  /** Makes the consumer's unacknowledged messages ready again, except the `held` ones. */
+  releaseOthers(consumer: Consumer, held: ReadonlySet<number>, isUnseen: boolean = false): void {
     const { list } = this.#queue;
     for (const position of consumer.unacknowledged(list)) {
-      if (kept.has(position) || !list.find(position)) continue;
-      consumer.free(list.found);
-      this.#makeReady(position);
+      if (!held.has(position) && list.find(position)) this.#takeBack(consumer, list.found, isUnseen);
     }
+  }
+
+  /** Makes a message ready again that the consumer's node has not passed on. */
+  giveBack(consumer: Consumer, position: number): void {
+    const { list } = this.#queue;
+    if (list.find(position) && list.holder === consumer.holderId) this.#takeBack(consumer, list.found, true);
+    this.#line.listIfReady(consumer);
+  }
+
+  #takeBack(consumer: Consumer, found: MessageListView, isUnseen: boolean): void {
+    const { position } = found;
+    if (isUnseen && (this.unseen ??= new Set()).size < unseenMax) this.unseen.add(position);
+    consumer.free(found);
+    this.#makeReady(position);
+  }
+
+  /** Takes those of the messages that the consumer holds out of its window: see `PrefetchWindow.keep`. */
+  keep(consumer: Consumer, positions: readonly number[]): void {
+    const { list } = this.#queue;
+    for (const position of positions)
+      if (list.find(position) && list.holder === consumer.holderId) consumer.window.keep(position, list.size);
+    this.#line.listIfReady(consumer);
   }
 
   /** Makes all unacknowledged messages of a consumer that is gone ready again. */
@@ -214,6 +239,7 @@ export class InFlightMessages {
     const { holder } = found;
     this.#context.changedCapacity?.add(this.#queue.name);
     this.#dispatch.picker.noteRemoving(found);
+    this.unseen?.delete(found.position);
     if (holder === noHolder) return;
     this.#delete(found);
     // Usually `startSettlement` has already freed the consumer's window. But a held message that is deleted with its

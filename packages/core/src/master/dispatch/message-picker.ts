@@ -71,6 +71,11 @@ export class MessagePicker<T extends InspectionClient> {
     return this.#groups === null && this.views.areDry;
   }
 
+  /** True while searches leave out the messages that an awaited node may hold: see `passOverBelow`. */
+  get passesOver(): boolean {
+    return this.#heldBelow !== 0;
+  }
+
   /** A settlement may release other messages of its group. */
   get hasGroups(): boolean {
     return this.#groups !== null;

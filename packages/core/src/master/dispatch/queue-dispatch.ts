@@ -1,7 +1,7 @@
 import { assert } from '@lockstep/kernel';
 import { isClientDestination } from '../../model/destinations/client-id.ts';
 import type { DeadLetters } from '../../model/commands/settlements-reader.ts';
-import { packDelivery } from '../../model/packed-delivery.ts';
+import { packDelivery, unseenDelivery } from '../../model/packed-delivery.ts';
 import type { MessageListView } from '../../state/messages/message-list.ts';
 import type { Queue, QueueListener } from '../../state/queues/queue.ts';
 import { ConsumerLine } from './consumer-line.ts';
@@ -227,11 +227,15 @@ export class QueueDispatch implements QueueListener {
     const isLong = list.length > this.#context.ranges.movingDistance;
     for (let consumer = this.line.next(); consumer !== undefined; consumer = this.line.next()) {
       if (turnBudget.isSpent || this.inFlight.count >= inFlightMax) break;
-      if (this.picker.find(consumer) === cursorDecision.take) {
+      const decision = this.picker.find(consumer);
+      if (decision === cursorDecision.take) {
         if (isLong && this.#isBeyondRange(consumer)) return true;
         this.#deliver(consumer, list.found);
       } else if (this.picker.isDry) break;
-      else this.line.ready.skip(consumer);
+      else {
+        if (decision === cursorDecision.none) consumer.pull?.grant?.noteNothingFound(consumer);
+        this.line.ready.skip(consumer);
+      }
       if (this.picker.views.hasNewMessages) break;
     }
     return false;
@@ -253,7 +257,10 @@ export class QueueDispatch implements QueueListener {
   #deliver(consumer: Consumer, found: MessageListView): void {
     const { messages, messagesMax } = consumer.window;
     assert(messages === 0 || messages < messagesMax, 'a delivery exceeds the prefetch window');
-    const counts = packDelivery(found.count + 1, this.queue.foundWasDelivered);
+    let counts = packDelivery(found.count + 1, this.queue.foundWasDelivered);
+    if (this.inFlight.unseen?.delete(found.position) === true && counts === packDelivery(1, false))
+      counts = unseenDelivery;
+    consumer.pull?.grant?.end();
     consumer.receiver.deliver(consumer.key, found.position, found.size, counts);
     this.inFlight.noteDelivery(found, consumer);
     this.line.ready.remove(consumer);

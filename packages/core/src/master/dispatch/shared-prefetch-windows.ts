@@ -12,7 +12,7 @@
 import { assert } from '@lockstep/kernel';
 import type { ConsumerRequest } from '../../protocol/messages.ts';
 import type { AckTimeout } from './ack-timeout.ts';
-import type { Consumer, ConsumerNode } from './consumer.ts';
+import type { Consumer, ConsumerNode, OpenGrant } from './consumer.ts';
 import type { DispatchConsumer } from './queue-dispatch.ts';
 import { PrefetchWindow } from '../../model/prefetch-window.ts';
 import type { WindowFreeze } from '../../model/prefetch-window.ts';
@@ -41,7 +41,8 @@ export class SharedPrefetchWindow extends PrefetchWindow {
   /** The consumer that was taken from `#waiting` last, until the next delivery. */
   #called: DispatchConsumer | null = null;
   /** The number of consumers that share the window. */
-  #partCount = 0;
+  /** Its consumers, and the grant of a `PullWindow`. */
+  #users = 0;
   /**
    * The timeouts of the window's consumers, by duration. The durations can differ, because each queue has its own
    * policy.
@@ -54,15 +55,32 @@ export class SharedPrefetchWindow extends PrefetchWindow {
   }
 
   /** Returns the window of a new consumer of the subscription. */
-  partOf(consumer: DispatchConsumer): PrefetchWindow {
-    this.#partCount++;
-    return new WindowPart(this, consumer);
+  partOf(consumer: DispatchConsumer, { prefetchMessages, prefetchBytes }: ConsumerRequest): PrefetchWindow {
+    this.retain();
+    return new WindowPart(this, consumer, prefetchMessages, prefetchBytes);
   }
 
   /** Removes the part of a consumer that is gone. */
   leave(consumer: DispatchConsumer): void {
     this.#waiting.delete(consumer);
-    if (--this.#partCount === 0) this.#owner.onEnded(this);
+    this.release();
+  }
+
+  protected retain(): void {
+    this.#users++;
+  }
+
+  protected release(): void {
+    if (--this.#users === 0) this.#owner.onEnded(this);
+  }
+
+  override widen(messages: number, bytes: number): void {
+    super.widen(messages, bytes);
+    this.wakeWaiting();
+  }
+
+  protected wakeWaiting(): void {
+    if (this.#waiting.size > 0) this.#owner.onCapacity(this);
   }
 
   override remove(bytes: number, messages: number = 1): void {
@@ -97,6 +115,51 @@ export class SharedPrefetchWindow extends PrefetchWindow {
   }
 }
 
+/** The window of a pulling subscription. It has room while its node has given a grant, however many messages it holds. */
+export class PullWindow extends SharedPrefetchWindow {
+  /** See `ConsumerRequest.pull`. */
+  readonly key: number;
+  readonly consumers: Set<DispatchConsumer> = new Set();
+  grant: OpenGrant | null = null;
+
+  constructor(key: number, freeze: WindowFreeze | undefined, owner: WindowOwner) {
+    super(Infinity, Infinity, freeze, owner);
+    this.key = key;
+  }
+
+  override get hasCapacity(): boolean {
+    return this.grant !== null && super.hasCapacity;
+  }
+
+  /** True if its node is short of memory, and the window holds too many messages for that. */
+  get isFrozen(): boolean {
+    return this.pausedFor === null && !super.hasCapacity;
+  }
+
+  override partOf(consumer: DispatchConsumer, { prefetchBytes }: ConsumerRequest): PrefetchWindow {
+    this.retain();
+    this.consumers.add(consumer);
+    consumer.pull = this;
+    return new PullPart(this, consumer, 1, prefetchBytes);
+  }
+
+  override leave(consumer: DispatchConsumer): void {
+    this.consumers.delete(consumer);
+    super.leave(consumer);
+  }
+
+  openGrant(grant: OpenGrant): void {
+    this.grant = grant;
+    this.retain();
+    this.wakeWaiting();
+  }
+
+  endGrant(): void {
+    this.grant = null;
+    this.release();
+  }
+}
+
 /**
  * One consumer's part of a shared window. The part counts that consumer's messages; the capacity is that of the whole
  * window. Invariant: the shared window counts the sum of its open parts.
@@ -107,8 +170,8 @@ class WindowPart extends PrefetchWindow {
   /** The consumer is gone, and its messages no longer count in the shared window. */
   #isClosed = false;
 
-  constructor(sharedWindow: SharedPrefetchWindow, consumer: DispatchConsumer) {
-    super(sharedWindow.messagesMax, sharedWindow.bytesMax);
+  constructor(sharedWindow: SharedPrefetchWindow, consumer: DispatchConsumer, messagesMax: number, bytesMax: number) {
+    super(messagesMax, bytesMax);
     this.sharedWindow = sharedWindow;
     this.#consumer = consumer;
   }
@@ -131,6 +194,11 @@ class WindowPart extends PrefetchWindow {
     if (!this.#isClosed) this.sharedWindow.remove(bytes, messages);
   }
 
+  override widen(messages: number, bytes: number): void {
+    super.widen(messages, bytes);
+    if (!this.#isClosed) this.sharedWindow.widen(messages, bytes);
+  }
+
   override get pausedFor(): number | null {
     return this.sharedWindow.pausedFor;
   }
@@ -145,37 +213,67 @@ class WindowPart extends PrefetchWindow {
 
   override close(): void {
     if (this.#isClosed) return;
+    for (const position of this.kept?.keys() ?? []) this.endKeep(position);
     this.#isClosed = true;
     this.sharedWindow.remove(this.bytes, this.messages);
     this.sharedWindow.leave(this.#consumer);
   }
 }
 
+/** A part of a `PullWindow`. Links and limits see a window that is one message wider than what it holds. */
+class PullPart extends WindowPart {
+  override add(bytes: number): void {
+    super.add(bytes);
+    this.messagesMax++;
+    this.bytesMax += bytes;
+  }
+
+  override remove(bytes: number, messages: number = 1): void {
+    super.remove(bytes, messages);
+    this.messagesMax -= messages;
+    this.bytesMax -= bytes;
+  }
+}
+
 /** Creates the prefetch window of each new consumer, and wakes the queues that wait for a shared one. */
 export class SharedPrefetchWindows {
-  /** By node, and by the number that the node has given the subscription (`ConsumerRequest.window`). */
+  /** By node, and by the number that the node has given the subscription (`ConsumerRequest.window`, or `pull` negated). */
   readonly #byReceiver = new Map<ConsumerNode, Map<number, SharedPrefetchWindow>>();
   /** Windows with capacity for which consumers wait. */
   readonly #available = new Set<SharedPrefetchWindow>();
 
   /** Returns the window for a consumer that is being created. With the number 0, it gets a window of its own. */
-  windowOf(
-    consumer: DispatchConsumer,
-    { window: windowNumber, prefetchMessages, prefetchBytes }: ConsumerRequest,
-  ): PrefetchWindow {
+  windowOf(consumer: DispatchConsumer, request: ConsumerRequest): PrefetchWindow {
+    const { window: windowNumber, pull, prefetchMessages, prefetchBytes } = request;
     const { receiver } = consumer;
+    if (pull !== undefined) return this.pullWindowOf(receiver, pull).partOf(consumer, request);
     if (windowNumber === 0) return new PrefetchWindow(prefetchMessages, prefetchBytes, receiver.freeze);
+    const create = (owner: WindowOwner): SharedPrefetchWindow =>
+      new SharedPrefetchWindow(prefetchMessages, prefetchBytes, receiver.freeze, owner);
+    return this.#getOrCreate(receiver, windowNumber, create).partOf(consumer, request);
+  }
+
+  /** The caller must add a consumer or a grant to the window. */
+  pullWindowOf(receiver: ConsumerNode, pull: number): PullWindow {
+    return this.#getOrCreate(receiver, -pull, (owner) => new PullWindow(pull, receiver.freeze, owner)) as PullWindow;
+  }
+
+  #getOrCreate(
+    receiver: ConsumerNode,
+    windowNumber: number,
+    create: (owner: WindowOwner) => SharedPrefetchWindow,
+  ): SharedPrefetchWindow {
     let windows = this.#byReceiver.get(receiver);
     if (windows === undefined) this.#byReceiver.set(receiver, (windows = new Map()));
     let sharedWindow = windows.get(windowNumber);
     if (sharedWindow === undefined) {
-      sharedWindow = new SharedPrefetchWindow(prefetchMessages, prefetchBytes, receiver.freeze, {
+      sharedWindow = create({
         onCapacity: (window) => this.#available.add(window),
         onEnded: (window) => this.#forget(receiver, windowNumber, window),
       });
       windows.set(windowNumber, sharedWindow);
     }
-    return sharedWindow.partOf(consumer);
+    return sharedWindow;
   }
 
   /** The timeouts that the consumer shares with others; undefined: it has a window of its own. */
@@ -216,7 +314,10 @@ export class SharedPrefetchWindows {
         held.set(window.sharedWindow, (held.get(window.sharedWindow) ?? 0) + window.messages);
     for (const windows of this.#byReceiver.values())
       for (const window of windows.values())
-        assert(held.get(window) === window.messages, 'a shared window does not count the messages of its consumers');
+        assert(
+          (held.get(window) ?? 0) === window.messages,
+          'a shared window does not count the messages of its consumers',
+        );
   }
 
   #forget(receiver: ConsumerNode, windowNumber: number, window: SharedPrefetchWindow): void {

@@ -1,5 +1,5 @@
 import type { ConnectionProgress } from '../dispatch/connection-progress.ts';
-import type { ConsumerNode } from '../dispatch/consumer.ts';
+import type { ConsumerNode, OpenGrant } from '../dispatch/consumer.ts';
 import type { DispatchConsumer } from '../dispatch/queue-dispatch.ts';
 import type { ProposalSequenceView } from '../../state/nodes/proposal-sequence-state.ts';
 import type { RefusedSessions } from '../../protocol/refused-sessions.ts';
@@ -48,6 +48,8 @@ export class AttachedNode implements ConsumerNode {
   /** See `ConsumerNode.connections`. */
   readonly connections: Map<SessionKey, ConnectionProgress> = new Map();
   /** Stops the deliveries to the node's consumers while they hold too many messages together. */
+  /** By `ConsumerRequest.pull`. */
+  readonly grants: Map<number, OpenGrant> = new Map();
   readonly freeze: DeliveryCap;
   /** See `NodePressure`. */
   refusesConsumers = false;
@@ -66,7 +68,7 @@ export class AttachedNode implements ConsumerNode {
   #sizes: number[] = [];
   #counts: number[] = [];
   /** The messages of this turn which tell the node that a timeout has taken deliveries back. They precede `deliver`. */
-  #revoked: MasterMessage[] = [];
+  #notices: MasterMessage[] = [];
 
   /** `sequence`: all proposed commands of the sequence must be applied. */
   constructor({ node, epoch, number, refused }: ProposalSequenceView, deliveriesMax: number, timers: Timers) {
@@ -122,13 +124,21 @@ export class AttachedNode implements ConsumerNode {
     this.#positions = this.#positions.filter(isKept);
     this.#sizes = this.#sizes.filter(isKept);
     this.#counts = this.#counts.filter(isKept);
-    if (only === undefined) this.#revoked.push({ type: 'revoked', consumer, applied });
-    else this.#revoked.push({ type: 'revokedSome', consumer, applied, positions: only });
+    if (only === undefined) this.notify({ type: 'revoked', consumer, applied });
+    else this.notify({ type: 'revokedSome', consumer, applied, positions: only });
+    const pull = this.consumers.get(consumer)?.pull;
+    if (pull && this.#consumers.length < consumers.length)
+      this.notify({ type: 'grantEnded', pull: pull.key, applied, isEmpty: false, reason: null });
+  }
+
+  /** Sends a message about the node's consumers, ahead of this turn's deliveries. */
+  notify(message: MasterMessage): void {
+    this.#notices.push(message);
   }
 
   /** Ends the turn: appends the collected deliveries to `messages`. */
   collectMessages(applied: number, messages: MasterMessage[]): void {
-    if (this.#revoked.length > 0) for (const message of this.#revoked.splice(0)) messages.push(message);
+    if (this.#notices.length > 0) for (const message of this.#notices.splice(0)) messages.push(message);
     if (this.#positions.length > 0) {
       const consumers = this.#consumers;
       const positions = this.#positions;
@@ -147,7 +157,8 @@ export class AttachedNode implements ConsumerNode {
     this.freeze.stop();
     this.publisher.detach();
     this.receipted.clear();
-    this.#revoked = [];
+    this.#notices = [];
+    for (const grant of this.grants.values()) grant.end();
     this.#clear();
     for (const consumer of this.consumers.values()) consumer.dispatch.line.stop(consumer);
   }

@@ -8,7 +8,7 @@ import { lookupCost } from './follow-ups.ts';
 import { exclusiveRegistrationOf, queueOfRegistration } from './node-registrations.ts';
 import type { NodeRegistrations } from './node-registrations.ts';
 
-type Drain = Extract<NodeMessage, { type: 'drain' | 'drainWorker' }>;
+type Drain = Extract<NodeMessage, { type: 'drain' | 'drainWorker' | 'drainUnseen' }>;
 type Release = Extract<NodeMessage, { type: 'release' | 'withdraw' }>;
 
 /** What a node says about its consumers when it attaches. */
@@ -74,7 +74,7 @@ export class NodeConsumers {
   /** See `Dispatcher.drain`. */
   drain(attachedNode: AttachedNode, { type, consumer: key, held }: Drain): void {
     const consumer = attachedNode.consumers.get(key);
-    if (consumer !== undefined) this.#dispatcher.drain(consumer, held, type === 'drainWorker');
+    if (consumer !== undefined) this.#dispatcher.drain(consumer, held, type);
   }
 
   /** See `InFlightMessages.release`. */

@@ -6,6 +6,7 @@ import type { Refusal } from '../../model/requests.ts';
 import { isClientDestination } from '../../model/destinations/client-id.ts';
 import type { ConsumerKey, ConsumerRequest, NodeMessage } from '../../protocol/messages.ts';
 import { refusalKeyOf } from '../../protocol/refused-sessions.ts';
+import type { Grants } from './grants.ts';
 import type { AttachedNode } from './attached-node.ts';
 import type { ConsumerRequests } from '../declarations/consumer-requests.ts';
 import type { ClientIds } from '../declarations/client-ids.ts';
@@ -27,6 +28,7 @@ export interface NodeMessageParts {
   readonly declared: DeclaredQueues;
   readonly requests: ConsumerRequests;
   readonly clientIds: ClientIds;
+  readonly grants: Grants;
   readonly sendLimits: SendLimits;
   readonly timekeeping: Timekeeping;
 }
@@ -76,8 +78,14 @@ export class NodeMessageHandler {
         return this.#unsubscribe(connection, attachedNode, message.consumer);
       case 'drain':
       case 'drainWorker':
+      case 'drainUnseen':
         this.#context.consumers.drain(attachedNode, message);
         return 'accepted';
+      case 'grant':
+      case 'endGrant':
+      case 'giveBack':
+      case 'keep':
+        return this.#changeWindow(attachedNode, message);
       case 'ownerConnected':
       case 'settledLate':
         return this.#noteLiveClient(attachedNode, message);
@@ -119,6 +127,20 @@ export class NodeMessageHandler {
         this.#context.advisories.handleNodeEvent(connection.node, message.event);
         return 'accepted';
     }
+  }
+
+  #changeWindow(
+    attachedNode: AttachedNode,
+    message: Extract<NodeMessage, { type: 'grant' | 'endGrant' | 'giveBack' | 'keep' }>,
+  ): ProposalAcceptance {
+    if (message.type === 'grant') this.#parts.grants.open(attachedNode, message.pull);
+    else if (message.type === 'endGrant') this.#parts.grants.askForAnswer(attachedNode, message.pull);
+    else {
+      const consumer = attachedNode.consumers.get(message.consumer);
+      if (message.type === 'keep') consumer?.dispatch.inFlight.keep(consumer, message.positions);
+      else consumer?.dispatch.inFlight.giveBack(consumer, message.position);
+    }
+    return 'accepted';
   }
 
   #noteLiveClient(

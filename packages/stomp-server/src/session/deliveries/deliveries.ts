@@ -5,7 +5,7 @@ import { EndedSubscriptionIds, DeliveredIds, VoidDeliveries } from './delivered-
 import { toExchangeAddress } from '../names/exchange-destinations.ts';
 import { FrameError, missingHeader } from '../frame-error.ts';
 import { versionOf } from '../../codec/envelope.ts';
-import { writeBrowseEnd, writeMessageFrame, writeRevocation } from './message-frame.ts';
+import { writeEndOfMessages, writeMessageFrame, writeRevocation } from './message-frame.ts';
 import { writeSharedFrame } from './shared-frame.ts';
 import type { BrokerPort, Effect } from '@lockstep/core';
 import type { Frame, FrameWriter } from '../../codec/index.ts';
@@ -14,8 +14,8 @@ import type { TemporaryDestinations } from '../names/temporary-destinations.ts';
 
 type Delivery = Extract<Effect, { type: 'deliver' }>;
 
-/** The id of the MESSAGE that ends a browse. No message has this position. */
-const browseEndId = 0;
+/** The id of the MESSAGE that ends a browse or an empty pull. No message has this position. */
+const noMessageId = 0;
 const REPLY_TO = new HeaderSearch('reply-to');
 /** What follows the message id in an `ack` value. */
 const SUFFIX = /\.\d{1,25}$/;
@@ -112,6 +112,13 @@ export class Deliveries {
     return bytes;
   }
 
+  /** The sum of `KeptDeliveries.bytes` of all subscriptions. */
+  get keptBytes(): number {
+    let bytes = 0;
+    for (const { kept } of this.#byId.values()) bytes += kept?.bytes ?? 0;
+    return bytes;
+  }
+
   /** Whether the client has unacknowledged messages. */
   get hasUnacknowledged(): boolean {
     for (const subscription of this.#byId.values()) if (subscription.oldest !== null) return true;
@@ -204,6 +211,7 @@ export class Deliveries {
       // reconnect. An ACK for that delivery cannot be told from an ACK for this one if both have the same `ack` value.
       const mayHaveCopy = held.repeated || (isIndividual && delivery.redelivered);
       if (mayHaveCopy) this.#voidDeliveries.add(messageId, subscription.number);
+      if (subscription.lastPull !== null) subscription.keepUpTo(held);
       ackId = held.ackValue;
     }
     if (ackId === null || subscription.source !== 'queues') this.unrepeatable++;
@@ -232,13 +240,40 @@ export class Deliveries {
     writeRevocation(this.#writer, subscription, ids, cause);
   }
 
-  /** Tells a browser that it has received all messages, by a final MESSAGE that can be acknowledged like the others. */
+  /** Tells a browser that it has received all messages, with ActiveMQ's header. */
   endBrowse(number: number): void {
+    this.#writeEnd(number, { browser: 'end' });
+  }
+
+  /** Answers a pull for which there is no message. */
+  reportEmpty({ subscription, reason }: Extract<Effect, { type: 'pulledNothing' }>): void {
+    if (this.#byNumber.get(subscription)?.isDraining === true) return;
+    this.#writeEnd(subscription, {
+      'lockstep-pull': 'empty',
+      ...(reason !== null && { 'lockstep-pull-reason': reason }),
+    });
+  }
+
+  /** Some libraries acknowledge every MESSAGE, so this one can be acknowledged like the others. */
+  #writeEnd(number: number, headers: Readonly<Record<string, string>>): void {
     const subscription = this.#byNumber.get(number);
     if (subscription === undefined) return;
-    const { version } = this.#writer;
-    this.#deliveredIds.addPosition(browseEndId);
-    writeBrowseEnd(this.#writer, subscription, String(browseEndId), version === '1.2' && subscription.mode !== 'auto');
+    const hasAck = this.#writer.version === '1.2' && subscription.mode !== 'auto';
+    this.#deliveredIds.addPosition(noMessageId);
+    writeEndOfMessages(this.#writer, subscription, String(noMessageId), hasAck, headers);
+  }
+
+  /** Whether this connection may have got a message with that `message-id`: see `DeliveredIds`. */
+  hasDelivered(messageId: string): boolean {
+    return this.#deliveredIds.has(messageId);
+  }
+
+  /** Removes the deliveries that the application has not seen (`Subscription.takeUnseen`), and returns their tags. */
+  withdrawUnseen(subscription: Subscription, lastSeen: string | null): number[] {
+    return subscription.takeUnseen(lastSeen).map(({ messageId, tag }) => {
+      this.#voidDeliveries.add(messageId, subscription.number);
+      return tag;
+    });
   }
 
   /**

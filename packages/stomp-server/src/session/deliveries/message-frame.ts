@@ -146,19 +146,20 @@ export function writeStartReceipt(
   writer.end();
 }
 
-/** Writes the MESSAGE that ends a browse, with ActiveMQ's header. */
-export function writeBrowseEnd(
+/** Writes a MESSAGE without a body that says in its `headers` that there are no messages. */
+export function writeEndOfMessages(
   writer: FrameWriter,
   { id, destination }: Pick<Subscription, 'id' | 'destination'>,
   messageId: string,
   hasAck: boolean,
+  headers: Readonly<Record<string, string>>,
 ): void {
   writer.begin('MESSAGE');
   writer.header(MESSAGE_ID, messageId);
   writer.header(SUBSCRIPTION, id);
   if (hasAck) writer.header(ACK, messageId);
   writer.header(DESTINATION, destination);
-  writer.header('browser', 'end');
+  for (const [name, value] of Object.entries(headers)) writer.header(name, value);
   if (writer.version === '1.2') writer.number(CONTENT_LENGTH, 0);
   writer.end(new Uint8Array());
 }

@@ -1,10 +1,9 @@
-import { featureLevels } from '@lockstep/core';
 import { quoteForError } from '@lockstep/kernel';
 
 import { readHeaders } from '../../headers/header-rule.ts';
 import { nackHeaders } from '../../headers/settle-headers.ts';
 import { toSettlementError } from './failed-delivery.ts';
-import { belowFeatureLevel, FrameError } from '../frame-error.ts';
+import { FrameError } from '../frame-error.ts';
 import { committing } from '../transactions/transaction.ts';
 import type { Transaction } from '../transactions/transaction.ts';
 import type { Frame } from '../../codec/index.ts';
@@ -40,6 +39,7 @@ export class SettleHandler {
   nack(frame: Frame): FrameError | null {
     const action = readNackAction(frame, this.#context);
     if (action instanceof FrameError) return action;
+    if (action === 'keep') return this.#keep(frame);
     if (action === FORGET) return this.#forget(frame);
     const text = frame.header('error');
     return this.#settle(frame, text === undefined ? action : { ...action, ...toSettlementError(this.#context, text) });
@@ -48,14 +48,17 @@ export class SettleHandler {
   /**
    * Whether the ACK or NACK may take effect before earlier frames that are waiting. It must not if it belongs to a
    * transaction, or if the end of an open transaction could change which messages it settles. A frame that is invalid
-   * or settles nothing waits too, which costs the client nothing.
+   * or settles nothing waits too, which costs the client nothing. `action:keep` depends on no transaction.
    */
   mayOvertake(frame: Frame): boolean {
     if ((frame.command !== 'ACK' && frame.command !== 'NACK') || frame.header('transaction') !== undefined)
       return false;
     const { deliveries } = this.#context;
     const held = deliveries.find(frame);
-    return typeof held !== 'string' && !(held instanceof FrameError) && !deliveries.hasUnacknowledgedInTransaction;
+    if (typeof held === 'string' || held instanceof FrameError) return false;
+    return (
+      !deliveries.hasUnacknowledgedInTransaction || (frame.command === 'NACK' && frame.header('action') === 'keep')
+    );
   }
 
   #settle(frame: Frame, action: SettlementAction): FrameError | null {
@@ -110,6 +113,20 @@ export class SettleHandler {
     // An empty settlement shows the master that the client has not stalled.
     this.#submit(frame.command, ACK, { subscription: held.subscription, tags: [], receipts: [] });
     return this.#confirm(frame, null);
+  }
+
+  /** The client will settle the delivery later, and wants further messages meanwhile. */
+  #keep(frame: Frame): FrameError | null {
+    const { deliveries, restricted, broker, id: session } = this.#context;
+    const found = deliveries.find(frame);
+    if (found instanceof FrameError) return found;
+    const held = found === 'void' ? deliveries.findCoveredBy(frame) : found === 'settled' ? undefined : found;
+    if (held === undefined || held.subscription.kept?.has(held) === true) return this.#context.writeReceipt(frame);
+    const refusal = restricted?.refuseKeeping('NACK') ?? null;
+    if (refusal !== null) return refusal;
+    const { subscription } = held;
+    broker.submit({ type: 'keep', session, subscription: subscription.number, tags: subscription.keepUpTo(held) });
+    return this.#context.writeReceipt(frame);
   }
 
   /** Handles a frame that names a void delivery: see `Deliveries.find`. */
@@ -194,7 +211,7 @@ export class SettleHandler {
 }
 
 /** The action that a NACK requests: `action`, otherwise RabbitMQ's `requeue:false`, otherwise a return to the queue. */
-function readNackAction(frame: Frame, { broker }: SessionContext): SettlementAction | FrameError {
+function readNackAction(frame: Frame, context: SessionContext): SettlementAction | 'keep' | FrameError {
   const asked = readHeaders(frame, nackHeaders);
   if (asked instanceof FrameError) return asked;
   const { action, delayMs, isRequeued } = asked;
@@ -202,8 +219,9 @@ function readNackAction(frame: Frame, { broker }: SessionContext): SettlementAct
   if (outcome === 'release') return { outcome: 'return' };
   if (outcome === 'forget') return FORGET;
   if (outcome === 'dead-letter' || outcome === 'discard') return { outcome };
-  if (outcome === 'postpone' && !broker.hasFeature('postponements'))
-    return belowFeatureLevel('NACK', `action postpone needs feature level ${featureLevels.postponements}`);
+  if (outcome === 'keep') return context.refuseUnsupported('pulls', 'NACK', 'action keep') ?? outcome;
+  const refusal = outcome === 'postpone' ? context.refuseUnsupported('postponements', 'NACK', 'action postpone') : null;
+  if (refusal !== null) return refusal;
   if (delayMs !== null) return { outcome: outcome === 'postpone' ? 'return' : 'delay', delayMs };
   if (outcome === 'requeue') return { outcome };
   const hint = 'delay is the time in milliseconds before the message can be delivered again.';

@@ -119,6 +119,8 @@ export class HostBroker implements SessionBroker {
         return { ...request, host };
       case 'unsubscribe':
       case 'drain':
+      case 'pull':
+      case 'keep':
       case 'settle':
       case 'expedite':
       case 'beginIndependent':

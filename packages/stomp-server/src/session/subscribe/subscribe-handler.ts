@@ -10,9 +10,9 @@ import {
   virtualTopicOf,
 } from '@lockstep/kernel';
 import { checkSubscribeHeaders } from '../../headers/check-headers.ts';
-import { readHeaders } from '../../headers/header-rule.ts';
+import { readHeader, readHeaders } from '../../headers/header-rule.ts';
 import { drainHeaders } from '../../headers/settle-headers.ts';
-import { durableHeaders } from '../../headers/subscribe-headers.ts';
+import { durableHeaders, subscribeHeaders } from '../../headers/subscribe-headers.ts';
 import { resolveDestination, withConsumerOptions } from '../names/destination.ts';
 import { toDurableName } from '../names/durable-name.ts';
 import { FrameError, missingHeader } from '../frame-error.ts';
@@ -81,6 +81,8 @@ export class SubscribeHandler {
 
   subscribe(frame: Frame): FrameError | null {
     const context = this.#context;
+    const puller = this.#findPuller(frame);
+    if (puller !== undefined) return this.#pull(frame, puller);
     const parsed = readSubscribe(frame, context);
     if (parsed instanceof FrameError) return parsed;
     const written = frame.header('destination')!;
@@ -106,6 +108,29 @@ export class SubscribeHandler {
     this.#asked.set(added, { written, wantsJson });
     for (const expiry of expiries) context.broker.submit(expiry);
     return null;
+  }
+
+  /** The pulling subscription of which the SUBSCRIBE asks the next message; undefined: the frame begins a subscription. */
+  #findPuller(frame: Frame): Subscription | undefined {
+    if (!frame.header('lockstep-pull')) return undefined;
+    const written = frame.header('destination');
+    const id = frame.header('id') ?? (frame.version === '1.0' ? written : undefined);
+    const found = id === undefined ? undefined : this.#context.deliveries.findById(id);
+    return found !== undefined && found.lastPull !== null && this.#asked.get(found)?.written === written
+      ? found
+      : undefined;
+  }
+
+  #pull(frame: Frame, subscription: Subscription): FrameError | null {
+    const wait = readHeader(frame, subscribeHeaders.pull)!;
+    if (wait instanceof FrameError) return wait;
+    if (wait !== 'none' && subscription.isDraining) {
+      const message = `SUBSCRIBE: subscription ${quoteForError(subscription.id)} is draining, and cannot pull`;
+      return new FrameError({ code: 'invalid-frame', message, hint: 'End it with UNSUBSCRIBE, and subscribe again.' });
+    }
+    const refusal = wait === 'none' ? null : (this.#context.restricted?.refuseKeeping('SUBSCRIBE') ?? null);
+    if (refusal === null) this.#context.submitPull(subscription, wait, frame.header('receipt'));
+    return refusal;
   }
 
   /**
@@ -181,6 +206,7 @@ export class SubscribeHandler {
       ...(parsed.stream && { stream: parsed.stream }),
       ...(mode !== 'auto' && { acknowledges: true }),
       ...(parsed.isWorker && { isWorker: true }),
+      ...(parsed.firstPull !== undefined && { firstPull: parsed.firstPull }),
     };
     const subscription = ++this.#lastNumber;
     const { byAckId } = this.#context.deliveries;
@@ -190,6 +216,7 @@ export class SubscribeHandler {
     if (added.isCumulative) added.stamp = stampOf(this.#context.id, subscription);
     added.showsTopics = showsTopics;
     added.isWorker = parsed.isWorker === true;
+    if (parsed.firstPull !== undefined) added.lastPull = 0;
     added.hasUnnamedTopics = splitComposite(destination).some((one) => hasWildcard(one) || isDurableQueue(one));
     added.checks = parsed.checks;
     this.submitUnsubscribes('all');
@@ -218,6 +245,11 @@ export class SubscribeHandler {
     const topic = ending !== undefined && isNamedTopic(ending) ? ending : undefined;
     const asked = readHeaders(frame, unsubscribeHeaders);
     if (asked instanceof FrameError) return asked;
+    const { lastSeen } = asked;
+    const refusal = lastSeen === null ? null : this.#refuseLastSeen(lastSeen, subscription);
+    if (refusal !== null) return refusal;
+    if (lastSeen !== null && subscription !== undefined)
+      for (const one of [subscription, ...others]) this.#returnUnseen(one, lastSeen === 'none' ? null : lastSeen);
     if (asked.drains && subscription !== undefined && subscription.mode !== 'auto') {
       for (const one of [subscription, ...others]) this.#drainWorker(one);
       return this.#context.writeReceiptInOrder(frame);
@@ -354,6 +386,28 @@ export class SubscribeHandler {
     if (!subscription.isDraining && broker.hasFeature('workers'))
       broker.submit({ type: 'drain', session, subscription: subscription.number, withdrawn: [] });
     subscription.isDraining = true;
+  }
+
+  /** A mistaken id must not let messages return unmarked that the application has seen. */
+  #refuseLastSeen(lastSeen: string, subscription: Subscription | undefined): FrameError | null {
+    const refusal = this.#context.refuseUnsupported('pulls', 'UNSUBSCRIBE', 'lockstep-last-seen');
+    if (refusal !== null || subscription === undefined) return refusal;
+    if (lastSeen === 'none' || this.#context.deliveries.hasDelivered(lastSeen)) return null;
+    return new FrameError({
+      code: 'invalid-frame',
+      message: `UNSUBSCRIBE: lockstep-last-seen: this session was never given message-id ${quoteForError(lastSeen)}`,
+      hint: 'Name the message-id of a MESSAGE of this connection, or none.',
+    });
+  }
+
+  /** Stops the deliveries, and returns those after `lastSeen` to their queues without a mark. */
+  #returnUnseen(subscription: Subscription, lastSeen: string | null): void {
+    const { broker, deliveries, events, id: session } = this.#context;
+    if (subscription.mode === 'auto' || subscription.source === 'copies') return;
+    events.onUnsubscribing?.(subscription);
+    subscription.isDraining = true;
+    const withdrawn = deliveries.withdrawUnseen(subscription, lastSeen);
+    broker.submit({ type: 'drain', session, subscription: subscription.number, withdrawn, isUnseen: true });
   }
 
   #submitUnsubscribe(subscription: Subscription, receipt: string | undefined): void {

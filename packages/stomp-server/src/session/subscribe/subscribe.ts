@@ -26,6 +26,7 @@ import type {
   AckMode,
   ConsumerAttributes,
   Plan,
+  PullWait,
   QueueDeclaration,
   StreamLimits,
   SubscriptionOptions,
@@ -52,6 +53,8 @@ export interface ParsedSubscribe {
   /** See `Subscription.showsTopics`. */
   readonly showsTopics?: boolean;
   readonly isWorker?: boolean;
+  /** Absent: the subscription does not pull. */
+  readonly firstPull?: PullWait;
   /** The client has given one of Artemis' routing types. */
   readonly hasRouting?: boolean;
   /** See `SubscriptionShape`. */
@@ -105,6 +108,8 @@ export function readSubscribe(frame: Frame, context: SessionContext): ParsedSubs
   const attributes = toConsumerAttributes(asked, asked.isExclusiveConsumer || (isShared && asked.isExclusiveQueue));
   if (attributes instanceof FrameError) return attributes;
   const options = toSubscriptionOptions(asked, durableName, toQueueDeclaration(asked, parts), destination);
+  const pullRefusal = asked.pull === null ? null : refusePull(options, destination, context);
+  if (pullRefusal !== null) return pullRefusal;
   const exchanges = findExchanges('SUBSCRIBE', written, context);
   const showsTopics = namedQueue !== null;
   const hasRouting = asked.routing !== null;
@@ -119,10 +124,28 @@ export function readSubscribe(frame: Frame, context: SessionContext): ParsedSubs
     showsTopics,
     hasRouting,
     isWorker: asked.isWorker,
+    ...(asked.pull !== null && { firstPull: asked.pull, prefetchMessages: 1 }),
     hasQueueName: asked.queueName !== null && asked.subscriptionName === null,
     checks: named?.checks,
   };
   return withStreamHeaders(parsed, source);
+}
+
+function refusePull(
+  options: SubscriptionOptions | null,
+  destination: string,
+  context: SessionContext,
+): FrameError | null {
+  if (options?.retroactive === true && options.durableName === null && splitComposite(destination).some(isNamedTopic)) {
+    const message = 'SUBSCRIBE: a retroactive subscription to a topic cannot have lockstep-pull';
+    return new FrameError({
+      code: 'unsupported',
+      message,
+      hint: 'Use prefetch-count:1, and acknowledge each message to get the next.',
+    });
+  }
+  const unsupported = context.refuseUnsupported('pulls', 'SUBSCRIBE', 'lockstep-pull');
+  return unsupported ?? context.restricted?.refuseKeeping('SUBSCRIBE') ?? null;
 }
 
 function toPrefetch(asked: RequestedHeaders): Pick<ParsedSubscribe, 'prefetchMessages' | 'prefetchBytes'> {

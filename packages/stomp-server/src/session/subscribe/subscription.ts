@@ -55,6 +55,24 @@ export function stampOf(session: string, subscription: number): string {
   return `.${1e8 + (crc32(`${session} ${subscription}`) % 9e8)}`;
 }
 
+/** About the memory that an unacknowledged message takes without its body. */
+const deliveryBytes = 256;
+
+/** The unacknowledged messages that a client has pulled, or keeps outside its window. */
+class KeptDeliveries extends Set<UnacknowledgedMessage> {
+  bytes = 0;
+
+  override add(held: UnacknowledgedMessage): this {
+    this.bytes += deliveryBytes + held.size;
+    return super.add(held);
+  }
+
+  override delete(held: UnacknowledgedMessage): boolean {
+    if (this.has(held)) this.bytes -= deliveryBytes + held.size;
+    return super.delete(held);
+  }
+}
+
 /**
  * One SUBSCRIBE with its unacknowledged messages. It knows what is needed to check an ACK and to find its tags; the
  * ledger that decides a message's fate is in the broker.
@@ -90,6 +108,10 @@ export class Subscription {
   showsTopics = false;
   /** The client has asked for `lockstep-worker`. */
   isWorker = false;
+  /** The token of its last pull, or 0 for that of the first SUBSCRIBE; null: the subscription does not pull. */
+  lastPull: number | null = null;
+  /** Null: there were none so far. */
+  kept: KeptDeliveries | null = null;
   /** True if the subscription can get messages of topics that it does not name, as through a pattern. */
   hasUnnamedTopics = false;
   /**
@@ -116,6 +138,8 @@ export class Subscription {
   /** All messages before this one are acknowledged in transactions. */
   #firstFree: UnacknowledgedMessage | null = null;
   #inTransaction = 0;
+  /** The highest `order` that an ACK or NACK has named. */
+  #settledOrder = 0;
 
   constructor(
     byAckId: TransitMap<string, UnacknowledgedMessage>,
@@ -233,6 +257,7 @@ export class Subscription {
     assert(held.subscription === this && held.transaction === null, 'a message is settled once, by its subscription');
     const taken = this.mode === 'client' && !isAlone ? this.#takeFreeUpTo(held) : [held];
     if (transaction !== null) this.#inTransaction += taken.length;
+    if (held.order > this.#settledOrder) this.#settledOrder = held.order;
     for (const one of taken) {
       one.transaction = transaction;
       if (transaction !== null) continue;
@@ -240,6 +265,37 @@ export class Subscription {
       this.#unlink(one);
     }
     return taken;
+  }
+
+  /**
+   * Notes that the client keeps the message, and with `ack:client` all earlier ones. Returns the tags of those that it
+   * has not kept before.
+   */
+  keepUpTo(held: UnacknowledgedMessage): number[] {
+    const kept = (this.kept ??= new KeptDeliveries());
+    const tags: number[] = [];
+    for (let one: UnacknowledgedMessage | null = held; one !== null && !kept.has(one); one = one.previous) {
+      kept.add(one);
+      tags.push(one.tag);
+      if (this.mode !== 'client') break;
+    }
+    return tags;
+  }
+
+  /**
+   * Removes and returns the messages that came after the one with the id `lastSeen`; null: all. If that message is no
+   * longer open, it was the last one that the client has settled. Messages in a transaction count as seen.
+   */
+  takeUnseen(lastSeen: string | null): UnacknowledgedMessage[] {
+    const all = [...this.all()];
+    const seenOrder =
+      lastSeen === null ? 0 : (all.findLast((one) => one.messageId === lastSeen)?.order ?? this.#settledOrder);
+    const unseen = all.filter(({ order, transaction }) => order > seenOrder && transaction === null);
+    for (const held of unseen) {
+      this.#removeId(held);
+      this.#unlink(held);
+    }
+    return unseen;
   }
 
   /** Removes the message if its transaction was committed. Otherwise it is unacknowledged again, in its old place. */
@@ -288,5 +344,6 @@ export class Subscription {
     else next.previous = previous;
     if (this.#firstFree === held) this.#firstFree = next;
     held.previous = held.next = null;
+    this.kept?.delete(held);
   }
 }
