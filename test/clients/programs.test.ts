@@ -9,7 +9,7 @@ import { ProcessCluster } from '../harness/process-cluster.ts';
 const directory = new URL('../../clients/programs/', import.meta.url);
 
 const programs = [
-  { client: 'stomp.py', command: '/usr/bin/python3', file: 'stomp_py.py', steps: 26 },
+  { client: 'stomp.py', command: '/usr/bin/python3', file: 'stomp_py.py', steps: 30 },
   { client: 'the Ruby client', command: '/usr/bin/ruby', file: 'ruby_stomp.rb', steps: 26 },
   { client: 'Net::Stomp', command: '/usr/bin/perl', file: 'net_stomp.pl', steps: 10 },
 ];

@@ -53,6 +53,33 @@ export const featureMutants: readonly (Mutant & { readonly edits: readonly Sourc
       to: 'const silentMs = this.#silenceMsMax;',
     },
   ]),
+  broken('a pull is answered as empty before the master has searched', 'pulls', [
+    {
+      file: 'core/build/src/master/nodes/grants.js',
+      from: 'if (grant.isOpen && this.#hasSearched(grant))',
+      to: 'if (grant.isOpen)',
+    },
+  ]),
+  broken('a waiting pull is not repeated for the next master', 'pulls', [
+    { file: 'core/build/src/edge/nodes/master-attachment.js', from: 'this.#parts.pulls.restart();', to: '' },
+  ]),
+  broken('a cancelled pull still gets a message', 'pulls', [
+    {
+      file: 'core/build/src/edge/queues/pull-state.js',
+      from: 'this.isInTransit = this.waiting !== null;',
+      to: 'this.isInTransit = true;',
+    },
+  ]),
+  broken('the next master does not learn of kept messages', 'pulls', [
+    { file: 'core/build/src/edge/queues/queue-subscriptions.js', from: 'of consumer.listKept())', to: 'of [])' },
+  ]),
+  broken('the last seen message returns unmarked', 'pulls', [
+    {
+      file: 'stomp-server/build/src/session/subscribe/subscription.js',
+      from: 'order > seenOrder',
+      to: 'order >= seenOrder',
+    },
+  ]),
   broken('expired messages are delivered', 'expiry', [
     { file: queueDispatch, from: 'if (expiresAtMs !== 0 && expiresAtMs <= nowMs)', to: 'if (nowMs < 0)' },
     {

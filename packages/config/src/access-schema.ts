@@ -130,7 +130,7 @@ export const restricted = sectionKey(
     ),
     maxBytesPerSecond: bytesKey(
       '1KiB',
-      'Beyond this rate of bytes in frames, the node reads more slowly. It is also the maximum size of open transactions.',
+      'Beyond this rate of bytes in frames, the node reads more slowly. It is also the maximum size of open transactions, and of the messages that the user has pulled or keeps beyond its prefetch.',
     ).prefault('1MiB'),
   },
 );

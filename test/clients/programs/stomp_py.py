@@ -88,6 +88,13 @@ for version, connection_class in (("1.1", stomp.Connection11), ("1.2", stomp.Con
     check(last.body == "after", version + " a message of an aborted transaction never arrives")
     acknowledge(last)
 
+    pulled = destination + ".pulled"
+    connection.send(pulled, "only")
+    connection.subscribe(pulled, "p", ack="auto", headers={"lockstep-pull": "0"})
+    check(body(listener).body == "only", version + " a pull gets a message")
+    connection.subscribe(pulled, "p", ack="auto", headers={"lockstep-pull": "0"})
+    check(body(listener).headers.get("lockstep-pull") == "empty", version + " the next pull is empty")
+
     connection.disconnect(receipt="bye")
     check(listener.receipts.get(timeout=PATIENCE) == "bye", version + " DISCONNECT gets its receipt")
     check(listener.errors.empty(), version + " no ERROR arrived")

@@ -211,6 +211,25 @@ t.test('kept messages count for maxUnacknowledged, and time out', async (t) => {
   t.equal(successor.bodies.join(''), 'abcde');
 });
 
+t.test('while its node is short of memory, a subscription gets no more than 16 messages', async (t) => {
+  const sim = await start();
+  const slave = sim.nodes[1];
+  const { edge } = slave.node!.broker;
+  edge.setPressure({ freezesWindows: true, refusesConsumers: false });
+  edge.setPressure = () => {};
+  for (const destination of ['/queue/full', '/topic/full']) {
+    const [keeper, puller] = [await sim.connect(slave), await sim.connect(slave)];
+    await sim.request(keeper, 'SUBSCRIBE', { ...manual, destination, 'prefetch-count': '1' });
+    await pull(sim, puller, { destination });
+    await fill(sim, destination, 'm'.repeat(40));
+    for (let i = 0; i < 17; i++) {
+      await sim.request(keeper, 'NACK', { ...lastOf(keeper), action: 'keep' });
+      await pull(sim, puller, { destination });
+    }
+    t.same([keeper.messages.length, puller.messages.slice(16).map(labelOf)], [16, ['m', 'memory']], destination);
+  }
+});
+
 t.test('unseen messages return in order and unmarked, even to a consumer that has had later ones', async (t) => {
   const sim = await start();
   for (const [i, [headers, destination]] of queueForms.entries()) {

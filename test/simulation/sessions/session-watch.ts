@@ -49,6 +49,9 @@ interface Delivery {
   readonly applied: number;
   /** The client has acknowledged the message. No other client may get it until it is removed from the queue. */
   acknowledged: boolean;
+  /** The transaction that has its ACK, and whether the client has sent the COMMIT. The broker may refuse that. */
+  transaction?: string | undefined;
+  isCommitted?: boolean;
 }
 
 /**
@@ -192,7 +195,7 @@ export class SessionWatch {
    */
   deliveredInGroup(group: string, delivery: Delivery): void {
     const others = (this.#groups.get(group) ?? []).filter(
-      (one) => one.subscription.unsettled.has(one) && !one.acknowledged && this.#isExclusive(one),
+      (one) => one.subscription.unsettled.has(one) && !one.acknowledged && !one.isCommitted && this.#isExclusive(one),
     );
     const other = others.find(({ subscription }) => subscription !== delivery.subscription);
     if (other !== undefined)
@@ -266,7 +269,7 @@ class ObservedConnection implements ConnectionObserver {
       for (const delivery of this.#subscriptions.get(frame.header('id') ?? '')?.unsettled ?? [])
         this.#release(delivery);
     else if (command === 'ACK' || command === 'NACK')
-      this.#settled(frame.header('id') ?? '', command === 'ACK', transaction !== undefined);
+      this.#settled(frame.header('id') ?? '', command === 'ACK', transaction);
     else if (command === 'BEGIN') this.#transactions.set(transaction ?? '', this.#watch.commands.openedAt);
     else if (command === 'COMMIT') this.#countTransaction(transaction ?? '');
     else if (command === 'DISCONNECT') this.#state = 'leaving';
@@ -370,11 +373,12 @@ class ObservedConnection implements ConnectionObserver {
     if (ack !== undefined) this.#byAck.set(ack, delivery);
   }
 
-  #settled(ack: string, isAck: boolean, inTransaction: boolean): void {
+  #settled(ack: string, isAck: boolean, transaction: string | undefined): void {
     const delivery = this.#byAck.get(ack);
     if (delivery === undefined) return;
     this.#byAck.delete(ack);
-    if (isAck && !inTransaction) delivery.acknowledged = true;
+    if (isAck && transaction === undefined) delivery.acknowledged = true;
+    delivery.transaction = transaction;
     if (isAck && this.#watch.commands.leaseExpiredAt(this.node.name) > delivery.applied)
       this.#watch.seen['acknowledgements after an expired lease']!++;
     if (isAck) return;
@@ -390,6 +394,8 @@ class ObservedConnection implements ConnectionObserver {
   }
 
   #countTransaction(transaction: string): void {
+    for (const { unsettled } of this.#subscriptions.values())
+      for (const delivery of unsettled) delivery.isCommitted ||= delivery.transaction === transaction;
     const startedAt = this.#transactions.get(transaction);
     this.#transactions.delete(transaction);
     if (startedAt !== undefined && startedAt < this.#watch.commands.openedAt)

@@ -2,6 +2,7 @@ import t from 'tap';
 
 import { fullAccess, isOpenToRestricted } from '@lockstep/core';
 import type { RestrictedLimits } from '@lockstep/core';
+import type { LogPosition } from '@lockstep/kernel';
 import { planSend } from '../../src/session/send/send-plan.ts';
 import type { SessionContext } from '../../src/session/session-context.ts';
 import { ConnectionBench } from './support.ts';
@@ -228,4 +229,43 @@ t.test('a connection ends when its user becomes restricted', async (t) => {
   bench.broker.endpoints.get(bench.broker.session)!.recheckAccess();
   await bench.until(() => ann.frames.length > 1);
   t.match(ann.frames[1], /restricted now: connect again/);
+});
+
+t.test('pulled and kept messages have a limit', async (t) => {
+  const subscribe = 'SUBSCRIBE\nid:0\ndestination:/queue/a\nack:client-individual';
+  const head = {
+    volatileId: null,
+    destination: '/queue/a',
+    timestampMs: 0,
+    envelope: 2,
+    headerBlock: new Uint8Array(),
+    attributes: null,
+    deadLetter: null,
+  };
+  for (const pulls of [true, false]) {
+    const { bench } = await start();
+    const client = await bench.connected('login:ann\n');
+    const first = pulls ? `${subscribe}\nlockstep-pull:0` : subscribe;
+    await answerTo(bench, client, first);
+    const { session } = bench.broker.requests[0]!;
+    const answers = [];
+    for (const tag of [1, 2, 3]) {
+      const message = { ...head, position: tag as LogPosition, body: new Uint8Array(6000) };
+      const before = client.frames.length;
+      bench.broker.give({
+        type: 'deliver',
+        session,
+        subscription: 1,
+        tag,
+        message,
+        redelivered: false,
+        deliveryCount: 1,
+      });
+      await bench.until(() => client.frames.length > before);
+      answers.push(await answerTo(bench, client, pulls ? first : `NACK\nid:${tag}\naction:keep`));
+      if (answers.at(-1)!.startsWith('ERROR')) break;
+    }
+    t.equal(answers.length, pulls ? 2 : 3);
+    t.match(answers.at(-1), /limit of 10000 bytes in unacknowledged messages outside its prefetch/);
+  }
 });
