@@ -85,7 +85,7 @@ t.test('waiting pulls and kept messages outlast a killed master', async (t) => {
   await keeper.confirm('COMMIT', { transaction: 't' });
   const lastSeen = (await nthMessage(keeper, 4)).headers['message-id']!;
   await keeper.confirm('UNSUBSCRIBE', { id: '/queue/kept', 'lockstep-last-seen': lastSeen });
-  t.same(keeper.bodies, [...'abcde']);
+  t.equal(keeper.bodies.join(''), 'abcde');
   t.equal((await survivor.pull('/queue/kept'))?.text(), 'e');
   for (const body of ['one', 'two']) await survivor.send('/queue/awaited', body);
   t.same(new Set((await Promise.all(pulls)).map((message) => message?.text())), new Set(['one', 'two']));

@@ -28,6 +28,8 @@ export const firstSeeds: Readonly<Record<string, number>> = {
   'an acknowledgement of the previous consumer settles a message that another one holds': 20,
   'a node keeps the messages that it reports after its lease has expired': 114,
   'later messages of a session are accepted after a refused one': 3,
+  'a pull is answered as empty before the master has searched': 2,
+  'a cancelled pull still gets a message': 3,
   'expired messages are delivered': 3,
   'delayed messages are delivered at once': 2,
   'missed times of a schedule are omitted': 4,

@@ -273,6 +273,8 @@ class ObservedConnection implements ConnectionObserver {
     else if (command === 'BEGIN') this.#transactions.set(transaction ?? '', this.#watch.commands.openedAt);
     else if (command === 'COMMIT') this.#countTransaction(transaction ?? '');
     else if (command === 'DISCONNECT') this.#state = 'leaving';
+    // The frame can wait at the node for a master. It then also returns the messages that the node writes meanwhile.
+    if (frame.header('lockstep-last-seen') !== undefined) this.#subscriptions.delete(frame.header('id') ?? '');
   }
 
   frameSent(frame: Frame): void {

@@ -42,6 +42,11 @@ export class PullState {
     this.#onChange = onChange;
   }
 
+  /** True if a message of a topic may answer now. */
+  get wantsMessage(): boolean {
+    return this.waiting !== null && !this.isInTransit;
+  }
+
   /** Replaces the waiting pull; null: cancels it. */
   replace(pull: Pull | null): void {
     this.waiting = pull;

@@ -232,7 +232,7 @@ export class TopicSubscription {
   }
 
   get hasWork(): boolean {
-    return this.#isLive && this.hasWaiting && this.#window.hasCapacity && this.pulls?.waiting !== null;
+    return this.#isLive && this.hasWaiting && this.#window.hasCapacity && this.pulls?.wantsMessage !== false;
   }
 
   /** Delivers the retained messages; null: there is no replay. */
@@ -335,7 +335,7 @@ export class TopicSubscription {
   /** `now` is called only for messages that can expire. */
   dispatch(effects: BrokerEffect[], now: () => number): void {
     if (!this.#isLive) return;
-    while (this.#window.hasCapacity && this.pulls?.waiting !== null) {
+    while (this.#window.hasCapacity && this.pulls?.wantsMessage !== false) {
       const returned = this.#returned.shift();
       const message = returned?.message ?? this.#backlog.shift();
       if (message === undefined) return;
