@@ -28,6 +28,7 @@ async function stageConsumers(site: Site, slave: number, producer: SiteClient): 
     subscribeFrame('/queue/exclusive', `${oneAtATime}activemq.exclusive:true\n`),
     subscribeFrame('/queue/exclusive', oneAtATime, 'standby'),
     subscribeFrame('/queue/picky', "selector:kind = 'none'\n"),
+    subscribeFrame('/queue/unasked', 'lockstep-pull:none\n'),
     subscribeFrame('/topic/behind', oneAtATime),
     subscribeFrame('/queue/stream.behind', oneAtATime),
   ];
@@ -40,6 +41,7 @@ async function stageConsumers(site: Site, slave: number, producer: SiteClient): 
     'exclusive',
     'picky',
     'lonely',
+    'unasked',
     'paused',
     'full',
     'stream.behind',
@@ -70,6 +72,7 @@ async function stageConsumers(site: Site, slave: number, producer: SiteClient): 
     { subject: '/queue/deaf', reasons: ['slow-socket'], alarm: 'consumer-stuck' },
     { subject: '/queue/picky', reasons: ['not-selected'], alarm: 'no-consumer' },
     { subject: '/queue/lonely', reasons: ['no-consumer'], alarm: 'no-consumer' },
+    { subject: '/queue/unasked', reasons: ['no-consumer'], alarm: 'no-consumer' },
     { subject: '/queue/paused', reasons: ['paused'], alarm: 'queue-paused' },
     { subject: '/queue/full', reasons: ['queue-full'], alarm: 'queue-full' },
     { subject: '/topic/behind', reasons: ['subscriber-behind'], alarm: 'subscriber-slow', text: culprit },
@@ -104,7 +107,7 @@ const clients: Scene = {
       { match: '/queue/strict', strictGroupOrder: true },
       { match: '/queue/later', alarmAfter: 0 },
       { match: '/queue/long-job', alarmAfter: '1h' },
-      ...limitWaits('picky', 'lonely', 'paused', 'outpaced'),
+      ...limitWaits('picky', 'lonely', 'unasked', 'paused', 'outpaced'),
     ],
   }),
   async stage(site) {

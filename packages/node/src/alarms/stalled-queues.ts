@@ -275,8 +275,8 @@ function measureProgress(
     return backlog < backlogMin || (alarm === 'no-consumer' && consumers.length === 0) ? null : growth;
   }
   if (alarm === 'consumers-slow') return growth;
-  // Some programs connect for each message, so a queue without consumers makes progress while messages are taken.
-  if (alarm === 'no-consumer') return { level: consumers.length === 0 ? -countTaken(queue) : 0 };
+  // Some programs connect or pull for each message, so a queue without consumers makes progress while messages are taken.
+  if (alarm === 'no-consumer') return { level: consumers.every(({ pulls }) => pulls) ? -countTaken(queue) : 0 };
   if (alarm === 'link-stuck') return queue.account ? { level: -countTaken(queue), isGrowing } : null;
   return { level: 0 };
 }

@@ -243,6 +243,10 @@ function waitingReasons(
   // More consumers do not help at a limit of the policy, or while no message is due.
   if (dispatch.reachedLimit !== undefined || countDue(dispatch) === 0) return [];
   if (served.every(({ runsAlone }) => runsAlone !== undefined) || served.some(({ isFull }) => !isFull)) return [];
+  if (served.every(({ pulls, messages }) => pulls && messages === 0)) {
+    const text = `${formatWaiting(countDue(dispatch))}: its consumers pull single messages (lockstep-pull), and none asks for one at the moment`;
+    return [{ code: 'no-consumer', text, ready }];
+  }
   const named = describeConsumers(input, dispatch, served);
   const subject = consumers.length === 1 ? 'its only consumer' : 'the only consumer that may get them';
   const holding =
@@ -250,10 +254,7 @@ function waitingReasons(
       ? `${subject}, ${formatClient(named[0]!)}, holds ${formatHeldMessages(named[0]!)}`
       : `each of its ${served.length} consumers has reached its limit of unacknowledged messages; ${formatOldestHolder(named[0]!, served.length)}`;
   const { inPerSecond, outPerSecond } = queue;
-  const cause = served.every(({ pulls }) => pulls)
-    ? 'its consumers pull single messages (lockstep-pull), and none asks for one at the moment'
-    : `${holding}. ${formatFlowAdvice(flowOf(queue, served))}`;
-  const text = `${formatWaiting(countDue(dispatch))}: ${cause}`;
+  const text = `${formatWaiting(countDue(dispatch))}: ${holding}. ${formatFlowAdvice(flowOf(queue, served))}`;
   const rates = { inPerSecond, outPerSecond };
   return [{ code: 'windows-full', text, ready, count: served.length, consumers: named, ...rates }];
 }

@@ -32,7 +32,8 @@ function consumerDetails(consumer: DispatchConsumer, timeOf: TimeOf): ConsumerDe
     exclusive: consumer.attributes.exclusive && !dispatch.exclusive.isStandby(consumer),
     messages: window.messages,
     bytes: window.bytes,
-    messagesMax: window.messagesMax,
+    // A pulling consumer has room for one more message only while it waits for one.
+    messagesMax: window.messagesMax - (consumer.pull?.grant === null && window.messages > 0 ? 1 : 0),
     bytesMax: window.bytesMax,
     isFull: !window.hasCapacity || dispatch.line.isRationed(consumer),
     ...(consumer.pull !== null && { pulls: true }),
