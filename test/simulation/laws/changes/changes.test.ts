@@ -78,7 +78,10 @@ t.test('the first virtual host names all whom it shuts out, also at a slave and 
   t.match(said, 'a client of user bob with host:broker.example is refused at its next CONNECT');
   t.match(said, 'link link of user linker with host:paris1 is refused at its next CONNECT');
   t.match(said, '1 client of user ann is disconnected: shop is a virtual host now');
-  t.match(said, 'early < ERROR message:shop is a virtual host now, and this connection is in the default one');
+  t.match(
+    said,
+    'early < ERROR error-code:login-expired message:shop is a virtual host now, and this connection is in the default one',
+  );
   t.match(said, /the monitoring of user ann loses data at \/metrics: .*`watch`/);
   t.match(said, '1 connected client loses access');
 });
