@@ -40,8 +40,7 @@ export class SharedPrefetchWindow extends PrefetchWindow {
   readonly #owner: WindowOwner;
   /** The consumer that was taken from `#waiting` last, until the next delivery. */
   #called: DispatchConsumer | null = null;
-  /** The number of consumers that share the window. */
-  /** Its consumers, and the grant of a `PullWindow`. */
+  /** The number of consumers that share the window, plus the open grant of a `PullWindow`. At 0, the window ends. */
   #users = 0;
   /**
    * The timeouts of the window's consumers, by duration. The durations can differ, because each queue has its own

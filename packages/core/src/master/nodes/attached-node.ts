@@ -47,9 +47,9 @@ export class AttachedNode implements ConsumerNode {
   readonly consumers: Map<ConsumerKey, DispatchConsumer> = new Map();
   /** See `ConsumerNode.connections`. */
   readonly connections: Map<SessionKey, ConnectionProgress> = new Map();
-  /** Stops the deliveries to the node's consumers while they hold too many messages together. */
-  /** By `ConsumerRequest.pull`. */
+  /** The open grants of the node's pulling subscriptions, by `ConsumerRequest.pull`. */
   readonly grants: Map<number, OpenGrant> = new Map();
+  /** Stops the deliveries to the node's consumers while they hold too many messages together. */
   readonly freeze: DeliveryCap;
   /** See `NodePressure`. */
   refusesConsumers = false;
