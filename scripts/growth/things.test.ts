@@ -19,6 +19,8 @@ const kinds: Readonly<Record<DestinationKind | Declaration['kind'], string>> = {
   topic: 'topic-subscriber',
   'temp-queue': 'temporary-queue',
   'temp-topic': 'topic-subscriber',
+  'named-temp-queue': 'named-temporary-queue',
+  'named-temp-topic': 'named-temporary-queue',
   'remote-temp-queue': 'temporary-queue',
   'remote-temp-topic': 'topic-subscriber',
   dsub: 'durable-subscription',
@@ -33,6 +35,7 @@ const kinds: Readonly<Record<DestinationKind | Declaration['kind'], string>> = {
   expiry: 'named-subscription',
   stream: 'stream',
   'durable-owner': 'durable-subscription',
+  temporary: 'named-temporary-queue',
 };
 
 /** Headers, lists of the configuration and keys of policies that no thing uses, by the reason. */
@@ -43,9 +46,9 @@ const unused: Readonly<Record<string, string>> = {
   'it is a part of the record, which is on disk':
     'user-id timestamp correlation-id persistent lockstep-copy-of JMSXGroupSeq',
   'it is another way to write what a thing uses':
-    'expires expiration AMQ_SCHEDULED_TIME destination-type x-stream-filter x-stream-match-unfiltered destinations.glob destinations.host',
+    'expires expiration AMQ_SCHEDULED_TIME destination-type x-stream-filter x-stream-match-unfiltered lockstep-typed-selector destinations.glob destinations.host',
   'it ends or returns something':
-    'message-id subscription action delay requeue drain lockstep-last-seen AMQ_SCHEDULER_ACTION scheduledJobId lockstep-unschedule',
+    'message-id subscription action delay requeue drain lockstep-last-seen AMQ_SCHEDULER_ACTION scheduledJobId lockstep-unschedule lockstep-strict',
   'the account counts it, and dead letters go without it before it fills the heap': 'error',
   'it is a field of a subscription':
     'consumer-window-size activemq.priority activemq.exclusive activemq.noLocal activemq.maximumPendingMessageLimit max-deliveries redelivery-delay redelivery-backoff lockstep-worker lockstep-pull transformation x-stream-origin',

@@ -187,6 +187,11 @@ const clients = {
     ...ofConnection,
     frames: (i) => subscribe(i, `/temp-queue/${i}`) + send('/topic/questions', `reply-to:/temp-queue/${i}`),
   },
+  'named-temporary-queue': {
+    usual: 500,
+    ...ofConnection,
+    frames: (i) => send(`/named-temp-queue/${i}`, 'lockstep-temporary:claim') + subscribe(i, `/named-temp-queue/${i}`),
+  },
   'topic-subscriber': {
     usual: 1000,
     ...ofConnection,

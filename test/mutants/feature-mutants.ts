@@ -39,6 +39,27 @@ export const featureMutants: readonly (Mutant & { readonly edits: readonly Sourc
     ],
     ['transfer'],
   ),
+  broken('a further claim replaces the named temporary queue', 'named replies', [
+    {
+      file: 'core/build/src/state/declarations/declaration-commands.js',
+      from: "known?.kind === 'temporary' && declaration.kind === 'temporary'",
+      to: 'false',
+    },
+  ]),
+  broken('a named temporary queue ends with its connection', 'named replies', [
+    {
+      file: 'core/build/src/master/declarations/unclaimed-temporaries.js',
+      from: 'claimWaitMs = 60_000',
+      to: 'claimWaitMs = 0',
+    },
+  ]),
+  broken('a typed selector reads strings as numbers', 'typed selectors', [
+    {
+      file: 'core/build/src/model/selector/values.js',
+      from: "isUnlike ? truthOf(operator === '<>')",
+      to: "false ? truthOf(operator === '<>')",
+    },
+  ]),
   broken('all deliveries of a message have the same ack value', 'ack-timeout', [
     {
       file: 'stomp-server/build/src/session/subscribe/subscribe-handler.js',

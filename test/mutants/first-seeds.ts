@@ -21,6 +21,8 @@ export const firstSeeds: Readonly<Record<string, number>> = {
   'a member forgets its vote in a restart': 258,
   'a learner is promoted before it has caught up': 4,
   'an epoch is reused after a crash': 2,
+  'a named temporary queue ends with its connection': 3,
+  'all users share the chosen names of temporary destinations': 2,
   'an applied command is sent and accepted again': 7,
   'an attachment omits messages that were acknowledged above the applied position': 17,
   'a queue starts before all nodes that may hold its messages have attached': 7,

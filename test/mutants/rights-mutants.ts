@@ -109,6 +109,17 @@ export const rightsMutants: readonly Mutant[] = [
     ],
   },
   {
+    name: 'all users share the chosen names of temporary destinations',
+    trial: trialWith(['named-temp-queue']),
+    edits: [
+      {
+        file: 'stomp-server/build/src/session/names/chosen-names.js',
+        from: "this.#context.access.owner ?? ''",
+        to: "''",
+      },
+    ],
+  },
+  {
     name: 'operatorsOnly admits every user',
     trial,
     edits: [

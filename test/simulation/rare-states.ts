@@ -52,6 +52,7 @@ export const rareStates: readonly string[] = [
   'reconnects of durable subscribers',
   'repairs under load',
   'requests with a reply under the next master',
+  'replies that a later connection has claimed',
   'scheduled messages delivered several times',
   'schedules continued by another master',
   'SENDs refused because of a full disk',

@@ -1,7 +1,7 @@
 /** Draws the parameters of a simulated run from its seed: nodes, sizes, timeouts and load. */
 import type { SimRandom } from '@lockstep/testkit';
 
-import { featureNames } from './features/names.ts';
+import { featureNames, jmsCounterparts } from './features/names.ts';
 import type { FeatureName } from './features/names.ts';
 
 /** Sizes of files, messages and caches. Small sizes cause states that are rare in production. */
@@ -85,7 +85,9 @@ function drawTimeouts(random: SimRandom): Timeouts {
 /** Some runs have no features, so that other parts are also tested with fewer clients. */
 function drawFeatures(random: SimRandom): readonly FeatureName[] {
   const count = random.pick([0, 1, 2, 2, 3]);
-  return [...new Set(Array.from({ length: count }, () => random.pick(featureNames)))];
+  const drawn = [...new Set(Array.from({ length: count }, () => random.pick(featureNames)))];
+  const counterparts: Partial<Record<FeatureName, FeatureName>> = jmsCounterparts;
+  return [...drawn, ...drawn.flatMap((name) => counterparts[name] ?? [])];
 }
 
 function drawLoad(random: SimRandom, nodes: number): Load {

@@ -207,6 +207,8 @@ export { compareStamps, RemoteInterests } from './links/remote-interests.ts';
 export type { DemandStamp, InterestGroup, RemoteInterest } from './links/remote-interests.ts';
 export { DemandTable, patternBytesOf } from './links/demand-table.ts';
 export { parseSelector, Selector, selectorLengthMax } from './model/selector/selector.ts';
+export { readNumber } from './model/selector/numbers.ts';
+export { toTypedSelector } from './model/selector/typed-selector.ts';
 export { explainSelectorError } from './model/selector/selector-error.ts';
 export type { SelectorError } from './model/selector/selector-error.ts';
 export type { PropertySource } from './model/selector/values.ts';

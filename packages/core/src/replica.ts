@@ -318,6 +318,11 @@ export class Replica {
     return sequences.flatMap(({ node, registrations, owners }) => (registrations.size + owners.size > 0 ? [node] : []));
   }
 
+  /** Finds a named temporary destination by its full name, or by a name that the login has chosen. */
+  findTemporary(destination: string, login: string): Declaration<'temporary'> | undefined {
+    return this.#state.declarations.temporaries.find(destination, login);
+  }
+
   /** See `ScheduleName.digest`; null: the destination has no schedule of that name. */
   scheduleDigestOf(destination: string, name: string): string | null {
     return this.#state.messages.scheduleNames.get(scheduleKeyOf(destination, name))?.digest ?? null;

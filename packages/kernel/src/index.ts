@@ -39,6 +39,7 @@ export {
   toActiveMqName,
   toRabbitAddress,
 } from './names/foreign-names.ts';
+export * from './names/named-temporaries.ts';
 export * from './names/qualified-names.ts';
 export * from './names/reserved-names.ts';
 export * from './names/user-level.ts';

@@ -25,6 +25,7 @@ const subscribe: Samples<typeof subscribeHeaders & typeof routingHeaders> = {
   windowBytes: ['0'],
   pull: ['0'],
   selector: ['a = 1'],
+  isSelectorTyped: ['true', { selector: 'a = 1' }],
   isBrowser: ['true'],
   priority: ['3'],
   isExclusiveConsumer: ['true'],

@@ -19,7 +19,17 @@ import type { Delivered } from './grammar.ts';
 type Requested<T extends Request['type']> = Extract<Request, { type: T }>;
 type Answerable = Exclude<
   Request,
-  { type: 'endSession' | 'confirmClient' | 'expedite' | 'expireQueue' | 'beginIndependent' | 'drain' | 'keep' }
+  {
+    type:
+      | 'endSession'
+      | 'confirmClient'
+      | 'expedite'
+      | 'expireQueue'
+      | 'beginIndependent'
+      | 'drain'
+      | 'keep'
+      | 'catchUp';
+  }
 >;
 
 interface Consumer {
@@ -80,6 +90,7 @@ export class FuzzBroker implements BrokerPort {
   readonly callWhenMemoryFree = (): void => {};
   readonly isStream = (): boolean => false;
   readonly scheduleDigestOf = (): null => null;
+  readonly findTemporary = (): undefined => undefined;
   readonly hasFeature = (): boolean => false;
 
   constructor(random: SimRandom) {
@@ -148,6 +159,7 @@ export class FuzzBroker implements BrokerPort {
     }
     if (request.type === 'confirmClient' || request.type === 'expedite' || request.type === 'expireQueue') return;
     if (request.type === 'beginIndependent' || request.type === 'drain' || request.type === 'keep') return;
+    if (request.type === 'catchUp') return void client.late.push({ type: 'caughtUp', session: request.session });
     check(request.token > client.lastToken, 'tokens ascend');
     client.lastToken = request.token;
     this.#note(client, request);
@@ -251,6 +263,9 @@ export class FuzzBroker implements BrokerPort {
         for (const { destination, message } of request.sends) this.#keep(destination, message);
         return;
       case 'askKey':
+      case 'claimTemporary':
+      case 'deleteTemporary':
+      case 'listTemporaries':
       case 'cancelDelayed':
       case 'pull':
         // This broker has no keys, delays no messages, and delivers without a pull.

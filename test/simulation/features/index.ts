@@ -1,6 +1,10 @@
+import { featureLevels } from '@lockstep/core';
+
+import { AtLevel } from './at-level.ts';
 import { CompositeSends } from './composite-sends.ts';
 import { Expiry } from './expiry.ts';
 import type { Feature, FeatureContext } from './feature.ts';
+import { NamedReplies } from './named-replies.ts';
 import { NonPersistentMessages } from './non-persistent.ts';
 import { Groups } from './groups.ts';
 import { CollectedTopic } from './collected-topic.ts';
@@ -23,10 +27,13 @@ export const features: Readonly<Record<FeatureName, (context: FeatureContext) =>
   'composite SENDs': (context) => new CompositeSends(context),
   groups: (context) => new Groups(context),
   selectors: (context) => new Selectors(context),
+  'typed selectors': (context) =>
+    new AtLevel(context, featureLevels.typedSelectors, () => new Selectors(context, 'typed')),
   expiry: (context) => new Expiry(context),
   schedules: (context) => new ScheduledMessages(context),
   'ack-timeout': (context) => new AckTimeouts(context),
   'request and reply': (context) => new RequestReply(context),
+  'named replies': (context) => new AtLevel(context, featureLevels.namedTemporaries, () => new NamedReplies(context)),
   'non-persistent messages': (context) => new NonPersistentMessages(context),
   'retroactive subscribers': (context) => new RetroactiveSubscribers(context),
   pulls: (context) => new Pulls(context),

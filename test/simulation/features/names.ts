@@ -14,5 +14,17 @@ export const featureNames = [
   'full queues',
 ] as const;
 
-/** Half of all scenarios have `plain subscribers`, half have `streams` and a quarter have `pulls`, besides the others. `virtual hosts` must be asked for. */
-export type FeatureName = (typeof featureNames)[number] | 'plain subscribers' | 'streams' | 'pulls' | 'virtual hosts';
+/** A scenario that selects one of these features also has its counterpart for JMS. */
+export const jmsCounterparts = { selectors: 'typed selectors', 'request and reply': 'named replies' } as const;
+
+/**
+ * Besides the others, half of all scenarios have `plain subscribers`, half have `streams`, and a quarter have `pulls`.
+ * `virtual hosts` must be asked for.
+ */
+export type FeatureName =
+  | (typeof featureNames)[number]
+  | (typeof jmsCounterparts)[keyof typeof jmsCounterparts]
+  | 'plain subscribers'
+  | 'streams'
+  | 'pulls'
+  | 'virtual hosts';

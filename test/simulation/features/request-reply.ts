@@ -79,6 +79,21 @@ class Requester implements ClientScript {
   }
 }
 
+/** Starts two responders. Each sends its reply and its ACK in one transaction, so that the other does not reply as well. */
+export function startResponders(context: FeatureContext, name: string, destination: string): FeatureConsumer[] {
+  let transactions = 0;
+  const settle = (client: SimClient, frame: Frame): boolean => {
+    const transaction = ['transaction', `answer${++transactions}`] as const;
+    client.send('BEGIN', [transaction]);
+    const to = ['destination', frame.header('reply-to') ?? ''] as const;
+    client.send('SEND', [to, transaction, ['correlation-id', frame.header('correlation-id') ?? '']], idOf(frame));
+    client.send('ACK', [['id', frame.header('ack') ?? ''], transaction]);
+    client.send('COMMIT', [transaction]);
+    return true;
+  };
+  return [1, 2].map((i) => FeatureConsumer.start(context, `${name}${i}`, { destination, history: null, settle }));
+}
+
 /**
  * Request and reply. Each request must get one reply as long as the requester's connection exists, whatever happens to
  * other nodes.
@@ -87,28 +102,10 @@ export class RequestReply implements Feature {
   readonly histories: readonly History[] = [];
   readonly #requester: Requester;
   readonly #responders: readonly FeatureConsumer[];
-  #transactions = 0;
 
   constructor(context: FeatureContext) {
-    this.#responders = ['answerer1', 'answerer2'].map((name) =>
-      FeatureConsumer.start(context, name, {
-        destination: requestQueue,
-        history: null,
-        settle: (client, frame) => this.#reply(client, frame),
-      }),
-    );
+    this.#responders = startResponders(context, 'answerer', requestQueue);
     this.#requester = startClient(context, 'asker', new Requester(context));
-  }
-
-  /** Sends the reply and the ACK in one transaction, so that no other responder replies as well. */
-  #reply(client: SimClient, frame: Frame): boolean {
-    const transaction = ['transaction', `answer${++this.#transactions}`] as const;
-    client.send('BEGIN', [transaction]);
-    const to = ['destination', frame.header('reply-to') ?? ''] as const;
-    client.send('SEND', [to, transaction, ['correlation-id', frame.header('correlation-id') ?? '']], idOf(frame));
-    client.send('ACK', [['id', frame.header('ack') ?? ''], transaction]);
-    client.send('COMMIT', [transaction]);
-    return true;
   }
 
   close(): void {

@@ -202,6 +202,7 @@ export const subscribeProbes: Probes = {
   'consumer-window-size': scenario(selection),
   'lockstep-pull': scenario(selection),
   selector: scenario(selection),
+  'lockstep-typed-selector': scenario(selection),
   browser: scenario(async (trial) => (await trial.open(trial.probed, plain(1))).labels),
   'activemq.priority': scenario(rivalry),
   'activemq.exclusive': scenario(rivalry),

@@ -1,5 +1,5 @@
 import type { QueueStatus } from '@lockstep/core';
-import { hostOf, isNamedQueue, plainName } from '@lockstep/kernel';
+import { hostOf, isTemporaryTopic, isNamedQueue, plainName } from '@lockstep/kernel';
 import type { Logger } from '@lockstep/kernel';
 import type { BrokerNode } from '@lockstep/node';
 import type { SimWorld } from '@lockstep/testkit';
@@ -69,6 +69,7 @@ export class LawBroker {
 function readQueues({ broker: { replica, status } }: BrokerNode): Queues {
   const declared = new Map<string, Record<string, string>>();
   for (const { kind, queue, ...fields } of replica.state.declarations.all()) {
+    if (isTemporaryTopic(queue)) continue;
     const text = JSON.stringify({ ...fields, key: undefined, usedMs: undefined }).replaceAll('"', '');
     declared.set(queue, { ...declared.get(queue), [kind]: text });
   }

@@ -56,6 +56,7 @@ export class Edge {
     const { turns, multiQueue, localCopies, topics, settlements, consumers, cancellations, sequence } = this.#parts;
     turns.setOrder([
       this.#attachment,
+      this.#sessions.temporaries,
       this.#parts.bare,
       multiQueue,
       this.#parts.readers,
@@ -398,6 +399,7 @@ export class Edge {
     this.closeTopicSubscribers('this node was too far behind, and has caught up by a snapshot', effects);
     multiQueue.checkAllQueues();
     this.#parts.readers.handleRestored();
+    this.#sessions.temporaries.handleRestored();
     const sequence = state.sequences.get(this.#options.node);
     this.#attachment.setEpoch(sequence?.run === this.#options.run ? sequence.epoch : 0, effects);
     if (sequence !== undefined && sequence.epoch === proposals.epoch)

@@ -8,6 +8,7 @@ import { DeclarationChanges } from './declarations/declaration-changes.ts';
 import { DeclaredQueues } from './declarations/declared-queues.ts';
 import { IdleBindingExpiry } from './declarations/idle-binding-expiry.ts';
 import { IdleQueues } from './declarations/idle-queues.ts';
+import { UnclaimedTemporaries } from './declarations/unclaimed-temporaries.ts';
 import { DispatchRanges } from './dispatch/dispatch-ranges.ts';
 import { Dispatcher } from './dispatch/dispatcher.ts';
 import { SendLimits } from './limits/send-limits.ts';
@@ -110,6 +111,7 @@ function listParts(parts: NamedParts): readonly MasterPart[] {
     parts.ranges,
     new SupersededMessages(parts),
     new AgedIds(parts, () => !parts.timekeeping.isAdjusting),
+    new UnclaimedTemporaries(parts),
     parts.timekeeping,
     parts.expiry,
     parts.schedules,

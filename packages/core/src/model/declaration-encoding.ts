@@ -2,7 +2,7 @@
 // Only this file knows how the kinds map to that form. A new kind needs a feature level, because earlier versions
 // would read it as the binding of a queue.
 
-import { decodeText, encodeText } from '@lockstep/kernel';
+import { chosenNameOf, decodeText, encodeText, inHostOf } from '@lockstep/kernel';
 import { noConsumerAttributes } from './consumer-attributes.ts';
 import type { ConsumerAttributes } from './consumer-attributes.ts';
 import type { Declaration, DeclaringScope } from './declarations.ts';
@@ -24,7 +24,8 @@ const ownerPrefix = '/owner/';
 const collectorPrefix = '/collector/';
 const expiryPrefix = '/expiry/';
 const streamPrefix = '/stream/';
-const auxiliaryPrefixes = [ownerPrefix, collectorPrefix, expiryPrefix, streamPrefix];
+const temporaryPrefix = '/temporary/';
+const auxiliaryPrefixes = [ownerPrefix, collectorPrefix, expiryPrefix, streamPrefix, temporaryPrefix];
 
 // These names take the place of the topic. No client can send to them.
 const exclusive = '/exclusive/';
@@ -66,6 +67,11 @@ export function encodeDeclaration(declaration: Declaration): EncodedDeclaration 
       const login = decodeText(encodeText(declaration.login));
       return { key: ownerPrefix + encodeURIComponent(login) + queue, topic: queue, selector: '', notFrom: login };
     }
+    case 'temporary': {
+      const login = decodeText(encodeText(declaration.login));
+      const key = temporaryKey(login, inHostOf(queue, chosenNameOf(queue) ?? ''));
+      return { key, topic: temporaryPrefix, selector: queue, notFrom: `${declaration.owner}\n${login}` };
+    }
   }
 }
 
@@ -79,6 +85,10 @@ export function decodeDeclaration(key: string, texts: DeclarationTexts): Declara
 
 function decodeOtherKind(key: string, { topic, selector, notFrom }: DeclarationTexts): Declaration | null {
   if (key.startsWith(ownerPrefix)) return { kind: 'durable-owner', queue: topic, login: notFrom };
+  if (key.startsWith(temporaryPrefix)) {
+    const end = notFrom.indexOf('\n');
+    return { kind: 'temporary', queue: selector, owner: notFrom.slice(0, end), login: notFrom.slice(end + 1) };
+  }
   if (key.startsWith(collectorPrefix)) {
     const queue = key.slice(collectorPrefix.length, key.indexOf('\n'));
     const timeToLiveMs = Number(notFrom);
@@ -104,6 +114,9 @@ function decodeOtherKind(key: string, { topic, selector, notFrom }: DeclarationT
 }
 
 export function isSameDeclaration(one: Declaration, other: Declaration): boolean {
+  // The full name in a claim counts only if the destination is new.
+  if (one.kind === 'temporary' && other.kind === 'temporary')
+    return one.owner === other.owner && declarationKey(one) === declarationKey(other);
   return isSameEncoding(encodeDeclaration(one), encodeDeclaration(other));
 }
 
@@ -126,6 +139,11 @@ export function expiryKey(queue: string): string {
 
 export function streamKey(queue: string): string {
   return streamPrefix + queue;
+}
+
+/** `chosen`: the chosen name, in its virtual host. The login is part of the key, so no user can take another's names. */
+export function temporaryKey(login: string, chosen: string): string {
+  return temporaryPrefix + encodeURIComponent(decodeText(encodeText(login))) + chosen;
 }
 
 /** True for the key of a declaration that does not define its queue. Such a key is not a destination. */

@@ -60,6 +60,11 @@ interface FieldsByKind {
   };
   /** `login` is empty for clients without one. If several users claim a subscription, the first in the log owns it. */
   readonly 'durable-owner': { readonly login: string };
+  /**
+   * A named temporary destination (ADR 0067). `queue` is its full name, also for a topic. `owner` identifies the
+   * connection that has claimed it last, which may have ended. `login` is empty for clients without one.
+   */
+  readonly temporary: { readonly login: string; readonly owner: string };
 }
 
 export type DeclarationKind = keyof FieldsByKind;

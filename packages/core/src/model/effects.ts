@@ -119,6 +119,18 @@ export type Effect =
    * Another session requests this one's client-id. If the client is still connected, the session replies with `confirmClient`.
    */
   | { readonly type: 'contested'; readonly session: SessionId }
+  /** A named temporary destination, given by its chosen name without a host, was created or deleted. */
+  | {
+      readonly type: 'temporaryChanged';
+      readonly session: SessionId;
+      readonly chosen: string;
+      readonly exists: boolean;
+    }
+  /**
+   * This node has applied all declarations for which any client had a receipt at the session's `catchUp`, and those
+   * that the session itself had requested by then.
+   */
+  | { readonly type: 'caughtUp'; readonly session: SessionId }
   /**
    * The broker has ended the session and forgotten it: report the reason to the client and close the connection.
    * Requests in flight are ignored, and `endSession` may be omitted.

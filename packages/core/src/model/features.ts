@@ -131,6 +131,10 @@ export const featureLevels = {
 
   /** A consumer can pull single messages, keep messages outside its window, and return those that it has not seen. */
   pulls: 10,
+  /** The state has declarations of named temporary destinations. */
+  namedTemporaries: 10,
+  /** A selector can compare with the types of JMS. */
+  typedSelectors: 10,
 } as const;
 
 export type Feature = keyof typeof featureLevels;

@@ -182,6 +182,39 @@ export type Request =
       readonly owner: string;
       readonly host?: string;
     }
+  /**
+   * Makes the session the holder of a named temporary destination, and closes a session that still holds it.
+   * `destination`: a new full name. If the login has a destination of that chosen name, it keeps its present full name.
+   * The session must have sent `registerOwner`. This request and the next two need the feature `namedTemporaries`.
+   */
+  | {
+      readonly type: 'claimTemporary';
+      readonly session: SessionId;
+      readonly token: number;
+      readonly destination: string;
+      readonly login: string;
+    }
+  /** Deletes a named temporary destination, given its chosen name. It has no effect unless the session holds it. */
+  | {
+      readonly type: 'deleteTemporary';
+      readonly session: SessionId;
+      readonly token: number;
+      readonly destination: string;
+      readonly login: string;
+    }
+  /**
+   * Asks for `temporaryChanged` effects about the login's named temporary destinations: for the present ones before the
+   * reply, and then for each change. `login` null: ends them.
+   */
+  | {
+      readonly type: 'listTemporaries';
+      readonly session: SessionId;
+      readonly token: number;
+      readonly login: string | null;
+      readonly host?: string;
+    }
+  /** Asks for the effect `caughtUp`. */
+  | { readonly type: 'catchUp'; readonly session: SessionId }
   /** Returns the subscription's unacknowledged messages to their old places at once. No delivery is counted. */
   | { readonly type: 'unsubscribe'; readonly session: SessionId; readonly token: number; readonly subscription: number }
   /**

@@ -129,6 +129,8 @@ export interface BrokerPort {
   isStream(queue: string): boolean;
   /** See `Replica.scheduleDigestOf`. */
   scheduleDigestOf(destination: string, name: string): string | null;
+  /** See `Replica.findTemporary`. */
+  findTemporary(destination: string, login: string): { readonly queue: string; readonly owner: string } | undefined;
   /** Whether all members have the feature. */
   hasFeature(feature: Feature): boolean;
   /** The policy in force on this node. */

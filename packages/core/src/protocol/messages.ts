@@ -176,6 +176,8 @@ export type NodeMessage =
    * `unbound` repeats.
    */
   | { readonly type: 'unbind'; readonly number: number; readonly queue: string }
+  /** Like `unbind`, for the declaration with the key `queue`, and only if it still has that log position. */
+  | { readonly type: 'undeclare'; readonly number: number; readonly queue: string; readonly position: number }
   /** Holds until the next `pressure`, or until the node attaches again. */
   | ({ readonly type: 'pressure' } & NodePressure)
   /** The client that owns this client-id (see `ClientIds`) is connected. */

@@ -57,7 +57,7 @@ export class ReplicatedState {
   readonly queues: ReadonlyMap<string, Queue> = this.messages.queues;
   /** The proposal sequences by node. */
   readonly sequences: ReadonlyMap<string, ProposalSequenceView> = this.proposalSequences.byNode;
-  readonly temporaryQueues: TemporaryQueues = new TemporaryQueues(this.messages);
+  readonly temporaryQueues: TemporaryQueues = new TemporaryQueues(this.messages, this.declarations.temporaries);
   readonly transactions: TransactionParts = new TransactionParts(this.messages);
   readonly copies: PendingCopies = new PendingCopies(this.messages);
   readonly duplicateIds: DuplicateIds = new DuplicateIds(this.costs, () => this.onRareChange?.());

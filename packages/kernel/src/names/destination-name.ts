@@ -9,6 +9,9 @@ const prefixes = {
   /** A temporary destination as the client that owns it writes it. Its session translates the name. */
   'temp-queue': '/temp-queue/',
   'temp-topic': '/temp-topic/',
+  /** A temporary destination by the name that its owner has chosen: see `named-temporaries.ts`. */
+  'named-temp-queue': '/named-temp-queue/',
+  'named-temp-topic': '/named-temp-topic/',
   /** A temporary destination as all other clients, nodes and brokers know it. */
   'remote-temp-queue': '/remote-temp-queue/',
   'remote-temp-topic': '/remote-temp-topic/',

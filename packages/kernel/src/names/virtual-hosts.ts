@@ -31,23 +31,29 @@ export function hasHostMark(name: string): boolean {
   return markStart(name) !== -1;
 }
 
-/** Each byte of a special character becomes `_` and two hexadecimal digits, so that a mark has no separator or wildcard. */
+/** Each byte of a special character becomes `_` and two hexadecimal digits, so that the result has no separator or wildcard. */
+export function escapeNamePart(text: string): string {
+  const escape = (run: string): string =>
+    Array.from(encodeText(run), (byte) => `_${byte.toString(16).padStart(2, '0')}`).join('');
+  return text.replace(/[^A-Za-z0-9-]+/g, escape);
+}
+
+export function unescapeNamePart(escaped: string): string {
+  if (!escaped.includes('_')) return escaped;
+  return escaped.replace(/(?:_[0-9a-f]{2})+/g, (run) =>
+    decodeText(Uint8Array.from(run.slice(1).split('_'), (hex) => Number.parseInt(hex, 16))),
+  );
+}
+
 export function hostMarkOf(host: string): string {
-  if (host === defaultHost) return '';
-  const escape = (text: string): string =>
-    Array.from(encodeText(text), (byte) => `_${byte.toString(16).padStart(2, '0')}`).join('');
-  return `@${host.replace(/[^A-Za-z0-9-]+/g, escape)}`;
+  return host === defaultHost ? '' : `@${escapeNamePart(host)}`;
 }
 
 /** Returns the host of a canonical name or pattern. All parts of a composite have the same one. */
 export function hostOf(name: string): string {
   const start = markStart(name);
   if (start === -1) return defaultHost;
-  const escaped = name.slice(start + 1, name.indexOf('/', start));
-  if (!escaped.includes('_')) return escaped;
-  return escaped.replace(/(?:_[0-9a-f]{2})+/g, (run) =>
-    decodeText(Uint8Array.from(run.slice(1).split('_'), (hex) => Number.parseInt(hex, 16))),
-  );
+  return unescapeNamePart(name.slice(start + 1, name.indexOf('/', start)));
 }
 
 function withMark(mark: string, name: string): string {

@@ -263,6 +263,7 @@ const fromNode = codecOf<Exclude<NodeMessage, Attach>>({
   giveBack: [129, { consumer: number, position: number }],
   keep: [130, { consumer: number, positions: numbers }],
   drainUnseen: [131, { consumer: number, held: numbers }],
+  undeclare: [132, { number, queue: text, position: number }],
 });
 
 const fromMaster = codecOf<MasterMessage>({

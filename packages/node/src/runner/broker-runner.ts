@@ -232,6 +232,8 @@ export class BrokerRunner implements BrokerPort {
 
   readonly scheduleDigestOf: BrokerPort['scheduleDigestOf'] = (destination, name) =>
     this.#broker.replica.scheduleDigestOf(destination, name);
+  readonly findTemporary: BrokerPort['findTemporary'] = (destination, login) =>
+    this.#broker.replica.findTemporary(destination, login);
   readonly hasFeature: BrokerPort['hasFeature'] = (feature) => this.#broker.edge.hasFeature(feature);
 
   needsLiteralName(destination: string): boolean {

@@ -29,6 +29,9 @@ const frameBytes = 128;
 /** The interval at which an empty pool is searched for clients that do not read. */
 const poolCheckMs = 250;
 
+/** A client that lists temporary destinations and does not read is disconnected when this many changes wait for it. */
+const waitingChangesMax = 100_000;
+
 const unreadableReasons = {
   lost: 'its record is damaged on this node and on every member that could be asked',
   gone: 'the log has removed its record',
@@ -181,6 +184,7 @@ export class EffectDelivery {
     }
     outbox.push(effect);
     this.#activeOutboxes.add(outbox);
+    if (outbox.waitingChanges > waitingChangesMax) outbox.endpoint.dropUnread();
   }
 
   /**

@@ -46,6 +46,8 @@ export class SessionOutbox implements WatchedSession {
   seenSettlements = 0;
   /** The session has ended and gets no more effects. */
   hasEnded = false;
+  /** The `temporaryChanged` effects that wait here. No prefetch window limits them. */
+  waitingChanges = 0;
   #queue = new Fifo<WaitingEffect>();
   /** The records of this many effects at the front have been requested. */
   #requested = 0;
@@ -66,6 +68,7 @@ export class SessionOutbox implements WatchedSession {
   }
 
   push(effect: SessionEffect): void {
+    if (effect.type === 'temporaryChanged') this.waitingChanges++;
     this.#queue.push({ effect, record: null });
   }
 
@@ -75,7 +78,7 @@ export class SessionOutbox implements WatchedSession {
   }
 
   shift(): void {
-    this.#queue.shift();
+    if (this.#queue.shift()?.effect.type === 'temporaryChanged') this.waitingChanges--;
     if (this.#requested > 0) this.#requested--;
   }
 
@@ -90,6 +93,6 @@ export class SessionOutbox implements WatchedSession {
 
   clear(): void {
     this.#queue = new Fifo();
-    this.#requested = 0;
+    this.#requested = this.waitingChanges = 0;
   }
 }

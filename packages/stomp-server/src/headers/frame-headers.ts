@@ -1,5 +1,6 @@
-import { optionalHeader } from './header-rule.ts';
-import { choiceType, textType } from './header-type.ts';
+import { headerRule, optionalHeader } from './header-rule.ts';
+import { booleanType, choiceType, textType } from './header-type.ts';
+import { temporaryActionHeader } from './temporary-headers.ts';
 import type { HeaderRule, HeaderTable } from './header-rule.ts';
 
 /** A header that the specifications define or that is read elsewhere; the rule serves only the reference. */
@@ -82,6 +83,7 @@ export const sendFrame: readonly HeaderRule<unknown>[] = [
     'text',
     'Artemis: refused in a SEND to `activemq.management`. Use the [admin API](admin-api.md).',
   ),
+  temporaryActionHeader,
   receipt,
 ];
 
@@ -91,6 +93,14 @@ export const subscribeFrame: readonly HeaderRule<unknown>[] = [
   receipt,
 ];
 
+/** It changes no deletion that succeeds, so it is in no table of uses. */
+export const strictDeletionHeader: HeaderRule<boolean> = headerRule(
+  'lockstep-strict',
+  booleanType,
+  false,
+  'With `true`, the deletion of a durable subscription is refused if it does not exist, or if this connection still consumes it.',
+);
+
 export const unsubscribeFrame: readonly HeaderRule<unknown>[] = [
   documented(
     'id',
@@ -98,6 +108,7 @@ export const unsubscribeFrame: readonly HeaderRule<unknown>[] = [
     'The subscription that ends. If none has this `id`, those with this `destination` end. Any other `id` has no effect.',
   ),
   documented('destination', 'a name', 'STOMP 1.0: identifies the subscription instead of `id`.'),
+  strictDeletionHeader,
   receipt,
 ];
 

@@ -70,6 +70,7 @@ export interface SubscribeHeaders {
   readonly windowBytes: number | null;
   readonly pull: PullWait | null;
   readonly selector: string;
+  readonly isSelectorTyped: boolean;
   readonly isBrowser: boolean;
   readonly priority: number;
   readonly isExclusiveConsumer: boolean;
@@ -113,6 +114,12 @@ export const subscribeHeaders: HeaderTable<SubscribeHeaders> = {
     textType(),
     '',
     'Receive only messages that match: see [selectors](../clients/selectors.md).',
+  ),
+  isSelectorTyped: headerRule(
+    'lockstep-typed-selector',
+    booleanType,
+    false,
+    'The selector [compares as JMS does](../clients/selectors.md#typed-selectors): a header is a string, unless `jms-types` declares its type.',
   ),
   isBrowser: headerRule(
     ['browser', 'activemq.browser'],

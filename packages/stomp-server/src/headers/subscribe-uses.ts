@@ -75,6 +75,7 @@ const subscribeUses: HeaderUses<typeof subscribeHeaders, SubscriptionKind> = {
     },
   },
   selector: { example: 'JMSPriority > 4', treatments: everywhere },
+  isSelectorTyped: { example: 'true', others: { selector: 'priority > 3' }, treatments: everywhere },
   isBrowser: {
     example: 'true',
     treatments: {

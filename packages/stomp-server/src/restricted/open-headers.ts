@@ -16,7 +16,15 @@ const openHeaders: Readonly<Record<keyof typeof headerMatrices, readonly string[
     ...['expires', 'ttl', 'expiration', 'duplicate-id', 'lockstep-copy-of'],
   ],
   SUBSCRIBE: [
-    ...['ack', 'prefetch-count', 'consumer-window-size', 'selector', 'browser', 'transformation'],
+    ...[
+      'ack',
+      'prefetch-count',
+      'consumer-window-size',
+      'selector',
+      'lockstep-typed-selector',
+      'browser',
+      'transformation',
+    ],
     ...['activemq.noLocal', 'activemq.retroactive', 'activemq.maximumPendingMessageLimit'],
     ...['ack-timeout', 'max-deliveries', 'redelivery-delay', 'redelivery-backoff', 'lockstep-worker', 'lockstep-pull'],
     ...['x-stream-offset', 'x-stream-origin', 'x-stream-filter', 'x-stream-match-unfiltered'],

@@ -17,6 +17,8 @@ interface FrameErrorFields {
   readonly unknownQueue?: string | undefined;
   /** A position that this node has not applied yet. The frame is valid if the master has applied it. */
   readonly unknownPosition?: number | undefined;
+  /** This node cannot decide about the frame until it has caught up with the master: see `CatchUp`. */
+  readonly needsCatchUp?: boolean;
 }
 
 /**
@@ -64,6 +66,10 @@ export class FrameError {
 
   get unknownPosition(): number | undefined {
     return this.#fields.unknownPosition;
+  }
+
+  get needsCatchUp(): boolean {
+    return this.#fields.needsCatchUp ?? false;
   }
 
   /** Returns a copy in which these fields are replaced. */

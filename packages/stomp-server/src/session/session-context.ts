@@ -1,5 +1,7 @@
+import { CatchUp } from './catch-up.ts';
 import { Deliveries } from './deliveries/deliveries.ts';
 import { ExchangeDestinations } from './names/exchange-destinations.ts';
+import { ChosenNames } from './names/chosen-names.ts';
 import { PendingBrokerRequests } from './pending-broker-request.ts';
 import type { PendingBrokerRequest } from './pending-broker-request.ts';
 import { TemporaryDestinations } from './names/temporary-destinations.ts';
@@ -98,6 +100,7 @@ export class SessionContext {
   readonly deliveries: Deliveries;
   readonly transactions: OpenTransactions;
   readonly unanswered: PendingBrokerRequests = new PendingBrokerRequests();
+  readonly catchUp: CatchUp = new CatchUp();
   /** Set by CONNECT and unique among the connections; null if the client requested none. */
   clientId: string | null = null;
   /**
@@ -114,9 +117,13 @@ export class SessionContext {
    * master has.
    */
   queuesAtMaster: readonly string[] = [];
+  readonly #options: SessionOptions;
+  /** Null until the client uses a named temporary destination, which most never do. */
+  #named: ChosenNames | null = null;
 
   constructor(options: SessionOptions, writer: FrameWriter, broker: SessionBroker, events: SessionEvents) {
     const { session, secrets, self, limits, budget, exchanges } = options;
+    this.#options = options;
     this.id = session;
     this.limits = limits;
     this.writer = writer;
@@ -154,6 +161,15 @@ export class SessionContext {
     this.transactions = new OpenTransactions(limits, budget);
   }
 
+  get named(): ChosenNames {
+    return (this.#named ??= new ChosenNames(this, this.#options));
+  }
+
+  /** The client has sent DISCONNECT. */
+  deleteNamed(): void {
+    this.#named?.deleteAll();
+  }
+
   get continuesAfterRefusals(): boolean {
     return this.completions !== null;
   }
@@ -182,7 +198,7 @@ export class SessionContext {
 
   /** Returns the error if the client fails a check of the plan; otherwise null. */
   check(command: string, plan: Plan, access: Access = this.access): FrameError | null {
-    const denied = findDenied(access, withExistingQueues(plan, this.queuesAtMaster), this.temporaryOwner);
+    const denied = this.#findDenied(access, withExistingQueues(plan, this.queuesAtMaster));
     if (denied === null) return null;
     const {
       check: { role, action },
@@ -204,7 +220,11 @@ export class SessionContext {
    * missing.
    */
   permits(action: Action, destination: string | null): boolean {
-    return this.access.denies(action, destination, this.temporaryOwner) === null;
+    return this.#findDenied(this.access, [{ action, destination }]) === null;
+  }
+
+  #findDenied(access: Access, plan: Plan): ReturnType<typeof findDenied> {
+    return findDenied(access, this.#named?.withoutHeld(plan) ?? plan, this.temporaryOwner);
   }
 
   /**
@@ -213,7 +233,7 @@ export class SessionContext {
    */
   recheckOf(makePlan: () => Plan): (() => string | null) | undefined {
     if (this.access.owner === null) return undefined;
-    return () => findDenied(this.access, makePlan(), this.temporaryOwner)?.reason ?? null;
+    return () => this.#findDenied(this.access, makePlan())?.reason ?? null;
   }
 
   /**

@@ -147,7 +147,7 @@ export class Session {
 
   /** Whether the next frame must wait for `SessionEvents.onWaitEnded`. */
   get isWaiting(): boolean {
-    return this.#asksMaster || this.context.restricted?.isWaiting === true;
+    return this.#asksMaster || this.context.catchUp.waiting !== null || this.context.restricted?.isWaiting === true;
   }
 
   /** Whether the session has stopped accepting frames. */
@@ -181,7 +181,7 @@ export class Session {
    * `isAdmitting` or `isWaiting`, or they would be lost. It calls `settlements.submitAcks` when no more frames follow.
    */
   handleFrame(frame: Frame): void {
-    if (this.isFinishing || this.isAdmitting || this.#asksMaster) return;
+    if (this.isFinishing || this.isAdmitting || this.#asksMaster || this.context.catchUp.waiting !== null) return;
     if (frame.command !== 'ACK') this.settlements.submitAcks();
     if (
       this.#transacting.owedError !== null &&
@@ -194,16 +194,35 @@ export class Session {
         : (this.context.restricted?.admit(frame) ?? this.#handleConnected(frame));
     const { owedError } = this.#transacting;
     if (refusal === null && owedError !== null && !this.context.deliveries.holdsQueueMessages) this.finish(owedError);
-    if (refusal === null) return;
+    if (refusal !== null) this.#refuseOrRetry(frame, refusal);
+  }
+
+  /** Refuses the frame, unless the cause may be that this node knows less than the master. */
+  #refuseOrRetry(frame: Frame, refusal: FrameError): void {
+    const { context } = this;
+    if (refusal.needsCatchUp) return context.catchUp.begin(frame, context.id, context.broker);
     const { master } = this.#options;
     if (master === undefined || !mayPassWithMaster(refusal)) return this.refuse(frame, refusal);
     this.#asksMaster = true;
     const handle = (again: Frame): FrameError | null => (this.isFinishing ? null : this.#handleConnected(again));
     const onDone = (again: Frame, remaining: FrameError | null): void => {
       this.#asksMaster = false;
-      if (remaining !== null) this.refuse(again, remaining);
+      context.catchUp.endFrame();
+      if (remaining?.needsCatchUp === true) this.#refuseOrRetry(again, remaining);
+      else if (remaining !== null) this.refuse(again, remaining);
     };
-    void retryWithMaster(frame.copy(), refusal, { context: this.context, master, handle, onDone });
+    void retryWithMaster(frame.copy(), refusal, { context, master, handle, onDone });
+  }
+
+  #handleCaughtUp(): void {
+    const { catchUp, events } = this.context;
+    const frame = catchUp.takeFrame();
+    if (frame === null) return;
+    const refusal = this.isFinishing ? null : this.#handleConnected(frame);
+    if (refusal !== null) this.#refuseOrRetry(frame, refusal);
+    if (this.#asksMaster) return;
+    catchUp.endFrame();
+    events.onWaitEnded?.();
   }
 
   /** Answers a frame that has had no effect. The session ends, unless the client learns of the refusal otherwise. */
@@ -336,6 +355,10 @@ export class Session {
       case 'browsed':
         if (this.#phase === stateOpen) this.context.deliveries.endBrowse(effect.subscription);
         return;
+      case 'caughtUp':
+        return this.#handleCaughtUp();
+      case 'temporaryChanged':
+        return this.#phase === stateOpen ? this.subscribing.temporaryList?.write(effect) : undefined;
       case 'closeSession':
         this.#isAttached = false;
         this.#ending = { refusal: closedByBroker(effect), receipt: undefined, how: 'clean' };
@@ -571,6 +594,7 @@ export class Session {
       case 'ABORT':
         return this.#transacting.abort(frame);
       case 'DISCONNECT':
+        this.context.deleteNamed();
         this.#beginFinishing({ refusal: null, receipt: frame.header('receipt'), how: 'clean' });
         return null;
       case 'CONNECT':

@@ -48,6 +48,7 @@ export class ScriptedBroker implements BrokerPort {
   readonly callWhenMemoryFree = (): void => {};
   readonly isStream = (): boolean => false;
   readonly scheduleDigestOf = (): null => null;
+  readonly findTemporary = (): undefined => undefined;
   readonly hasFeature = (): boolean => false;
 
   policyOf(): typeof defaultPolicy {

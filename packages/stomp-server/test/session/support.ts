@@ -141,6 +141,7 @@ export class SessionBench {
   releaseCopies = (): boolean => false;
   isStream = (): boolean => false;
   scheduleDigestOf = (): null => null;
+  findTemporary = (): undefined => undefined;
   readonly sendStatusOf = (): null => null;
 
   /** A session after CONNECT, without the CONNECTED frame in its output. */
@@ -246,6 +247,10 @@ export function summary(request: Request): string {
     case 'confirmClient':
     case 'expedite':
     case 'beginIndependent':
+    case 'catchUp':
+    case 'claimTemporary':
+    case 'deleteTemporary':
+    case 'listTemporaries':
       return request.type;
     case 'registerOwner':
       return `own ${request.owner}`;

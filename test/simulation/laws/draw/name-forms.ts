@@ -11,6 +11,7 @@ import {
   queueNamed,
   replyQueueAddress,
   sharedDeadLetterQueue,
+  temporaryListDestination,
   topicNamed,
   virtualTopicPrefix,
   virtualTopicQueueName,
@@ -44,6 +45,16 @@ const kinds: Readonly<Record<DestinationKind, NameForm>> = {
   topic: { send: [topicNamed('$A')] },
   'temp-queue': { send: ['/temp-queue/replies', '{seen reply-to 0}'], headers: ['reply-to'] },
   'temp-topic': { send: ['/temp-topic/replies', '{seen reply-to 1}'], headers: ['reply-to'] },
+  'named-temp-queue': {
+    send: ['/named-temp-queue/id', '{seen reply-to 0}'],
+    subscribe: ['/named-temp-queue/id', temporaryListDestination],
+    headers: ['lockstep-temporary:claim', 'reply-to:/named-temp-queue/id'],
+  },
+  'named-temp-topic': {
+    send: ['/named-temp-topic/id', '{seen reply-to 0}'],
+    subscribe: ['/named-temp-topic/id', '{seen reply-to 0}'],
+    headers: ['lockstep-temporary:claim', 'reply-to:/named-temp-topic/id'],
+  },
   'remote-temp-queue': {
     send: ['{seen reply-to 0 $I $D}', '/remote-temp-queue/1.{own session 0 0 $D}.paris'],
     subscribe: ['/temp-queue/replies', '{seen reply-to 0}'],

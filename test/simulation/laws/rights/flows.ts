@@ -6,6 +6,7 @@ import { isSameSite, Routes } from './routes.ts';
 import type { Place } from './routes.ts';
 
 const temporaryNames = /\/remote-temp-(?:queue|topic)\/[\w.-]+\w/g;
+const temporaryKinds = /^\/(?:remote-|named-)?temp-/;
 
 interface Sending {
   readonly sender: Actor;
@@ -130,7 +131,11 @@ class FlowCheck implements LawCheck {
     const isReadable = ({ name, topic }: Place): boolean => mayRead(name) && mayRead(topic ?? name);
     const isOwnTemporary = ({ name }: Place): boolean =>
       name.startsWith('/temp-') ? sender === receiver : name.startsWith('/remote-temp-');
-    if (places.some(isOwnTemporary) && asked.some((name) => /^\/(?:remote-)?temp-/.test(name))) return null;
+    if (asked.some((name) => temporaryKinds.test(name))) {
+      if (places.some(isOwnTemporary)) return null;
+      if (places.some(({ name }) => name.startsWith('/named-temp-') && asked.includes(name)))
+        return sender.user === receiver.user ? null : 'a chosen name reaches only its own user';
+    }
     const reached = places.filter(({ name }) => asked.some((pattern) => matches(pattern, name)));
     if (reached.some(isReadable)) return null;
     // This is reached if neither the manual's rules for names nor a route connect what the sender and the receiver have
@@ -145,7 +150,7 @@ class FlowCheck implements LawCheck {
   }
 
   #mayWrite({ sender, step }: Sending, name: string): boolean {
-    const isTemporary = /^\/(?:remote-)?temp-/.test(name);
+    const isTemporary = temporaryKinds.test(name);
     return isGranted(
       this.#scene,
       sender,

@@ -1,3 +1,4 @@
+import type { NodeMessage } from '../../protocol/messages.ts';
 import type { Stored } from '../../state/declarations/declarations.ts';
 import type { NodeOutbox } from '../nodes/node-outbox.ts';
 import type { PendingTopicRequest } from '../topics/pending-topic-requests.ts';
@@ -6,10 +7,14 @@ interface PendingUnbinding {
   readonly queue: string;
   /** Log position of the binding to delete; 0: this node knew of none. */
   readonly position: number;
+  readonly message: NodeMessage;
   readonly answer: PendingTopicRequest;
 }
 
-/** Requests of this node's clients to delete durable subscriptions, until the master has confirmed them. */
+/**
+ * Requests of this node's clients to delete durable subscriptions and named temporary destinations, until the master has
+ * confirmed them.
+ */
 export class DurableUnsubscribes {
   readonly #outbox: NodeOutbox;
   readonly #waiting = new Map<number, PendingUnbinding>();
@@ -21,8 +26,14 @@ export class DurableUnsubscribes {
 
   request(queue: string, binding: Stored | undefined, answer: PendingTopicRequest): void {
     const number = ++this.#last;
-    this.#waiting.set(number, { queue, position: binding?.position ?? 0, answer });
-    this.#outbox.send({ type: 'unbind', number, queue });
+    const position = binding?.position ?? 0;
+    // Another connection may claim a temporary destination meanwhile, and must then keep it.
+    const message: NodeMessage =
+      binding?.kind === 'temporary'
+        ? { type: 'undeclare', number, queue, position }
+        : { type: 'unbind', number, queue };
+    this.#waiting.set(number, { queue, position, message, answer });
+    this.#outbox.send(message);
   }
 
   /** Removes and returns the request that the master has answered. */
@@ -38,11 +49,11 @@ export class DurableUnsubscribes {
    */
   resendAll(bindingOf: (queue: string) => Stored | undefined): readonly PendingTopicRequest[] {
     const completed: PendingTopicRequest[] = [];
-    for (const [number, { queue, position, answer }] of this.#waiting) {
+    for (const [number, { queue, position, message, answer }] of this.#waiting) {
       if (position !== 0 && bindingOf(queue)?.position !== position) {
         this.#waiting.delete(number);
         completed.push(answer);
-      } else this.#outbox.send({ type: 'unbind', number, queue });
+      } else this.#outbox.send(message);
     }
     return completed;
   }

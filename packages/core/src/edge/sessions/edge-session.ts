@@ -44,7 +44,8 @@ export type UnloggedStep =
   /** Answered once the master has published the messages. */
   | { readonly type: 'publish'; readonly token: number; readonly sends: readonly PendingTopicSend[] }
   | { readonly type: 'answerKey'; readonly token: number; readonly question: KeyQuestion }
-  | Extract<Request, { type: 'subscribe' | 'pull' | 'unsubscribe' | 'endDurable' }>;
+  | Extract<Request, { type: 'subscribe' | 'pull' | 'unsubscribe' | 'endDurable' }>
+  | Extract<Request, { type: 'claimTemporary' | 'deleteTemporary' | 'listTemporaries' }>;
 
 /**
  * A non-persistent SEND to a queue. It is answered once the master has accepted it for its log, so that its producer

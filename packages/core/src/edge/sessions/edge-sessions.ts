@@ -9,6 +9,7 @@ import type { TransactionPart } from '../../state/nodes/proposal-sequence-state.
 import { ownerEntry } from '../../state/declarations/temporary-queues.ts';
 import { isComposite } from '../../model/destinations/composite.ts';
 import { isScheduleMessage } from '../../schedule/schedule.ts';
+import { NamedTemporaries } from '../declarations/named-temporaries.ts';
 import type { EdgeParts } from '../edge-parts.ts';
 import type { Proposal, ProposalSequence } from '../nodes/proposal-sequence.ts';
 import type { PendingSettlements, QueueSubscription } from '../queues/queue-subscription.ts';
@@ -79,6 +80,7 @@ export class EdgeSessions {
   readonly #subscriptions: SessionSubscriptions;
   readonly #limits: RequestLimits;
   readonly gate: RequestGate;
+  readonly temporaries: NamedTemporaries;
   readonly #sessions = new Map<SessionId, EdgeSession>();
   #lastKey = 0;
   /** The last sessions that this node closed. Requests that were already in flight are ignored. */
@@ -94,6 +96,9 @@ export class EdgeSessions {
       refuse: this.#refuse.bind(this),
       close: ({ id }, { message }, effects) => this.#close(id, 'refused', message, effects),
     });
+    this.temporaries = new NamedTemporaries(parts, ({ id }, why, effects) =>
+      this.#close(id, 'lost-turn', why, effects),
+    );
     parts.readers.onBroken = (id, message, effects) => this.#close(id, 'missed-messages', message, effects);
   }
 
@@ -170,6 +175,8 @@ export class EdgeSessions {
         return this.#subscriptions.confirmClient(session);
       case 'askKey':
         return this.#askKey(session, request, effects);
+      case 'catchUp':
+        return this.#parts.localCopies.whenSynced((later) => later.push({ type: 'caughtUp', session: session.id }));
       case 'beginIndependent':
       case 'drain':
       case 'keep':
@@ -178,6 +185,9 @@ export class EdgeSessions {
       case 'pull':
       case 'unsubscribe':
       case 'endDurable':
+      case 'claimTemporary':
+      case 'deleteTemporary':
+      case 'listTemporaries':
         this.#runInTurn(session, request, effects);
     }
   }
@@ -499,6 +509,10 @@ export class EdgeSessions {
         return this.#answerKey(session, step);
       case 'endDurable':
         return this.#subscriptions.endDurable(session, step);
+      case 'claimTemporary':
+      case 'deleteTemporary':
+      case 'listTemporaries':
+        return this.temporaries.handle(session, step, effects);
       case 'unsubscribe':
         session.reply(this.#subscriptions.unsubscribe(session, step.subscription, token), null, effects);
     }
@@ -531,6 +545,7 @@ export class EdgeSessions {
     this.#sessions.delete(session.id);
     this.#parts.advisories.endSession(session.id);
     this.#subscriptions.end(session, how);
+    this.temporaries.endSession(session);
     if (session.owner !== '') this.#sequence.proposeOwner(null, session.owner, false);
   }
 

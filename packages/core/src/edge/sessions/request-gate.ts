@@ -54,9 +54,9 @@ interface Gate {
  * For example, a client creates a durable subscription to `/topic/prices` and sends a price without waiting. The gate
  * holds the SEND until the subscription is in the log, so the subscription gets the price.
  *
- * The gate closes behind a request that creates or deletes a durable subscription, declares a queue or a stream, starts
- * to read a stream or to browse, or unsubscribes from a queue whose messages `AliasForwarder` then moves on. Three
- * kinds of requests wait at the gate themselves:
+ * The gate closes behind a request that creates or deletes a durable subscription, concerns named temporary
+ * destinations, declares a queue or a stream, starts to read a stream or to browse, or unsubscribes from a queue whose
+ * messages `AliasForwarder` then moves on. Three kinds of requests wait at the gate themselves:
  *
  * | request                         | waits until                                                  |
  * | ------------------------------- | ------------------------------------------------------------ |
@@ -166,6 +166,7 @@ export class RequestGate {
     if (changing === null || tokens.size === 0) return false;
     const { type } = request;
     if (type === 'settle' || type === 'expedite' || type === 'endSession') return true;
+    if (type === 'listTemporaries') return false;
     if (type !== changing || ('recheck' in request && request.recheck !== undefined)) return false;
     return type !== 'subscribe' || (this.#findNeeded(request) === null && !this.#readsStream(request));
   }
@@ -176,8 +177,12 @@ export class RequestGate {
       this.#ofAliases.set(session, (this.#ofAliases.get(session) ?? new Set<number>()).add(subscription));
   }
 
-  /** Whether the request can change `Edge.needsLiteralName`, which the session's next SEND asks at this node. */
+  /**
+   * Whether the request can change `Edge.needsLiteralName` or `Replica.findTemporary`, which the session's next SEND asks
+   * at this node.
+   */
   #reroutes(request: Request): boolean {
+    if (request.type === 'claimTemporary' || request.type === 'deleteTemporary') return true;
     const hasQualifiedTopic = (queue: string): boolean =>
       this.#parts.state.declarations.bindingOf(queue)?.topic.includes('::') === true;
     if (request.type === 'endDurable')
@@ -339,7 +344,7 @@ export class RequestGate {
 
 /** Whether the request changes a declaration or starts a browser, which the session's later messages must not overtake. */
 function isOvertakable(session: EdgeSession, request: Request): boolean {
-  if (request.type !== 'subscribe') return request.type === 'endDurable';
+  if (request.type !== 'subscribe') return request.type === 'endDurable' || request.type === 'listTemporaries';
   const { declares, browser = false } = request.options ?? {};
   return browser || declares !== undefined || boundQueueOf(request, session) !== null;
 }

@@ -35,7 +35,7 @@ const otherNodeGraceMs = 10_000;
  */
 const bindingReserveBytes = 4096;
 
-type Unbind = Extract<NodeMessage, { type: 'unbind' }>;
+type Unbind = Extract<NodeMessage, { type: 'unbind' | 'undeclare' }>;
 
 /** A node's request that has not been answered. */
 interface Pending {
@@ -55,6 +55,8 @@ interface Pending {
   waitsForNode: boolean;
   /** For a request that declares a stream: the position of the end of the log when the request arrived. */
   arrivedAt?: number;
+  /** For the claim of a temporary destination: it has been proposed. */
+  isProposed?: boolean;
 }
 
 /**
@@ -95,7 +97,7 @@ export class ConsumerRequests {
     this.#add(connection, attachedNode, consumerRequest);
   }
 
-  /** Ends a durable subscription permanently. */
+  /** Ends a durable subscription or a named temporary destination permanently. */
   unbind(connection: EdgeConnection, consumerRequest: Unbind): void {
     this.#add(connection, null, consumerRequest);
   }
@@ -209,6 +211,7 @@ export class ConsumerRequests {
     if (changes.isInFlight(queue)) return false;
     const wanted = requestedDeclaration(consumerRequest);
     if (wanted?.kind === 'stream') return this.#tryStream(pending, consumerRequest, wanted);
+    if (wanted?.kind === 'temporary') return this.#tryClaim(pending, consumerRequest, wanted);
     // A user who may not set `x-expires` for this queue still gets its consumer, without the expiry.
     if (wanted?.kind === 'expiry' && !declared.isInScope(wanted.queue, requestedScope(consumerRequest))) {
       this.#answer(pending, consumerRequest, null);
@@ -231,6 +234,24 @@ export class ConsumerRequests {
     if (answer === 'declare') return wanted !== null && this.#declare(pending, consumerRequest, wanted);
     this.#answer(pending, consumerRequest, answer === 'take' ? null : answer);
     return true;
+  }
+
+  /**
+   * Handles the claim of a named temporary destination. The last claim wins, so each is proposed only once: a repetition
+   * would take the name back from a later one.
+   */
+  #tryClaim(pending: Pending, consumerRequest: ConsumerRequest, wanted: Declaration<'temporary'>): boolean {
+    const { changes, state } = this.#context;
+    const key = consumerRequest.destination;
+    const existing = state.declarations.get(key);
+    if (pending.isProposed === true || (existing !== undefined && isSameDeclaration(existing, wanted))) {
+      // The node ends this consumer at once, so it needs no queue here.
+      pending.connection.send({ type: 'subscribed', consumer: consumerRequest.consumer, refusal: null });
+      return true;
+    }
+    const isRefused = this.#declare(pending, consumerRequest, wanted);
+    pending.isProposed = changes.isInFlight(key);
+    return isRefused;
   }
 
   /** Handles a consumer that only declares a stream. */
@@ -307,6 +328,8 @@ export class ConsumerRequests {
     const unclaimed = kind === 'binding' ? this.#unclaimed.get(queue) : undefined;
     if (unclaimed !== undefined && this.#unclaimed.delete(queue)) return unclaimed;
     if (isReattached || (kind === 'durable-owner' && state.declarations.get(queue) !== undefined)) return null;
+    // The replies in a temporary queue may have filled the broker, and only a further claim can consume them.
+    if (kind === 'temporary' && state.declarations.get(declarationKey(wanted)) !== undefined) return null;
     if (limits.isPaidFor(wanted)) return null;
     const price = (): NetCost =>
       limits.newCost().addDeclaration(wanted, state.declarations.get(declarationKey(wanted)));
@@ -321,11 +344,13 @@ export class ConsumerRequests {
     connection.send({ type: 'subscribed', consumer: consumerRequest.consumer, refusal });
   }
 
-  #tryUnbind({ connection, isGraceOver }: Pending, { number, queue }: Unbind): boolean {
-    const { changes } = this.#context;
+  #tryUnbind({ connection, isGraceOver }: Pending, request: Unbind): boolean {
+    const { number, queue } = request;
+    const { changes, state } = this.#context;
     if (changes.isInFlight(queue)) return false;
-    const existing = this.#context.state.declarations.get(queue);
-    const refusal = existing === undefined ? null : this.#inUse(queue, isGraceOver);
+    const found = state.declarations.get(queue);
+    const existing = request.type === 'unbind' || found?.position === request.position ? found : undefined;
+    const refusal = existing === undefined || request.type === 'undeclare' ? null : this.#inUse(queue, isGraceOver);
     if (refusal === 'wait') return false;
     if (existing !== undefined && refusal === null) {
       changes.remove(existing);

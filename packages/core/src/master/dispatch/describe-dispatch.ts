@@ -1,3 +1,4 @@
+import { describeSelector } from '../../model/selector/typed-selector.ts';
 import type { ConsumerDetails, DispatchDetails, HolderDetails } from '../../model/status.ts';
 import type { QueueMessages } from '../../state/queues/queue-messages.ts';
 import type { DispatchConsumer, QueueDispatch } from './queue-dispatch.ts';
@@ -41,7 +42,7 @@ function consumerDetails(consumer: DispatchConsumer, timeOf: TimeOf): ConsumerDe
     longestSinceMs: oldestDelivery === 0 ? null : timeOf(oldestDelivery),
     oldestDelivery,
     ...(consumer.settledAtMs > 0 && { settledAtMs: consumer.settledAtMs }),
-    selector: consumer.attributes.selector,
+    selector: describeSelector(consumer.attributes.selector),
     selectsNone: consumer.view.filter !== null && consumer.view.isDry,
     reserved: dispatch.picker.countReserved(consumer),
   };

@@ -468,6 +468,8 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
     // because a later `QueueDispatch` for the same queue takes that limit over.
     dispatch.limit = null;
     this.#dispatches.delete(dispatch.queue.name);
+    // A temporary queue that was deleted before its last consumer left has stayed for that consumer.
+    if (this.#state.temporaryQueues.isGone(dispatch.queue.name)) this.#state.messages.directory.drop(dispatch.queue);
   }
 
   /** Costly: see `checkDispatch`. */

@@ -72,6 +72,7 @@ export class NodeMessageHandler {
       case 'subscribe':
         return this.#admitConsumer(connection, attachedNode, message);
       case 'unbind':
+      case 'undeclare':
         this.#parts.requests.unbind(connection, message);
         return 'accepted';
       case 'unsubscribe':

@@ -2,22 +2,25 @@ import { compileLike } from './like-pattern.ts';
 import { calculate, negated, numberKey } from './numbers.ts';
 import {
   booleanOf,
-  castToTruth,
-  compareValues,
+  lenientConversions,
+  strictConversions,
   truthFalse,
-  numberOf,
   negateTruth,
-  ordered,
   truthTrue,
   truthOf,
   truthUnknown,
 } from './values.ts';
 import type { CompareOperator, Expression } from './expression.ts';
 import type { SelectorNumber } from './numbers.ts';
-import type { PropertySource, Truth, Value } from './values.ts';
+import type { Conversions, PropertySource, Truth, Value } from './values.ts';
 
 export type Condition = (source: PropertySource) => Truth;
 type Term = (source: PropertySource) => Value;
+
+/** `isTyped`: the expression is part of a typed selector. */
+type Mode = Conversions & { readonly isTyped: boolean };
+
+const untyped: Mode = { ...lenientConversions, isTyped: false };
 
 type Kind<K extends Expression['kind']> = Extract<Expression, { kind: K }>;
 
@@ -25,33 +28,38 @@ type Kind<K extends Expression['kind']> = Extract<Expression, { kind: K }>;
  * Compiles an expression to functions of a message. Everything independent of the message is evaluated here, and the
  * functions allocate no objects.
  */
-export function compileCondition(expression: Expression): Condition {
+export function compileCondition(expression: Expression, mode: Mode = untyped): Condition {
   switch (expression.kind) {
     case 'comparison':
-      return compileComparison(expression);
+      return compileComparison(expression, mode);
     case 'between':
-      return compileBetween(expression);
+      return compileBetween(expression, mode);
     case 'in':
-      return compileIn(expression);
+      return compileIn(expression, mode);
     case 'like':
-      return compileLikeCondition(expression);
+      return compileLikeCondition(expression, mode);
     case 'isNull':
-      return compileIsNull(expression);
+      return compileIsNull(expression, mode);
+    case 'typed':
+      return compileCondition(expression.operand, {
+        ...(expression.converts ? lenientConversions : strictConversions),
+        isTyped: true,
+      });
     case 'not': {
-      const operand = compileCondition(expression.operand);
+      const operand = compileCondition(expression.operand, mode);
       return (source) => negateTruth(operand(source));
     }
     case 'and':
-      return compileChain(expression, truthFalse, truthTrue);
+      return compileChain(expression, truthFalse, truthTrue, mode);
     case 'or':
-      return compileChain(expression, truthTrue, truthFalse);
+      return compileChain(expression, truthTrue, truthFalse, mode);
     case 'name':
     case 'literal':
     case 'sign':
     case 'arithmetic':
     case 'concatenation': {
-      const term = compileTerm(expression);
-      return (source) => castToTruth(term(source));
+      const term = compileTerm(expression, mode);
+      return (source) => mode.castToTruth(term(source));
     }
   }
 }
@@ -60,8 +68,8 @@ export function compileCondition(expression: Expression): Condition {
  * JMS 2.0 §3.8.1.2: one `decisive` operand determines the result, whatever is unknown; otherwise an unknown operand
  * makes it unknown.
  */
-function compileChain({ operands }: Kind<'and' | 'or'>, decisive: Truth, otherwise: Truth): Condition {
-  const conditions = operands.map(compileCondition);
+function compileChain({ operands }: Kind<'and' | 'or'>, decisive: Truth, otherwise: Truth, mode: Mode): Condition {
+  const conditions = operands.map((operand) => compileCondition(operand, mode));
   if (conditions.length === 2) {
     const [first, second] = conditions as [Condition, Condition];
     return (source) => {
@@ -82,7 +90,7 @@ function compileChain({ operands }: Kind<'and' | 'or'>, decisive: Truth, otherwi
   };
 }
 
-function compileTerm(expression: Expression): Term {
+function compileTerm(expression: Expression, mode: Mode): Term {
   switch (expression.kind) {
     case 'literal': {
       const { value } = expression;
@@ -90,26 +98,28 @@ function compileTerm(expression: Expression): Term {
     }
     case 'name': {
       const { name } = expression;
+      if (mode.isTyped) return (source) => source.property(name, true);
       return (source) => {
         const value = source.property(name);
         return typeof value === 'number' && !Number.isFinite(value) ? null : value;
       };
     }
     case 'sign':
-      return compileSign(expression);
+      return compileSign(expression, mode);
     case 'arithmetic':
-      return compileArithmetic(expression);
+      return compileArithmetic(expression, mode);
     case 'concatenation':
-      return compileConcatenation(expression);
+      return compileConcatenation(expression, mode);
     case 'comparison':
     case 'between':
     case 'in':
     case 'like':
     case 'isNull':
+    case 'typed':
     case 'not':
     case 'and':
     case 'or': {
-      const condition = compileCondition(expression);
+      const condition = compileCondition(expression, mode);
       return (source) => {
         const truth = condition(source);
         return truth === truthUnknown ? null : truth === truthTrue;
@@ -118,10 +128,10 @@ function compileTerm(expression: Expression): Term {
   }
 }
 
-function compileSign({ negative, operand }: Kind<'sign'>): Term {
-  const term = compileTerm(operand);
+function compileSign({ negative, operand }: Kind<'sign'>, mode: Mode): Term {
+  const term = compileTerm(operand, mode);
   return (source) => {
-    const number = numberOf(term(source));
+    const number = mode.numberOf(term(source));
     return negative && number !== null ? negated(number) : number;
   };
 }
@@ -130,13 +140,13 @@ function compileSign({ negative, operand }: Kind<'sign'>): Term {
  * JMS 2.0 §3.8.1.2: arithmetic with an unknown value is unknown, and so is arithmetic with a value that is not a
  * number.
  */
-function compileArithmetic({ operator, left, right }: Kind<'arithmetic'>): Term {
-  const leftTerm = compileTerm(left);
-  const rightTerm = compileTerm(right);
+function compileArithmetic({ operator, left, right }: Kind<'arithmetic'>, mode: Mode): Term {
+  const leftTerm = compileTerm(left, mode);
+  const rightTerm = compileTerm(right, mode);
   return (source) => {
-    const leftNumber = numberOf(leftTerm(source));
+    const leftNumber = mode.numberOf(leftTerm(source));
     if (leftNumber === null) return null;
-    const rightNumber = numberOf(rightTerm(source));
+    const rightNumber = mode.numberOf(rightTerm(source));
     return rightNumber === null ? null : calculate(operator, leftNumber, rightNumber);
   };
 }
@@ -147,9 +157,9 @@ function compileArithmetic({ operator, left, right }: Kind<'arithmetic'>): Term 
  */
 const joinedLengthMax = 64 * 1024;
 
-function compileConcatenation({ left, right }: Kind<'concatenation'>): Term {
-  const leftTerm = compileTerm(left);
-  const rightTerm = compileTerm(right);
+function compileConcatenation({ left, right }: Kind<'concatenation'>, mode: Mode): Term {
+  const leftTerm = compileTerm(left, mode);
+  const rightTerm = compileTerm(right, mode);
   return (source) => {
     const before = leftTerm(source);
     const behind = rightTerm(source);
@@ -168,12 +178,12 @@ const MIRRORED: Readonly<Record<CompareOperator, CompareOperator>> = {
   '>=': '<=',
 };
 
-function compileComparison({ operator, left, right }: Kind<'comparison'>): Condition {
-  if (right.kind === 'literal') return compileAgainst(operator, left, right.value);
-  if (left.kind === 'literal') return compileAgainst(MIRRORED[operator], right, left.value);
-  const leftTerm = compileTerm(left);
-  const rightTerm = compileTerm(right);
-  return (source) => compareValues(operator, leftTerm(source), rightTerm(source));
+function compileComparison({ operator, left, right }: Kind<'comparison'>, mode: Mode): Condition {
+  if (right.kind === 'literal') return compileAgainst(operator, left, right.value, mode);
+  if (left.kind === 'literal') return compileAgainst(MIRRORED[operator], right, left.value, mode);
+  const leftTerm = compileTerm(left, mode);
+  const rightTerm = compileTerm(right, mode);
+  return (source) => mode.compare(operator, leftTerm(source), rightTerm(source));
 }
 
 /**
@@ -184,51 +194,52 @@ function compileAgainst(
   operator: CompareOperator,
   left: Expression,
   literal: string | boolean | SelectorNumber,
+  mode: Mode,
 ): Condition {
-  const term = compileTerm(left);
+  const term = compileTerm(left, mode);
   if (typeof literal === 'string' && (operator === '=' || operator === '<>')) {
     const wanted = truthOf(operator === '=');
     const otherwiseResult = negateTruth(wanted);
     return (source) => {
       const value = term(source);
-      if (typeof value !== 'string') return compareValues(operator, value, literal);
+      if (typeof value !== 'string') return mode.compare(operator, value, literal);
       return value === literal ? wanted : otherwiseResult;
     };
   }
-  return (source) => compareValues(operator, term(source), literal);
+  return (source) => mode.compare(operator, term(source), literal);
 }
 
 /** As in ActiveMQ, NOT BETWEEN means `< low OR > high`, so it is false for values that can't be compared. */
-function compileBetween({ negative, operand, low, high }: Kind<'between'>): Condition {
-  const term = compileTerm(operand);
-  const lowTerm = compileTerm(low);
-  const highTerm = compileTerm(high);
+function compileBetween({ negative, operand, low, high }: Kind<'between'>, mode: Mode): Condition {
+  const term = compileTerm(operand, mode);
+  const lowTerm = compileTerm(low, mode);
+  const highTerm = compileTerm(high, mode);
   const [below, above, decisive]: [CompareOperator, CompareOperator, Truth] = negative
     ? ['<', '>', truthTrue]
     : ['>=', '<=', truthFalse];
   return (source) => {
     const value = term(source);
-    const first = ordered(below, value, lowTerm(source));
+    const first = mode.compare(below, value, lowTerm(source));
     if (first === decisive) return decisive;
-    const second = ordered(above, value, highTerm(source));
+    const second = mode.compare(above, value, highTerm(source));
     return first === truthUnknown && second !== decisive ? truthUnknown : second;
   };
 }
 
 /** Equivalent to `operand = item1 OR operand = item2 …`, at the cost of one look-up. */
-function compileIn({ negative, operand, items }: Kind<'in'>): Condition {
-  const term = compileTerm(operand);
+function compileIn({ negative, operand, items }: Kind<'in'>, mode: Mode): Condition {
+  const term = compileTerm(operand, mode);
   const strings = new Set<string>();
   /** `numbers` are matched by strings that contain one of them, `numeric` by numbers. */
   const numbers = new Set<SelectorNumber>();
   const numeric = new Set<SelectorNumber>();
   const booleans = new Set<boolean | null>();
   for (const item of items) {
-    const number = numberOf(item);
+    const number = mode.numberOf(item);
     if (number !== null) numeric.add(numberKey(number));
     if (typeof item === 'string') {
       strings.add(item);
-      booleans.add(booleanOf(item));
+      if (mode.parsesStrings) booleans.add(booleanOf(item));
     } else numbers.add(numberKey(item));
   }
   const listedResult = truthOf(!negative);
@@ -238,17 +249,18 @@ function compileIn({ negative, operand, items }: Kind<'in'>): Condition {
     if (typeof value === 'string') {
       if (strings.has(value)) return listedResult;
       if (numbers.size === 0) return otherwiseResult;
-      const number = numberOf(value);
+      const number = mode.numberOf(value);
       return number !== null && numbers.has(numberKey(number)) ? listedResult : otherwiseResult;
     }
-    if (value === null) return truthUnknown;
+    // As in ActiveMQ, a typed value that is not a string is neither in a list of strings nor outside it.
+    if (value === null || (!mode.parsesStrings && numbers.size === 0)) return truthUnknown;
     if (typeof value === 'boolean') return booleans.has(value) ? listedResult : otherwiseResult;
     return numeric.has(numberKey(value)) ? listedResult : otherwiseResult;
   };
 }
 
-function compileLikeCondition({ negative, operand, pattern, escape }: Kind<'like'>): Condition {
-  const term = compileTerm(operand);
+function compileLikeCondition({ negative, operand, pattern, escape }: Kind<'like'>, mode: Mode): Condition {
+  const term = compileTerm(operand, mode);
   const matches = compileLike(pattern, escape);
   const listedResult = truthOf(!negative);
   const otherwiseResult = truthOf(negative);
@@ -259,7 +271,7 @@ function compileLikeCondition({ negative, operand, pattern, escape }: Kind<'like
   };
 }
 
-function compileIsNull({ negative, operand }: Kind<'isNull'>): Condition {
-  const term = compileTerm(operand);
+function compileIsNull({ negative, operand }: Kind<'isNull'>, mode: Mode): Condition {
+  const term = compileTerm(operand, mode);
   return (source) => truthOf((term(source) === null) !== negative);
 }

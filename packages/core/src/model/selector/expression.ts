@@ -58,5 +58,7 @@ export type Expression =
       readonly escape: string | null;
     })
   | (Placed & { readonly kind: 'isNull'; readonly negative: boolean; readonly operand: Expression })
+  /** A typed selector: see `typed-selector.ts`. `converts`: it has ActiveMQ's prefix that enables conversions. */
+  | (Placed & { readonly kind: 'typed'; readonly converts: boolean; readonly operand: Expression })
   | (Placed & { readonly kind: 'not'; readonly operand: Expression })
   | (Placed & { readonly kind: 'and' | 'or'; readonly operands: readonly Expression[] });

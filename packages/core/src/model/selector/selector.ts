@@ -1,6 +1,7 @@
 import { compileCondition } from './compile.ts';
 import { SelectorParser } from './parser.ts';
 import { SelectorFailure } from './selector-error.ts';
+import { expandTyped } from './typed-selector.ts';
 import { truthTrue } from './values.ts';
 import type { Condition } from './compile.ts';
 import type { Expression } from './expression.ts';
@@ -14,7 +15,7 @@ import type { PropertySource } from './values.ts';
 export const selectorLengthMax: number = 32 * 1024;
 
 /**
- * ActiveMQ's prefix that enables type conversions. They are always enabled here, as ActiveMQ does for STOMP clients.
+ * ActiveMQ's prefix that enables type conversions. They are enabled unless the selector is typed, as ActiveMQ does for STOMP clients.
  */
 const CONVERT_PREFIX = 'convert_string_expressions:';
 
@@ -22,6 +23,8 @@ const CONVERT_PREFIX = 'convert_string_expressions:';
 export interface Equality {
   readonly name: string;
   readonly value: string;
+  /** See `PropertySource.property`. */
+  readonly isTyped?: true;
 }
 
 /** A parsed and compiled selector. It is immutable and may be shared by any number of consumers. */
@@ -67,9 +70,9 @@ export function parseSelector(text: string): Selector | SelectorError {
     return { message: `a selector has at most ${selectorLengthMax} characters`, at: selectorLengthMax };
   }
   try {
-    const start = text.startsWith(CONVERT_PREFIX) ? CONVERT_PREFIX.length : 0;
-    const expression = new SelectorParser(text, start).parse();
-    if (expression === null) return new Selector(text, [], null, null);
+    const parsed = parseExpression(text);
+    if (parsed === null) return new Selector(text, [], null, null);
+    const expression = expandTyped(parsed, parseTyped);
     const names = new Set<string>();
     collectNames(expression, names);
     return new Selector(text, [...names], equalityIn(expression), compileCondition(expression));
@@ -79,8 +82,29 @@ export function parseSelector(text: string): Selector | SelectorError {
   }
 }
 
+function parseExpression(text: string): Expression | null {
+  return new SelectorParser(text, text.startsWith(CONVERT_PREFIX) ? CONVERT_PREFIX.length : 0).parse();
+}
+
+/** Null: the text is blank or invalid. The form around it then matches all messages, as in earlier versions. */
+function parseTyped(text: string): Expression | null {
+  try {
+    const operand = parseExpression(text);
+    if (operand === null) return null;
+    const { at, depth } = operand;
+    return { kind: 'typed', converts: text.startsWith(CONVERT_PREFIX), operand, at, type: 'truth', depth };
+  } catch (error) {
+    if (error instanceof SelectorFailure) return null;
+    throw error;
+  }
+}
+
 /** Finds `name = 'text'`, alone or as an operand of AND. */
 function equalityIn(expression: Expression): Equality | null {
+  if (expression.kind === 'typed') {
+    const found = expression.converts ? null : equalityIn(expression.operand);
+    return found && { ...found, isTyped: true };
+  }
   if (expression.kind === 'and') {
     for (const operand of expression.operands) {
       const found = equalityIn(operand);
@@ -109,6 +133,7 @@ function operandsOf(expression: Expression): readonly Expression[] {
     case 'name':
       return [];
     case 'sign':
+    case 'typed':
     case 'not':
     case 'in':
     case 'like':

@@ -8,7 +8,8 @@ import type { SelectorNumber } from './numbers.ts';
  * The properties of a message. Strings are unchanged; null is unknown. Numbers that are not finite count as unknown.
  */
 export interface PropertySource {
-  property(name: string): string | number | boolean | null;
+  /** `isTyped`: a typed selector asks, which sees the properties and types of JMS. */
+  property(name: string, isTyped?: boolean): Value;
 }
 
 export type Value = string | SelectorNumber | boolean | null;
@@ -104,3 +105,25 @@ export function compareValues(operator: CompareOperator, left: Value, right: Val
   if (operator === '<>') return negateTruth(equal(left, right));
   return ordered(operator, left, right);
 }
+
+/** How values of different types meet. */
+export interface Conversions {
+  /** False: a string is never read as a number or a boolean. */
+  readonly parsesStrings: boolean;
+  numberOf(this: void, value: Value): SelectorNumber | null;
+  castToTruth(this: void, value: Value): Truth;
+  compare(this: void, operator: CompareOperator, left: Value, right: Value): Truth;
+}
+
+export const lenientConversions: Conversions = { parsesStrings: true, numberOf, castToTruth, compare: compareValues };
+
+/** JMS 2.0 §3.8.1.1: only like types compare. As in ActiveMQ, others are not equal, so `<>` is true for them. */
+export const strictConversions: Conversions = {
+  parsesStrings: false,
+  numberOf: (value) => (typeof value === 'string' ? null : numberOf(value)),
+  castToTruth: (value) => (value === null ? truthUnknown : truthOf(value === true)),
+  compare(operator, left, right) {
+    const isUnlike = left !== null && right !== null && (typeof left === 'string') !== (typeof right === 'string');
+    return isUnlike ? truthOf(operator === '<>') : compareValues(operator, left, right);
+  },
+};

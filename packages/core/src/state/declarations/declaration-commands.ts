@@ -31,6 +31,9 @@ export function applyBind(state: ReplicatedState, names: DestinationNames, posit
   const usedMs = input.number();
   const declaration = readDeclaration(input, names);
   const known = state.declarations.get(declarationKey(declaration));
+  // A further claim keeps the full name, and so the messages. Its new position voids the deletions that are in flight.
+  if (known?.kind === 'temporary' && declaration.kind === 'temporary')
+    return state.declarations.set({ ...declaration, queue: known.queue }, position, usedMs);
   if (known !== undefined) {
     // Collectors with the same key differ only in their time to live, so the demand for their topic goes on.
     const isKept =
@@ -62,7 +65,7 @@ export function forgetHost(state: ReplicatedState, host: string, position: numbe
   state.duplicateIds.forgetHost(host);
   for (const key of state.committedTopicIds.keys()) if (hostOf(key) === host) state.committedTopicIds.delete(key);
   const left = [...state.declarations.all()].filter(({ kind, queue }) => {
-    return (kind === 'expiry' || kind === 'stream') && hostOf(queue) === host;
+    return (kind === 'expiry' || kind === 'stream' || kind === 'temporary') && hostOf(queue) === host;
   });
   // The declarations are sorted, because `all` lists them in a different order on each replica.
   for (const stored of left.toSorted((one, other) => compareNames(one.key, other.key))) {
@@ -86,6 +89,7 @@ function removeDeclaration(state: ReplicatedState, stored: Stored): void {
   noteChangedDemand(state, stored);
   const topic = endedTopicOf(stored);
   if (declarations.hasEnded(topic)) links.noteEndedTopic(topic);
+  if (stored.kind === 'temporary') state.temporaryQueues.deleteQueue(stored.queue);
   if (!definesQueue(stored)) return;
   const queue = state.queues.get(stored.queue);
   while (queue?.list.findFrom(0) === true) state.messages.dropFound(queue, 'deleted');

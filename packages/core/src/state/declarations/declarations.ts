@@ -6,6 +6,8 @@ import type { Declaration, DeclarationKind } from '../../model/declarations.ts';
 import { joinComposite, splitComposite } from '../../model/destinations/composite.ts';
 import { DestinationIndex } from '../../model/destinations/destination-index.ts';
 import type { CostAccount } from '../limits/cost-account.ts';
+import { addTo, deleteFrom } from './set-index.ts';
+import { TemporaryDeclarations } from './temporary-declarations.ts';
 
 /** A declaration in the replicated state. */
 export type Stored<Kind extends DeclarationKind = DeclarationKind> = Declaration<Kind> & {
@@ -21,6 +23,7 @@ export type TopicSource = Stored<'binding' | 'collector'>;
 
 /** The declarations of queues, as a part of the replicated state. */
 export class Declarations {
+  readonly temporaries: TemporaryDeclarations = new TemporaryDeclarations();
   readonly #byKey = new Map<string, Stored>();
   readonly #sources = new DestinationIndex<TopicSource>();
   /** The declarations that are not topic sources, by `endedTopicOf`. */
@@ -208,6 +211,7 @@ export class Declarations {
       this.#exclusiveCount++;
     }
     if (stored.kind === 'binding') this.#indexNamed(stored, addTo);
+    if (stored.kind === 'temporary') this.temporaries.replace(stored.key, stored);
     this.#setCount++;
     this.#onChange(stored.queue);
   }
@@ -217,6 +221,7 @@ export class Declarations {
     if (stored === undefined) return;
     this.#byKey.delete(key);
     this.#unindex(stored);
+    if (stored.kind === 'temporary') this.temporaries.replace(key, undefined);
     this.#onChange(stored.queue);
   }
 
@@ -241,25 +246,17 @@ export class Declarations {
 
   /** For `checkState`: each index has the current declarations of its kinds, and no others. */
   checkIndexes(): void {
-    const indexed: Stored[] = [...this.#exclusive];
+    const indexed: Stored[] = [...this.#exclusive, ...this.temporaries.byKey.values()];
     for (const index of [this.#byEndedTopic, this.#collectors, this.#durableOwners])
       for (const values of index.values()) for (const stored of values) indexed.push(stored);
     let expected = 0;
     for (const stored of this.#byKey.values()) {
       assert(stored.key === declarationKey(stored), 'a declaration has the key of another');
       if (stored.kind === 'exclusive' || stored.kind === 'collector' || stored.kind === 'durable-owner') expected++;
+      if (stored.kind === 'temporary') expected++;
       if (!isTopicSource(stored)) expected++;
     }
     assert(indexed.length === expected, 'the indexes of the declarations are incomplete');
     for (const stored of indexed) assert(this.#byKey.get(stored.key) === stored, 'an index has a removed declaration');
   }
-}
-
-function addTo<T>(index: Map<string, Set<T>>, name: string, value: T): void {
-  index.set(name, (index.get(name) ?? new Set<T>()).add(value));
-}
-
-function deleteFrom<T>(index: Map<string, Set<T>>, name: string, value: T): void {
-  const values = index.get(name);
-  if (values?.delete(value) === true && values.size === 0) index.delete(name);
 }

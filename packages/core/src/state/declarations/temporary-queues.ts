@@ -4,6 +4,7 @@ import { isTopicNote } from '../../model/destinations/topic-route.ts';
 import type { Queue } from '../queues/queue.ts';
 import type { MessageStore } from '../messages/message-store.ts';
 import type { ProposalSequenceState } from '../nodes/proposal-sequence-state.ts';
+import type { TemporaryDeclarations } from './temporary-declarations.ts';
 
 interface Owner {
   readonly sequence: ProposalSequenceState;
@@ -25,17 +26,20 @@ export function ownerEntry(owner: string, host: string | null): string {
 
 /**
  * The owners of temporary queues. Their queues accept messages as long as the owner is connected. The owners are part
- * of the replicated state, through the `owners` of each sequence; the queues follow from the messages.
+ * of the replicated state, through the `owners` of each sequence; the queues follow from the messages. A named
+ * temporary queue accepts messages as long as it is declared.
  */
 export class TemporaryQueues {
   readonly #messages: MessageStore;
+  readonly #named: TemporaryDeclarations;
   readonly #owners = new Map<string, Owner>();
   #dropped = 0;
   #ended = 0;
   /** Tells the master of each message that `admits` drops. */
   onDropped: ((queue: string) => void) | null = null;
 
-  constructor(messages: MessageStore) {
+  constructor(messages: MessageStore, named: TemporaryDeclarations) {
+    this.#named = named;
     this.#messages = messages;
   }
 
@@ -60,7 +64,7 @@ export class TemporaryQueues {
 
   /** True for a temporary queue whose owner is gone. The call changes nothing. */
   isGone(queue: string): boolean {
-    return isTemporaryQueue(queue) && this.#ownerOf(queue) === undefined;
+    return isTemporaryQueue(queue) && this.#ownerOf(queue) === undefined && !this.#named.has(queue);
   }
 
   /**
@@ -82,7 +86,7 @@ export class TemporaryQueues {
     if (!isTemporaryQueue(queue)) return true;
     const owner = this.#ownerOf(queue);
     owner?.queues.add(queue);
-    return owner !== undefined;
+    return owner !== undefined || this.#named.has(queue);
   }
 
   /**
@@ -125,10 +129,13 @@ export class TemporaryQueues {
     owner.sequence.owners.delete(owner.entry);
     this.#owners.delete(name);
     this.#ended++;
-    for (const queue of owner.queues) {
-      this.#drop(this.#messages.queues.get(queue));
-      this.#messages.accounts.end(queue);
-    }
+    for (const queue of owner.queues) this.deleteQueue(queue);
+  }
+
+  /** Deletes a queue that accepts no more messages, with its messages and its account. */
+  deleteQueue(name: string): void {
+    this.#drop(this.#messages.queues.get(name));
+    this.#messages.accounts.end(name);
   }
 
   #drop(queue: Queue | undefined): void {

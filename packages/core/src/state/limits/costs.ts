@@ -119,6 +119,8 @@ const bytesPerSelectorCharacter = 16;
 /** Approximate memory in bytes for a declaration with its entries in indexes, and for its compiled selector. */
 export function declarationBytesOf(declaration: Declaration): number {
   const bytes = 768 + 2 * declaration.queue.length;
+  // The key repeats the name, and a named temporary destination is in four more indexes.
+  if (declaration.kind === 'temporary') return 2 * bytes + 4 * declaration.login.length;
   if (!isTopicSource(declaration)) return bytes;
   const { topic, selector } = declaration;
   const topics = splitComposite(topic);

@@ -1,9 +1,11 @@
-import { defaultPriority, parseSelector, Selector, splitDeadLetterReason } from '@lockstep/core';
+import { defaultPriority, parseSelector, readNumber, Selector, splitDeadLetterReason } from '@lockstep/core';
 import { assert, plainName, toActiveMqName, routeHeader } from '@lockstep/kernel';
 import { HeaderSearch } from '../../codec/index.ts';
 import { routingHeaders } from '../../headers/send-headers.ts';
 import { hasOwnTimestamp, versionOf } from '../../codec/envelope.ts';
+import { headerOf, jmsPropertyReader } from './jms-properties.ts';
 import type { Message, PropertySource, FilterKey, MessageFilter } from '@lockstep/core';
+import type { JmsValue } from './jms-properties.ts';
 
 type Property = string | number | boolean | null;
 
@@ -15,6 +17,7 @@ interface Delivery {
 }
 
 const TIMESTAMP = new HeaderSearch('timestamp');
+const JMS_ID = new HeaderSearch('jms-id');
 const STORED_ROUTE = new HeaderSearch(routeHeader);
 const ROUTING_TYPES = routingHeaders.routing.names.map((name) => new HeaderSearch(name));
 
@@ -66,6 +69,33 @@ function isPlainHeader(name: string): boolean {
   return !BROKER_PROPERTIES.has(name) && !JMS_HEADERS.has(name);
 }
 
+/** The fields of JMS for which a typed selector sees the values that a JMS sender has set. */
+const SENDER_FIELDS = new Map<string, (delivery: Delivery) => JmsValue>([
+  ['JMSMessageID', (delivery) => headerOf(delivery.message, JMS_ID) ?? `ID:${messageId(delivery)}`],
+  ['JMSTimestamp', (delivery) => readNumber(String(shownTimestamp(delivery))) ?? delivery.message.timestampMs],
+]);
+
+/** Whether a typed selector reads the name from the sender's properties, whose values never change. */
+function isJmsProperty(name: string): boolean {
+  return !name.startsWith('JMS') || isPlainHeader(name);
+}
+
+/** Returns the function that reads a name for a typed selector. `number` identifies the delivery. */
+function typedReader(name: string): (delivery: Delivery, number: number) => JmsValue {
+  if (!isJmsProperty(name)) {
+    const field = new SelectorProperty(name);
+    return SENDER_FIELDS.get(name) ?? ((delivery, number) => field.valueOf(delivery, number));
+  }
+  const read = jmsPropertyReader(name);
+  let cachedNumber = 0;
+  let cachedValue: JmsValue = null;
+  return ({ message }, number) => {
+    if (cachedNumber !== number) cachedValue = read(message);
+    cachedNumber = number;
+    return cachedValue;
+  };
+}
+
 /** One property that a selector uses. */
 class SelectorProperty {
   readonly #readBrokerProperty: ((delivery: Delivery) => Property) | null;
@@ -99,6 +129,8 @@ class SelectorProperty {
  */
 export class MessageProperties implements PropertySource, Delivery {
   readonly #properties = new Map<string, SelectorProperty>();
+  /** Null until a typed selector asks. */
+  #typedReaders: Map<string, ReturnType<typeof typedReader>> | null = null;
   #message: Message | null = null;
   #number = 0;
   redelivered = false;
@@ -126,9 +158,12 @@ export class MessageProperties implements PropertySource, Delivery {
   }
 
   /** Returns null for all names while no message is selected. */
-  property(name: string): string | number | boolean | null {
+  property(name: string, isTyped: boolean = false): JmsValue {
     if (this.#message === null) return null;
-    return this.#properties.get(name)?.valueOf(this, this.#number) ?? null;
+    if (!isTyped) return this.#properties.get(name)?.valueOf(this, this.#number) ?? null;
+    const readers = (this.#typedReaders ??= new Map<string, ReturnType<typeof typedReader>>());
+    if (!readers.has(name)) readers.set(name, typedReader(name));
+    return readers.get(name)!(this, this.#number);
   }
 }
 
@@ -181,7 +216,19 @@ export function messageFilter(text: string): MessageFilter {
 }
 
 function filterKeyOf({ equality }: Selector): FilterKey | null {
+  if (equality?.isTyped === true) return typedKeyOf(equality.name, equality.value);
   if (equality === null || !isPlainHeader(equality.name)) return null;
   const search = new HeaderSearch(equality.name);
   return { ...equality, valueIn: ({ headerBlock, envelope }) => search.valueIn(headerBlock, versionOf(envelope)) };
+}
+
+function typedKeyOf(name: string, value: string): FilterKey | null {
+  if (!isJmsProperty(name)) return null;
+  const read = jmsPropertyReader(name);
+  const valueIn = (message: Message): string | null => {
+    const found = read(message);
+    return typeof found === 'string' ? found : null;
+  };
+  // Keys of one name share their values, and those of an untyped selector differ. No header has a NUL in its name.
+  return { name: `\0${name}`, value, valueIn };
 }

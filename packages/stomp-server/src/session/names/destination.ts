@@ -5,6 +5,7 @@ import {
   hasHostMark,
   hasPrefix,
   isAdvisoryTopic,
+  isChosenName,
   isDurableQueue,
   isForwardQueue,
   isNamedTopic,
@@ -22,6 +23,7 @@ import {
 } from '@lockstep/kernel';
 import type { DestinationKind } from '@lockstep/kernel';
 import { unknownExchange } from './exchange-destinations.ts';
+import { unresolvedTemporaryNames } from './temporary-destinations.ts';
 import { FrameError, unsupportedFeature } from '../frame-error.ts';
 import type { HeaderSource } from '../../headers/header-rule.ts';
 import type { ExchangeDestination, ExchangeDestinations } from './exchange-destinations.ts';
@@ -31,6 +33,8 @@ import type { TemporaryNames } from './temporary-destinations.ts';
 export interface SessionNames {
   readonly temporary: TemporaryNames;
   readonly exchanges: ExchangeDestinations;
+  /** Absent: chosen names stay as they are. */
+  readonly named?: Pick<TemporaryNames, 'resolve'>;
 }
 
 const FORMS =
@@ -44,6 +48,8 @@ const CLIENT_KINDS: ReadonlySet<DestinationKind> = new Set([
   'topic',
   'temp-queue',
   'temp-topic',
+  'named-temp-queue',
+  'named-temp-topic',
   'remote-temp-queue',
   'remote-temp-topic',
   'dsub',
@@ -56,9 +62,10 @@ const CLIENT_KINDS: ReadonlySet<DestinationKind> = new Set([
 export function resolveDestination(
   command: 'SEND' | 'SUBSCRIBE',
   written: string,
-  { temporary, exchanges }: SessionNames,
+  names: SessionNames,
   unprefixed: 'queue' | 'topic' = 'queue',
 ): string | FrameError {
+  const { temporary, exchanges } = names;
   // The caller splits composite destinations where they are allowed.
   if (written.includes(','))
     return unsupportedFeature(command, `a composite destination (${quoteForError(written)})`, FORMS);
@@ -77,7 +84,14 @@ export function resolveDestination(
     checkWildcards(command, written, canonical) ??
     checkMeaning(command, canonical) ??
     (command === 'SUBSCRIBE' ? temporary.refuseSubscribe(canonical) : null);
-  return refusal ?? (isOwnTemporary(canonical) ? temporary.resolve(command, canonical) : canonical);
+  if (refusal !== null) return refusal;
+  if (isChosenName(canonical)) return names.named?.resolve(command, canonical) ?? canonical;
+  return isOwnTemporary(canonical) ? temporary.resolve(command, canonical) : canonical;
+}
+
+/** Validates the chosen name of a temporary destination, and returns it without options and blanks. */
+export function readChosenName(written: string, { exchanges }: SessionNames): string | FrameError {
+  return resolveDestination('SEND', written, { temporary: unresolvedTemporaryNames, exchanges });
 }
 
 /** True for the exact name of one forward queue. Clients can only browse it. */
@@ -129,7 +143,7 @@ function checkWildcards(command: string, written: string, canonical: string): Fr
       hint: WILDCARDS,
     });
   }
-  if (hasWildcard(canonical) && (isOwnTemporary(canonical) || isTemporary(canonical))) {
+  if (hasWildcard(canonical) && (isOwnTemporary(canonical) || isChosenName(canonical) || isTemporary(canonical))) {
     return new FrameError({
       code: 'invalid-destination',
       message: `SUBSCRIBE: a wildcard in a temporary destination: ${quoteForError(written)}`,

@@ -19,6 +19,7 @@ export type SessionBroker = Pick<
   | 'needsLiteralName'
   | 'isStream'
   | 'scheduleDigestOf'
+  | 'findTemporary'
   | 'hasFeature'
   | 'policyOf'
   | 'sendStatusOf'
@@ -77,6 +78,11 @@ export class HostBroker implements SessionBroker {
     return this.#broker.scheduleDigestOf(this.toCanonical(destination), name);
   }
 
+  findTemporary(destination: string, login: string): ReturnType<BrokerPort['findTemporary']> {
+    const found = this.#broker.findTemporary(this.toCanonical(destination), login);
+    return found && { queue: plainName(found.queue), owner: found.owner };
+  }
+
   hasFeature(feature: Feature): boolean {
     return this.#broker.hasFeature(feature);
   }
@@ -100,6 +106,8 @@ export class HostBroker implements SessionBroker {
       case 'subscribe':
       case 'declareStream':
       case 'askKey':
+      case 'claimTemporary':
+      case 'deleteTemporary':
         return { ...request, destination: this.toCanonical(request.destination) };
       case 'commit':
         return {
@@ -116,6 +124,7 @@ export class HostBroker implements SessionBroker {
       case 'claim':
       case 'endDurable':
       case 'registerOwner':
+      case 'listTemporaries':
         return { ...request, host };
       case 'unsubscribe':
       case 'drain':
@@ -123,6 +132,7 @@ export class HostBroker implements SessionBroker {
       case 'keep':
       case 'settle':
       case 'expedite':
+      case 'catchUp':
       case 'beginIndependent':
       case 'confirmClient':
       case 'endSession':

@@ -1,5 +1,6 @@
 import { splitComposite } from '@lockstep/core';
 import {
+  drawDigits,
   isOfKind,
   isTemporary,
   quoteForError,
@@ -90,12 +91,18 @@ export class TemporaryDestinations {
     }
     const kind = isOfKind('temp-queue', written) ? 'queue' : 'topic';
     if (kind === 'queue') this.ensureRegistered(command, written);
-    const secret = Array.from({ length: temporarySecretDigits }, () => this.#secrets.below(10)).join('');
+    const secret = drawDigits(this.#secrets, temporarySecretDigits);
     const canonical = temporaryName(kind, ++this.#count, this.#owner, secret);
     this.#canonical.set(written, canonical);
     this.#written.set(canonical, written);
     this.#unused.add(canonical);
     return canonical;
+  }
+
+  /** Records the name by which the client knows a named temporary destination that it holds; null: it no longer does. */
+  setChosenName(fullName: string, chosen: string | null): void {
+    if (chosen === null) this.#written.delete(fullName);
+    else this.#written.set(fullName, chosen);
   }
 
   /** Must be called before the connection uses a queue that is deleted with it. */
@@ -136,7 +143,7 @@ export class TemporaryDestinations {
   /** Records whether the client is subscribed to the destination. */
   setSubscribed(canonical: string, isSubscribed: boolean): void {
     if (isSubscribed) this.#unsubscribed.delete(canonical);
-    else if (this.#written.has(canonical)) this.#unsubscribed.add(canonical);
+    else if (this.#canonical.has(this.toClientName(canonical))) this.#unsubscribed.add(canonical);
   }
 
   /**

@@ -1,11 +1,13 @@
 // SENDs that are not messages, but ask the broker itself for something. A command for the scheduler is not among them:
 // it is a message to a topic, with the permissions and transactions of any other.
 import { TOKEN_DESTINATION } from '@lockstep/core';
-import { artemisManagementQueue, isOwnTemporary, parseStatisticsName } from '@lockstep/kernel';
+import { artemisManagementQueue, isChosenName, isOwnTemporary, parseStatisticsName } from '@lockstep/kernel';
 
 import { refuseRequestHeaders } from '../../headers/check-headers.ts';
+import { readHeader } from '../../headers/header-rule.ts';
+import { temporaryActionHeader } from '../../headers/temporary-headers.ts';
 import { FrameError, unsupportedFeature } from '../frame-error.ts';
-import { toSendDestination } from '../names/destination.ts';
+import { readChosenName, toSendDestination } from '../names/destination.ts';
 import { resolveOwnReplyTo } from './reply-to.ts';
 import { resolveSendDestinations } from './send-target.ts';
 
@@ -29,8 +31,8 @@ export interface BrokerRequest {
    */
   readonly form: 'written' | 'canonical';
   isAddress(destination: string, parts: RequestParts): boolean;
-  /** Without this header, a frame for the address is an ordinary message. Null: every frame is a request. */
-  readonly header: string | null;
+  /** False if the frame for the address is an ordinary message. */
+  isRequested(frame: Frame): boolean;
   carryOut(frame: Frame, written: string, parts: RequestParts): FrameError | null;
 }
 
@@ -38,21 +40,27 @@ const brokerRequests: readonly BrokerRequest[] = [
   {
     form: 'written',
     isAddress: (destination) => destination === TOKEN_DESTINATION,
-    header: null,
+    isRequested: () => true,
     carryOut: renewToken,
   },
   {
     form: 'written',
     isAddress: (destination, { context, statistics }) =>
       statistics !== null && context.restricted === null && parseStatisticsName(destination) !== null,
-    header: 'reply-to',
+    isRequested: (frame) => Boolean(frame.header('reply-to')),
     carryOut: requestStatistics,
   },
   {
     form: 'canonical',
     isAddress: (destination) => destination === artemisManagementQueue,
-    header: '_AMQ_ResourceName',
+    isRequested: (frame) => Boolean(frame.header('_AMQ_ResourceName')),
     carryOut: refuseManagement,
+  },
+  {
+    form: 'written',
+    isAddress: (destination) => isChosenName(destination.trim()),
+    isRequested: (frame) => (readHeader(frame, temporaryActionHeader) ?? 'check') !== 'check',
+    carryOut: changeTemporary,
   },
 ];
 
@@ -67,9 +75,17 @@ export function findBrokerRequest(
   return null;
 }
 
-/** Whether a frame for the request's address makes that request. */
-export function isRequested({ header }: BrokerRequest, frame: Frame): boolean {
-  return header === null || Boolean(frame.header(header));
+/** Claims or deletes a named temporary destination. */
+function changeTemporary(frame: Frame, written: string, { context }: RequestParts): FrameError | null {
+  const action = readHeader(frame, temporaryActionHeader);
+  if (action instanceof FrameError) return action;
+  const chosen = readChosenName(written, context);
+  if (chosen instanceof FrameError) return chosen;
+  const refusal = context.named.refuseUse('SEND', chosen) ?? refuseRequestHeaders(frame, chosen);
+  if (refusal !== null) return refusal;
+  if (frame.header('transaction') !== undefined)
+    return unsupportedFeature('SEND', `lockstep-temporary:${action} in a transaction`, 'Send it outside transactions.');
+  return action === 'claim' ? context.named.claim(frame, chosen) : context.named.delete(frame, chosen);
 }
 
 /** The body is the connection's new token. The RECEIPT follows when the token has been checked. */

@@ -1,5 +1,5 @@
 import { FrameError } from '../frame-error.ts';
-import { resolveDestination } from '../names/destination.ts';
+import { readChosenName, resolveDestination } from '../names/destination.ts';
 
 import type { SessionContext } from '../session-context.ts';
 import type { SubscribeHandler } from '../subscribe/subscribe-handler.ts';
@@ -16,4 +16,10 @@ export function resolveOwnReplyTo(
   const name = resolveDestination('SEND', written, context);
   if (name instanceof FrameError) return name;
   return subscribing.awaitReplies(written, name) ?? name;
+}
+
+/** The full name of one of the user's named temporary destinations. Its holder subscribes to it when it wants to. */
+export function resolveNamedReplyTo(written: string, context: SessionContext): string | FrameError {
+  const chosen = readChosenName(written, context);
+  return chosen instanceof FrameError ? chosen : context.named.resolveReplyTo(chosen);
 }

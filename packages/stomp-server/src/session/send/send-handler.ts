@@ -1,9 +1,11 @@
 import { splitComposite } from '@lockstep/core';
-import { isNamedQueue, isOwnTemporary, scheduleCommandTopic } from '@lockstep/kernel';
+import { chosenNameOf, isChosenName, isNamedQueue, isOwnTemporary, scheduleCommandTopic } from '@lockstep/kernel';
 
 import { stripHeaders, HeaderSearch, markWithheld } from '../../codec/index.ts';
 import { refuseKeyHeaders, refuseSendHeaders } from '../../headers/check-headers.ts';
 import { readStreamDeclaration } from '../../headers/stream-headers.ts';
+import { readHeader } from '../../headers/header-rule.ts';
+import { temporaryActionHeader } from '../../headers/temporary-headers.ts';
 import { envelopeOfSend } from '../../codec/envelope.ts';
 import { FrameError, missingHeader } from '../frame-error.ts';
 import { schedulesDeletedBy, refuseScheduleCommand } from '../schedules/schedule-command.ts';
@@ -18,9 +20,9 @@ import {
   readSendAttributes,
   scanSendHeaders,
 } from './attributes.ts';
-import { findBrokerRequest, isRequested } from './broker-requests.ts';
+import { findBrokerRequest } from './broker-requests.ts';
 import { refuseAnonymousDuplicateKey } from './duplicate-id.ts';
-import { resolveOwnReplyTo } from './reply-to.ts';
+import { resolveNamedReplyTo, resolveOwnReplyTo } from './reply-to.ts';
 import { planDeclarations, planSend } from './send-plan.ts';
 import { resolveSendDestinations, SendTarget } from './send-target.ts';
 import { forgedSender, withOriginalSender, withSender } from './sender.ts';
@@ -183,13 +185,13 @@ export class SendHandler {
   #resolve(frame: Frame, written: string): SendTarget | BrokerRequest | FrameError {
     const context = this.#context;
     const asWritten = findBrokerRequest('written', written, this.#parts);
-    if (asWritten !== null && isRequested(asWritten, frame)) return asWritten;
+    if (asWritten?.isRequested(frame) === true) return asWritten;
 
     const destinations = resolveSendDestinations(frame, written, context);
     if (destinations instanceof FrameError) return destinations;
     const destination = toSendDestination(destinations);
     const asCanonical = findBrokerRequest('canonical', destination, this.#parts);
-    if (asCanonical !== null && isRequested(asCanonical, frame)) return asCanonical;
+    if (asCanonical?.isRequested(frame) === true) return asCanonical;
 
     const plan = planSend(destination, context);
     const refusal = context.check('SEND', plan.checks);
@@ -197,9 +199,18 @@ export class SendHandler {
       const lesser = planKeyRequest(frame, plan, context);
       return lesser === null ? refusal : new SendTarget(frame, written, destinations, lesser, true, context);
     }
+    // A named temporary destination can be deleted at any time, so its target serves one frame.
+    const hasNamed = destinations.some((one) => chosenNameOf(one) !== null);
+    const deleted = hasNamed ? this.#refuseDeleted(frame, destinations) : null;
+    if (deleted !== null) return deleted;
     context.temporary.markUsed(destination);
-    const takesRequests = asWritten !== null || asCanonical !== null;
+    const takesRequests = asWritten !== null || asCanonical !== null || hasNamed;
     return new SendTarget(frame, written, destinations, plan, takesRequests, context);
+  }
+
+  #refuseDeleted(frame: Frame, destinations: readonly string[]): FrameError | null {
+    if (readHeader(frame, temporaryActionHeader) !== 'check') return null;
+    return destinations.map((one) => this.#context.named.refuseDeleted(one)).find(Boolean) ?? null;
   }
 
   /** Reads the message of a SEND, as views of the frame's bytes, or returns the reason to refuse it. */
@@ -217,8 +228,10 @@ export class SendHandler {
       headerBlock = renamed;
     }
     const replyTo = frame.header('reply-to')?.trim();
-    if (replyTo !== undefined && isOwnTemporary(replyTo)) {
-      const name = resolveOwnReplyTo(replyTo, this.#parts);
+    if (replyTo !== undefined && (isOwnTemporary(replyTo) || isChosenName(replyTo))) {
+      const name = isChosenName(replyTo)
+        ? resolveNamedReplyTo(replyTo, this.#context)
+        : resolveOwnReplyTo(replyTo, this.#parts);
       if (name instanceof FrameError) return name;
       headerBlock = REPLY_TO.replaceIn(headerBlock, frame.version, name);
     }

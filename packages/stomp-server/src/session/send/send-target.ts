@@ -17,7 +17,7 @@ import type { ExchangeNames } from '@lockstep/kernel';
 
 import type { Frame } from '../../codec/index.ts';
 import type { ExchangeDestinations } from '../names/exchange-destinations.ts';
-import type { TemporaryNames } from '../names/temporary-destinations.ts';
+import type { SessionNames } from '../names/destination.ts';
 import type { SessionContext } from '../session-context.ts';
 
 /** No permissions have this generation, so the next SEND resolves its destination again. */
@@ -88,7 +88,7 @@ export function resolveSendDestinations(
   frame: Frame,
   written: string,
   context: SessionContext,
-  names: { readonly temporary: TemporaryNames; readonly exchanges: ExchangeDestinations } = context,
+  names: SessionNames = context,
 ): readonly string[] | FrameError {
   const asked = readHeaders(frame, routingHeaders);
   if (asked instanceof FrameError) return asked;

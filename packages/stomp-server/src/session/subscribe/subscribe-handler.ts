@@ -7,9 +7,11 @@ import {
   isOfKind,
   isTopic,
   quoteForError,
+  temporaryListDestination,
   virtualTopicOf,
 } from '@lockstep/kernel';
 import { checkSubscribeHeaders } from '../../headers/check-headers.ts';
+import { strictDeletionHeader } from '../../headers/frame-headers.ts';
 import { readHeader, readHeaders } from '../../headers/header-rule.ts';
 import { drainHeaders } from '../../headers/settle-headers.ts';
 import { durableHeaders, subscribeHeaders } from '../../headers/subscribe-headers.ts';
@@ -18,9 +20,10 @@ import { toDurableName } from '../names/durable-name.ts';
 import { FrameError, missingHeader } from '../frame-error.ts';
 import { toQualifiedOptions, withQualifiedSources } from '../names/qualified-names.ts';
 import { planExpiries } from '../send/send-plan.ts';
-import { findDurableName, planSubscribe, withDurableOwner } from './subscribe-plan.ts';
+import { findDurableName, hasDurable, planSubscribe, withDurableOwner } from './subscribe-plan.ts';
 import { prefetchMessagesDefault, readSubscribe } from './subscribe.ts';
 import { stampOf, Subscription } from './subscription.ts';
+import { TemporaryList } from './temporary-list.ts';
 import { unresolvedTemporaryNames } from '../names/temporary-destinations.ts';
 import type { Plan, SubscribeRequest, SubscriptionOptions } from '@lockstep/core';
 import type { Frame } from '../../codec/index.ts';
@@ -41,6 +44,8 @@ const unsubscribeHeaders = { ...durableHeaders, ...drainHeaders };
 
 /** Handles SUBSCRIBE and UNSUBSCRIBE (STOMP 1.2, SUBSCRIBE, UNSUBSCRIBE). */
 export class SubscribeHandler {
+  /** Null until the client asks for that list. */
+  temporaryList: TemporaryList | null = null;
   readonly #context: SessionContext;
   #lastNumber = 0;
   /** The subscriptions made by `awaitReplies`, by destination. */
@@ -83,6 +88,8 @@ export class SubscribeHandler {
     const context = this.#context;
     const puller = this.#findPuller(frame);
     if (puller !== undefined) return this.#pull(frame, puller);
+    if (frame.header('destination')?.trim() === temporaryListDestination)
+      return (this.temporaryList ??= new TemporaryList(context)).subscribe(frame);
     const parsed = readSubscribe(frame, context);
     if (parsed instanceof FrameError) return parsed;
     const written = frame.header('destination')!;
@@ -166,7 +173,7 @@ export class SubscribeHandler {
   /** `replaced`: the subscription whose place the new one takes. */
   #refuseSubscription(command: string, id: string, replaced?: Subscription): FrameError | null {
     const { deliveries, limits, restricted } = this.#context;
-    if ((deliveries.findById(id) ?? replaced) !== replaced)
+    if ((deliveries.findById(id) ?? replaced) !== replaced || id === this.temporaryList?.id)
       return new FrameError({
         code: 'invalid-frame',
         message: `${command}: subscription id ${quoteForError(id)} is already in use`,
@@ -238,6 +245,7 @@ export class SubscribeHandler {
   unsubscribe(frame: Frame): FrameError | null {
     const destination = frame.header('destination');
     const id = frame.header('id') ?? (frame.version === '1.0' ? destination : undefined);
+    if (id !== undefined && id === this.temporaryList?.id) return this.temporaryList.unsubscribe(frame);
     const [subscription, ...others] = id === undefined ? [] : this.#findSubscriptions(id);
     const ending = subscription?.destination ?? this.#topicOf(destination);
     // Only a topic can name a durable subscription here. Otherwise, ending a subscription to `/queue/a` could delete
@@ -265,11 +273,7 @@ export class SubscribeHandler {
     if (typeof durableName === 'string') {
       const isNamed = asked.subscriptionName !== null || subscription === undefined;
       const known = isNamed ? undefined : this.#durableNames.get(subscription);
-      return this.#endDurable(
-        known ?? findDurableName(durableName, this.#context),
-        subscription,
-        frame.header('receipt'),
-      );
+      return this.#endDurable(known ?? findDurableName(durableName, this.#context), subscription, frame);
     }
     if (durableName !== null) return durableName;
     if (id === undefined) return missingHeader('UNSUBSCRIBE', 'id', frame.version);
@@ -329,15 +333,20 @@ export class SubscribeHandler {
   }
 
   /** Ends the durable subscription and its consumers on this connection. The broker deletes its messages. */
-  #endDurable(durableName: string, named: Subscription | undefined, receipt: string | undefined): FrameError | null {
+  #endDurable(durableName: string, named: Subscription | undefined, frame: Frame): FrameError | null {
     const plan: Plan = [{ action: 'end', destination: durableQueueName(durableName) }];
-    const refusal = this.#context.check('UNSUBSCRIBE', plan);
+    const refusal = this.#context.check('UNSUBSCRIBE', plan) ?? this.#refuseStrictly(frame, durableName);
     if (refusal !== null) return refusal;
     if (named !== undefined) this.#endSubscription(named, undefined);
     for (const [subscription, name] of this.#durableNames)
       if (name === durableName) this.#endSubscription(subscription, undefined);
     this.submitUnsubscribes('all');
-    const token = this.#context.unanswered.add('UNSUBSCRIBE', durableQueueName(durableName), receipt, 0);
+    const token = this.#context.unanswered.add(
+      'UNSUBSCRIBE',
+      durableQueueName(durableName),
+      frame.header('receipt'),
+      0,
+    );
     this.#context.unanswered.markRerouting();
     const recheck = this.#context.recheckOf(() => plan);
     this.#context.broker.submit({
@@ -348,6 +357,21 @@ export class SubscribeHandler {
       ...(recheck && { recheck }),
     });
     return null;
+  }
+
+  /** JMS refuses to delete a subscription that is unknown or active. The master finds the consumers of other connections. */
+  #refuseStrictly(frame: Frame, durableName: string): FrameError | null {
+    const isStrict = readHeader(frame, strictDeletionHeader);
+    if (isStrict !== true) return isStrict || null;
+    const where = `UNSUBSCRIBE ${quoteForError(durableQueueName(durableName))}`;
+    if ([...this.#durableNames.values()].includes(durableName))
+      return new FrameError({
+        code: 'in-use',
+        message: `${where}: this durable subscription has a subscriber on this connection`,
+      });
+    const wait = this.#context.catchUp.require();
+    if (wait !== null || hasDurable(durableName, this.#context)) return wait;
+    return new FrameError({ code: 'not-found', message: `${where}: there is no such durable subscription` });
   }
 
   #endSubscription(subscription: Subscription, receipt: string | undefined): void {

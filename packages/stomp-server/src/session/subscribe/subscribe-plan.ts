@@ -60,8 +60,13 @@ export function findDurableName(name: string, context: SessionContext): string {
   const { owner, user } = context.access;
   if (owner === null || user === null) return name;
   const durableName = privateDurableName(name, user);
+  return hasDurable(durableName, context) ? durableName : name;
+}
+
+/** Whether this node knows a durable subscription of that name. */
+export function hasDurable(durableName: string, context: SessionContext): boolean {
   const options = { browser: false, noLocal: false, retroactive: false, durableName };
-  return changeOf({ destination: allTopics, attributes: null, options }, context) === 'new' ? name : durableName;
+  return changeOf({ destination: allTopics, attributes: null, options }, context) !== 'new';
 }
 
 function changeOf(request: DurableRequest, { broker, clientId }: SessionContext): DurableChange {

@@ -1,9 +1,12 @@
 import {
   explainSelectorError,
+  featureLevels,
   noConsumerAttributes,
   parseSelector,
   Selector,
+  selectorLengthMax,
   splitComposite,
+  toTypedSelector,
   hasInnerMultiLevelWildcard,
 } from '@lockstep/core';
 import { isDurableQueue, isNamedQueue, isNamedTopic, isTopic, quoteForError } from '@lockstep/kernel';
@@ -19,7 +22,7 @@ import {
   withConsumerOptions,
 } from '../names/destination.ts';
 import { toDurableName } from '../names/durable-name.ts';
-import { FrameError, missingHeader } from '../frame-error.ts';
+import { belowFeatureLevel, FrameError, missingHeader } from '../frame-error.ts';
 import { findNamedQueue } from '../names/named-queue.ts';
 
 import type {
@@ -88,6 +91,11 @@ export function readSubscribe(frame: Frame, context: SessionContext): ParsedSubs
   const source = withConsumerOptions(frame, written);
   const asked = readHeaders(source, headers);
   if (asked instanceof FrameError) return asked;
+  if (asked.isSelectorTyped && !context.broker.hasFeature('typedSelectors'))
+    return belowFeatureLevel(
+      'SUBSCRIBE',
+      `lockstep-typed-selector needs feature level ${featureLevels.typedSelectors}`,
+    );
   const parts =
     asked.isBrowser && namesForwardQueue(written)
       ? [written]
@@ -164,7 +172,9 @@ const unlimitedDeliveries = 2 ** 31;
 /** Returns null if the subscription uses the defaults only. */
 function toConsumerAttributes(asked: SubscribeHeaders, exclusive: boolean): ConsumerAttributes | null | FrameError {
   const { priority, maxDeliveries, redeliveryDelayMs, redeliveryBackoff, ackTimeoutMs } = asked;
-  const selector = checkSelector(asked.selector);
+  const plain = checkSelector(asked.selector);
+  const isTyped = asked.isSelectorTyped && typeof plain === 'string' && plain !== '';
+  const selector = isTyped ? checkTypedSelector(plain) : plain;
   if (selector instanceof FrameError) return selector;
   const attributes: ConsumerAttributes = {
     priority,
@@ -185,6 +195,18 @@ function checkSelector(text: string): string | FrameError {
   if (selector instanceof Selector) return selector.selectsAll ? '' : selector.text;
   const [place = '', ...lines] = explainSelectorError(text, selector).split('\n');
   return new FrameError({ code: 'invalid-selector', message: `SUBSCRIBE: ${place}`, hint: lines.join('\n') });
+}
+
+/** Returns the typed form of a valid selector. That form is longer, and so may exceed the limit. */
+function checkTypedSelector(text: string): string | FrameError {
+  const typed = toTypedSelector(text);
+  const excess = typed.length - selectorLengthMax;
+  return excess > 0
+    ? new FrameError({
+        code: 'invalid-selector',
+        message: `SUBSCRIBE: the typed selector is ${excess} characters too long`,
+      })
+    : typed;
 }
 
 /** The queue declaration in a SUBSCRIBE, as RabbitMQ's clients send it; null if there is none. */
