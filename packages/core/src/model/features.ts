@@ -135,6 +135,8 @@ export const featureLevels = {
   namedTemporaries: 10,
   /** A selector can compare with the types of JMS. */
   typedSelectors: 10,
+  /** A settlement can have the outcome `rollback`. */
+  rollbacks: 10,
 } as const;
 
 export type Feature = keyof typeof featureLevels;

@@ -10,9 +10,10 @@ export type AckMode = 'auto' | 'client' | 'client-individual';
 
 /**
  * What happens to a rejected message. `requeue` returns it to its place and counts a delivery; `delay` also postpones
- * the next delivery. `dead-letter` moves it to the dead letters, `discard` drops it.
+ * the next delivery. `dead-letter` moves it to the dead letters, `discard` drops it. `rollback` is like
+ * `requeue` for a client with a redelivery policy of its own: the queue's limit and delay do not apply.
  */
-export type NackAction = 'requeue' | 'delay' | 'dead-letter' | 'discard';
+export type NackAction = 'requeue' | 'delay' | 'dead-letter' | 'discard' | 'rollback';
 
 /** A new message from a session. The broker copies what it keeps before `handle` returns, except a body with headroom. */
 export interface NewMessage {

@@ -28,8 +28,8 @@ export const drainHeaders: HeaderTable<{ readonly drains: boolean; readonly last
 export const nackHeaders: HeaderTable<NackHeaders> = {
   action: optionalHeader(
     'action',
-    choiceType(['requeue', 'delay', 'dead-letter', 'discard', 'release', 'postpone', 'forget', 'keep']),
-    'Return the message to its place in the queue (the default), return it after `delay`, move it to the dead letters, or discard it. `release` returns it at once, and counts no delivery. `postpone` does the same after `delay`. `forget` answers the [notice `revoked`](../clients/workers.md#acknowledgement-timeout), also in a transaction at once, and has no effect on a delivery that the notice has not listed. `keep` settles nothing: the client [will settle the message later](../clients/queues.md#keep-messages-beyond-the-prefetch), and it no longer counts for the prefetch.',
+    choiceType(['requeue', 'delay', 'dead-letter', 'discard', 'release', 'postpone', 'forget', 'keep', 'rollback']),
+    'Return the message to its place in the queue (the default), return it after `delay`, move it to the dead letters, or discard it. `release` returns it at once, and counts no delivery. `postpone` does the same after `delay`. `forget` answers the [notice `revoked`](../clients/workers.md#acknowledgement-timeout), also in a transaction at once, and has no effect on a delivery that the notice has not listed. `keep` settles nothing: the client [will settle the message later](../clients/queues.md#keep-messages-beyond-the-prefetch), and it no longer counts for the prefetch. `rollback` is for clients that limit redeliveries themselves: the message returns at once and counts a delivery, but does not become a dead letter by that.',
   ),
   delayMs: optionalHeader(
     'delay',

@@ -138,7 +138,8 @@ export class SettlementBatch {
 
   /** A NACK counts no failure for deliveries that an acknowledgement timeout has ended already. */
   #countingOnce(consumer: QueueSubscription, action: LedgerAction, positions: readonly number[]): LedgerAction {
-    if (action.outcome !== 'requeue' || !consumer.attributes?.ackTimeoutMs) return action;
+    const counts = action.outcome === 'requeue' || action.outcome === 'rollback';
+    if (!counts || !consumer.attributes?.ackTimeoutMs) return action;
     const list = this.#context.state.queues.get(consumer.destination)?.list;
     return positions.some((one) => isInMemory(one) || consumer.holds(list, one)) ? action : { outcome: 'return' };
   }

@@ -319,6 +319,7 @@ export class TopicSubscription {
     if (this.#window.kept !== null) this.#window.endKeep(tag);
     this.#window.remove(messageBytes(message));
     if (outcome === 'return') return this.#returned.push({ message, count });
+    if (outcome === 'rollback') return this.#returned.push({ message, count: count + 1 });
     const comesBack = outcome === 'requeue' || outcome === 'delay';
     if (comesBack && count < (this.#deliveriesMax ?? policyOf(message.destination).maxDeliveries))
       return this.#returned.push({ message, count: count + 1 });

@@ -287,7 +287,7 @@ export class SequenceProposals {
     if (outcome === 'cancel') return positions;
     const consumer = consumerOf(attachedNode, group);
     if (consumer !== null) consumer.settledAtMs = this.#dispatcher.now();
-    const comesBack = outcome === 'requeue' || outcome === 'lost' || outcome === 'return';
+    const comesBack = outcome === 'requeue' || outcome === 'rollback' || outcome === 'lost' || outcome === 'return';
     const heldBefore = consumer?.window.messages ?? 0;
     let admitted: number[] | null = null;
     for (let i = 0; i < positions.length; i++) {

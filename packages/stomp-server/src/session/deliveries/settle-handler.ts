@@ -220,6 +220,7 @@ function readNackAction(frame: Frame, context: SessionContext): SettlementAction
   if (outcome === 'forget') return FORGET;
   if (outcome === 'dead-letter' || outcome === 'discard') return { outcome };
   if (outcome === 'keep') return context.refuseUnsupported('pulls', 'NACK', 'action keep') ?? outcome;
+  if (outcome === 'rollback') return context.refuseUnsupported('rollbacks', 'NACK', 'action rollback') ?? { outcome };
   const refusal = outcome === 'postpone' ? context.refuseUnsupported('postponements', 'NACK', 'action postpone') : null;
   if (refusal !== null) return refusal;
   if (delayMs !== null) return { outcome: outcome === 'postpone' ? 'return' : 'delay', delayMs };
