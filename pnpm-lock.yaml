@@ -408,9 +408,31 @@ importers:
       '@lockstep/kernel':
         specifier: workspace:*
         version: link:../kernel
+      '@lockstep/openwire-server':
+        specifier: workspace:*
+        version: link:../openwire-server
       '@lockstep/raft-log':
         specifier: workspace:*
         version: link:../raft-log
+      '@lockstep/stomp-server':
+        specifier: workspace:*
+        version: link:../stomp-server
+    devDependencies:
+      '@lockstep/testkit':
+        specifier: workspace:*
+        version: link:../testkit
+      tap:
+        specifier: ^21.8.0
+        version: 21.8.0(@types/node@20.19.43)(react-dom@18.3.1(react@18.3.1))(react@18.3.1)(supports-color@7.2.0)(typescript@7.0.2)
+
+  packages/openwire-server:
+    dependencies:
+      '@lockstep/core':
+        specifier: workspace:*
+        version: link:../core
+      '@lockstep/kernel':
+        specifier: workspace:*
+        version: link:../kernel
       '@lockstep/stomp-server':
         specifier: workspace:*
         version: link:../stomp-server

@@ -197,7 +197,7 @@ const testEntries = [
 const testPackages = ['@lockstep/test', '@lockstep/testkit', 'tap'];
 
 const packages =
-  'kernel|testkit|core|client|stomp-server|raft-log|federation|node|platform|security|config|admin|server|convert|cli|broker|console';
+  'kernel|testkit|core|client|stomp-server|openwire-server|raft-log|federation|node|platform|security|config|admin|server|convert|cli|broker|console';
 const pathIntoPackage = new RegExp(String.raw`^(\.\./)+([a-z-]+/)*(${packages})/(src|test|build)/`);
 
 const rules = {

@@ -69,6 +69,7 @@ const shippedFolders = [
   'packages/client/src',
   'packages/core/src',
   'packages/stomp-server/src',
+  'packages/openwire-server/src',
   'packages/raft-log/src/node',
   'packages/raft-log/src/driver',
   'packages/federation/src',

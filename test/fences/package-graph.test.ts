@@ -14,11 +14,12 @@ const graph: Readonly<Record<string, readonly string[]>> = {
   testkit: ['kernel'],
   core: ['kernel'],
   'stomp-server': ['kernel', 'core'],
+  'openwire-server': ['kernel', 'core', 'stomp-server'],
   // Only the codec.
   client: ['stomp-server'],
   'raft-log': ['kernel'],
   federation: ['kernel', 'core', 'stomp-server'],
-  node: ['kernel', 'core', 'client', 'stomp-server', 'raft-log', 'federation'],
+  node: ['kernel', 'core', 'client', 'stomp-server', 'openwire-server', 'raft-log', 'federation'],
   platform: ofNode,
   // Users and permissions know no wire protocol.
   security: ['kernel', 'core', 'node'],

@@ -14,7 +14,13 @@ import {
 } from '@lockstep/platform/program';
 
 import { defaultClusterDirectory, defaultNetworkDirectory } from './cluster/cluster-file.ts';
-import { clusterLayout, claimClusterDirectory, clusterUri, findTakenPort } from './cluster/cluster-layout.ts';
+import {
+  clusterLayout,
+  claimClusterDirectory,
+  clusterUri,
+  findTakenPort,
+  openWireUri,
+} from './cluster/cluster-layout.ts';
 import type { NodeLayout } from './cluster/cluster-layout.ts';
 import { LocalCluster } from './cluster/local-cluster.ts';
 import type { LocalClusterOptions } from './cluster/local-cluster.ts';
@@ -30,6 +36,7 @@ export interface ClusterFlags {
   readonly basePort?: string;
   readonly data?: string;
   readonly fresh?: boolean;
+  readonly openwire?: boolean;
 }
 
 const KEYS =
@@ -49,6 +56,7 @@ function createLayout(flags: ClusterFlags): { layout: readonly NodeLayout[]; pla
       Number(flags.nodes ?? (plan === null ? 3 : 1)),
       flags.basePort === undefined ? undefined : parseWholeNumber('--base-port', flags.basePort, 1),
       plan?.brokers,
+      flags.openwire,
     );
     return { layout, plan };
   } catch (error) {
@@ -122,6 +130,7 @@ function startBroker(options: StartOptions, quit: () => void): LocalCluster {
   printEvent(`Lockstep ${programVersion()}: starting ${size}, with data in ${data}`);
   const onReady = (): void => {
     printText(`ready ${clusterUri(layout)}`);
+    if (openWireUri(layout) !== null) printText(`JMS: ${openWireUri(layout)}`);
     printNodes(layout, data);
     printText(process.stdin.isTTY ? KEYS : NO_KEYS);
   };
@@ -138,6 +147,8 @@ function startNetwork(options: StartOptions, { shape }: NetworkPlan, quit: () =>
   printEvent(`Lockstep ${programVersion()}: starting ${ids.length} brokers as a ${shape}, with data in ${data}`);
   const onReady = (): void => {
     printText(`ready ${brokers.map(({ id, nodes }) => `${id} ${clusterUri(nodes)}`).join('  ')}`);
+    if (openWireUri(layout) !== null)
+      printText(`JMS: ${brokers.map(({ id, nodes }) => `${id} ${openWireUri(nodes)}`).join('  ')}`);
     printText(`links: ${brokers.flatMap(({ id, linksTo }) => linksTo.map((to) => `${id}–${to}`)).join('  ')}`);
     printText(`network: http://${layout[0]!.admin}/#/links`);
     printNodes(layout, data);

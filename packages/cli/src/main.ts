@@ -58,6 +58,11 @@ function addStart(program: Command, startNode: StartNode | undefined): void {
       'listen for STOMP over WebSocket, may be repeated (default: 127.0.0.1:61614)',
       collectValues,
     )
+    .option(
+      '--openwire <[host:]port>',
+      'also listen for JMS clients of ActiveMQ, usually at port 61616; may be repeated',
+      collectValues,
+    )
     .option('--admin <[host:]port>', 'admin API and console (default: 127.0.0.1:8161, unless --stomp or --ws is given)')
     .option('--peer-listen <host:port>', 'listen for the other nodes (default: the address among --members)')
     .option(
@@ -228,6 +233,7 @@ function addClusterCommands(program: Command): void {
     .option('--nodes <n>', 'number of nodes of each broker (default: 3, or 1 with --brokers)')
     .option('--brokers <n>', 'start this many linked brokers')
     .option('--shape <shape>', 'how the brokers are linked: ring, chain or hub (default: ring)')
+    .option('--openwire', 'also listen for JMS clients of ActiveMQ: node i at base+3+10i')
     .option(
       '--base-port <port>',
       'node i: STOMP at base+10i, WebSocket at base+1+10i, peers at base+6+10i, admin at 8161+i, or base+7+10i with another base (default: 61613)',

@@ -73,6 +73,8 @@ function readyFields(node: RunningNode, admin: Address | null): Record<string, s
     stomps: boundAddresses('stomps'),
     ws: boundAddresses('ws'),
     wss: boundAddresses('wss'),
+    openwire: boundAddresses('openwire'),
+    openwires: boundAddresses('openwires'),
     admin: admin === null ? null : formatAddress(admin),
     peers: node.peerAddress === null ? null : formatAddress(node.peerAddress),
   };

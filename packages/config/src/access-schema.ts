@@ -21,7 +21,7 @@ import {
 } from './leaves.ts';
 import { entryHostKey } from './host-schema.ts';
 
-export const listenerKinds = ['stomp', 'stomps', 'ws', 'wss'] as const;
+export const listenerKinds = ['stomp', 'stomps', 'ws', 'wss', 'openwire', 'openwires'] as const;
 export type ConfiguredListenerKind = (typeof listenerKinds)[number];
 
 const originAllowed = 'an origin, such as https://app.example or http://localhost:8080, or * for all';
@@ -35,11 +35,15 @@ const certificateKeys = {
 
 export const listener = sectionKey('', {
   stomp: addressKey(
-    'Address for STOMP over TCP. Each listener has exactly one of the keys `stomp`, `stomps`, `ws` and `wss`.',
+    'Address for STOMP over TCP. Each listener has exactly one of the keys `stomp`, `stomps`, `ws`, `wss`, `openwire` and `openwires`.',
   ).optional(),
   stomps: addressKey('Address for STOMP over TLS, usually port 61612.').optional(),
   ws: addressKey('Address for STOMP over WebSocket.').optional(),
   wss: addressKey('Address for STOMP over WebSocket and TLS, usually port 61615.').optional(),
+  openwire: addressKey(
+    "Address for OpenWire over TCP, which ActiveMQ's JMS client speaks, usually port 61616.",
+  ).optional(),
+  openwires: addressKey('Address for OpenWire over TLS, usually port 61617.').optional(),
   advertise: reachableAddressKey(
     "Address that clients get for fail-over. Set it behind a proxy or NAT. Default: the listener's address. A wildcard becomes this node's host name in `cluster.members`, or else the name of the machine.",
   ).optional(),
@@ -55,13 +59,13 @@ export const listener = sectionKey('', {
   tls: sectionKey('', certificateKeys)
     .meta({
       description:
-        "For `stomps` and `wss`: this listener's own certificate. It replaces the whole section `tls`, including `ca`. See docs/operate/security.md#a-certificate-for-one-listener.",
+        "For `stomps`, `wss` and `openwires`: this listener's own certificate. It replaces the whole section `tls`, including `ca`. See docs/operate/security.md#a-certificate-for-one-listener.",
       allowed: 'a map with the keys cert, key, ca',
     })
     .optional(),
   clientCertificates: choiceKey(
     ['none', 'optional', 'required'],
-    'For `stomps` and `wss`: whether clients can or must present a certificate signed by `tls.ca`. See docs/operate/security.md#users.',
+    'For `stomps`, `wss` and `openwires`: whether clients can or must present a certificate signed by `tls.ca`. See docs/operate/security.md#users.',
   ).prefault('none'),
   origins: listKey(
     origin,
@@ -75,7 +79,7 @@ export type ListenerValues = z.output<typeof listener>;
 export type TlsValues = z.output<typeof tls>;
 
 export const tls = sectionKey(
-  'Certificate for the listeners `stomps` and `wss` that have none of their own, and for `admin` with `tls: true`.',
+  'Certificate for the listeners `stomps`, `wss` and `openwires` that have none of their own, and for `admin` with `tls: true`.',
   certificateKeys,
 );
 

@@ -26,16 +26,11 @@ import type { ClusterTlsValues } from './cluster-schema.ts';
 import type { ConfigValues, LimitValues, LogLevel } from './schema.ts';
 import { findPrivateValues, overlayDocument, pickDocument, resolveSecrets } from './settings-document.ts';
 import type { SettingsDocument } from './settings-document.ts';
-import { getIn, mergeSources, PathReader } from './sources.ts';
+import { defaultAdminAddress, defaultListenerAddresses, getIn, mergeSources, PathReader } from './sources.ts';
 import type { ConfigSources, MergedSources } from './sources.ts';
 import { mayHoldSecret, showUnlessSecret } from './without-secrets.ts';
 import type { YamlFile } from './yaml-file.ts';
 
-const DEFAULT_LISTENERS = [
-  { kind: 'stomp', listen: { host: '127.0.0.1', port: 61_613 } },
-  { kind: 'ws', listen: { host: '127.0.0.1', port: 61_614 } },
-] as const;
-const DEFAULT_ADMIN: Address = { host: '127.0.0.1', port: 8161 };
 const DEFAULT_PEERS: Address = { host: '127.0.0.1', port: 61_619 };
 
 const mebibyte = 1024 ** 2;
@@ -309,7 +304,7 @@ function settle(
     node,
     data: absolute(['data'], values.data),
     listeners: listeners?.map((listener, index) => listenerSettings(listener, index, absolute)) ?? defaultListeners(),
-    admin: values.admin?.listen ?? (listeners === undefined ? DEFAULT_ADMIN : null),
+    admin: values.admin?.listen ?? (listeners === undefined ? defaultAdminAddress : null),
     adminIsForOperators: values.admin?.operatorsOnly ?? false,
     adminIsOpen: values.admin?.anonymous ?? false,
     adminIsSecure: values.admin?.tls ?? false,
@@ -444,7 +439,7 @@ function listenerSettings(
 
 function defaultListeners(): readonly ListenerSettings[] {
   const plain = { anonymous: false, proxyProtocol: false, clientCertificates: 'none' } as const;
-  return DEFAULT_LISTENERS.map((one) => ({ ...one, ...plain, advertise: null, origins: null }));
+  return defaultListenerAddresses.map((one) => ({ ...one, ...plain, advertise: null, origins: null }));
 }
 
 function certificatePaths(

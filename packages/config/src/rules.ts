@@ -10,6 +10,7 @@ import { placeFindings, quoteValue } from './config-error.ts';
 import { checkExchanges, checkLinkedExchanges } from './exchange-schema.ts';
 import { listPatterns } from './find-warnings.ts';
 import { idAllowed, idPattern } from './leaves.ts';
+import { listenerProtocols } from '@lockstep/node';
 import { listenerKinds } from './access-schema.ts';
 import type { ConfiguredListenerKind, ListenerValues } from './access-schema.ts';
 import type { LinkValues } from './link-schema.ts';
@@ -116,10 +117,11 @@ function listeners(values: ConfigValues): Finding[] {
     if (second !== undefined) {
       find(second.kind, formatAddress(second.address), `needs a listener of its own: this one already has ${kind}`);
     }
-    const isSecure = kind === 'stomps' || kind === 'wss';
+    const isSecure = listenerProtocols[kind].hasTls;
     const tls = listener.tls ?? values.tls;
     if (isSecure && tls === undefined) find(kind, formatAddress(first.address), 'needs a certificate: see tls');
-    if (!isSecure && listener.tls !== undefined) find('tls', '', `is for stomps and wss only, not for ${kind}`);
+    if (!isSecure && listener.tls !== undefined)
+      find('tls', '', `is for stomps, wss and openwires only, not for ${kind}`);
     if (listener.clientCertificates !== 'none') {
       const { clientCertificates } = listener;
       if (!isSecure) find('clientCertificates', clientCertificates, `must be none: ${kind} has no TLS`);

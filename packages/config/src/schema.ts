@@ -116,8 +116,8 @@ const limits = sectionKey(
     subscriptions: countKey(
       'Maximum number of subscriptions of one connection, and of its temporary destinations.',
     ).prefault(1000),
-    transactions: countKey('Maximum number of open transactions of one connection.').prefault(100),
-    transactionFrames: countKey('Maximum number of frames in a transaction.').prefault(10_000),
+    transactions: countKey('Maximum number of open transactions of one connection.').prefault(1000),
+    transactionFrames: countKey('Maximum number of frames in a transaction.').prefault(50_000),
     transactionBytes: bytesKey(
       '1KiB',
       'Maximum size of all open transactions of one connection, headers and bodies. Increase it with care: a very large COMMIT can delay the heartbeats of a busy master until it loses mastership.',

@@ -1,3 +1,6 @@
+import { formatAddress } from '@lockstep/kernel';
+import type { Address } from '@lockstep/kernel';
+
 import { isObject } from '@lockstep/kernel';
 
 import { parseUserList } from './user-list.ts';
@@ -19,7 +22,16 @@ export interface Setting {
   readonly isSecret?: boolean;
   /** The command has no such flag, because an earlier version would refuse it after a rollback. */
   readonly isVariableOnly?: boolean;
+  /** Its listeners join those of all other sources, or the default ones, and do not replace them. */
+  readonly addsListeners?: boolean;
 }
+
+/** The ports of a node whose configuration has no `listeners`. */
+export const defaultListenerAddresses = [
+  { kind: 'stomp', listen: { host: '127.0.0.1', port: 61_613 } },
+  { kind: 'ws', listen: { host: '127.0.0.1', port: 61_614 } },
+] as const;
+export const defaultAdminAddress: Address = { host: '127.0.0.1', port: 8161 };
 
 function plain(text: string): unknown {
   return text;
@@ -53,6 +65,12 @@ export const settings: readonly Setting[] = [
   { flag: 'broker', path: ['broker'], read: plain },
   { flag: 'stomp', path: ['listeners'], read: (text) => items(text).map((stomp) => ({ stomp })) },
   { flag: 'ws', path: ['listeners'], read: (text) => items(text).map((ws) => ({ ws })) },
+  {
+    flag: 'openwire',
+    path: ['listeners'],
+    read: (text) => items(text).map((openwire) => ({ openwire })),
+    addsListeners: true,
+  },
   { flag: 'admin', path: ['admin', 'listen'], read: plain },
   { flag: 'peer-listen', path: ['cluster', 'listen'], read: plain },
   { flag: 'members', path: ['cluster', 'members'], read: members },
@@ -94,9 +112,9 @@ export function mergeSources(file: YamlFile | null, environment: Texts, flags: T
   ];
   for (const layer of layers) {
     const ofLayer: typeof said = [];
-    for (const { flag, path, read, isSecret = false } of settings) {
+    for (const { flag, path, read, isSecret = false, addsListeners = false } of settings) {
       const text = layer.text(flag);
-      if (text === undefined || text === '') continue;
+      if (text === undefined || text === '' || addsListeners) continue;
       const by = layer.by(flag);
       const value = readOrRefuse(read, text, by, isSecret);
       const both = ofLayer.some((entry) => entry.path.join('.') === path.join('.'));
@@ -105,6 +123,12 @@ export function mergeSources(file: YamlFile | null, environment: Texts, flags: T
     }
     said.unshift(...ofLayer.toReversed());
   }
+  for (const { flag, read } of settings.filter(({ addsListeners }) => addsListeners)) {
+    const layer = layers.findLast(({ text }) => text(flag));
+    if (layer === undefined) continue;
+    const paths = addListeners(values, read(layer.text(flag)!) as unknown[]);
+    said.unshift(...paths.map((path) => ({ path, by: layer.by(flag) })));
+  }
   const sayer = (path: ConfigPath): string | undefined =>
     said.find((entry) => entry.path.every((step, index) => path[index] === step))?.by;
   return {
@@ -112,6 +136,19 @@ export function mergeSources(file: YamlFile | null, environment: Texts, flags: T
     origin: (path) => sayer(path) ?? file?.locate(path) ?? '',
     fromFile: (path) => file !== null && sayer(path) === undefined && getIn(file.values, path) !== undefined,
   };
+}
+
+/** Returns the paths of the added listeners. Without any others, the node keeps the ports that it has by default. */
+function addListeners(values: Record<string, unknown>, added: readonly unknown[]): ConfigPath[] {
+  if (values['listeners'] === undefined) {
+    values['listeners'] = defaultListenerAddresses.map(({ kind, listen }) => ({ [kind]: formatAddress(listen) }));
+    if (getIn(values, ['admin', 'listen']) === undefined)
+      setIn(values, ['admin', 'listen'], formatAddress(defaultAdminAddress));
+  }
+  const { listeners } = values;
+  // The schema refuses any other value.
+  if (!Array.isArray(listeners)) return [];
+  return added.map((listener) => ['listeners', listeners.push(listener) - 1]);
 }
 
 function readOrRefuse(read: Setting['read'], text: string, by: string, isSecret: boolean): unknown {

@@ -24,7 +24,7 @@ export const mebibyte: number = 1024 * 1024;
 const bodyBytesMax = 128 * mebibyte;
 
 export interface ConvertedListener {
-  readonly kind: ConfiguredListenerKind;
+  readonly kind: Exclude<ConfiguredListenerKind, 'openwire' | 'openwires'>;
   readonly host: string;
   readonly port: number;
   readonly clientCertificates?: 'optional' | 'required' | undefined;

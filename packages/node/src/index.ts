@@ -111,3 +111,4 @@ export type { HostView } from './limits/host-limits.ts';
 export { reasonAlarms } from './alarms/reason-alarms.ts';
 export { hostOfAlarm, withoutLargestQueues } from './alarms/alarm-visibility.ts';
 export { faultAlarmMs } from './alarms/alarm-policy.ts';
+export { listenerProtocols } from './assembly/node-options.ts';

@@ -16,7 +16,7 @@ export type { StompListenerOptions } from './connection/stomp-listener.ts';
 export type { SendKind, SubscriptionKind } from './headers/destination-kinds.ts';
 export { headerMatrices } from './headers/header-matrix.ts';
 export type { HeaderRow } from './headers/header-use.ts';
-export { clientFrames, headerReference } from './headers/reference.ts';
+export { clientFrames, headerReference, protocolHeaderNames } from './headers/reference.ts';
 export { FrameReservation } from './frame-reservation.ts';
 export type { MasterQuestions } from './session/session-context.ts';
 export type { BrokerIdentity } from './session/connect.ts';

@@ -16,6 +16,9 @@ export const protocolNames = {
   stomps: ['stomp/ssl', 'stomp+ssl', 'stomp+tls', 'stomps'],
   ws: ['http/web-stomp', 'web-stomp', 'web_stomp'],
   wss: ['https/web-stomp', 'web-stomp/ssl', 'web-stomp+tls'],
+  // RabbitMQ has no OpenWire. These names follow its pattern.
+  openwire: ['openwire'],
+  openwires: ['openwire/ssl', 'openwire+tls'],
 } as const;
 
 /** Returns the checks by their path below `/api/`. */

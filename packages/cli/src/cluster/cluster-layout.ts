@@ -19,6 +19,8 @@ export interface NodeLayout {
   readonly id: string;
   readonly stomp: string;
   readonly ws: string;
+  /** Absent: the node has no listener for JMS clients. */
+  readonly openwire?: string;
   readonly peers: string;
   readonly admin: string;
   /** Its logical broker, if there are several. */
@@ -28,13 +30,14 @@ export interface NodeLayout {
 /**
  * Assigns the ports of a local cluster: node i has STOMP at base+10i, WebSocket at base+1+10i, peers at base+6+10i, and
  * its admin port at 8161+i. With another base, the admin port is base+7+10i, so that two clusters can run side by side.
- * With several `brokers`, each has that many nodes, and i counts through all of them.
+ * With several `brokers`, each has that many nodes, and i counts through all of them. OpenWire is at base+3+10i.
  * @throws RangeError that names the allowed values
  */
 export function clusterLayout(
   nodes: number,
   basePort: number = defaultBasePort,
   brokers: number = 1,
+  hasOpenWire: boolean = false,
 ): readonly NodeLayout[] {
   if (!Number.isInteger(nodes) || nodes < 1 || nodes > nodesMax) {
     throw new RangeError(`--nodes: '${nodes}': must be a whole number from 1 to ${nodesMax}`);
@@ -51,6 +54,7 @@ export function clusterLayout(
       ...(brokers === 1 ? { id: LETTERS[index]! } : { id: `${broker}${(index % nodes) + 1}`, broker }),
       stomp: `${HOST}:${basePort + 10 * index}`,
       ws: `${HOST}:${basePort + 1 + 10 * index}`,
+      ...(hasOpenWire && { openwire: `${HOST}:${basePort + 3 + 10 * index}` }),
       peers: `${HOST}:${basePort + 6 + 10 * index}`,
       admin: `${HOST}:${admin}`,
     };
@@ -61,10 +65,17 @@ export function clusterUri(layout: readonly NodeLayout[]): string {
   return `failover:(${layout.map(({ stomp }) => `tcp://${stomp}`).join(',')})`;
 }
 
+/** The URI for JMS clients; null: the nodes have no listeners for them. */
+export function openWireUri(layout: readonly NodeLayout[]): string | null {
+  const uris = layout.flatMap(({ openwire }) => (openwire === undefined ? [] : [`tcp://${openwire}`]));
+  return uris.length === 0 ? null : `failover:(${uris.join(',')})`;
+}
+
 /** Returns the arguments of a node for `lockstep`. */
 export function nodeArguments(node: NodeLayout, layout: readonly NodeLayout[], data: string): readonly string[] {
   const members = layout.map(({ id, peers }) => `${id}=${peers}`).join(',');
   const nodeFlags = ['--node', node.id, '--data', data, '--stomp', node.stomp, '--ws', node.ws, '--admin', node.admin];
+  if (node.openwire !== undefined) nodeFlags.push('--openwire', node.openwire);
   return ['start', ...nodeFlags, '--peer-listen', node.peers, '--members', members];
 }
 
@@ -85,10 +96,11 @@ async function isFree(address: string): Promise<boolean> {
 
 /** Describes the first port that another program uses; null when all are free. */
 export async function findTakenPort(layout: readonly NodeLayout[]): Promise<string | null> {
-  for (const { id, stomp, ws, peers, admin } of layout) {
+  for (const { id, stomp, ws, openwire, peers, admin } of layout) {
     const uses = [
       { address: stomp, what: 'STOMP', flag: '--stomp' },
       { address: ws, what: 'WebSocket', flag: '--ws' },
+      ...(openwire === undefined ? [] : [{ address: openwire, what: 'OpenWire', flag: '--openwire' }]),
       { address: peers, what: 'peer', flag: '--peer-listen' },
       { address: admin, what: 'admin', flag: '--admin' },
     ];

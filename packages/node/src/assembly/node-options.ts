@@ -91,8 +91,17 @@ export interface BrokerNodeOptions {
   readonly observeRaft?: (node: RaftNode) => void;
 }
 
-/** Protocols below STOMP: TCP, TLS, WebSocket, WebSocket over TLS. */
-export type ListenerKind = 'stomp' | 'stomps' | 'ws' | 'wss';
+/** What the clients of each kind of listener speak, and the scheme of its address in their URIs. */
+export const listenerProtocols = {
+  stomp: { protocol: 'stomp', hasTls: false, scheme: 'tcp' },
+  stomps: { protocol: 'stomp', hasTls: true, scheme: 'ssl' },
+  ws: { protocol: 'websocket', hasTls: false, scheme: 'ws' },
+  wss: { protocol: 'websocket', hasTls: true, scheme: 'wss' },
+  openwire: { protocol: 'openwire', hasTls: false, scheme: 'tcp' },
+  openwires: { protocol: 'openwire', hasTls: true, scheme: 'ssl' },
+} as const;
+
+export type ListenerKind = keyof typeof listenerProtocols;
 
 export interface ListenerOptions {
   readonly kind: ListenerKind;

@@ -13,7 +13,9 @@ import {
 import type { IncomingLink, MasterQuestions, SessionIds } from '@lockstep/stomp-server';
 
 import { ClientListeners, formatAddresses } from './client-listeners.ts';
-import { advertisedAddress, failoverUri, listenerUris } from './failover-uri.ts';
+import { advertisedAddress, failoverUri, listenerUris, speaksStomp } from './failover-uri.ts';
+import { OpenWireClients } from './openwire-clients.ts';
+import { listenerProtocols } from '../assembly/node-options.ts';
 import { unfitFor } from '../status/node-status.ts';
 import type { ListenerGroup } from './failover-uri.ts';
 import type { OpenListeners } from './client-listeners.ts';
@@ -44,7 +46,14 @@ const excessWaitMs = 1500;
 const spareIdleMs = 5000;
 
 /** What a connection takes outside the heap and its buffers: in libuv, in OpenSSL, or in a client thread. */
-const transportBytes: Readonly<Record<ListenerKind, number>> = { stomp: 2048, ws: 8192, stomps: 65_536, wss: 73_728 };
+const transportBytes: Readonly<Record<ListenerKind, number>> = {
+  stomp: 2048,
+  ws: 8192,
+  stomps: 65_536,
+  wss: 73_728,
+  openwire: 2048,
+  openwires: 65_536,
+};
 
 export interface ClientServerParts {
   readonly runner: BrokerRunner;
@@ -73,6 +82,7 @@ export class ClientServer {
   readonly #heartBeatTimers: GroupedTimers;
   readonly #secrets: Random;
   readonly #restrictedUsers: RestrictedUsers;
+  readonly #openWire: OpenWireClients;
   readonly #accessControls = new Map<ListenerOptions, AccessControl>();
   /** The failover URIs of this turn, in which many clients may connect. */
   readonly #failovers = new Map<ListenerGroup, string>();
@@ -107,6 +117,12 @@ export class ClientServer {
     this.producers = new BlockedProducers(clock, log);
     this.#heartBeatTimers = new GroupedTimers(clock);
     this.#restrictedUsers = new RestrictedUsers(clock, log);
+    this.#openWire = new OpenWireClients(options, {
+      runner: parts.runner,
+      budget: this.budget,
+      heartBeatTimers: this.#heartBeatTimers,
+      listeners: () => this.listeners,
+    });
     this.#secrets = options.random.fork('temporary destinations');
     this.#listeners = new ClientListeners({
       network,
@@ -248,8 +264,8 @@ export class ClientServer {
     });
   }
 
-  /** The failover URI for clients of that listener; by default of the first one. */
-  failover(listener: ListenerGroup = this.#options.listeners[0] ?? plainListener): string {
+  /** The failover URI for clients of that listener; by default of the first one for STOMP. */
+  failover(listener: ListenerGroup = this.#options.listeners.find(speaksStomp) ?? plainListener): string {
     return failoverUri(listener, listenerUris(this.listeners), this.#parts.otherListeners());
   }
 
@@ -297,13 +313,15 @@ export class ClientServer {
     const { broker, limits, clock, log, version } = this.#options;
     const { runner, turns, sessionIds, statistics, master, onLink } = this.#parts;
     const session = sessionIds.next();
-    const served: StompConnection = new StompConnection(connection, runner, {
+    const isStomp = speaksStomp(group);
+    const stomp = isStomp ? connection : this.#openWire.translate(connection, () => served);
+    const served: StompConnection = new StompConnection(stomp, runner, {
       session,
       secrets: this.#secrets,
       isOperator: listener === null,
-      usesTls: kind === 'stomps' || kind === 'wss',
+      usesTls: listenerProtocols[kind].hasTls,
       self: { broker, server: `lockstep/${version}`, failover: () => this.#failoverOfTurn(group) },
-      limits,
+      limits: isStomp ? limits : this.#openWire.limits,
       budget: this.budget,
       exchanges: this.#options.exchangeNames,
       statistics,
@@ -317,6 +335,7 @@ export class ClientServer {
       log,
       ...(access === undefined ? {} : { access }),
       onLink,
+      onFirstInput: this.#openWire.reportAtStompPort,
       onClosed: () => {
         this.#open.delete(served);
         this.#onClosed?.(served);

@@ -1,7 +1,8 @@
 import { formatAddress } from '@lockstep/kernel';
 import type { Address } from '@lockstep/kernel';
 
-import type { ListenerKind, ListenerOptions } from '../assembly/node-options.ts';
+import { listenerProtocols } from '../assembly/node-options.ts';
+import type { ListenerOptions } from '../assembly/node-options.ts';
 import type { BoundListener } from '../assembly/running-node.ts';
 
 /**
@@ -13,13 +14,15 @@ export function advertisedAddress(bound: Address, advertise: Address | null, hos
   return bound.host === '0.0.0.0' || bound.host === '::' ? { host: hostName, port: bound.port } : bound;
 }
 
-const SCHEMES: Readonly<Record<ListenerKind, string>> = { stomp: 'tcp', stomps: 'ssl', ws: 'ws', wss: 'wss' };
-
 /** Maximum for the text that members exchange about each other. */
 const aboutBytesMax = 255;
 
 /** The listeners that can stand in for each other have the same kind and the same network. */
 export type ListenerGroup = Pick<ListenerOptions, 'kind' | 'network'>;
+
+export function speaksStomp({ kind }: ListenerGroup): boolean {
+  return listenerProtocols[kind].protocol !== 'openwire';
+}
 
 /** Versions before 0.10.0 ignore a URI with this mark. */
 function networkMark(network: string | undefined): string {
@@ -28,12 +31,14 @@ function networkMark(network: string | undefined): string {
 
 /**
  * Returns the URIs of a node's listeners, separated by commas, such as `tcp://a:61613,host=tcp://127.0.0.1:61613`. Other
- * members pass them on to their clients. URIs that do not fit are left out.
+ * members pass them on to their clients. URIs that do not fit are left out, and so are those for OpenWire, which a
+ * STOMP client would take for its own.
  */
 export function listenerUris(listeners: readonly Omit<BoundListener, 'bound'>[]): string {
   let about = '';
   for (const { kind, advertised, network } of listeners) {
-    const uri = `${networkMark(network)}${SCHEMES[kind]}://${formatAddress(advertised)}`;
+    if (!speaksStomp({ kind })) continue;
+    const uri = `${networkMark(network)}${listenerProtocols[kind].scheme}://${formatAddress(advertised)}`;
     const longer = about === '' ? uri : `${about},${uri}`;
     if (Buffer.byteLength(longer) > aboutBytesMax) continue;
     about = longer;
@@ -49,6 +54,6 @@ export function listenerUris(listeners: readonly Omit<BoundListener, 'bound'>[])
 export function failoverUri({ kind, network }: ListenerGroup, own: string, others: readonly (string | null)[]): string {
   const uris = [own, ...others].flatMap((about) => (about ?? '').split(','));
   const mark = networkMark(network);
-  const ofGroup = uris.filter((uri) => uri.startsWith(`${mark}${SCHEMES[kind]}://`));
+  const ofGroup = uris.filter((uri) => uri.startsWith(`${mark}${listenerProtocols[kind].scheme}://`));
   return ofGroup.length === 0 ? '' : `failover:(${ofGroup.map((uri) => uri.slice(mark.length)).join(',')})`;
 }

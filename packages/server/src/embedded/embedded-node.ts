@@ -2,13 +2,12 @@ import { parseQueueName } from '@lockstep/admin';
 import type { QueueStatus } from '@lockstep/core';
 import { defaultHost, formatAddress, inHost, plainName } from '@lockstep/kernel';
 import type { NodeId } from '@lockstep/kernel';
-import type { ListenerKind, MessageView, RunningNode } from '@lockstep/node';
+import { listenerProtocols } from '@lockstep/node';
+import type { MessageView, RunningNode } from '@lockstep/node';
 
 import type { StartedNode, NodeInstance } from '../instance/node-instance.ts';
 import { BrokerError } from './api.ts';
 import type { EmbeddedBroker, VirtualHostOptions, QueuedMessage, QueueSummary } from './api.ts';
-
-const schemes: Readonly<Record<ListenerKind, string>> = { stomp: 'tcp', stomps: 'ssl', ws: 'ws', wss: 'wss' };
 
 /** How often `ready` and `started` check the node's readiness. */
 const readyCheckMs = 5;
@@ -33,7 +32,9 @@ export class EmbeddedNode implements EmbeddedBroker {
     { node, admin, settings }: Pick<StartedNode, 'node' | 'admin' | 'settings'>,
     cleanUp: () => Promise<void>,
   ) {
-    this.urls = node.listeners.map(({ kind, advertised }) => `${schemes[kind]}://${formatAddress(advertised)}`);
+    this.urls = node.listeners.map(
+      ({ kind, advertised }) => `${listenerProtocols[kind].scheme}://${formatAddress(advertised)}`,
+    );
     this.url = this.urls[0] as string;
     const scheme = settings.adminIsSecure ? 'https' : 'http';
     this.adminUrl = admin === null ? null : `${scheme}://${formatAddress(admin)}`;

@@ -12,6 +12,7 @@ import {
   usableCores,
 } from '@lockstep/platform';
 import type { ClientSockets, ListenerLayers, ListenerState } from '@lockstep/platform';
+import { listenerProtocols } from '@lockstep/node';
 import { NodeSecurity, ScryptHasher } from '@lockstep/security';
 import type { LoginServices } from '@lockstep/security';
 
@@ -51,7 +52,8 @@ export class ClientTransports {
     this.threads = count === 0 ? null : new ClientThreads({ count, canSharePorts: canSharePorts(), ...common });
     // With `clientThreads: auto`, plain TCP stays on the main thread, because at low message rates a client thread
     // costs more for plain TCP than it saves.
-    const isMoved = ({ kind }: ListenerSettings): boolean => clientThreads !== 'auto' || kind !== 'stomp';
+    const isMoved = ({ kind }: ListenerSettings): boolean =>
+      clientThreads !== 'auto' || (kind !== 'stomp' && kind !== 'openwire');
     this.listeners = settings.listeners.map((listener, index) => {
       const { kind, listen, advertise, network, anonymous } = listener;
       const transport = this.#createTransport(
@@ -111,9 +113,9 @@ function layersOf(
   const messageBytesMax = limits.headerBytes + limits.bodyBytes + moreMessageBytes;
   return {
     proxyProtocol,
-    isSecure: kind === 'stomps' || kind === 'wss',
+    isSecure: listenerProtocols[kind].hasTls,
     clientCertificates,
-    webSocket: kind === 'ws' || kind === 'wss' ? { origins, anonymous, messageBytesMax } : null,
+    webSocket: listenerProtocols[kind].protocol === 'websocket' ? { origins, anonymous, messageBytesMax } : null,
     handshakeMs: limits.connectMs,
   };
 }

@@ -45,7 +45,14 @@ function adviceForFailedEntry(data: string): string {
   );
 }
 
-const FLAGS = { stomp: '--stomp', ws: '--ws', stomps: 'listeners: stomps', wss: 'listeners: wss' } as const;
+const FLAGS = {
+  stomp: '--stomp',
+  ws: '--ws',
+  stomps: 'listeners: stomps',
+  wss: 'listeners: wss',
+  openwire: '--openwire',
+  openwires: 'listeners: openwires',
+} as const;
 
 /** How messages name a setting: by its flag of the command line, or by its key of the configuration. */
 export type SettingNames = 'flags' | 'keys';

@@ -35,6 +35,8 @@ export interface StompConnectionOptions extends SessionOptions {
   readonly access?: AccessControl;
   /** Absent: links are refused. */
   readonly onLink?: (guest: IncomingLink) => void;
+  /** Sees the first chunk of input, so that it can recognise a client of another protocol. */
+  readonly onFirstInput?: (chunk: Uint8Array, connection: Connection) => void;
   /** Called once, when the connection has closed. */
   readonly onClosed: () => void;
 }

@@ -232,6 +232,15 @@ export class StompConnection implements SessionEndpoint {
     return this.#session.context.access.groups ?? [];
   }
 
+  get isRestricted(): boolean {
+    return this.#session.context.restricted !== null;
+  }
+
+  /** The byte limit of the prefetch window of the subscription with this `id`; Infinity: there is none. */
+  windowBytesOf(id: string): number {
+    return this.#session.context.deliveries.findById(id)?.prefetchBytes ?? Infinity;
+  }
+
   get unsentBytes(): number {
     return this.#output.unsentBytes;
   }
@@ -395,7 +404,7 @@ export class StompConnection implements SessionEndpoint {
 
   #handleData(chunk: Uint8Array): void {
     this.#heartBeats?.noteReceived();
-    this.#reading.inputs++;
+    if (this.#reading.inputs++ === 0) this.#options.onFirstInput?.(chunk, this.#connection);
     const session = this.#session;
     if (session.isFinishing) this.#lingering.discard(chunk);
     else if (this.#parser.feed(chunk) || !session.isConnected || session.context.unanswered.count > 0) this.resume();

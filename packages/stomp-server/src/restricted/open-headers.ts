@@ -74,6 +74,8 @@ export function refuseClosedHeaders(frame: Frame): FrameError | null {
   if (command !== 'SEND') return null;
   const forged = trustedHeaders.find((name) => frame.findOtherValue(name, () => false) !== undefined);
   if (forged !== undefined) return refuse(`the header ${forged}`);
+  // A JMS consumer would deserialise the body as a Java object.
+  if (frame.findOtherValue('jms-body', (form) => form !== 'object') !== undefined) return refuse('an object message');
   // A frame may have only one `reply-to`, which must be a temporary destination of the sender. The broker translates
   // only the first such header, but some receivers' libraries take the last.
   let count = 0;

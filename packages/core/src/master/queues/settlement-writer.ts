@@ -64,7 +64,8 @@ export class SettlementWriter {
       writeSettlementGroup(out, queue, outcomeCode[outcome], positions, 0, positions.length);
       return;
     }
-    if (outcome === 'rollback') return writeSettlementGroup(out, queue, outcomeCode.requeue, positions, 0, positions.length);
+    if (outcome === 'rollback')
+      return writeSettlementGroup(out, queue, outcomeCode.requeue, positions, 0, positions.length);
     if (outcome === 'auto-ack') return this.writeRemovals(out, destination, 'autoAcknowledged', positions);
     if (outcome === 'cancel')
       return this.writeRemovals(out, destination, 'purged', this.#selectWaiting(destination, positions));

@@ -1,0 +1,72 @@
+import { featureLevels } from '@lockstep/core';
+import { formatAddress } from '@lockstep/kernel';
+import type { Connection } from '@lockstep/kernel';
+import {
+  KnownTemporaries,
+  limitsBehindOpenWire,
+  OpenWireConnection,
+  startsLikeOpenWire,
+} from '@lockstep/openwire-server';
+import type { OpenWireOptions } from '@lockstep/openwire-server';
+import type { StompConnection, StompLimits } from '@lockstep/stomp-server';
+
+import { listenerProtocols } from '../assembly/node-options.ts';
+import type { BrokerNodeOptions } from '../assembly/node-options.ts';
+import type { BoundListener } from '../assembly/running-node.ts';
+import type { BrokerRunner } from '../runner/broker-runner.ts';
+
+interface OpenWireParts extends Pick<OpenWireOptions, 'budget' | 'heartBeatTimers'> {
+  readonly runner: Pick<BrokerRunner, 'hasFeature'>;
+  readonly listeners: () => readonly BoundListener[];
+}
+
+const protocolLabels = { stomp: 'STOMP', websocket: 'WebSocket', openwire: 'OpenWire' } as const;
+
+/** Connects JMS clients to this node's STOMP sessions, and tells the operator of clients at the wrong port. */
+export class OpenWireClients {
+  /** The limits of the STOMP session behind an OpenWire connection. */
+  readonly limits: StompLimits;
+  readonly #options: BrokerNodeOptions;
+  readonly #parts: OpenWireParts;
+  readonly #temporaries = new KnownTemporaries();
+
+  constructor(options: BrokerNodeOptions, parts: OpenWireParts) {
+    this.limits = limitsBehindOpenWire(options.limits);
+    this.#options = options;
+    this.#parts = parts;
+  }
+
+  /** Returns a connection that speaks STOMP. `serving`: the `StompConnection` that takes it. */
+  translate(connection: Connection, serving: () => StompConnection): Connection {
+    const { broker, version, limits, clock, log } = this.#options;
+    const { budget, heartBeatTimers, runner } = this.#parts;
+    return new OpenWireConnection(connection, {
+      ...{ broker, version, limits, clock, log, budget, heartBeatTimers, serving },
+      temporaries: this.#temporaries,
+      findObstacle: () =>
+        runner.hasFeature('rollbacks')
+          ? null
+          : `JMS clients need feature level ${featureLevels.rollbacks}. Upgrade and start all members first.`,
+      adviceFor: (protocol) =>
+        protocol === 'tls' ? 'it has no TLS, which needs a listener `openwires`' : this.#adviceFor(protocol),
+    });
+  }
+
+  /** See `StompConnectionOptions.onFirstInput`. */
+  readonly reportAtStompPort = (chunk: Uint8Array, { remote, local }: Connection): void => {
+    if (!startsLikeOpenWire(chunk)) return;
+    const message = `client at the wrong port: this port is for STOMP: ${this.#adviceFor('openwire')}`;
+    this.#options.log.warn(message, { client: formatAddress(remote), port: local.port });
+  };
+
+  #adviceFor(protocol: keyof typeof protocolLabels): string {
+    const label = protocolLabels[protocol];
+    const uris = this.#parts.listeners().flatMap(({ kind, advertised }) => {
+      const { protocol: spoken, scheme } = listenerProtocols[kind];
+      return spoken === protocol ? [`${scheme}://${formatAddress(advertised)}`] : [];
+    });
+    if (uris.length > 0) return `${label} clients connect to ${uris.join(' or ')}`;
+    const flag = protocol === 'websocket' ? 'ws' : protocol;
+    return `this node has no listener for ${label} clients: add one with --${flag}, or in \`listeners\``;
+  }
+}

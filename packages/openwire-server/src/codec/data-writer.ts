@@ -1,0 +1,116 @@
+import { allocateKept } from '@lockstep/stomp-server/codec';
+
+import { encodeJavaText } from './java-text.ts';
+
+const firstBytes = 512;
+/** The limit of a length in two bytes. */
+export const shortTextBytesMax = 0xffff;
+/** The greatest number below 2⁶³. */
+const longMax = 2 ** 63 - 1024;
+const noBytes = Buffer.alloc(0);
+
+/** Writes the big-endian values of Java's `DataInput` into one buffer. It holds no memory after `take`. */
+export class DataWriter {
+  #bytes: Buffer = noBytes;
+  #at = 0;
+
+  get length(): number {
+    return this.#at;
+  }
+
+  boolean(value: boolean): void {
+    this.byte(value ? 1 : 0);
+  }
+
+  byte(value: number): void {
+    const at = this.#advance(1);
+    this.#bytes[at] = value;
+  }
+
+  /** Signed or unsigned. */
+  short(value: number): void {
+    const at = this.#advance(2);
+    this.#bytes.writeUInt16BE(value & 0xffff, at);
+  }
+
+  int(value: number): void {
+    this.replaceInt(this.#advance(4), value);
+  }
+
+  /** Fills in a length that was not known when its place was written. */
+  replaceInt(offset: number, value: number): void {
+    this.#bytes.writeInt32BE(value | 0, offset);
+  }
+
+  long(value: number): void {
+    const bounded = Math.max(-longMax, Math.min(longMax, value));
+    const high = Math.floor(bounded / 2 ** 32);
+    this.int(high);
+    this.int(bounded - high * 2 ** 32);
+  }
+
+  exactLong(value: bigint): void {
+    const at = this.#advance(8);
+    this.#bytes.writeBigInt64BE(value, at);
+  }
+
+  float(value: number): void {
+    const at = this.#advance(4);
+    this.#bytes.writeFloatBE(value, at);
+  }
+
+  double(value: number): void {
+    const at = this.#advance(8);
+    this.#bytes.writeDoubleBE(value, at);
+  }
+
+  bytes(value: Uint8Array): void {
+    const at = this.#advance(value.length);
+    this.#bytes.set(value, at);
+  }
+
+  /** Writes text behind its length in two bytes. Text that is too long for that is cut off. */
+  shortText(text: string): void {
+    if (text.length <= shortTextBytesMax && this.#writeAscii(text)) return;
+    const bytes = encodeJavaText(text, shortTextBytesMax);
+    this.short(bytes.length);
+    this.bytes(bytes);
+  }
+
+  /** Returns all that has been written since the last call. The writer never changes these bytes again. */
+  take(): Buffer {
+    const written = this.#bytes.subarray(0, this.#at);
+    this.#bytes = noBytes;
+    this.#at = 0;
+    return written;
+  }
+
+  /** Returns false, and writes nothing, if a character needs more than one byte. */
+  #writeAscii(text: string): boolean {
+    const start = this.#advance(2 + text.length);
+    const bytes = this.#bytes;
+    for (let i = 0; i < text.length; i++) {
+      const unit = text.charCodeAt(i);
+      if (unit === 0 || unit > 0x7f) {
+        this.#at = start;
+        return false;
+      }
+      bytes[start + 2 + i] = unit;
+    }
+    bytes.writeUInt16BE(text.length, start);
+    return true;
+  }
+
+  /** Returns the offset of room for `count` bytes. It may replace `#bytes`. */
+  #advance(count: number): number {
+    const start = this.#at;
+    this.#at += count;
+    if (this.#at > this.#bytes.length) {
+      // The fields behind a large body must not double its buffer.
+      const larger = allocateKept(Math.max(2 * this.#bytes.length, this.#at + firstBytes)) as Buffer;
+      this.#bytes.copy(larger, 0, 0, start);
+      this.#bytes = larger;
+    }
+    return start;
+  }
+}

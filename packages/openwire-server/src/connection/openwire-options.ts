@@ -1,0 +1,46 @@
+import type { Clock, InputBudget, Logger } from '@lockstep/kernel';
+import type { StompLimits } from '@lockstep/stomp-server';
+
+import type { KnownTemporaries } from '../session/known-temporaries.ts';
+
+/** What the translation needs to know of the STOMP connection that it feeds, and that no frame says. */
+export interface ServingConnection {
+  /** Null without a login. */
+  readonly user: string | null;
+  readonly isRestricted: boolean;
+  /** Its part of the budget for input. */
+  readonly inputBytes: number;
+  /** The byte limit of a subscription's prefetch window; Infinity: there is no such subscription. */
+  windowBytesOf(subscription: string): number;
+}
+
+export interface OpenWireOptions {
+  /** The id of the logical broker. */
+  readonly broker: string;
+  /** The version of the program. */
+  readonly version: string;
+  readonly limits: StompLimits;
+  /** The next three are shared by all connections of the node. */
+  readonly budget: InputBudget;
+  readonly temporaries: KnownTemporaries;
+  readonly heartBeatTimers: Pick<Clock, 'monotonicMs' | 'setTimer'>;
+  readonly clock: Clock;
+  readonly log: Logger;
+  /** Not called before `Connection.start`. */
+  readonly serving: () => ServingConnection;
+  /** Why the broker cannot serve JMS clients now; null: it can. */
+  readonly findObstacle: () => string | null;
+  /** Says where a client of that protocol must connect, for the log. */
+  readonly adviceFor: (protocol: 'stomp' | 'websocket' | 'tls') => string;
+}
+
+/** How long a client may wait with its login. */
+const loginWaitMs = 10 * 60_000;
+
+/**
+ * The limits for the STOMP session behind an OpenWire connection. The client logs in only when its application first uses
+ * the connection, which can be long after `createConnection`. So `limits.connectMs` applies to the handshake instead.
+ */
+export function limitsBehindOpenWire(limits: StompLimits): StompLimits {
+  return { ...limits, connectMs: Math.max(limits.connectMs, loginWaitMs) };
+}

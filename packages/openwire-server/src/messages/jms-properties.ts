@@ -1,0 +1,78 @@
+/*
+ * A JMS property is stored as a header of the same name, so that STOMP clients and selectors see it.
+ *
+ * - `jms-types` lists the properties that are not strings: `jms-types:count=int,urgent=boolean`.
+ * - A property that is named like a header of the protocol is stored as `jms.NAME`. A property `priority` or `receipt`
+ *   thus stays the application's own.
+ */
+import { decodeEscapes } from '@lockstep/kernel';
+import { protocolHeaderNames } from '@lockstep/stomp-server';
+
+import { formatPrimitive, parsePrimitive } from './property-values.ts';
+import type { PrimitiveMap } from '../codec/primitive-map.ts';
+import type { HeaderList } from '../stomp-headers.ts';
+
+const escapePrefix = 'jms.';
+const reservedPrefixes = /^(?:lockstep-|jms[.-])/;
+
+/** ActiveMQ obeys these properties, and Lockstep obeys the headers of the same names. */
+const obeyedNames: ReadonlySet<string> = new Set([
+  'AMQ_SCHEDULED_DELAY',
+  'AMQ_SCHEDULED_PERIOD',
+  'AMQ_SCHEDULED_REPEAT',
+  'AMQ_SCHEDULED_CRON',
+  'AMQ_SCHEDULER_ACTION',
+]);
+
+/** Headers that are no properties, because they belong to the frame or become fields of the JMS message. */
+const fieldNames: ReadonlySet<string> = new Set([
+  ...['message-id', 'subscription', 'destination', 'content-length', 'redelivered', 'delivery-count'],
+  ...['timestamp', 'persistent', 'priority', 'expires', 'reply-to', 'correlation-id', 'type', 'user-id'],
+  ...['JMSXGroupID', 'JMSXGroupSeq', 'original-destination', 'dead-letter-reason', 'dead-letter-error'],
+]);
+
+function needsEscape(name: string, properties: PrimitiveMap): boolean {
+  if (name === 'scheduledJobId') return !properties.has('AMQ_SCHEDULER_ACTION');
+  if (obeyedNames.has(name)) return false;
+  // Some STOMP libraries trim names, so the broker takes ` user-id` for `user-id`.
+  const trimmed = name.trim();
+  return trimmed === '' || protocolHeaderNames.has(trimmed) || fieldNames.has(trimmed) || reservedPrefixes.test(name);
+}
+
+export function appendProperties(headers: HeaderList, properties: PrimitiveMap): void {
+  const types: string[] = [];
+  for (const [name, primitive] of properties) {
+    headers.push([needsEscape(name, properties) ? escapePrefix + name : name, formatPrimitive(primitive)]);
+    if (primitive.type !== 'string') types.push(`${name.replace(/[%,=]/g, encodeURIComponent)}=${primitive.type}`);
+  }
+  if (types.length > 0) headers.push(['jms-types', types.join(',')]);
+}
+
+/** Returns the properties of a message from any sender. */
+export function readProperties(headers: ReadonlyMap<string, string>): PrimitiveMap {
+  const types = readTypes(headers.get('jms-types'));
+  const properties: PrimitiveMap = new Map();
+  for (const [header, text] of headers) {
+    const isEscaped = header.startsWith(escapePrefix);
+    if (!isEscaped && (fieldNames.has(header) || reservedPrefixes.test(header))) continue;
+    const name = isEscaped ? header.slice(escapePrefix.length) : header;
+    if (isEscaped ? isBrokersProperty(name, headers) : properties.has(name)) continue;
+    properties.set(name, parsePrimitive(types?.get(name), text));
+  }
+  return properties;
+}
+
+/** Receivers trust these properties, so `jms.NAME` does not replace them. Restricted users cannot set `JMSXUserID`. */
+function isBrokersProperty(name: string, headers: ReadonlyMap<string, string>): boolean {
+  return name === 'JMSXUserID' || (name === 'scheduledJobId' && headers.has(name));
+}
+
+function readTypes(list: string | undefined): ReadonlyMap<string, string> | null {
+  if (list === undefined) return null;
+  const types = new Map<string, string>();
+  for (const entry of list.split(',')) {
+    const [name = '', type = ''] = entry.split('=');
+    types.set(name.includes('%') ? decodeEscapes(name) : name, type);
+  }
+  return types;
+}

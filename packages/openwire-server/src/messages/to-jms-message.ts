@@ -1,0 +1,93 @@
+import { asNative } from '@lockstep/stomp-server/codec';
+import type { Frame } from '@lockstep/stomp-server/codec';
+
+import { encodePrimitiveMap } from '../codec/primitive-map.ts';
+import { restoreExactValues } from './exact-values.ts';
+import { toJmsBody } from './jms-bodies.ts';
+import { toJmsDestination } from './jms-destinations.ts';
+import { readProperties } from './jms-properties.ts';
+import type { Draft } from '../codec/layouts.ts';
+import type { TemporaryTranslation } from './jms-destinations.ts';
+import type { WireMessageIds } from './message-ids.ts';
+
+export interface DeliveryTranslation {
+  readonly ids: WireMessageIds;
+  readonly temporary: TemporaryTranslation;
+}
+
+type Headers = ReadonlyMap<string, string>;
+
+/**
+ * Translates a MESSAGE. Any STOMP client may have written its headers, so no value makes the translation fail.
+ * `sequence`: the number of this delivery on its connection.
+ */
+export function toJmsMessage(
+  frame: Frame,
+  sequence: number,
+  { ids, temporary }: DeliveryTranslation,
+): Draft<'Message'> {
+  const headers = readFirstHeaders(frame);
+  restoreExactValues(headers);
+  const destinationIn = (name: string): Draft<'Destination'> | null =>
+    headers.has(name) ? toJmsDestination(headers.get(name)!, temporary) : null;
+  const messageId = ids.toWire(headers.get('message-id')!, headers.get('jms-id'), sequence);
+  const { variant, content, isCompressed } = toJmsBody({
+    bytes: asNative(frame.body) as Buffer,
+    hasContentLength: frame.hasContentLength,
+    form: headers.get('jms-body'),
+    isCompressed: headers.get('jms-compressed') === 'true',
+  });
+  return {
+    kind: 'Message',
+    variant,
+    content,
+    isCompressed,
+    messageId,
+    producerId: messageId.producerId ?? null,
+    destination: destinationIn('destination'),
+    originalDestination: destinationIn('original-destination'),
+    replyTo: destinationIn('reply-to'),
+    groupId: headers.get('JMSXGroupID') ?? null,
+    groupSequence: numberIn(headers, 'JMSXGroupSeq'),
+    correlationId: headers.get('correlation-id') ?? null,
+    type: headers.get('type') ?? null,
+    userId: headers.get('user-id') ?? null,
+    isPersistent: headers.get('persistent') === 'true' || headers.get('jms-persistent') === 'true',
+    priority: numberIn(headers, 'priority'),
+    expiration: numberIn(headers, 'expires'),
+    timestamp: numberIn(headers, 'timestamp'),
+    redeliveryCounter: redeliveriesOf(headers),
+    properties: encodeProperties(headers),
+  };
+}
+
+/** The first of repeated headers counts (STOMP 1.1, Repeated Header Entries), and the broker's come first. */
+function readFirstHeaders(frame: Frame): Map<string, string> {
+  const headers = new Map<string, string>();
+  for (const [name, value] of frame.headers()) if (!headers.has(name)) headers.set(name, value);
+  return headers;
+}
+
+function numberIn(headers: Headers, name: string): number {
+  const value = Number(headers.get(name) ?? 0);
+  return Number.isFinite(value) ? Math.trunc(value) : 0;
+}
+
+/** JMSRedelivered is true if this is above 0. A message can be marked although its delivery has not been counted. */
+function redeliveriesOf(headers: Headers): number {
+  return Math.max(numberIn(headers, 'delivery-count') - 1, headers.get('redelivered') === 'true' ? 1 : 0);
+}
+
+function encodeProperties(headers: Headers): Buffer | null {
+  const properties = readProperties(headers);
+  // The translation has added this one, and not the sender.
+  if (
+    headers.has('duplicate-id') &&
+    headers.get('duplicate-id') === headers.get('jms-id') &&
+    !headers.has('jms.duplicate-id')
+  )
+    properties.delete('duplicate-id');
+  const cause = headers.get('dead-letter-error') ?? headers.get('dead-letter-reason');
+  if (cause !== undefined) properties.set('dlqDeliveryFailureCause', { type: 'string', value: cause });
+  return properties.size === 0 ? null : encodePrimitiveMap(properties);
+}

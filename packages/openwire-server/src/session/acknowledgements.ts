@@ -1,0 +1,125 @@
+import { ackTypes } from '../codec/layouts.ts';
+import { JmsRefusal } from '../jms-refusal.ts';
+import type { Structure } from '../codec/layouts.ts';
+import type { HeaderList } from '../stomp-headers.ts';
+import type { HeldDelivery } from './held-deliveries.ts';
+import type { JmsConsumer } from './jms-consumer.ts';
+import type { JmsContext } from './jms-context.ts';
+import type { JmsTransactions } from './jms-transactions.ts';
+
+type Ack = Structure<'MessageAck'>;
+
+/** A dead letter keeps 256 bytes of its `error`. */
+const causeLengthMax = 256;
+/** By this much the broker's time may lag behind this node's clock. */
+const expiryMarginMs = 100;
+
+const unmatched = new JmsRefusal(
+  'invalid-frame',
+  'An acknowledgement does not match the order in which the messages were delivered. Those between its first and its last message stay unacknowledged, and return when the consumer is closed.',
+);
+
+/**
+ * Translates the seven kinds of acknowledgement.
+ *
+ *   kind          the client says                                    STOMP
+ *   standard      a range is done                                    an ACK for each; in a transaction, with its COMMIT
+ *   individual    one message is done                                the same
+ *   delivered     the application has all up to this one             NACK with `action:keep`
+ *   redelivered   it has rolled a range back, and repeats it itself  nothing
+ *   poison        its redelivery policy has given a range up         NACK with `action:dead-letter`
+ *   expired       a message has expired in its buffer                the message returns, and expires by its policy
+ *   unmatched     a range is of no use to it                         an ACK for each
+ *
+ * Outside a transaction, an acknowledgement of a message that the consumer does not hold is ignored. It stems from before
+ * a fail-over, and the message is delivered again.
+ */
+export class Acknowledgements {
+  readonly #context: JmsContext;
+  readonly #transactions: JmsTransactions;
+
+  constructor(context: JmsContext, transactions: JmsTransactions) {
+    this.#context = context;
+    this.#transactions = transactions;
+  }
+
+  /** `consumer`: undefined if it has been closed. */
+  handle(ack: Ack, consumer: JmsConsumer | undefined): void {
+    const { ackType, transactionId } = ack;
+    const last = consumer === undefined ? null : this.#find(consumer, ack.lastMessageId);
+    const isDone = ackType === ackTypes.standard || ackType === ackTypes.individual;
+    if (isDone && transactionId !== null && consumer?.isBrowser !== true) this.#addToTransaction(ack, consumer, last);
+    else if (consumer === undefined || last === null) this.#context.client.answer(ack);
+    else if (ackType === ackTypes.delivered || ackType === ackTypes.redelivered)
+      this.#noteReceived(ack, consumer, last);
+    else this.#settle(ack, consumer, last);
+    consumer?.preventStall();
+  }
+
+  #find(consumer: JmsConsumer, id: Structure<'MessageId'> | null): HeldDelivery | null {
+    return id === null ? null : consumer.held.find(id.brokerSequence, this.#context.ids.fromWire(id));
+  }
+
+  /**
+   * The deliveries that the acknowledgement covers. Null: more lie between its ends than it counts, so it would settle
+   * messages that the application has not seen. That happens if messages come in another order after a fail-over.
+   */
+  #rangeOf(ack: Ack, consumer: JmsConsumer, last: HeldDelivery): HeldDelivery[] | null {
+    if (ack.ackType === ackTypes.individual || ack.messageCount <= 1) return [last];
+    const { held } = consumer;
+    return held.range(this.#find(consumer, ack.firstMessageId) ?? held.first!, last, ack.messageCount);
+  }
+
+  #addToTransaction(ack: Ack, consumer: JmsConsumer | undefined, last: HeldDelivery | null): void {
+    const range = consumer === undefined || last === null ? null : this.#rangeOf(ack, consumer, last);
+    const isWhole = range !== null && (ack.ackType === ackTypes.individual || range.length >= ack.messageCount);
+    if (consumer === undefined || !isWhole) return this.#transactions.addUnheldAck(ack);
+    // A standard acknowledgement comes right before the end of its transaction. An individual one replaces "delivered".
+    if (ack.ackType === ackTypes.individual) consumer.markReceived(last!);
+    else consumer.markSeen(last!);
+    this.#transactions.addAck(ack, consumer, range);
+  }
+
+  #noteReceived(ack: Ack, consumer: JmsConsumer, last: HeldDelivery): void {
+    consumer.markSeen(last);
+    if (ack.ackType === ackTypes.delivered)
+      for (let at: HeldDelivery | null = last; at !== null && !at.isReported; at = at.previous)
+        consumer.markReceived(at);
+    this.#context.client.answer(ack);
+  }
+
+  #settle(ack: Ack, consumer: JmsConsumer, last: HeldDelivery): void {
+    const { client } = this.#context;
+    const range = this.#rangeOf(ack, consumer, last);
+    const covered = range ?? new Set([this.#find(consumer, ack.firstMessageId) ?? last, last]);
+    const deliveries = [...covered].filter(({ isCommitting }) => !isCommitting);
+    const needsReceipt = ack.responseRequired && range !== null && deliveries.length > 0;
+    for (const delivery of deliveries) {
+      const nack = consumer.getsCopies ? null : this.#nackHeaders(ack, delivery);
+      const isAnswered = needsReceipt && delivery === deliveries.at(-1);
+      const onAnswer = isAnswered ? (refusal: JmsRefusal | null): void => client.answer(ack, refusal) : undefined;
+      consumer.writeSettlement(nack === null ? 'ACK' : 'NACK', delivery, nack ?? [], onAnswer);
+      consumer.held.remove(delivery);
+    }
+    if (range === null) this.#context.refuse(ack, unmatched);
+    else if (!needsReceipt) client.answer(ack);
+  }
+
+  /** Null: the delivery gets an ACK. */
+  #nackHeaders({ ackType, poisonCause }: Ack, { expiresAtMs }: HeldDelivery): HeaderList | null {
+    if (ackType === ackTypes.poison) {
+      const cause = poisonCause?.message ?? 'The JMS client has rejected the message.';
+      return [
+        ['action', 'dead-letter'],
+        ['error', cause.slice(0, causeLengthMax)],
+      ];
+    }
+    if (ackType !== ackTypes.expired) return null;
+    // If the client's clock is ahead, the message must not come back before the broker finds it expired too.
+    const delayMs = Math.max(0, Math.ceil(expiresAtMs - this.#context.clock.wallMs())) + expiryMarginMs;
+    return [
+      ['action', 'postpone'],
+      ['delay', String(delayMs)],
+    ];
+  }
+}

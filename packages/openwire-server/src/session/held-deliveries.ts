@@ -1,0 +1,102 @@
+/** A message that a consumer has got and not settled. */
+export interface HeldDelivery {
+  /** The number of the delivery on its connection. The client names it in its acknowledgements. */
+  readonly sequence: number;
+  readonly messageId: string;
+  readonly bytes: number;
+  /** 0: it does not expire. */
+  readonly expiresAtMs: number;
+  /** It no longer counts in the subscription's prefetch window. */
+  isKept: boolean;
+  /** The client has said that its application has received it. Implies `isKept`. */
+  isReported: boolean;
+  /** A COMMIT that acknowledges it is unanswered, so no other frame may settle it. */
+  isCommitting: boolean;
+  previous: HeldDelivery | null;
+  next: HeldDelivery | null;
+}
+
+/**
+ * The unsettled deliveries of one consumer, in the order in which it has got them. An acknowledgement names a range in
+ * this order. The same message can be here twice, as after an acknowledgement timeout.
+ */
+export class HeldDeliveries {
+  first: HeldDelivery | null = null;
+  last: HeldDelivery | null = null;
+  /** Those that are not kept. */
+  windowMessages = 0;
+  windowBytes = 0;
+  unreportedMessages = 0;
+  readonly #bySequence = new Map<number, HeldDelivery>();
+
+  add(sequence: number, messageId: string, bytes: number, expiresAtMs: number): void {
+    const delivery: HeldDelivery = {
+      sequence,
+      messageId,
+      bytes,
+      expiresAtMs,
+      isKept: false,
+      isReported: false,
+      isCommitting: false,
+      previous: this.last,
+      next: null,
+    };
+    if (this.last === null) this.first = delivery;
+    else this.last.next = delivery;
+    this.last = delivery;
+    this.#bySequence.set(sequence, delivery);
+    this.windowMessages++;
+    this.windowBytes += bytes;
+    this.unreportedMessages++;
+  }
+
+  has(delivery: HeldDelivery): boolean {
+    return this.#bySequence.get(delivery.sequence) === delivery;
+  }
+
+  /** After a fail-over, the client names a message by its delivery on the earlier connection. Then only the id counts. */
+  find(sequence: number, messageId: string | null): HeldDelivery | null {
+    const named = this.#bySequence.get(sequence);
+    if (named?.messageId === messageId) return named;
+    let delivery = this.first;
+    while (delivery !== null && delivery.messageId !== messageId) delivery = delivery.next;
+    return delivery;
+  }
+
+  /** Returns the deliveries from `first` to `last`; null if `last` comes earlier, or if they are more than `countMax`. */
+  range(first: HeldDelivery, last: HeldDelivery, countMax: number): HeldDelivery[] | null {
+    const range: HeldDelivery[] = [];
+    for (let at: HeldDelivery | null = first; at !== null && range.length < countMax; at = at.next) {
+      range.push(at);
+      if (at === last) return range;
+    }
+    return null;
+  }
+
+  markKept(delivery: HeldDelivery): void {
+    if (delivery.isKept) return;
+    delivery.isKept = true;
+    this.windowMessages--;
+    this.windowBytes -= delivery.bytes;
+  }
+
+  markReported(delivery: HeldDelivery): void {
+    this.markKept(delivery);
+    if (!delivery.isReported) this.unreportedMessages--;
+    delivery.isReported = true;
+  }
+
+  remove(delivery: HeldDelivery): void {
+    if (!this.#bySequence.delete(delivery.sequence)) return;
+    this.markReported(delivery);
+    const { previous, next } = delivery;
+    if (previous === null) this.first = next;
+    else previous.next = next;
+    if (next === null) this.last = previous;
+    else next.previous = previous;
+  }
+
+  clear(): void {
+    while (this.first !== null) this.remove(this.first);
+  }
+}

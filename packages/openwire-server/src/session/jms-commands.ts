@@ -1,0 +1,92 @@
+import type { Frame } from '@lockstep/stomp-server/codec';
+
+import { JmsRefusal, unsupportedJmsFeature } from '../jms-refusal.ts';
+import { Acknowledgements } from './acknowledgements.ts';
+import { JmsConsumers } from './jms-consumers.ts';
+import { JmsProducers } from './jms-producers.ts';
+import { JmsTemporaries, listSubscription } from './jms-temporaries.ts';
+import { JmsTransactions } from './jms-transactions.ts';
+import { watchesTemporaries } from './subscribe-request.ts';
+import type { AnyStructure, Structure } from '../codec/layouts.ts';
+import type { JmsContext } from './jms-context.ts';
+import type { UserTemporaries } from './known-temporaries.ts';
+
+/**
+ * Passes each command of a client that has logged in to the part that translates it. All JMS sessions of the connection
+ * share one STOMP session, because the client id, `noLocal` and the temporary destinations belong to the connection. A
+ * JMS session has no state here: the ids of its consumers and producers name it.
+ */
+export class JmsCommands {
+  readonly producers: JmsProducers;
+  readonly consumers: JmsConsumers;
+  readonly temporaries: JmsTemporaries;
+  readonly #context: JmsContext;
+  readonly #transactions: JmsTransactions;
+  readonly #acknowledgements: Acknowledgements;
+
+  constructor(context: JmsContext, known: UserTemporaries, onAnnounced: () => void) {
+    this.#context = context;
+    this.temporaries = new JmsTemporaries(context, known, onAnnounced);
+    this.consumers = new JmsConsumers(context, this.temporaries);
+    this.#transactions = new JmsTransactions(context, this.consumers);
+    this.#acknowledgements = new Acknowledgements(context, this.#transactions);
+    this.producers = new JmsProducers(context, this.#transactions, this.temporaries);
+  }
+
+  handle(command: AnyStructure): void {
+    const { client, restoration } = this.#context;
+    restoration.observe(command);
+    switch (command.kind) {
+      case 'Message':
+        return this.producers.send(command);
+      case 'MessageAck':
+        // The advisories of the client's library need no acknowledgement, and its consumer is not found.
+        return this.#acknowledgements.handle(command, this.consumers.find(command.consumerId));
+      case 'MessagePull':
+        this.consumers.find(command.consumerId)?.pull(command.timeout);
+        return client.answer(command);
+      case 'TransactionInfo':
+        return this.#transactions.handle(command);
+      case 'ProducerInfo':
+        return this.producers.add(command);
+      case 'ConsumerInfo':
+        return watchesTemporaries(command) ? this.temporaries.watch(command) : this.consumers.add(command);
+      case 'ConsumerControl':
+        this.consumers.restorePrefetch(command);
+        return client.answer(command);
+      case 'DestinationInfo':
+        return this.temporaries.handle(command);
+      case 'RemoveSubscriptionInfo':
+        return this.consumers.deleteDurable(command);
+      case 'RemoveInfo':
+        return this.#remove(command);
+      case 'SessionInfo':
+      case 'KeepAliveInfo':
+      case 'ConnectionControl':
+      case 'FlushCommand':
+        return client.answer(command);
+      case 'BrokerInfo':
+        return this.#context.refuse(command, unsupportedJmsFeature('network'));
+      default: {
+        const head = 'commandId' in command ? command : { commandId: 0, responseRequired: false };
+        return this.#context.refuse(head, new JmsRefusal('invalid-frame', `A ${command.kind} is not expected now.`));
+      }
+    }
+  }
+
+  #remove(command: Structure<'RemoveInfo'>): void {
+    const { client } = this.#context;
+    const { objectId: id } = command;
+    if (id?.kind === 'ProducerId') this.producers.remove(id);
+    else if (id?.kind === 'SessionId') this.producers.removeSession(id.value);
+    if (id?.kind !== 'ConsumerId' && id?.kind !== 'SessionId') return client.answer(command);
+    this.consumers.close(command, (refusal) => client.answer(command, refusal));
+  }
+
+  /** Handles a MESSAGE. */
+  deliver(frame: Frame): void {
+    const subscription = frame.header('subscription')!;
+    if (subscription === listSubscription) this.temporaries.handleListed(frame);
+    else this.consumers.deliver(frame, subscription);
+  }
+}

@@ -1,0 +1,202 @@
+import { crc32 } from 'node:zlib';
+
+import { RecentMap } from '@lockstep/kernel';
+
+import { HeldDeliveries } from './held-deliveries.ts';
+import type { Draft, Structure } from '../codec/layouts.ts';
+import type { HeaderList } from '../stomp-headers.ts';
+import type { HeldDelivery } from './held-deliveries.ts';
+import type { JmsContext } from './jms-context.ts';
+import type { OnAnswer } from './stomp-requests.ts';
+import type { ConsumerRequest } from './subscribe-request.ts';
+
+/** The greatest `prefetch-count` that the STOMP session grants. */
+const windowMessagesMax = 65_535;
+/** The shares of its prefetch that a client receives before it reports or acknowledges them. */
+const silentShares = { usual: 0.5, optimized: 0.65 } as const;
+/** For `JMSXGroupFirstForConsumer`. A consumer that has forgotten a group gets that property again. */
+const groupsMax = 1024;
+const pullMsMax = 2 ** 31 - 1;
+
+/** One JMS consumer or browser, and the STOMP subscription that serves it. */
+export class JmsConsumer {
+  readonly id: Draft<'ConsumerId'> & { readonly sessionId: number };
+  /** The `id` of its STOMP subscription. No later consumer of the connection gets the same. */
+  readonly subscription: string;
+  readonly isBrowser: boolean;
+  readonly getsCopies: boolean;
+  /** 0: the client pulls each message. */
+  readonly prefetch: number;
+  readonly held: HeldDeliveries = new HeldDeliveries();
+  readonly #context: JmsContext;
+  readonly #request: ConsumerRequest;
+  readonly #silentShare: number;
+  /** `waiting`: no SUBSCRIBE is in force or unanswered, as between two attempts. */
+  #state: 'waiting' | 'subscribing' | 'subscribed' | 'closed' = 'waiting';
+  /** The `lockstep-pull` of a pull that has arrived before the subscription was confirmed. */
+  #earlyPull: string | null = null;
+  /** The application has received the deliveries up to this one. It may have received more. */
+  #seenSequence = -Infinity;
+  #groups: RecentMap<number, true> | null = null;
+
+  constructor(context: JmsContext, info: Structure<'ConsumerInfo'>, request: ConsumerRequest, subscription: string) {
+    const { sessionId, value } = info.consumerId!;
+    this.id = { kind: 'ConsumerId', connectionId: context.connectionId, sessionId, value };
+    this.subscription = subscription;
+    this.isBrowser = info.isBrowser;
+    this.getsCopies = request.getsCopies;
+    this.#context = context;
+    this.#request = request;
+    this.#silentShare = info.optimizesAcks ? silentShares.optimized : silentShares.usual;
+    // STOMP has no pulls for a browser. Its client also takes messages that it has not pulled.
+    this.prefetch = Math.max(info.prefetch, info.isBrowser ? 1 : 0);
+  }
+
+  get isClosed(): boolean {
+    return this.#state === 'closed';
+  }
+
+  /** Can be called again after a refusal. */
+  subscribe(onAnswer: OnAnswer): void {
+    if (this.isClosed) return;
+    const { destination, headers } = this.#request;
+    const { prefetch } = this;
+    const window: HeaderList[number] =
+      prefetch === 0 ? ['lockstep-pull', 'none'] : ['prefetch-count', String(prefetch)];
+    this.#state = 'subscribing';
+    const all: HeaderList = [['id', this.subscription], ['destination', destination], window, ...headers];
+    this.#context.stomp.write('SUBSCRIBE', all, (refusal) => {
+      if (this.isClosed) return onAnswer(null);
+      this.#state = refusal === null ? 'subscribed' : 'waiting';
+      if (refusal === null && this.#earlyPull !== null) this.#writePull(this.#earlyPull);
+      onAnswer(refusal);
+    });
+  }
+
+  /**
+   * Asks for one message. The client waits until it gets a dispatch, with or without a message. `timeoutMs` is 0 for no
+   * limit, and -1 for no wait.
+   */
+  pull(timeoutMs: number): void {
+    if (this.prefetch > 0) return;
+    const limit = timeoutMs === 0 ? 'forever' : String(Math.min(Math.max(timeoutMs, 0), pullMsMax));
+    if (this.#state === 'subscribed') this.#writePull(limit);
+    else this.#earlyPull = limit;
+  }
+
+  #writePull(limit: string): void {
+    const { stomp, client } = this.#context;
+    this.#earlyPull = null;
+    const headers: HeaderList = [
+      ['id', this.subscription],
+      ['destination', this.#request.destination],
+      ['lockstep-pull', limit],
+    ];
+    stomp.write('SUBSCRIBE', headers, (refusal) => {
+      if (refusal === null) return;
+      client.report(refusal);
+      this.dispatchNothing();
+    });
+  }
+
+  /** Ends a pull or a browse. */
+  dispatchNothing(): void {
+    this.#context.client.send({ kind: 'MessageDispatch', consumerId: this.id });
+  }
+
+  /** `bytes`: the size of its MESSAGE. */
+  dispatch(message: Draft<'Message'>, messageId: string, sequence: number, bytes: number): void {
+    const { destination = null, redeliveryCounter = 0, expiration = 0 } = message;
+    this.held.add(sequence, messageId, bytes, expiration);
+    this.#context.client.send({
+      kind: 'MessageDispatch',
+      consumerId: this.id,
+      destination,
+      message: this.#beginsGroup(message) ? { ...message, isFirstOfGroup: true } : message,
+      redeliveryCounter,
+    });
+    this.preventStall();
+  }
+
+  #beginsGroup({ groupId, groupSequence = 0 }: Draft<'Message'>): boolean {
+    if (!groupId || this.getsCopies) return false;
+    const groups = (this.#groups ??= new RecentMap(groupsMax));
+    const group = crc32(groupId);
+    const isNew = !groups.has(group);
+    if (groupSequence < 0) groups.delete(group);
+    else groups.set(group, true);
+    return isNew;
+  }
+
+  /**
+   * The client stays silent until its application has received half of its prefetch, but Lockstep's window also has a
+   * limit in bytes. With messages of 100 KB, the window is full after 160 of 1,000, and both sides would wait for ever.
+   * So the window is emptied whenever it may be full while the client is not yet due to send anything.
+   *
+   * This does not flood the node: the STOMP session passes on its output only as fast as the socket takes it.
+   */
+  preventStall(): void {
+    const { held } = this;
+    if (held.unreportedMessages >= this.#silentShare * this.prefetch) return;
+    // Half of the limit, because the broker counts other bytes than those of the frame.
+    const mayBeFull =
+      held.windowMessages >= windowMessagesMax ||
+      2 * held.windowBytes >= this.#context.windowBytesOf(this.subscription);
+    if (!mayBeFull) return;
+    for (let delivery = held.last; delivery !== null && held.windowMessages > 0; delivery = delivery.previous)
+      this.#keep(delivery);
+  }
+
+  /** The application has received this delivery, and will settle it later. It makes room for another. */
+  markReceived(delivery: HeldDelivery): void {
+    this.#keep(delivery);
+    this.held.markReported(delivery);
+    this.markSeen(delivery);
+  }
+
+  markSeen({ sequence }: HeldDelivery): void {
+    this.#seenSequence = Math.max(this.#seenSequence, sequence);
+  }
+
+  #keep(delivery: HeldDelivery): void {
+    // A pulling subscription has no window.
+    if (!delivery.isKept && !delivery.isCommitting && this.prefetch > 0)
+      this.writeSettlement('NACK', delivery, [['action', 'keep']]);
+    this.held.markKept(delivery);
+  }
+
+  writeSettlement(command: 'ACK' | 'NACK', { messageId }: HeldDelivery, more: HeaderList, onAnswer?: OnAnswer): void {
+    const headers: HeaderList = [['subscription', this.subscription], ['message-id', messageId], ...more];
+    this.#context.stomp.write(command, headers, onAnswer);
+  }
+
+  /**
+   * Ends the subscription. The deliveries up to `lastSeenSequence` return as redelivered and count one more delivery, by
+   * which the next consumer's redelivery policy goes on. The later ones return as if they had never been sent.
+   */
+  close(lastSeenSequence: number, onAnswer?: OnAnswer): void {
+    const { stomp } = this.#context;
+    const isSubscribed = this.#state === 'subscribing' || this.#state === 'subscribed';
+    this.#state = 'closed';
+    if (!isSubscribed) return onAnswer?.(null);
+    const seen = this.#findSeen(Math.max(lastSeenSequence, this.#seenSequence));
+    const id: HeaderList[number] = ['id', this.subscription];
+    const lastSeen: HeaderList = this.getsCopies ? [] : [['lockstep-last-seen', seen.at(-1)?.messageId ?? 'none']];
+    if (seen.length > 0) {
+      // Without the drain, the subscription would get these messages again. The unseen ones return last, so that they do
+      // not overtake them.
+      stomp.write('UNSUBSCRIBE', [id, ['drain', 'true']]);
+      for (const delivery of seen)
+        if (!delivery.isCommitting) this.writeSettlement('NACK', delivery, [['action', 'rollback']]);
+    }
+    stomp.write('UNSUBSCRIBE', [id, ...lastSeen], onAnswer);
+    this.held.clear();
+  }
+
+  #findSeen(lastSequence: number): HeldDelivery[] {
+    const seen: HeldDelivery[] = [];
+    if (this.getsCopies) return seen;
+    for (let at = this.held.first; at !== null && at.sequence <= lastSequence; at = at.next) seen.push(at);
+    return seen;
+  }
+}

@@ -1,0 +1,91 @@
+import { JmsRefusal } from '../jms-refusal.ts';
+import { toStompMessage } from '../messages/to-stomp-message.ts';
+import { keyOfId } from './jms-context.ts';
+import type { CommandHead, Draft, Structure } from '../codec/layouts.ts';
+import type { MessageStart } from '../codec/structures.ts';
+import type { SendTranslation } from '../messages/to-stomp-message.ts';
+import type { JmsContext } from './jms-context.ts';
+import type { JmsTemporaries } from './jms-temporaries.ts';
+import type { JmsTransactions } from './jms-transactions.ts';
+
+/** The client counts this for each message in a producer's window, besides its properties and body. */
+const messageOverheadBytes = 1024;
+/** Only the producers with a window take memory. */
+const windowedProducersMax = 10_000;
+
+/**
+ * The producers of a connection. Each SEND asks for a receipt, even if the client does not wait, so that a refusal leaves
+ * the connection open and reaches the application. The STOMP session slows a producer down by not reading.
+ */
+export class JmsProducers {
+  readonly #context: JmsContext;
+  readonly #transactions: JmsTransactions;
+  readonly #translation: SendTranslation;
+  /** The producers that stop when too many bytes of their asynchronous sends are unconfirmed. */
+  readonly #windowed = new Map<string, Draft<'ProducerId'>>();
+
+  constructor(context: JmsContext, transactions: JmsTransactions, temporary: JmsTemporaries) {
+    this.#context = context;
+    this.#transactions = transactions;
+    this.#translation = { limits: context.limits, isFaultTolerant: context.isFaultTolerant, temporary };
+  }
+
+  add(info: Structure<'ProducerInfo'>): void {
+    const { producerId, windowBytes } = info;
+    if (producerId !== null && windowBytes > 0) {
+      if (this.#windowed.size >= windowedProducersMax) {
+        const text = `A connection may have ${windowedProducersMax} producers with a window. Close those that are done.`;
+        return this.#context.refuse(info, new JmsRefusal('limit-reached', text));
+      }
+      this.#windowed.set(keyOfId(producerId), { ...producerId, connectionId: this.#context.connectionId });
+    }
+    this.#context.client.answer(info);
+  }
+
+  remove(id: Structure<'ProducerId'>): void {
+    this.#windowed.delete(keyOfId(id));
+  }
+
+  removeSession(sessionId: number): void {
+    for (const [key, id] of this.#windowed) if (id.sessionId === sessionId) this.#windowed.delete(key);
+  }
+
+  send(message: Structure<'Message'>): void {
+    const { stomp, client } = this.#context;
+    const { transactionId, producerId, commandId, responseRequired } = message;
+    const bytes = (message.properties?.length ?? 0) + (message.content?.length ?? 0);
+    const send = toStompMessage(message, this.#translation);
+    if (send instanceof JmsRefusal) return this.refuse(message, bytes, send);
+    if (transactionId !== null) {
+      const name = this.#transactions.join(transactionId, producerId?.sessionId ?? null);
+      if (name instanceof JmsRefusal) return this.refuse(message, bytes, name);
+      send.headers.push(['transaction', name]);
+    }
+    // The callback must not keep the message, whose bytes are a view of the received chunk.
+    const head: CommandHead = { commandId, responseRequired };
+    const confirmation = this.#confirmationOf(message, bytes);
+    stomp.write('SEND', send.headers, answerer(client, head, confirmation), send.body);
+  }
+
+  /** Refuses a message that the STOMP session does not see. `bytes`: of its properties and body. */
+  refuse(message: MessageStart, bytes: number, refusal: JmsRefusal): void {
+    if (message.transactionId !== null) this.#transactions.fail(message.transactionId, refusal);
+    const confirmation = this.#confirmationOf(message, bytes);
+    if (confirmation !== null) this.#context.client.send(confirmation);
+    this.#context.refuse(message, refusal);
+  }
+
+  /** The command that gives the message's part of the producer's window back; null: it takes no part. */
+  #confirmationOf({ producerId: id, responseRequired }: MessageStart, bytes: number): Draft<'ProducerAck'> | null {
+    if (responseRequired || id === null || this.#windowed.size === 0) return null;
+    const producerId = this.#windowed.get(keyOfId(id));
+    return producerId === undefined ? null : { kind: 'ProducerAck', producerId, size: messageOverheadBytes + bytes };
+  }
+}
+
+function answerer(client: JmsContext['client'], head: CommandHead, confirmation: Draft<'ProducerAck'> | null) {
+  return (refusal: JmsRefusal | null): void => {
+    if (confirmation !== null) client.send(confirmation);
+    client.answer(head, refusal);
+  };
+}

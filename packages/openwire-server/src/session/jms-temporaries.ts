@@ -1,0 +1,212 @@
+import {
+  bareName,
+  chosenNameOf,
+  destinationName,
+  isTemporary,
+  kindOf,
+  namedTemporaryName,
+  temporaryListDestination,
+} from '@lockstep/kernel';
+import type { Frame } from '@lockstep/stomp-server/codec';
+
+import { destinationOperations } from '../codec/layouts.ts';
+import { unsupportedJmsFeature } from '../jms-refusal.ts';
+import { isJmsTemporary, isJmsTopic, jmsDestination, readableJmsName } from '../messages/jms-destinations.ts';
+import { refuseOversizedHeaders } from '../stomp-headers.ts';
+import type { CommandHead, Draft, Structure } from '../codec/layouts.ts';
+import type { JmsDestination, TemporaryTranslation } from '../messages/jms-destinations.ts';
+import type { HeaderList } from '../stomp-headers.ts';
+import type { JmsContext } from './jms-context.ts';
+import type { TemporaryWatcher, UserTemporaries } from './known-temporaries.ts';
+import type { OnAnswer } from './stomp-requests.ts';
+
+/** The `id` of the subscription to the broker's list of temporary destinations. Those of consumers are numbers. */
+export const listSubscription = 'temporary-destinations';
+
+const advisoryTopics = {
+  tempQueue: jmsDestination('topic', 'ActiveMQ.Advisory.TempQueue'),
+  tempTopic: jmsDestination('topic', 'ActiveMQ.Advisory.TempTopic'),
+} as const;
+
+/** The kinds of STOMP names that stand for temporary destinations. */
+const variantsByKind: ReadonlyMap<string | null, 'tempQueue' | 'tempTopic'> = new Map([
+  ['named-temp-queue', 'tempQueue'],
+  ['named-temp-topic', 'tempTopic'],
+  ['temp-queue', 'tempQueue'],
+  ['temp-topic', 'tempTopic'],
+  ['remote-temp-queue', 'tempQueue'],
+  ['remote-temp-topic', 'tempTopic'],
+] as const);
+
+/**
+ * The temporary destinations of a connection, and the advisories about them.
+ *
+ * The client refuses to send to a temporary destination that no advisory has announced. It gets an advisory for each one
+ * of its own user, and for the `reply-to` of each message, before that message. It learns nothing else about other users.
+ */
+export class JmsTemporaries implements TemporaryTranslation, TemporaryWatcher {
+  readonly #context: JmsContext;
+  readonly #known: UserTemporaries;
+  readonly #onAnnounced: () => void;
+  /** The destinations that this connection has created: their STOMP names, by their short named form. */
+  readonly #own = new Map<string, string>();
+  /** The client's consumer of advisories; null: it has none. */
+  #watching: Draft<'ConsumerId'> | null = null;
+  #advisories = 0;
+
+  /** `onAnnounced`: commands for the client have been written, perhaps during the work of another connection. */
+  constructor(context: JmsContext, known: UserTemporaries, onAnnounced: () => void) {
+    this.#context = context;
+    this.#known = known;
+    this.#onAnnounced = onAnnounced;
+  }
+
+  toStomp(destination: JmsDestination): string {
+    if (isTemporary(destination.name)) return destination.name;
+    const name = shortNameOf(destination);
+    return this.#own.get(name) ?? this.#known.fullNameOf(name) ?? name;
+  }
+
+  toJms(name: string): JmsDestination | null {
+    if (!isTemporary(name)) return describe(name);
+    const chosen = chosenNameOf(name);
+    if (chosen !== null && (this.#own.has(chosen) || this.#known.remember(chosen, name, this))) return describe(chosen);
+    // The destination of a STOMP client has no other name than its full one.
+    this.#known.remember(name, name, this);
+    return describe(name);
+  }
+
+  handle(command: Structure<'DestinationInfo'>): void {
+    const { client, limits, restoration } = this.#context;
+    const head: CommandHead = { commandId: command.commandId, responseRequired: command.responseRequired };
+    const destination = jmsDestination(command.destination?.variant ?? 'queue', command.destination?.name ?? '');
+    const isAdded = command.operation === destinationOperations.add;
+    // Any other destination comes into being with its first use.
+    if (!isJmsTemporary(destination))
+      return isAdded ? client.answer(head) : this.#context.refuse(head, unsupportedJmsFeature('deletion'));
+    const refusal = refuseOversizedHeaders(
+      [
+        ['destination', destination.name],
+        ['id', destination.name],
+      ],
+      limits,
+    );
+    if (refusal !== null) return this.#context.refuse(head, refusal);
+    const onAnswer: OnAnswer = (answer) => client.answer(head, answer);
+    if (isAdded) restoration.carryOut((handle) => this.#create(destination, handle), onAnswer);
+    else this.#delete(shortNameOf(destination), onAnswer);
+  }
+
+  #create(destination: JmsDestination, onAnswer: OnAnswer): void {
+    const name = shortNameOf(destination);
+    if (this.#context.isRestricted) return this.#createSecret(destination, onAnswer);
+    this.#own.set(name, name);
+    this.#context.stomp.write(
+      'SEND',
+      [
+        ['destination', name],
+        ['lockstep-temporary', 'claim'],
+      ],
+      (refusal) => {
+        if (refusal !== null) this.#own.delete(name);
+        onAnswer(refusal);
+      },
+    );
+  }
+
+  /**
+   * A restricted user cannot choose names, and gets a destination that ends with the connection. The subscription creates
+   * it, and keeps the session from subscribing by itself when the name appears in a `reply-to`.
+   */
+  #createSecret(destination: JmsDestination, onAnswer: OnAnswer): void {
+    const name = shortNameOf(destination);
+    if (this.#own.has(name)) return onAnswer(null);
+    const secret = destinationName(isJmsTopic(destination) ? 'temp-topic' : 'temp-queue', destination.name);
+    const headers: HeaderList = [
+      ['id', name],
+      ['destination', secret],
+      ['selector', 'FALSE'],
+    ];
+    this.#own.set(name, secret);
+    this.#context.stomp.write('SUBSCRIBE', headers, (refusal) => {
+      if (refusal !== null) this.#own.delete(name);
+      onAnswer(refusal);
+    });
+  }
+
+  #delete(name: string, onAnswer: OnAnswer): void {
+    const { stomp, isRestricted } = this.#context;
+    const onDeleted: OnAnswer = (refusal) => {
+      if (refusal === null) this.#own.delete(name);
+      // As in ActiveMQ, deleting a destination twice is no error.
+      onAnswer(refusal?.code === 'not-found' ? null : refusal);
+    };
+    if (isRestricted) stomp.write('UNSUBSCRIBE', [['id', name]], onDeleted);
+    else
+      stomp.write(
+        'SEND',
+        [
+          ['destination', name],
+          ['lockstep-temporary', 'delete'],
+        ],
+        onDeleted,
+      );
+  }
+
+  /** Serves the client's consumer of advisories. The answer follows the advisories of the existing destinations. */
+  watch(info: Structure<'ConsumerInfo'>): void {
+    const { stomp, client, connectionId, isRestricted } = this.#context;
+    const head: CommandHead = { commandId: info.commandId, responseRequired: info.responseRequired };
+    if (this.#watching !== null) return client.answer(head);
+    this.#watching = { ...info.consumerId!, connectionId };
+    this.#known.watch(this);
+    if (isRestricted) return client.answer(head);
+    const headers: HeaderList = [
+      ['id', listSubscription],
+      ['destination', temporaryListDestination],
+    ];
+    stomp.write('SUBSCRIBE', headers, (refusal) => client.answer(head, refusal));
+  }
+
+  /** Handles a MESSAGE of `listSubscription`. */
+  handleListed(frame: Frame): void {
+    const name = frame.header('lockstep-temporary-destination') ?? '';
+    const exists = frame.header('lockstep-temporary') === 'created';
+    if (exists) this.#known.listed.add(name);
+    else this.#known.listed.delete(name);
+    this.announce(name, exists);
+  }
+
+  announce(name: string, exists: boolean): void {
+    const destination = describe(name);
+    // The client knows its own, and would replace its object by one that it cannot delete.
+    if (this.#watching === null || destination === null || this.#own.has(name)) return;
+    const topic = advisoryTopics[isJmsTopic(destination) ? 'tempTopic' : 'tempQueue'];
+    const operation = exists ? destinationOperations.add : destinationOperations.remove;
+    const message: Draft<'Message'> = {
+      kind: 'Message',
+      variant: 'plain',
+      destination: topic,
+      messageId: this.#context.ids.toWire(`advisory-${++this.#advisories}`, undefined, 0),
+      dataStructure: { kind: 'DestinationInfo', destination, operation },
+    };
+    this.#context.client.send({ kind: 'MessageDispatch', consumerId: this.#watching, destination: topic, message });
+    this.#onAnnounced();
+  }
+
+  close(): void {
+    this.#watching = null;
+    this.#known.unwatch(this);
+  }
+}
+
+function shortNameOf(destination: JmsDestination): string {
+  return namedTemporaryName(isJmsTopic(destination) ? 'topic' : 'queue', destination.name);
+}
+
+/** Null: the name is not that of a temporary destination. A full name stays whole, so that `toStomp` recognises it. */
+function describe(name: string): JmsDestination | null {
+  const variant = variantsByKind.get(kindOf(name));
+  const readable = readableJmsName(isTemporary(name) ? name : bareName(name));
+  return variant === undefined || readable === null ? null : jmsDestination(variant, readable);
+}
