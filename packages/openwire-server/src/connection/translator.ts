@@ -85,7 +85,8 @@ export class OpenWireTranslator {
 
   /** Whether the client's next frame must wait. After a fail-over, it does not wait for the answer to its login. */
   get isWaiting(): boolean {
-    return this.#phase.name === 'logging-in';
+    const phase = this.#phase;
+    return phase.name === 'logging-in' || (phase.name === 'open' && phase.commands.consumers.isClosing);
   }
 
   get isLoggedIn(): boolean {
@@ -225,10 +226,12 @@ export class OpenWireTranslator {
 
   #handleCommand(command: AnyStructure, commands: JmsCommands): void {
     if (command.kind !== 'RemoveInfo' || command.objectId?.kind !== 'ConnectionId') return commands.handle(command);
-    commands.consumers.close(command);
-    this.#enter({ name: 'leaving' });
-    // The RECEIPT confirms all earlier frames, so `Connection.close` returns when the acknowledgements are stored.
-    this.stomp.write('DISCONNECT', [], () => this.client.answer(command));
+    commands.consumers.close(command, () => {
+      if (!this.isLoggedIn) return;
+      this.#enter({ name: 'leaving' });
+      // The RECEIPT confirms all earlier frames, so `Connection.close` returns when the acknowledgements are stored.
+      this.stomp.write('DISCONNECT', [], () => this.client.answer(command));
+    });
   }
 
   /** The client's last command. It usually follows the RemoveInfo of the connection. */

@@ -11,6 +11,7 @@ const securityException = 'java.lang.SecurityException';
 /** The exception that ActiveMQ throws for the same cause, if it is more specific than JMSException. */
 const exceptionClasses: Readonly<Partial<Record<ErrorCode, string>>> = {
   'login-refused': securityException,
+  'login-required': securityException,
   'login-expired': securityException,
   forbidden: securityException,
   'invalid-destination': 'InvalidDestinationException',

@@ -80,7 +80,7 @@ export class JmsCommands {
     if (id?.kind === 'ProducerId') this.producers.remove(id);
     else if (id?.kind === 'SessionId') this.producers.removeSession(id.value);
     if (id?.kind !== 'ConsumerId' && id?.kind !== 'SessionId') return client.answer(command);
-    this.consumers.close(command, (refusal) => client.answer(command, refusal));
+    this.consumers.close(command, () => client.answer(command));
   }
 
   /** Handles a MESSAGE. */

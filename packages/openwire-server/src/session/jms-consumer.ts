@@ -173,24 +173,30 @@ export class JmsConsumer {
   /**
    * Ends the subscription. The deliveries up to `lastSeenSequence` return as redelivered and count one more delivery, by
    * which the next consumer's redelivery policy goes on. The later ones return as if they had never been sent.
+   * `onClosed` is called when the last frame for that has been written.
    */
-  close(lastSeenSequence: number, onAnswer?: OnAnswer): void {
+  close(lastSeenSequence: number, onClosed: () => void): void {
     const { stomp } = this.#context;
     const isSubscribed = this.#state === 'subscribing' || this.#state === 'subscribed';
     this.#state = 'closed';
-    if (!isSubscribed) return onAnswer?.(null);
+    if (!isSubscribed) return onClosed();
     const seen = this.#findSeen(Math.max(lastSeenSequence, this.#seenSequence));
-    const id: HeaderList[number] = ['id', this.subscription];
-    const lastSeen: HeaderList = this.getsCopies ? [] : [['lockstep-last-seen', seen.at(-1)?.messageId ?? 'none']];
-    if (seen.length > 0) {
-      // Without the drain, the subscription would get these messages again. The unseen ones return last, so that they do
-      // not overtake them.
-      stomp.write('UNSUBSCRIBE', [id, ['drain', 'true']]);
-      for (const delivery of seen)
-        if (!delivery.isCommitting) this.writeSettlement('NACK', delivery, [['action', 'rollback']]);
-    }
-    stomp.write('UNSUBSCRIBE', [id, ...lastSeen], onAnswer);
+    const rolledBack = seen.filter(({ isCommitting }) => !isCommitting);
     this.held.clear();
+    const id: HeaderList[number] = ['id', this.subscription];
+    const lastSeen = seen.at(-1)?.messageId ?? 'none';
+    const unsubscribe = (): void => {
+      stomp.write('UNSUBSCRIBE', this.getsCopies ? [id] : [id, ['lockstep-last-seen', lastSeen]]);
+      onClosed();
+    };
+    if (rolledBack.length === 0) return unsubscribe();
+    // Without the drain, the subscription would get these messages again.
+    stomp.write('UNSUBSCRIBE', [id, ['drain', 'true']]);
+    // A rollback goes through the log, while unseen messages return at once. So they wait, or they would overtake it.
+    for (const delivery of rolledBack) {
+      const onAnswer = delivery === rolledBack.at(-1) ? unsubscribe : undefined;
+      this.writeSettlement('NACK', delivery, [['action', 'rollback']], onAnswer);
+    }
   }
 
   #findSeen(lastSequence: number): HeldDelivery[] {

@@ -36,6 +36,8 @@ export class JmsConsumers {
   readonly #byKey = new Map<string, Entry>();
   readonly #bySubscription = new Map<string, JmsConsumer>();
   #lastSubscription = 0;
+  #closing = 0;
+  #onClosed: (() => void) | null = null;
   /**
    * A client that closes a consumer names the last delivery that its application has received, which may be one of an
    * earlier connection. The numbers of a later connection are greater, so that none of its deliveries then counts as
@@ -106,13 +108,24 @@ export class JmsConsumers {
     this.#context.restoration.asReplayed(() => this.add({ ...info, prefetch }));
   }
 
+  /**
+   * Whether a consumer is still being closed. The client does not wait for that, and its next command may depend on it: it
+   * may subscribe durably again, or delete the temporary queue.
+   */
+  get isClosing(): boolean {
+    return this.#closing > 0;
+  }
+
   /** Closes the consumer, or the consumers of the session or connection, that the command names. */
-  close({ objectId, lastDeliveredSequence }: Structure<'RemoveInfo'>, onAnswer?: OnAnswer): void {
+  close({ objectId, lastDeliveredSequence }: Structure<'RemoveInfo'>, onClosed: () => void): void {
     const lastSeen = lastDeliveredSequence === unknownSequence ? Infinity : lastDeliveredSequence;
-    if (objectId?.kind === 'ConsumerId') return this.#remove(keyOfId(objectId), lastSeen, onAnswer);
-    for (const [key, { consumer }] of this.#byKey)
-      if (objectId?.kind !== 'SessionId' || consumer.id.sessionId === objectId.value) this.#remove(key, lastSeen);
-    onAnswer?.(null);
+    if (objectId?.kind === 'ConsumerId') this.#remove(keyOfId(objectId), lastSeen);
+    else {
+      for (const [key, { consumer }] of this.#byKey)
+        if (objectId?.kind !== 'SessionId' || consumer.id.sessionId === objectId.value) this.#remove(key, lastSeen);
+    }
+    if (this.isClosing) this.#onClosed = onClosed;
+    else onClosed();
   }
 
   /** Ends all subscriptions without knowing what the application has seen. Their messages are marked, but not counted. */
@@ -121,12 +134,18 @@ export class JmsConsumers {
       this.#context.stomp.write('UNSUBSCRIBE', [['id', subscription]]);
   }
 
-  #remove(key: string, lastSeenSequence: number, onAnswer?: OnAnswer): void {
+  #remove(key: string, lastSeenSequence: number): void {
     const consumer = this.#byKey.get(key)?.consumer;
-    if (consumer === undefined) return onAnswer?.(null);
+    if (consumer === undefined) return;
     this.#byKey.delete(key);
     this.#bySubscription.delete(consumer.subscription);
-    consumer.close(lastSeenSequence, onAnswer);
+    this.#closing++;
+    consumer.close(lastSeenSequence, () => {
+      if (--this.#closing > 0) return;
+      const onClosed = this.#onClosed;
+      this.#onClosed = null;
+      onClosed?.();
+    });
   }
 
   deleteDurable(command: Structure<'RemoveSubscriptionInfo'>): void {
