@@ -20,6 +20,15 @@ const unmatched = new JmsRefusal(
 );
 
 /**
+ * Whether the client has recognised a message that it had before a fail-over. It gives the message up, or reports it
+ * without a range if an open transaction has received it.
+ */
+function isOfDuplicate({ ackType, poisonCause, firstMessageId }: Ack): boolean {
+  if (ackType === ackTypes.delivered) return firstMessageId === null;
+  return ackType === ackTypes.poison && poisonCause?.message?.startsWith('Suppressing duplicate') === true;
+}
+
+/**
  * Translates the seven kinds of acknowledgement.
  *
  *   kind          the client says                                    STOMP
@@ -53,6 +62,7 @@ export class Acknowledgements {
     else if (ackType === ackTypes.delivered || ackType === ackTypes.redelivered)
       this.#noteReceived(ack, consumer, last);
     else this.#settle(ack, consumer, last);
+    if (last !== null && isOfDuplicate(ack)) consumer?.noteWithheld(last);
     consumer?.preventStall();
   }
 

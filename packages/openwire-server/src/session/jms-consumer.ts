@@ -35,6 +35,8 @@ export class JmsConsumer {
   #state: 'waiting' | 'subscribing' | 'subscribed' | 'closed' = 'waiting';
   /** The `lockstep-pull` of a pull that has arrived before the subscription was confirmed. */
   #earlyPull: string | null = null;
+  /** The `lockstep-pull` of the latest pull, and the delivery that has answered it. */
+  #lastPull: { readonly limit: string; answer: number | null } | null = null;
   /** The application has received the deliveries up to this one. It may have received more. */
   #seenSequence = -Infinity;
   #groups: RecentMap<number, true> | null = null;
@@ -87,6 +89,7 @@ export class JmsConsumer {
   #writePull(limit: string): void {
     const { stomp, client } = this.#context;
     this.#earlyPull = null;
+    this.#lastPull = { limit, answer: null };
     const headers: HeaderList = [
       ['id', this.subscription],
       ['destination', this.#request.destination],
@@ -99,6 +102,14 @@ export class JmsConsumer {
     });
   }
 
+  /**
+   * The client's library has withheld this delivery from its application, because it had the message before a fail-over.
+   * If it was the answer to a pull, the application still waits, and the library does not ask again.
+   */
+  noteWithheld({ sequence }: HeldDelivery): void {
+    if (this.#lastPull?.answer === sequence) this.#writePull(this.#lastPull.limit);
+  }
+
   /** Ends a pull or a browse. */
   dispatchNothing(): void {
     this.#context.client.send({ kind: 'MessageDispatch', consumerId: this.id });
@@ -108,6 +119,7 @@ export class JmsConsumer {
   dispatch(message: Draft<'Message'>, messageId: string, sequence: number, bytes: number): void {
     const { destination = null, redeliveryCounter = 0, expiration = 0 } = message;
     this.held.add(sequence, messageId, bytes, expiration);
+    if (this.#lastPull !== null) this.#lastPull.answer = sequence;
     this.#context.client.send({
       kind: 'MessageDispatch',
       consumerId: this.id,
