@@ -704,6 +704,9 @@ importers:
       '@lockstep/node':
         specifier: workspace:*
         version: link:../packages/node
+      '@lockstep/openwire-server':
+        specifier: workspace:*
+        version: link:../packages/openwire-server
       '@lockstep/platform':
         specifier: workspace:*
         version: link:../packages/platform

@@ -37,6 +37,10 @@ t.test('any STOMP input causes at most one ERROR and a close, in bounded memory,
   search(t, 'stomp', { frames: 33, receipts: 5, messages: 1.6, errors: 0.4 }),
 );
 
+t.test('any OpenWire input causes at most a close, in bounded memory, and gets only whole commands', (t) =>
+  search(t, 'openwire', { Response: 2, ExceptionResponse: 1, MessageDispatch: 0.5 }),
+);
+
 t.test('a damaged data directory opens with the stored data, or is refused with a remedy', (t) =>
   search(t, 'storage', { opened: 0.4, repaired: 0.1, refused: 0.2 }),
 );

@@ -11,3 +11,8 @@ export { OpenWireConnection } from './connection/openwire-connection.ts';
 export { limitsBehindOpenWire } from './connection/openwire-options.ts';
 export type { OpenWireOptions } from './connection/openwire-options.ts';
 export { KnownTemporaries } from './session/known-temporaries.ts';
+// For programs that speak OpenWire in tests.
+export { DataWriter } from './codec/data-writer.ts';
+export type { AnyDraft, Draft } from './codec/layouts.ts';
+export { encodePrimitiveMap } from './codec/primitive-map.ts';
+export { decodeStructure, encodeStructure } from './codec/structures.ts';

@@ -6,6 +6,7 @@ import type {
   BrokerPort,
   DestinationSendStatus,
   Effect,
+  Feature,
   Message,
   MessageFilter,
   Request,
@@ -91,9 +92,10 @@ export class FuzzBroker implements BrokerPort {
   readonly isStream = (): boolean => false;
   readonly scheduleDigestOf = (): null => null;
   readonly findTemporary = (): undefined => undefined;
-  readonly hasFeature = (): boolean => false;
+  readonly hasFeature: BrokerPort['hasFeature'];
 
-  constructor(random: SimRandom) {
+  constructor(random: SimRandom, features: readonly Feature[] = []) {
+    this.hasFeature = (feature) => features.includes(feature);
     this.#random = random;
   }
 

@@ -74,6 +74,11 @@ export class FrameSplitter {
     return this.#continue(this.#arriving);
   }
 
+  /** Whether the arriving frame is being passed over. */
+  get isDropping(): boolean {
+    return (this.#arriving?.dropped ?? null) !== null;
+  }
+
   /** Gives the budget back. */
   close(): void {
     this.#budget.release();

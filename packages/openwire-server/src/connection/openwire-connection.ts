@@ -224,6 +224,8 @@ export class OpenWireConnection implements Connection {
       this.#splitter.frameBytesMax = translator.frameBytesMax;
       try {
         const frame = this.#splitter.next();
+        if (frame === null && this.#splitter.isDropping && !translator.isLoggedIn)
+          throw new MalformedData('a frame before the login is too large');
         if (frame === null) return !this.#reservation.isWaiting;
         translator.handleClientFrame(frame);
       } catch (error) {

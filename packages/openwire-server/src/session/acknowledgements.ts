@@ -77,7 +77,9 @@ export class Acknowledgements {
   #rangeOf(ack: Ack, consumer: JmsConsumer, last: HeldDelivery): HeldDelivery[] | null {
     if (ack.ackType === ackTypes.individual || ack.messageCount <= 1) return [last];
     const { held } = consumer;
-    return held.range(this.#find(consumer, ack.firstMessageId) ?? held.first!, last, ack.messageCount);
+    const first = ack.firstMessageId === null ? held.first : this.#find(consumer, ack.firstMessageId);
+    // Without its first message, nothing says which of the deliveries before `last` the client means.
+    return first === null ? [last] : held.range(first, last, ack.messageCount);
   }
 
   #addToTransaction(ack: Ack, consumer: JmsConsumer | undefined, last: HeldDelivery | null): void {

@@ -1,0 +1,205 @@
+import t from 'tap';
+
+import { ackTypes, transactionOperations } from '../src/codec/layouts.ts';
+import { TranslationBench } from './bench.ts';
+import { firstConsumer, jmsMessage, ordersQueue } from './commands.ts';
+import type { Draft } from '../src/codec/layouts.ts';
+
+const waits = { commandId: 5, responseRequired: true };
+const reconnected = { isFaultTolerant: true, isReconnect: true };
+const transactionId = { kind: 'LocalTransactionId', value: 1 } as const;
+const begin = { kind: 'TransactionInfo', transactionId, operation: transactionOperations.begin } as const;
+const commit = { ...begin, ...waits, operation: transactionOperations.commit };
+const rolledBack = 'ExceptionResponse javax.jms.TransactionRolledBackException';
+
+function consumerInfo(prefetch: number): Draft<'ConsumerInfo'> {
+  return { kind: 'ConsumerInfo', ...waits, consumerId: firstConsumer, destination: ordersQueue, prefetch };
+}
+
+async function consuming(
+  prefetch: number,
+  ...more: Parameters<typeof TranslationBench.loggedIn>
+): Promise<TranslationBench> {
+  const bench = await TranslationBench.loggedIn(...more);
+  bench.client(consumerInfo(prefetch));
+  await bench.frames();
+  bench.answer();
+  bench.commands();
+  return bench;
+}
+
+/** Acknowledges the range from the first to the last of these ids. */
+function ack(type: keyof typeof ackTypes, ids: readonly Draft<'MessageId'>[]): Draft<'MessageAck'> {
+  const range = { firstMessageId: ids[0]!, lastMessageId: ids.at(-1)!, messageCount: ids.length };
+  return { kind: 'MessageAck', consumerId: firstConsumer, ackType: ackTypes[type], ...range };
+}
+
+function settlements(bench: TranslationBench): Promise<string[]> {
+  return bench.frames('message-id', 'action', 'transaction', 'drain', 'lockstep-last-seen', 'lockstep-pull');
+}
+
+t.test('each kind of acknowledgement covers its own messages', async (t) => {
+  const bench = await consuming(10);
+  const ids = bench.deliver(['1', '2', '3', '4', '5', '6']);
+  const expected = [
+    [ack('delivered', ids.slice(0, 2)), ['NACK 2 keep', 'NACK 1 keep']],
+    [ack('delivered', ids.slice(0, 3)), ['NACK 3 keep']],
+    [ack('redelivered', ids.slice(0, 3)), []],
+    [ack('individual', ids.slice(1, 2)), ['ACK 2']],
+    [ack('standard', [ids[0]!, ids[2]!]), ['ACK 1', 'ACK 3']],
+    [ack('standard', ids.slice(0, 1)), []],
+    [ack('expired', ids.slice(5)), ['NACK 6 postpone']],
+    [ack('poison', ids.slice(3, 5)), ['NACK 4 dead-letter', 'NACK 5 dead-letter']],
+  ] as const;
+  for (const [command, frames] of expected) {
+    bench.client(command);
+    t.same(await settlements(bench), frames);
+  }
+});
+
+t.test('a range with more messages than it counts settles only its ends', async (t) => {
+  const bench = await consuming(10);
+  const [first, , third] = bench.deliver(['1', '2', '3']);
+  bench.client(ack('standard', [first!, third!]));
+  t.same([await settlements(bench), bench.answers()], [['ACK 1', 'ACK 3'], ['ConnectionError javax.jms.JMSException']]);
+});
+
+t.test('a window that is full of bytes is emptied until the client is due to report', async (t) => {
+  const bench = await consuming(8, {}, { windowBytes: 4000 });
+  const ids = bench.deliver(['1', '2', '3', '4', '5'], {}, 'x'.repeat(3000));
+  t.same(await settlements(bench), ['NACK 1 keep', 'NACK 2 keep', 'NACK 3 keep']);
+  bench.client(ack('standard', ids.slice(0, 2)));
+  t.same(await settlements(bench), ['ACK 1', 'ACK 2', 'NACK 5 keep', 'NACK 4 keep']);
+  const small = await consuming(8, {}, { windowBytes: 4000 });
+  small.deliver(['1', '2', '3']);
+  t.same(await settlements(small), [], 'small messages keep the exact prefetch');
+});
+
+t.test('a closed consumer rolls back what its application has seen, and then returns the rest unmarked', async (t) => {
+  const bench = await consuming(10);
+  const ids = bench.deliver(['1', '2', '3']);
+  bench.client(
+    { kind: 'RemoveInfo', objectId: firstConsumer, lastDeliveredSequence: ids[1]!.brokerSequence! },
+    consumerInfo(1),
+  );
+  t.same(await settlements(bench), ['UNSUBSCRIBE true', 'NACK 1 rollback', 'NACK 2 rollback']);
+  bench.answer();
+  t.same(await settlements(bench), ['UNSUBSCRIBE 2', 'SUBSCRIBE']);
+});
+
+t.test('a delivery of an earlier connection does not make those of this one seen', async (t) => {
+  const bench = await consuming(10);
+  const [id] = bench.deliver(['1']);
+  bench.client({ kind: 'RemoveInfo', objectId: firstConsumer, lastDeliveredSequence: id!.brokerSequence! - 5000 });
+  t.same(await settlements(bench), ['UNSUBSCRIBE none']);
+});
+
+t.test('each pull ends with a dispatch, and is repeated if the client withholds its message', async (t) => {
+  const bench = await consuming(0);
+  for (const timeout of [-1, 0, 250]) bench.client({ kind: 'MessagePull', consumerId: firstConsumer, timeout });
+  t.same(await settlements(bench), ['SUBSCRIBE 0', 'SUBSCRIBE forever', 'SUBSCRIBE 250']);
+  const ids = bench.deliver(['1']);
+  bench.client({ ...ack('poison', ids), poisonCause: { message: 'Suppressing duplicate delivery on connection' } });
+  t.same(await settlements(bench), ['NACK 1 dead-letter', 'SUBSCRIBE 250']);
+  bench.session('MESSAGE', { 'message-id': '0', subscription: '1', 'lockstep-pull': 'empty' });
+  t.match(bench.commands(), [{ kind: 'MessageDispatch', message: null }]);
+});
+
+t.test('a consumer that is replayed without its prefetch gets it later', async (t) => {
+  const bench = await consuming(0, reconnected);
+  bench.client({ kind: 'ConsumerControl', consumerId: firstConsumer, prefetch: 50 });
+  t.same(await bench.frames('id', 'prefetch-count'), ['UNSUBSCRIBE 1', 'SUBSCRIBE 2 50']);
+});
+
+t.test('a replayed consumer is retried while its refusal can pass', async (t) => {
+  const bench = await TranslationBench.loggedIn(reconnected);
+  bench.client(consumerInfo(10), consumerInfo(10));
+  t.same(await bench.frames(), ['SUBSCRIBE'], 'the client may send it twice');
+  bench.answer('in-use');
+  await bench.pass(300);
+  t.same([await bench.frames(), bench.answers()], [['SUBSCRIBE'], []]);
+  bench.answer();
+  t.same(bench.answers(), ['Response', 'Response']);
+});
+
+t.test('a client does not stay connected without a replayed consumer', async (t) => {
+  const bench = await TranslationBench.loggedIn(reconnected);
+  bench.client(consumerInfo(10));
+  await bench.frames();
+  bench.answer('forbidden');
+  t.equal(bench.answers().at(-1), 'ConnectionError java.lang.SecurityException');
+  await bench.pass(1100);
+  t.ok(bench.transport.isEnded);
+});
+
+t.test('a consumer that is created after the replay is refused at once', async (t) => {
+  const bench = await TranslationBench.loggedIn(reconnected);
+  bench.client({ kind: 'KeepAliveInfo' }, consumerInfo(10));
+  await bench.frames();
+  bench.answer('in-use');
+  await bench.pass(1100);
+  t.same([bench.answers(), bench.transport.isEnded], [['ExceptionResponse javax.jms.JMSException'], false]);
+});
+
+t.test('the acknowledgements of a transaction are written with its commit, and again after a rollback', async (t) => {
+  const bench = await consuming(10);
+  const acks = { ...ack('standard', bench.deliver(['1', '2'])), transactionId };
+  bench.client(begin, acks, { ...commit, operation: transactionOperations.rollback });
+  t.same([await settlements(bench), bench.answers()], [[], ['Response']]);
+  bench.client(begin, jmsMessage({ transactionId }), acks, commit);
+  t.same(await settlements(bench), ['BEGIN 2', 'SEND 2', 'ACK 1 2', 'ACK 2 2', 'COMMIT 2']);
+  bench.answer('queue-full', 'temporary');
+  t.same(bench.answers(), [rolledBack]);
+  bench.client(begin, acks, commit);
+  t.same(await settlements(bench), ['BEGIN 3', 'ACK 1 3', 'ACK 2 3', 'COMMIT 3']);
+});
+
+t.test('a commit whose outcome is unknown gets no answer', async (t) => {
+  const bench = await TranslationBench.loggedIn({ isFaultTolerant: true });
+  bench.client(begin, jmsMessage({ transactionId }), commit);
+  await bench.frames();
+  bench.answer('outcome-unknown', null);
+  t.same(bench.answers(), []);
+});
+
+t.test('after a fail-over, a commit needs all its messages on the new connection', async (t) => {
+  const earlier = (await consuming(10)).deliver(['1', '2']).map((id) => ({ ...id, brokerSequence: 1 }));
+  for (const [delivered, frames] of [
+    [
+      ['1', '2'],
+      ['BEGIN 1', 'SEND 1', 'ACK 1 1', 'ACK 2 1', 'COMMIT 1'],
+    ],
+    [['2'], ['BEGIN 1', 'SEND 1', 'ABORT 1']],
+    [
+      ['3', '2'],
+      ['BEGIN 1', 'SEND 1', 'ABORT 1'],
+    ],
+    [
+      ['1', '3', '2'],
+      ['BEGIN 1', 'SEND 1', 'ABORT 1'],
+    ],
+  ] as const) {
+    const bench = await consuming(10, reconnected);
+    bench.deliver(delivered);
+    bench.client(begin, jmsMessage({ transactionId }), { ...ack('standard', earlier), transactionId }, commit);
+    t.same(await settlements(bench), frames, delivered.join());
+  }
+});
+
+t.test(
+  "a replayed transaction of a consumer's session is rolled back if its acknowledgements are missing",
+  async (t) => {
+    const bench = await consuming(10, reconnected);
+    bench.client(begin, jmsMessage({ transactionId }), commit);
+    t.same([await bench.frames(), bench.answers()], [['BEGIN', 'SEND', 'ABORT'], [rolledBack]]);
+    const producer = await TranslationBench.loggedIn(reconnected);
+    producer.client(begin, jmsMessage({ transactionId }), commit);
+    t.same(await producer.frames(), ['BEGIN', 'SEND', 'COMMIT']);
+  },
+);
+
+t.test('a transaction with a message that the translation has refused is rolled back', async (t) => {
+  const bench = await TranslationBench.loggedIn();
+  bench.client(begin, jmsMessage({ transactionId }), jmsMessage({ transactionId, variant: 'blob' }), commit);
+  t.same([await bench.frames(), bench.answers().at(-1)], [['BEGIN', 'SEND', 'ABORT'], rolledBack]);
+});

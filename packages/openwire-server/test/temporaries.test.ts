@@ -1,0 +1,92 @@
+import { drawFullName } from '@lockstep/kernel';
+import { SimRandom } from '@lockstep/testkit';
+import t from 'tap';
+
+import { KnownTemporaries } from '../src/index.ts';
+import { TranslationBench } from './bench.ts';
+import { firstConsumer, jmsMessage, ordersQueue } from './commands.ts';
+import type { Draft } from '../src/codec/layouts.ts';
+
+const random = new SimRandom(1);
+const chosen = '/named-temp-queue/ID:a:1';
+
+function temporaryQueue(name: string = 'ID:a:1'): Draft<'Destination'> {
+  return { kind: 'Destination', variant: 'tempQueue', name };
+}
+
+function topicConsumer(name: string, sessionId: number): Draft<'ConsumerInfo'> {
+  const destination = { kind: 'Destination', variant: 'topic', name } as const;
+  return { kind: 'ConsumerInfo', consumerId: { ...firstConsumer, sessionId }, destination, prefetch: 1000 };
+}
+
+async function watching(options: Parameters<typeof TranslationBench.loggedIn>[1] = {}): Promise<TranslationBench> {
+  const bench = await TranslationBench.loggedIn({}, options);
+  bench.client(topicConsumer('ActiveMQ.Advisory.TempQueue,ActiveMQ.Advisory.TempTopic', -1));
+  bench.client({ kind: 'ConsumerInfo', consumerId: firstConsumer, destination: ordersQueue, prefetch: 10 });
+  await bench.frames();
+  return bench;
+}
+
+/** The advisories and requests that the client has got. */
+function dispatches(bench: TranslationBench): string[] {
+  return bench.commands().map((command) => {
+    const { dataStructure: info, replyTo } = (command.kind === 'MessageDispatch' && command.message) || {};
+    if (info?.kind !== 'DestinationInfo') return `request ${replyTo?.name}`;
+    return `${info.operation === 0 ? 'added' : 'removed'} ${info.destination?.name}`;
+  });
+}
+
+function request(bench: TranslationBench, replyTo: string): string[] {
+  bench.session('MESSAGE', { 'message-id': '1', subscription: '1', destination: '/queue/orders', 'reply-to': replyTo });
+  return dispatches(bench);
+}
+
+function replyTo(bench: TranslationBench, name?: string): Promise<string[]> {
+  bench.client(jmsMessage({ destination: temporaryQueue(name) }));
+  return bench.frames('destination');
+}
+
+t.test("the broker's list becomes advisories", async (t) => {
+  const bench = await watching();
+  for (const change of ['created', 'deleted']) {
+    const headers = { 'lockstep-temporary': change, 'lockstep-temporary-destination': chosen };
+    bench.session('MESSAGE', { subscription: 'temporary-destinations', ...headers });
+  }
+  t.same(dispatches(bench), ['added ID:a:1', 'removed ID:a:1']);
+});
+
+t.test("another user's destination is announced before its request, to all connections of the receiver", async (t) => {
+  const temporaries = new KnownTemporaries();
+  const [receiver, pooled] = [await watching({ temporaries }), await watching({ temporaries })];
+  const fullName = drawFullName(chosen, 'shop', random);
+  t.same(request(receiver, fullName), ['added ID:a:1', 'request ID:a:1']);
+  t.same(request(receiver, fullName), ['request ID:a:1']);
+  t.same([await replyTo(pooled), dispatches(pooled)], [[`SEND ${fullName}`], ['added ID:a:1']]);
+  for (const bench of [receiver, pooled]) bench.close();
+  t.same(dispatches(await watching({ temporaries })), ['added ID:a:1']);
+});
+
+t.test('two users who choose the same name each get their own replies', async (t) => {
+  const bench = await watching();
+  const [first, second] = [drawFullName(chosen, 'shop', random), drawFullName(chosen, 'shop', random)];
+  request(bench, first);
+  t.same(request(bench, second), [`added ${second}`, `request ${second}`]);
+  t.same([await replyTo(bench), await replyTo(bench, second)], [[`SEND ${first}`], [`SEND ${second}`]]);
+});
+
+t.test('a temporary queue is claimed by its name, and a restricted user gets a secret one', async (t) => {
+  for (const [isRestricted, expected] of [
+    [false, [`SEND ${chosen} claim`, `SEND /queue/orders ${chosen}`]],
+    [true, ['SUBSCRIBE /temp-queue/ID:a:1', 'SEND /queue/orders /temp-queue/ID:a:1']],
+  ] as const) {
+    const bench = await watching({ isRestricted });
+    bench.client({ kind: 'DestinationInfo', destination: temporaryQueue() }, jmsMessage({ replyTo: temporaryQueue() }));
+    t.same(await bench.frames('destination', 'reply-to', 'lockstep-temporary'), expected);
+  }
+});
+
+t.test('other advisories are refused', async (t) => {
+  const bench = await watching();
+  bench.client(topicConsumer('ActiveMQ.Advisory.Queue', 2));
+  t.match(bench.output.toString(), /does not support advisories as Java objects/);
+});
