@@ -8,7 +8,7 @@ import t from 'tap';
 
 import { decodePrimitiveMap, encodePrimitiveMap } from '../src/codec/primitive-map.ts';
 import { JmsRefusal } from '../src/jms-refusal.ts';
-import { WireMessageIds } from '../src/messages/message-ids.ts';
+import { jmsIdOf, WireMessageIds } from '../src/messages/message-ids.ts';
 import { formatPrimitive } from '../src/messages/property-values.ts';
 import { toJmsMessage } from '../src/messages/to-jms-message.ts';
 import { toStompMessage } from '../src/messages/to-stomp-message.ts';
@@ -20,7 +20,7 @@ import type { HeaderList } from '../src/stomp-headers.ts';
 
 const limits = { ...defaultStompLimits, bodyBytes: 10_000 };
 const temporary = { toStomp: () => '/named-temp-queue/t', toJms: () => null };
-const ids = new WireMessageIds('shop');
+const ids = new WireMessageIds('shop', true);
 
 function translate(fields: Partial<Draft<'Message'>>, isFaultTolerant = false): TranslatedSend | JmsRefusal {
   return toStompMessage(overTheWire(jmsMessage(fields)), { limits, temporary, isFaultTolerant });
@@ -189,12 +189,18 @@ t.test(
     for (const id of ['7', '100007', '9000000007', 'v12-00', '999999999999999']) {
       const wire = overTheWire(jmsMessage({ messageId: ids.toWire(id, undefined, 1) })).messageId!;
       t.same(
-        [ids.fromWire(wire), new WireMessageIds('other').fromWire(wire), wire.producerSequence < 200_000],
+        [ids.fromWire(wire), new WireMessageIds('other', true).fromWire(wire), wire.producerSequence < 200_000],
         [id, null, true],
       );
     }
   },
 );
+
+t.test("a client without failover: gets the sender's whole id", async (t) => {
+  const sent = overTheWire(jmsMessage()).messageId;
+  const messageId = new WireMessageIds('shop', false).toWire('12', jmsIdOf(sent)!, 0);
+  t.strictSame(overTheWire(jmsMessage({ messageId })).messageId, sent);
+});
 
 t.test('a marked message is redelivered for JMS, even if its delivery was not counted', async (t) => {
   const counter = (redelivered: string, count: string): number =>

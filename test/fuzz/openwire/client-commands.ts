@@ -9,6 +9,8 @@ import type { SimRandom } from '@lockstep/testkit';
 export const clientClassName = 'org.example.Gadget';
 
 const connectionId = 'ID:fuzz-1-1-1:1';
+/** The number of the first delivery after a login at the start of `FuzzClock`. */
+const firstSequence = 1_700_000_001_000_001;
 const names = ['a', 'a', 'a', 'b', 'a,topic://b', 'a.>', '', '?', 'ID:t:1', 'ActiveMQ.Advisory.TempQueue'];
 
 function drawDestination(random: SimRandom): Draft<'Destination'> {
@@ -43,6 +45,7 @@ function drawMessageId(random: SimRandom): Draft<'MessageId'> {
     kind: 'MessageId',
     producerId: { kind: 'ProducerId', connectionId: 'ID:paris:' },
     producerSequence: 11 + random.below(4),
+    brokerSequence: firstSequence + random.below(4),
   };
 }
 

@@ -208,7 +208,7 @@ export class OpenWireTranslator {
     });
     const context = {
       ...{ stomp, client, restoration, limits, clock, isFaultTolerant, isRestricted },
-      ids: new WireMessageIds(broker),
+      ids: new WireMessageIds(broker, isFaultTolerant),
       connectionId: login.connectionId?.value ?? '',
       windowBytesOf: (subscription: string) => serving().windowBytesOf(subscription),
       refuse: (command: CommandHead, refusal: JmsRefusal) => this.#refuseCommand(command, refusal),

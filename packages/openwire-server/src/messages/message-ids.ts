@@ -10,21 +10,39 @@
  * So only the last digits of the `message-id` become the number, behind a 1 that preserves their leading zeros:
  *
  *   message-id 9000001234 of the broker `shop`  ->  producer `ID:shop:90000`, sequence number 101234
+ *
+ * Only a client with `failover:` looks for duplicates. Any other gets the sender's own pair, so that a received message
+ * `equals` the one that was sent.
  */
 import type { Draft, Structure } from '../codec/layouts.ts';
 
 const sequenceDigits = 5;
+/** The form of `jmsIdOf`. */
+const senderId = /^(ID:.+):([1-9]\d{0,14}):([1-9]\d{0,14}):([1-9]\d{0,14})$/;
 
 /** Converts between the `message-id`s of one logical broker and the ids on the wire. */
 export class WireMessageIds {
   readonly #prefix: string;
+  readonly #isFaultTolerant: boolean;
 
-  constructor(broker: string) {
+  constructor(broker: string, isFaultTolerant: boolean) {
+    this.#isFaultTolerant = isFaultTolerant;
     this.#prefix = `ID:${broker}:`;
   }
 
   /** `brokerSequence`: the number of this delivery on its connection. */
   toWire(messageId: string, jmsId: string | undefined, brokerSequence: number): Draft<'MessageId'> {
+    const [, connectionId, sessionId, value, sequence] =
+      (this.#isFaultTolerant ? null : senderId.exec(jmsId ?? '')) ?? [];
+    if (connectionId !== undefined) {
+      const producerId = {
+        kind: 'ProducerId',
+        connectionId,
+        sessionId: Number(sessionId),
+        value: Number(value),
+      } as const;
+      return { kind: 'MessageId', producerId, producerSequence: Number(sequence), brokerSequence };
+    }
     let cut = messageId.length;
     while (cut > 0 && cut > messageId.length - sequenceDigits && isDigit(messageId.charCodeAt(cut - 1))) cut--;
     return {
@@ -36,7 +54,7 @@ export class WireMessageIds {
     };
   }
 
-  /** Null: this broker has not made the id. */
+  /** Returns the `message-id`; null: the id was not made from one of this broker. */
   fromWire({ producerId, producerSequence }: Structure<'MessageId'>): string | null {
     const producer = producerId?.connectionId;
     if (producer?.startsWith(this.#prefix) !== true) return null;

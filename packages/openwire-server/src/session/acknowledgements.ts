@@ -67,7 +67,11 @@ export class Acknowledgements {
   }
 
   #find(consumer: JmsConsumer, id: Structure<'MessageId'> | null): HeldDelivery | null {
-    return id === null ? null : consumer.held.find(id.brokerSequence, this.#context.ids.fromWire(id));
+    if (id === null) return null;
+    const { isFaultTolerant, ids } = this.#context;
+    return isFaultTolerant
+      ? consumer.held.find(id.brokerSequence, ids.fromWire(id))
+      : consumer.held.get(id.brokerSequence);
   }
 
   /**

@@ -54,6 +54,10 @@ export class HeldDeliveries {
     return this.#bySequence.get(delivery.sequence) === delivery;
   }
 
+  get(sequence: number): HeldDelivery | null {
+    return this.#bySequence.get(sequence) ?? null;
+  }
+
   /** After a fail-over, the client names a message by its delivery on the earlier connection. Then only the id counts. */
   find(sequence: number, messageId: string | null): HeldDelivery | null {
     const named = this.#bySequence.get(sequence);
