@@ -66,6 +66,15 @@ t.test('a configured listener replaces all default listeners', (t) => {
   t.end();
 });
 
+t.test('--openwire adds a listener to the others, or to the default ones', async (t) => {
+  const kindsOf = ({ listeners }: ReturnType<typeof load>): string[] =>
+    listeners.map(({ kind, listen }) => `${kind} ${listen.port}`);
+  const alone = load({ flags: { openwire: '61616' } });
+  t.same([kindsOf(alone), alone.admin?.port], [['stomp 61613', 'ws 61614', 'openwire 61616'], 8161]);
+  const withFile = load({ yaml: 'listeners: [{ stomp: 7000 }]', flags: { openwire: '7001' } });
+  t.same([kindsOf(withFile), withFile.admin], [['stomp 7000', 'openwire 7001'], null]);
+});
+
 t.test('flags override the environment, which overrides the file', (t) => {
   const yaml = 'node: file\nbroker: file\ndata: file\nlisteners: [{ stomp: 1 }]\nlog: { level: error }';
   const environment = {

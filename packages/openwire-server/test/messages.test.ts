@@ -119,7 +119,7 @@ t.test('each kind of body arrives as it was sent', async (t) => {
 t.test('STOMP clients get text as UTF-8 and bytes as they are, both inflated', async (t) => {
   const text = translate({ content: deflateSync(javaContentOf('ä😀')), isCompressed: true }) as TranslatedSend;
   t.same([text.body.bytes.toString(), text.body.hasContentLength], ['ä😀', false]);
-  const padded = withLength(3, deflateSync(Buffer.alloc(1024, 7)));
+  const padded = withLength(3, deflateSync(Buffer.alloc(1040, 7)));
   const bytes = translate({ variant: 'bytes', content: padded, isCompressed: true }) as TranslatedSend;
   t.same([[...bytes.body.bytes], bytes.body.hasContentLength], [[7, 7, 7], true]);
 });
@@ -132,7 +132,7 @@ t.test('a message that can never be accepted is refused before the session sees 
     [{ content: javaContentOf('x'.repeat(10_001)) }, /limits.bodyBytes/],
     [{ content: bomb, isCompressed: true }, /limits.bodyBytes/],
     [{ variant: 'bytes', content: withLength(5_000_000, bomb), isCompressed: true }, /limits.bodyBytes/],
-    [{ variant: 'bytes', content: withLength(10, bomb), isCompressed: true }, /much longer/],
+    [{ variant: 'bytes', content: withLength(10, bomb), isCompressed: true }, /limits.bodyBytes/],
     [{ content: Buffer.from('damaged'), isCompressed: true }, /damaged/],
     [{ content: withLength(2 ** 31 - 1, Buffer.alloc(1)) }, /claims/],
     [{ properties: properties(40_000) }, /limits.headerBytes/],
@@ -206,6 +206,23 @@ t.test('a marked message is redelivered for JMS, even if its delivery was not co
   const counter = (redelivered: string, count: string): number =>
     received(Object.entries({ redelivered, 'delivery-count': count })).redeliveryCounter;
   t.same([counter('false', '1'), counter('true', '1'), counter('true', '4')], [0, 1, 3]);
+});
+
+t.test("a client's redelivery policy rejects neither a dead letter nor a message that is only marked", async (t) => {
+  const dead = received(
+    Object.entries({ redelivered: 'true', 'delivery-count': '8', 'dead-letter-reason': 'rejected' }),
+  );
+  t.equal(dead.redeliveryCounter, 0);
+  const marked = received(Object.entries({ redelivered: 'true', 'delivery-count': '1' }));
+  t.same([...decodePrimitiveMap(marked.properties!).keys()], ['redeliveryDelay']);
+});
+
+t.test('the runs of a schedule get ids of their own', async (t) => {
+  const idOf = (value: number): string | undefined =>
+    headersOf({ properties: encodePrimitiveMap(new Map([['AMQ_SCHEDULED_REPEAT', { type: 'int', value }]])) })[
+      'jms-id'
+    ];
+  t.same([idOf(0) === undefined, idOf(2) === undefined], [false, true]);
 });
 
 t.test('numbers are written as Java prints them', async (t) => {

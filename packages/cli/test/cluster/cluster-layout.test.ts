@@ -1,6 +1,6 @@
 import t from 'tap';
 
-import { clusterLayout, clusterUri, nodeArguments } from '../../src/cluster/cluster-layout.ts';
+import { clusterLayout, clusterUri, nodeArguments, openWireUri } from '../../src/cluster/cluster-layout.ts';
 
 t.test('three nodes have the default ports', (t) => {
   const layout = clusterLayout(3);
@@ -45,4 +45,11 @@ t.test('an invalid number of nodes or base port is refused', (t) => {
     message: "--base-port: '65530': must be a whole number from 1 to 65508 for 3 nodes",
   });
   t.end();
+});
+
+t.test('the nodes listen for JMS clients only if that is asked for', async (t) => {
+  const layout = clusterLayout(2, undefined, 1, true);
+  t.equal(openWireUri(layout), 'failover:(tcp://127.0.0.1:61616,tcp://127.0.0.1:61626)');
+  t.match(nodeArguments(layout[1]!, layout, '/d/b').join(' '), '--openwire 127.0.0.1:61626');
+  t.equal(openWireUri(clusterLayout(2)), null);
 });

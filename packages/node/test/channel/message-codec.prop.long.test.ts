@@ -51,7 +51,10 @@ const subscription = {
 const group = { consumer: natural, destination: text, positions: naturals };
 const groups = fc.array(
   fc.oneof(
-    objectOf({ ...group, outcome: fc.constantFrom('ack' as const, 'requeue', 'dead-letter', 'discard', 'return') }),
+    objectOf({
+      ...group,
+      outcome: fc.constantFrom('ack' as const, 'requeue', 'dead-letter', 'discard', 'return', 'rollback'),
+    }),
     objectOf({ ...group, outcome: fc.constant('delay' as const), delayMs: natural }),
   ),
   { maxLength: 4 },

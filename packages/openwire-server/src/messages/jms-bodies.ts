@@ -32,8 +32,8 @@ export type JmsBody = Pick<Structure<'Message'>, 'variant' | 'content' | 'isComp
 
 const lengthBytes = 4;
 const noBytes = Buffer.alloc(0);
-/** The least size of the buffer in which the client collects a body of bytes. */
-const paddingBytesMin = 1024;
+/** More than the first size of the buffer in which the client collects a body of bytes. */
+const paddingBytes = 4096;
 
 /** The kinds that are stored as Java has written them, by their `jms-body`. */
 const opaqueVariants = new Map<string | undefined, JmsBody['variant']>([
@@ -92,9 +92,8 @@ function convertText(content: Buffer): StoredBody {
 function inflateBytes(content: Buffer, bodyBytesMax: number): Buffer | null {
   const length = new DataReader(content).int();
   if (length > bodyBytesMax) return null;
-  const inflated = inflate(content.subarray(lengthBytes), 2 * Math.max(length, 0) + paddingBytesMin);
-  if (inflated === null) throw new MalformedData(`the compressed body is much longer than its ${length} bytes`);
-  return new DataReader(inflated).bytes(length);
+  const inflated = inflate(content.subarray(lengthBytes), 2 * bodyBytesMax + paddingBytes);
+  return inflated && new DataReader(inflated).bytes(length);
 }
 
 function inflate(compressed: Buffer, bytesMax: number): Buffer | null {

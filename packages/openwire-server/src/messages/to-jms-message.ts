@@ -73,21 +73,30 @@ function numberIn(headers: Headers, name: string): number {
   return Number.isFinite(value) ? Math.trunc(value) : 0;
 }
 
-/** JMSRedelivered is true if this is above 0. A message can be marked although its delivery has not been counted. */
+/**
+ * JMSRedelivered is true if this is above 0. A dead letter has the count with which it has died, by which the client would
+ * give it up at once. So it begins at 0, as in ActiveMQ.
+ */
 function redeliveriesOf(headers: Headers): number {
-  return Math.max(numberIn(headers, 'delivery-count') - 1, headers.get('redelivered') === 'true' ? 1 : 0);
+  if (headers.has('dead-letter-reason')) return 0;
+  return isMarkedOnly(headers) ? 1 : Math.max(numberIn(headers, 'delivery-count') - 1, 0);
+}
+
+/** An application may have seen the message, but no delivery of it has failed: as after a fail-over, or `lockstep retry`. */
+function isMarkedOnly(headers: Headers): boolean {
+  return headers.get('redelivered') === 'true' && numberIn(headers, 'delivery-count') <= 1;
 }
 
 function encodeProperties(headers: Headers): Buffer | null {
   const properties = readProperties(headers);
   // The translation has added this one, and not the sender.
-  if (
-    headers.has('duplicate-id') &&
-    headers.get('duplicate-id') === headers.get('jms-id') &&
-    !headers.has('jms.duplicate-id')
-  )
+  if (headers.get('duplicate-id')?.startsWith('ID:') && !headers.has('jms.duplicate-id'))
     properties.delete('duplicate-id');
   const cause = headers.get('dead-letter-error') ?? headers.get('dead-letter-reason');
   if (cause !== undefined) properties.set('dlqDeliveryFailureCause', { type: 'string', value: cause });
+  // With `maximumRedeliveries=0`, the client would reject such a message unseen. It spares those that have this property,
+  // which ActiveMQ sets when the broker redelivers.
+  else if (isMarkedOnly(headers) && !properties.has('redeliveryDelay'))
+    properties.set('redeliveryDelay', { type: 'long', value: 0n });
   return properties.size === 0 ? null : encodePrimitiveMap(properties);
 }

@@ -11,6 +11,7 @@ import { isJmsTemporary, isJmsTopic, splitJmsDestination, toStompDestination } f
 import { appendProperties } from './jms-properties.ts';
 import { jmsIdOf } from './message-ids.ts';
 import type { Structure } from '../codec/layouts.ts';
+import type { PrimitiveMap } from '../codec/primitive-map.ts';
 import type { HeaderList } from '../stomp-headers.ts';
 import type { StoredBody } from './jms-bodies.ts';
 import type { TemporaryTranslation } from './jms-destinations.ts';
@@ -36,9 +37,10 @@ export function toStompMessage(message: Structure<'Message'>, context: SendTrans
   if (message.variant === 'blob') return unsupportedJmsFeature('blob');
   if (message.destination === null) return new JmsRefusal('invalid-destination', 'The message has no destination.');
   try {
-    const headers = translateFields(message, message.destination, context);
-    const refusal = addProperties(headers, message.properties, context.limits);
-    if (refusal !== null) return refusal;
+    const properties = decodeProperties(message.properties, context.limits);
+    if (properties instanceof JmsRefusal) return properties;
+    const headers = translateFields(message, message.destination, repeats(properties), context);
+    if (properties !== null) appendProperties(headers, properties);
     const body = toStoredBody(message, context.limits.bodyBytes);
     if (body instanceof JmsRefusal) return body;
     if (body.form !== undefined) headers.push(['jms-body', body.form]);
@@ -54,6 +56,7 @@ export function toStompMessage(message: Structure<'Message'>, context: SendTrans
 function translateFields(
   message: Structure<'Message'>,
   destination: Structure<'Destination'>,
+  isRepeated: boolean,
   { temporary, isFaultTolerant }: SendTranslation,
 ): HeaderList {
   const { isPersistent, priority, expiration, replyTo } = message;
@@ -61,11 +64,14 @@ function translateFields(
   const headers: HeaderList = [
     ['destination', toStompDestination(parts, temporary)],
     ['persistent', String(isPersistent)],
-    ['timestamp', String(message.timestamp)],
   ];
   const add = (name: string, value: string | null): void => void (value !== null && headers.push([name, value]));
   const jmsId = jmsIdOf(message.messageId);
-  add('jms-id', jmsId);
+  // Each run of a schedule is a new message, with an id and a time from the broker.
+  if (!isRepeated) {
+    add('timestamp', String(message.timestamp));
+    add('jms-id', jmsId);
+  }
   // A transaction is never committed twice, and a non-persistent message with this header would wait for the disks.
   const mayBeRepeated = isFaultTolerant && isPersistent && message.transactionId === null;
   if (mayBeRepeated && Buffer.byteLength(jmsId ?? '') <= duplicateIdBytesMax) add('duplicate-id', jmsId);
@@ -85,7 +91,7 @@ function translateFields(
 }
 
 /** @throws MalformedData */
-function addProperties(headers: HeaderList, encoded: Buffer | null, limits: StompLimits): JmsRefusal | null {
+function decodeProperties(encoded: Buffer | null, limits: StompLimits): PrimitiveMap | JmsRefusal | null {
   if (encoded === null) return null;
   // Checked before the properties are decoded. A header is at least half as long as its encoded property.
   if (encoded.length > 2 * limits.headerBytes)
@@ -98,6 +104,11 @@ function addProperties(headers: HeaderList, encoded: Buffer | null, limits: Stom
         `The name of the property ${quoteForError(name)} has a control character.`,
       );
   }
-  appendProperties(headers, properties);
-  return null;
+  return properties;
+}
+
+/** Whether the properties ask for more than one delivery. */
+function repeats(properties: PrimitiveMap | null): boolean {
+  if (properties === null) return false;
+  return properties.has('AMQ_SCHEDULED_CRON') || Number(properties.get('AMQ_SCHEDULED_REPEAT')?.value ?? 0) !== 0;
 }

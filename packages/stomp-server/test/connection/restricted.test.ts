@@ -95,6 +95,7 @@ t.test('headers that declare, schedule, redirect or speak for the broker are ref
     ...[
       'original-destination:/queue/b',
       'JMSXUserID:root',
+      'jms-body:map\njms-body:object',
       'gap:true',
       'original-user-id:root',
       'destination-type:MULTICAST',
