@@ -9,9 +9,9 @@ import { layouts } from '../src/codec/layouts.ts';
 import { decodePrimitiveMap } from '../src/codec/primitive-map.ts';
 import { decodeStructure } from '../src/codec/structures.ts';
 import { jmsMessage, wireBytesOf } from './commands.ts';
+import { requireSame } from './require-same.ts';
 import type { WireFrame } from '../src/codec/frame-splitter.ts';
 import type { AnyDraft, FieldType, StructureKind } from '../src/codec/layouts.ts';
-import assert from 'node:assert/strict';
 
 const anyText = fc
   .array(fc.oneof(fc.nat(0x7f), fc.nat(0xffff), fc.integer({ min: 0xd800, max: 0xdfff })))
@@ -60,8 +60,11 @@ function isAccepted(decode: () => unknown): boolean {
 t.test('each structure is decoded as it was encoded, and no beginning of it is accepted', async (t) => {
   const property = fc.property(anyStructure, fc.nat(), (structure, cut) => {
     const frame = wireBytesOf(structure).subarray(4);
-    assert.deepEqual(decodeStructure(frame), structure);
-    assert(!isAccepted(() => decodeStructure(frame.subarray(0, cut % frame.length))));
+    requireSame(decodeStructure(frame), structure);
+    requireSame(
+      isAccepted(() => decodeStructure(frame.subarray(0, cut % frame.length))),
+      false,
+    );
   });
   t.doesNotThrow(() => fc.assert(property, { numRuns: 300 }));
 });
@@ -82,6 +85,10 @@ t.test('any Java string survives its encoding', async (t) => {
   t.equal(encodeJavaText('\0😀').toString('hex'), 'c080eda0bdedb880');
 });
 
+function summaryOf({ bytes, length, dropped }: WireFrame): unknown {
+  return [bytes.toString('base64'), length, dropped];
+}
+
 t.test('the frames do not depend on how the stream is cut, and the budget has what is kept', async (t) => {
   const sizes = fc.array(fc.constantFrom(0, 100, 20_000, 45_000, 70_000), { maxLength: 5 });
   const cuts = fc.array(fc.constantFrom(1, 3, 500, 16_000, 30_000), { minLength: 1 });
@@ -95,12 +102,12 @@ t.test('the frames do not depend on how the stream is cut, and the budget has wh
       splitter.feed(stream.subarray(at, (at += lengths[i] ?? 9000)));
       for (let frame = splitter.next(); frame !== null; frame = splitter.next()) frames.push(frame);
     }
-    const expected = sent.map((bytes) => {
+    const expected = sent.map((bytes): WireFrame => {
       const dropped = bytes.length > 50_000 ? 'too-large' : null;
       return { bytes: bytes.subarray(4, dropped ? 4 + 16_384 : undefined), length: bytes.length - 4, dropped };
     });
-    assert.deepEqual(frames, expected);
-    assert.equal(budget.used, 0);
+    requireSame(frames.map(summaryOf), expected.map(summaryOf));
+    requireSame(budget.used, 0);
   });
   t.doesNotThrow(() => fc.assert(property));
 });

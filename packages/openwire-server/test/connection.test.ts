@@ -147,6 +147,18 @@ t.test('a client with failover: hears of the end of its connection only if it ha
   }
 });
 
+t.test('a client with failover: hears that the end of its connection has dropped an asynchronous send', async (t) => {
+  for (const [responseRequired, reports] of [
+    [true, 0],
+    [false, 1],
+  ] as const) {
+    const bench = await TranslationBench.loggedIn({ isFaultTolerant: true });
+    bench.client(jmsMessage({ responseRequired }));
+    bench.session('ERROR', { 'error-code': 'queue-full' });
+    t.equal(bench.answers().length, reports);
+  }
+});
+
 t.test('back-pressure passes through in both directions', async (t) => {
   const bench = await TranslationBench.loggedIn();
   bench.connection.pause();

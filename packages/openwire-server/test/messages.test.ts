@@ -1,4 +1,3 @@
-import assert from 'node:assert/strict';
 import { deflateSync } from 'node:zlib';
 
 import { defaultStompLimits } from '@lockstep/stomp-server';
@@ -13,6 +12,7 @@ import { formatPrimitive } from '../src/messages/property-values.ts';
 import { toJmsMessage } from '../src/messages/to-jms-message.ts';
 import { toStompMessage } from '../src/messages/to-stomp-message.ts';
 import { javaContentOf, jmsMessage, overTheWire } from './commands.ts';
+import { requireSame } from './require-same.ts';
 import type { Draft, Structure } from '../src/codec/layouts.ts';
 import type { Primitive } from '../src/codec/primitive-map.ts';
 import type { TranslatedSend } from '../src/messages/to-stomp-message.ts';
@@ -93,8 +93,8 @@ t.test('properties and fields arrive with their values and types', async (t) => 
       const properties = new Map(entries);
       const fields = { correlationId: text, type: text, groupId: text, priority: 9, timestamp: 5, expiration: 77 };
       const message = roundTrip({ ...fields, properties: encodePrimitiveMap(properties) });
-      assert.deepEqual(decodePrimitiveMap(message.properties!), properties);
-      assert.deepEqual({ ...message, ...fields }, message);
+      requireSame(decodePrimitiveMap(message.properties!), properties);
+      requireSame({ ...message, ...fields }, message);
     },
   );
   t.doesNotThrow(() => fc.assert(property, { numRuns: 300 }));

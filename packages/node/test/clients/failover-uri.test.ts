@@ -56,3 +56,7 @@ t.test('the failover URI has only the listeners of one network', (t) => {
   t.equal(uriIn('ho'), '');
   t.end();
 });
+
+t.test('STOMP clients are not told the listeners for OpenWire', async (t) => {
+  t.equal(listenerUris([listener('openwire', 1), listener('stomp', 2), listener('openwires', 3)]), 'tcp://a:2');
+});

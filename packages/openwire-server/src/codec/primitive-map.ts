@@ -112,8 +112,7 @@ export function encodePrimitiveMap(map: ReadonlyMap<string, Primitive>): Buffer 
   data.int(map.size);
   for (const [name, primitive] of map) {
     data.shortText(name);
-    if (primitive.type === 'string') writeString(data, primitive.value);
-    else writePrimitive(data, primitive);
+    writePrimitive(data, primitive);
   }
   return data.take();
 }
@@ -129,6 +128,7 @@ function writeString(data: DataWriter, text: string): void {
 }
 
 function writePrimitive(data: DataWriter, { type, value }: Primitive): void {
+  if (type === 'string') return writeString(data, value);
   data.byte(typeCodes[type]);
   switch (type) {
     case 'boolean':
@@ -149,7 +149,7 @@ function writePrimitive(data: DataWriter, { type, value }: Primitive): void {
     case 'map':
     case 'list':
       return data.bytes(value);
-    default:
+    case 'null':
       return;
   }
 }

@@ -67,6 +67,7 @@ class StructureReader {
 
   #readField(type: FieldType): unknown {
     const data = this.#data;
+    // oxlint-disable-next-line typescript/switch-exhaustiveness-check -- each other type is a structure
     switch (type) {
       case 'boolean':
         return data.boolean();
@@ -154,6 +155,7 @@ function writeStructure(data: DataWriter, structure: AnyDraft): void {
 }
 
 function writeField(data: DataWriter, type: FieldType, value: unknown): void {
+  // oxlint-disable-next-line typescript/switch-exhaustiveness-check -- each other type can be null
   switch (type) {
     case 'boolean':
       return data.boolean(value === true);
@@ -172,6 +174,7 @@ function writeField(data: DataWriter, type: FieldType, value: unknown): void {
 }
 
 function writePresentField(data: DataWriter, type: FieldType, value: unknown): void {
+  // oxlint-disable-next-line typescript/switch-exhaustiveness-check -- each other type is a structure
   switch (type) {
     case 'string':
       return data.shortText(value as string);

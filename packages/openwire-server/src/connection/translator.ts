@@ -42,7 +42,7 @@ const refusingMs = 1000;
 /** The limit for the fields of a frame other than its properties and body, and for all frames before the login. */
 const fieldBytesMax = 64 * 1024;
 
-/** After an ERROR with one of these codes, the client only has to connect again, and has missed nothing. */
+/** After an ERROR with one of these codes, the client only has to connect again, and to repeat its unanswered commands. */
 const passingCodes: ReadonlySet<string> = new Set([
   'unavailable',
   'outcome-unknown',
@@ -273,8 +273,13 @@ export class OpenWireTranslator {
     // The client would repeat the command on its next connection, with the same result.
     if (!isPassing) this.stomp.answer(frame, refusal);
     // `failover:` hides the closed connection, so the application must be told if it has missed something.
-    const isHidden = phase.name === 'open' && phase.isFaultTolerant && isPassing && refusal.code !== 'timed-out';
-    if (!isHidden) this.client.report(refusal);
+    const isHarmless =
+      phase.name === 'open' &&
+      phase.isFaultTolerant &&
+      isPassing &&
+      refusal.code !== 'timed-out' &&
+      !phase.commands.producers.hasUnrepeatableSends;
+    if (!isHarmless) this.client.report(refusal);
   }
 
   /** Refuses the client for a reason that the STOMP session does not know. */

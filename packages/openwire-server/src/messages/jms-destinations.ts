@@ -16,13 +16,13 @@ export interface TemporaryTranslation {
   toJms(name: string): JmsDestination | null;
 }
 
-/** In a composite destination, a part with such a scheme has a kind of its own. */
-const schemes = [
-  ['queue://', 'queue'],
-  ['topic://', 'topic'],
-  ['temp-queue://', 'tempQueue'],
-  ['temp-topic://', 'tempTopic'],
-] as const;
+/** In a composite destination, a part of the form `SCHEME://NAME` has a kind of its own. */
+const schemes = { queue: 'queue', topic: 'topic', tempQueue: 'temp-queue', tempTopic: 'temp-topic' } as const;
+const variants = Object.keys(schemes) as readonly JmsDestination['variant'][];
+
+function schemePrefix(variant: JmsDestination['variant']): string {
+  return `${schemes[variant]}://`;
+}
 
 export function jmsDestination(variant: JmsDestination['variant'], name: string): JmsDestination {
   return { kind: 'Destination', variant, name };
@@ -41,8 +41,9 @@ export function splitJmsDestination({ variant, name }: Structure<'Destination'>)
   if (name?.includes(',') !== true) return [jmsDestination(variant, name ?? '')];
   const parts = name.split(',').map((part) => part.trim());
   return parts.flatMap((part) => {
-    const [scheme = '', ownVariant = variant] = schemes.find(([prefix]) => part.startsWith(prefix)) ?? [];
-    return part === '' ? [] : [jmsDestination(ownVariant, part.slice(scheme.length))];
+    const own = variants.find((one) => part.startsWith(schemePrefix(one)));
+    if (own !== undefined) return jmsDestination(own, part.slice(schemePrefix(own).length));
+    return part === '' ? [] : jmsDestination(variant, part);
   });
 }
 
@@ -83,7 +84,9 @@ function named(variant: 'queue' | 'topic', name: string): JmsDestination | null 
 function joinParts(parts: readonly JmsDestination[]): JmsDestination | null {
   const [first] = parts;
   if (first === undefined) return null;
-  const schemeOf = (part: JmsDestination): string => schemes.find(([, variant]) => variant === part.variant)![0];
   const isPlain = (part: JmsDestination): boolean => part.variant === first.variant && !part.name.includes('://');
-  return { ...first, name: parts.map((part) => (isPlain(part) ? '' : schemeOf(part)) + part.name).join(',') };
+  return {
+    ...first,
+    name: parts.map((part) => (isPlain(part) ? '' : schemePrefix(part.variant)) + part.name).join(','),
+  };
 }

@@ -19,7 +19,13 @@ export function formatPrimitive({ type, value }: Primitive): string {
     case 'map':
     case 'list':
       return value.toString('base64');
-    default:
+    case 'boolean':
+    case 'byte':
+    case 'short':
+    case 'int':
+    case 'long':
+    case 'char':
+    case 'string':
       return String(value);
   }
 }

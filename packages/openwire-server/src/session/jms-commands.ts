@@ -36,6 +36,7 @@ export class JmsCommands {
   handle(command: AnyStructure): void {
     const { client, restoration } = this.#context;
     restoration.observe(command);
+    // oxlint-disable-next-line typescript/switch-exhaustiveness-check -- a client sends no other structure
     switch (command.kind) {
       case 'Message':
         return this.producers.send(command);

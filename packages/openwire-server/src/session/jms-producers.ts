@@ -7,6 +7,7 @@ import type { SendTranslation } from '../messages/to-stomp-message.ts';
 import type { JmsContext } from './jms-context.ts';
 import type { JmsTemporaries } from './jms-temporaries.ts';
 import type { JmsTransactions } from './jms-transactions.ts';
+import type { OnAnswer } from './stomp-requests.ts';
 
 /** The client counts this for each message in a producer's window, besides its properties and body. */
 const messageOverheadBytes = 1024;
@@ -23,11 +24,17 @@ export class JmsProducers {
   readonly #translation: SendTranslation;
   /** The producers that stop when too many bytes of their asynchronous sends are unconfirmed. */
   readonly #windowed = new Map<string, Draft<'ProducerId'>>();
+  #unrepeatableSends = 0;
 
   constructor(context: JmsContext, transactions: JmsTransactions, temporary: JmsTemporaries) {
     this.#context = context;
     this.#transactions = transactions;
     this.#translation = { limits: context.limits, isFaultTolerant: context.isFaultTolerant, temporary };
+  }
+
+  /** Whether asynchronous sends are unconfirmed. If the connection ends now, the client does not repeat them. */
+  get hasUnrepeatableSends(): boolean {
+    return this.#unrepeatableSends > 0;
   }
 
   add(info: Structure<'ProducerInfo'>): void {
@@ -51,7 +58,6 @@ export class JmsProducers {
   }
 
   send(message: Structure<'Message'>): void {
-    const { stomp, client } = this.#context;
     const { transactionId, producerId, commandId, responseRequired } = message;
     const bytes = (message.properties?.length ?? 0) + (message.content?.length ?? 0);
     const send = toStompMessage(message, this.#translation);
@@ -61,10 +67,24 @@ export class JmsProducers {
       if (name instanceof JmsRefusal) return this.refuse(message, bytes, name);
       send.headers.push(['transaction', name]);
     }
-    // The callback must not keep the message, whose bytes are a view of the received chunk.
-    const head: CommandHead = { commandId, responseRequired };
-    const confirmation = this.#confirmationOf(message, bytes);
-    stomp.write('SEND', send.headers, answerer(client, head, confirmation), send.body);
+    const isUnrepeatable = !responseRequired && transactionId === null;
+    const onAnswer = this.#awaitAnswer(
+      { commandId, responseRequired },
+      this.#confirmationOf(message, bytes),
+      isUnrepeatable,
+    );
+    this.#context.stomp.write('SEND', send.headers, onAnswer, send.body);
+  }
+
+  /** The result does not keep the message, whose bytes are a view of a received chunk. */
+  #awaitAnswer(head: CommandHead, confirmation: Draft<'ProducerAck'> | null, isUnrepeatable: boolean): OnAnswer {
+    const { client } = this.#context;
+    if (isUnrepeatable) this.#unrepeatableSends++;
+    return (refusal) => {
+      if (isUnrepeatable) this.#unrepeatableSends--;
+      if (confirmation !== null) client.send(confirmation);
+      client.answer(head, refusal);
+    };
   }
 
   /** Refuses a message that the STOMP session does not see. `bytes`: of its properties and body. */
@@ -81,11 +101,4 @@ export class JmsProducers {
     const producerId = this.#windowed.get(keyOfId(id));
     return producerId === undefined ? null : { kind: 'ProducerAck', producerId, size: messageOverheadBytes + bytes };
   }
-}
-
-function answerer(client: JmsContext['client'], head: CommandHead, confirmation: Draft<'ProducerAck'> | null) {
-  return (refusal: JmsRefusal | null): void => {
-    if (confirmation !== null) client.send(confirmation);
-    client.answer(head, refusal);
-  };
 }

@@ -1,4 +1,5 @@
 import {
+  advisoryTopicName,
   bareName,
   chosenNameOf,
   destinationName,
@@ -23,10 +24,10 @@ import type { OnAnswer } from './stomp-requests.ts';
 /** The `id` of the subscription to the broker's list of temporary destinations. Those of consumers are numbers. */
 export const listSubscription = 'temporary-destinations';
 
-const advisoryTopics = {
-  tempQueue: jmsDestination('topic', 'ActiveMQ.Advisory.TempQueue'),
-  tempTopic: jmsDestination('topic', 'ActiveMQ.Advisory.TempTopic'),
-} as const;
+export const temporaryAdvisoryTopics: Readonly<Record<'tempQueue' | 'tempTopic', JmsDestination>> = {
+  tempQueue: jmsDestination('topic', bareName(advisoryTopicName('TempQueue'))),
+  tempTopic: jmsDestination('topic', bareName(advisoryTopicName('TempTopic'))),
+};
 
 /** The kinds of STOMP names that stand for temporary destinations. */
 const variantsByKind: ReadonlyMap<string | null, 'tempQueue' | 'tempTopic'> = new Map([
@@ -181,7 +182,7 @@ export class JmsTemporaries implements TemporaryTranslation, TemporaryWatcher {
     const destination = describe(name);
     // The client knows its own, and would replace its object by one that it cannot delete.
     if (this.#watching === null || destination === null || this.#own.has(name)) return;
-    const topic = advisoryTopics[isJmsTopic(destination) ? 'tempTopic' : 'tempQueue'];
+    const topic = temporaryAdvisoryTopics[isJmsTopic(destination) ? 'tempTopic' : 'tempQueue'];
     const operation = exists ? destinationOperations.add : destinationOperations.remove;
     const message: Draft<'Message'> = {
       kind: 'Message',

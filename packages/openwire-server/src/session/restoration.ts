@@ -87,20 +87,17 @@ function canPass({ isTemporary, code }: JmsRefusal): boolean {
   return isTemporary || code === 'in-use' || code === 'not-found';
 }
 
+const stateKinds: ReadonlySet<AnyStructure['kind']> = new Set([
+  'DestinationInfo',
+  'SessionInfo',
+  'ProducerInfo',
+  'ConsumerInfo',
+]);
+
 function mayBeReplayed(command: AnyStructure): boolean {
-  switch (command.kind) {
-    case 'DestinationInfo':
-    case 'SessionInfo':
-    case 'ProducerInfo':
-    case 'ConsumerInfo':
-      return true;
-    case 'TransactionInfo':
-      return command.operation === transactionOperations.begin;
-    case 'Message':
-      return command.transactionId !== null;
-    case 'RemoveInfo':
-      return command.objectId?.kind === 'ProducerId';
-    default:
-      return false;
-  }
+  if (command.kind === 'TransactionInfo') return command.operation === transactionOperations.begin;
+  if (command.kind === 'Message') return command.transactionId !== null;
+  // A transaction's producer is replayed and removed again if the application has closed it.
+  if (command.kind === 'RemoveInfo') return command.objectId?.kind === 'ProducerId';
+  return stateKinds.has(command.kind);
 }

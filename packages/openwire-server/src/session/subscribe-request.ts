@@ -2,6 +2,7 @@ import { isAdvisoryTopic, topicNamed } from '@lockstep/kernel';
 
 import { JmsRefusal, unsupportedJmsFeature } from '../jms-refusal.ts';
 import { isJmsTopic, splitJmsDestination, toStompDestination } from '../messages/jms-destinations.ts';
+import { temporaryAdvisoryTopics } from './jms-temporaries.ts';
 import type { Structure } from '../codec/layouts.ts';
 import type { JmsDestination, TemporaryTranslation } from '../messages/jms-destinations.ts';
 import type { HeaderList } from '../stomp-headers.ts';
@@ -15,7 +16,7 @@ export interface ConsumerRequest {
   readonly getsCopies: boolean;
 }
 
-const temporaryAdvisories = ['ActiveMQ.Advisory.TempQueue', 'ActiveMQ.Advisory.TempTopic'];
+const temporaryAdvisories = [temporaryAdvisoryTopics.tempQueue.name, temporaryAdvisoryTopics.tempTopic.name];
 
 /** Whether this is the consumer by which each client learns which temporary destinations exist. */
 export function watchesTemporaries({ destination, consumerId }: Structure<'ConsumerInfo'>): boolean {
