@@ -258,7 +258,9 @@ const cases: readonly Case[] = [
   {
     name: 'a listener without an address is refused',
     input: { yaml: 'listeners:\n  - advertise: a:1' },
-    errors: ['l.yaml:2:5: listeners.0: a listener must name its address with one of the keys stomp, stomps, ws, wss'],
+    errors: [
+      'l.yaml:2:5: listeners.0: a listener must name its address with one of the keys stomp, stomps, ws, wss, openwire, openwires',
+    ],
   },
   {
     name: 'an empty list of listeners is refused',

@@ -14,7 +14,7 @@ import { toStompMessage } from '../src/messages/to-stomp-message.ts';
 import { javaContentOf, jmsMessage, overTheWire } from './commands.ts';
 import { requireSame } from './require-same.ts';
 import type { Draft, Structure } from '../src/codec/layouts.ts';
-import type { Primitive } from '../src/codec/primitive-map.ts';
+import type { Primitive, PrimitiveMap } from '../src/codec/primitive-map.ts';
 import type { TranslatedSend } from '../src/messages/to-stomp-message.ts';
 import type { HeaderList } from '../src/stomp-headers.ts';
 
@@ -93,7 +93,8 @@ t.test('properties and fields arrive with their values and types', async (t) => 
       const properties = new Map(entries);
       const fields = { correlationId: text, type: text, groupId: text, priority: 9, timestamp: 5, expiration: 77 };
       const message = roundTrip({ ...fields, properties: encodePrimitiveMap(properties) });
-      requireSame(decodePrimitiveMap(message.properties!), properties);
+      const byName = (map: PrimitiveMap): unknown => [...map].sort(([a], [b]) => (a < b ? -1 : 1));
+      requireSame(byName(decodePrimitiveMap(message.properties!)), byName(properties));
       requireSame({ ...message, ...fields }, message);
     },
   );

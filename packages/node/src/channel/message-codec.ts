@@ -79,11 +79,12 @@ const groups = list<SettlementGroup>({
       out.numbers(group.positions);
       return;
     }
-    if (group.error !== undefined) {
+    // A rollback makes no dead letter, so it needs no `error`.
+    if (group.error !== undefined && group.outcome !== 'rollback') {
       outcomeOrError.write(out, 'error');
       out.text(group.error);
     }
-    outcome.write(out, group.outcome);
+    outcomeOrError.write(out, group.outcome);
     if (group.outcome === 'delay') out.number(group.delayMs ?? 0);
     out.numbers(group.positions);
   },

@@ -171,7 +171,7 @@ export class OpenWireTranslator {
     this.#enter({ name: 'greeted', offer });
     if (offer.expectsEveryMs === 0) return;
     // `HeartBeats` sends after half of this time. The STOMP session watches the client's silence.
-    const sendMs = Math.max((2 * offer.expectsEveryMs) / 3, 100);
+    const sendMs = 2 * Math.max(Math.floor(offer.expectsEveryMs / 3), 50);
     const sendHeartBeat = (): void => {
       this.sendKeepAlive();
       this.#events.onWork();
