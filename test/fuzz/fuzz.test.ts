@@ -38,7 +38,7 @@ t.test('any STOMP input causes at most one ERROR and a close, in bounded memory,
 );
 
 t.test('any OpenWire input causes at most a close, in bounded memory, and gets only whole commands', (t) =>
-  search(t, 'openwire', { Response: 2, ExceptionResponse: 1, MessageDispatch: 0.5 }),
+  search(t, 'openwire', { Response: 2, ExceptionResponse: 1, MessageDispatch: 0.3 }),
 );
 
 t.test('a damaged data directory opens with the stored data, or is refused with a remedy', (t) =>

@@ -71,7 +71,7 @@ t.test("check-config refuses a listener's own certificate where it cannot work",
     missing: `listeners: [{ wss: 1, ${tls} }]`,
   });
   const check = (name: string): ReturnType<typeof lockstep> => lockstep(['check-config', join(directory, name)]);
-  t.match(await check('plain'), { code: 2, stderr: /listeners\.0\.tls.*is for stomps and wss only/ });
+  t.match(await check('plain'), { code: 2, stderr: /listeners\.0\.tls.*is for stomps, wss and openwires only/ });
   t.match(await check('clients'), { code: 2, stderr: /needs listeners\.0\.tls\.ca/ });
   t.match(await check('missing'), { code: 2, stderr: /listeners\.0\.tls\.cert/ });
 });

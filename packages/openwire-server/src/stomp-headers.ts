@@ -4,7 +4,7 @@ import type { StompLimits } from '@lockstep/stomp-server';
 import { JmsRefusal } from './jms-refusal.ts';
 
 /** The headers of a frame that the translation writes, in order and unescaped. */
-export type HeaderList = [name: string, value: string][];
+export type StompHeaders = [name: string, value: string][];
 
 /** Room for the command line, and for the headers that are added last: `receipt`, `content-length` and `transaction`. */
 const reserved = { bytes: 128, headers: 3 } as const;
@@ -15,7 +15,7 @@ const bytesPerUnitMax = 3;
  * Refuses headers that exceed the limits of a frame. The session's parser would close the connection for them, and a
  * client with `failover:` would then repeat its command for ever.
  */
-export function refuseOversizedHeaders(headers: HeaderList, limits: StompLimits): JmsRefusal | null {
+export function refuseOversizedHeaders(headers: StompHeaders, limits: StompLimits): JmsRefusal | null {
   const refuse = (what: string): JmsRefusal =>
     new JmsRefusal('too-large', `The properties, names and selector of a command may take ${what}.`);
   if (headers.length + reserved.headers > limits.headers) return refuse(`${limits.headers} headers (limits.headers)`);

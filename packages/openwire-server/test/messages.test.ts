@@ -16,7 +16,7 @@ import { requireSame } from './require-same.ts';
 import type { Draft, Structure } from '../src/codec/layouts.ts';
 import type { Primitive, PrimitiveMap } from '../src/codec/primitive-map.ts';
 import type { TranslatedSend } from '../src/messages/to-stomp-message.ts';
-import type { HeaderList } from '../src/stomp-headers.ts';
+import type { StompHeaders } from '../src/stomp-headers.ts';
 
 const limits = { ...defaultStompLimits, bodyBytes: 10_000 };
 const temporary = { toStomp: () => '/named-temp-queue/t', toJms: () => null };
@@ -31,7 +31,7 @@ function headersOf(fields: Partial<Draft<'Message'>>, isFaultTolerant = false): 
 }
 
 /** What a JMS consumer gets for a MESSAGE. */
-function received(headers: HeaderList, body: Buffer = Buffer.alloc(0)): Structure<'Message'> {
+function received(headers: StompHeaders, body: Buffer = Buffer.alloc(0)): Structure<'Message'> {
   const parser = new FrameParser({ headerBytesMax: Infinity, headersMax: Infinity, bodyBytesMax: Infinity });
   parser.version = '1.1';
   parser.feed(encodeFrame({ command: 'MESSAGE', headers: [['message-id', '12'], ...headers], body, version: '1.1' }));
@@ -40,7 +40,7 @@ function received(headers: HeaderList, body: Buffer = Buffer.alloc(0)): Structur
 
 function roundTrip(fields: Partial<Draft<'Message'>>): Structure<'Message'> {
   const { headers, body } = translate(fields, true) as TranslatedSend;
-  const length: HeaderList = body.hasContentLength ? [['content-length', String(body.bytes.length)]] : [];
+  const length: StompHeaders = body.hasContentLength ? [['content-length', String(body.bytes.length)]] : [];
   return received([...length, ...headers], body.bytes);
 }
 

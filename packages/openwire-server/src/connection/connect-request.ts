@@ -1,5 +1,5 @@
 import type { Structure } from '../codec/layouts.ts';
-import type { HeaderList } from '../stomp-headers.ts';
+import type { StompHeaders } from '../stomp-headers.ts';
 import type { ClientOffer } from './handshake.ts';
 
 /** The ids that one JVM generates differ only in their last two numbers: `ID:host-40123-1700000000000-1:7`. */
@@ -15,8 +15,8 @@ function chosenClientId({ clientId, connectionId }: Structure<'ConnectionInfo'>)
 }
 
 /** The headers of the CONNECT for a login. OpenWire names no virtual host, so the client gets the default one. */
-export function connectHeaders(info: Structure<'ConnectionInfo'>, { silenceMsMax }: ClientOffer): HeaderList {
-  const headers: HeaderList = [
+export function connectHeaders(info: Structure<'ConnectionInfo'>, { silenceMsMax }: ClientOffer): StompHeaders {
+  const headers: StompHeaders = [
     ['accept-version', '1.1'],
     ['on-refusal', 'continue'],
     // The session allows twice the promised interval.

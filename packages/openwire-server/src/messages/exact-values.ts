@@ -4,7 +4,7 @@
  * pair. Such a value is stored with substitutes, which STOMP clients and selectors see. The header `jms-exact` has the
  * true values as a JSON list of pairs.
  */
-import type { HeaderList } from '../stomp-headers.ts';
+import type { StompHeaders } from '../stomp-headers.ts';
 
 const exactHeader = 'jms-exact';
 const inexpressible = /[\r\0\p{Surrogate}]/u;
@@ -19,7 +19,7 @@ function substituted(value: string): string {
   return value.replace(/[\r\0]/g, ' ').replace(/\p{Surrogate}/gu, '\ufffd');
 }
 
-export function appendExactValues(headers: HeaderList): void {
+export function appendExactValues(headers: StompHeaders): void {
   const exact = headers.filter(([, value]) => !isHeaderText(value));
   if (exact.length > 0) headers.push([exactHeader, JSON.stringify(exact)]);
 }

@@ -10,7 +10,7 @@ import { protocolHeaderNames } from '@lockstep/stomp-server';
 
 import { formatPrimitive, parsePrimitive } from './property-values.ts';
 import type { PrimitiveMap } from '../codec/primitive-map.ts';
-import type { HeaderList } from '../stomp-headers.ts';
+import type { StompHeaders } from '../stomp-headers.ts';
 
 const escapePrefix = 'jms.';
 const reservedPrefixes = /^(?:lockstep-|jms[.-])/;
@@ -39,7 +39,7 @@ function needsEscape(name: string, properties: PrimitiveMap): boolean {
   return trimmed === '' || protocolHeaderNames.has(trimmed) || fieldNames.has(trimmed) || reservedPrefixes.test(name);
 }
 
-export function appendProperties(headers: HeaderList, properties: PrimitiveMap): void {
+export function appendProperties(headers: StompHeaders, properties: PrimitiveMap): void {
   const types: string[] = [];
   for (const [name, primitive] of properties) {
     headers.push([needsEscape(name, properties) ? escapePrefix + name : name, formatPrimitive(primitive)]);
@@ -49,7 +49,7 @@ export function appendProperties(headers: HeaderList, properties: PrimitiveMap):
 }
 
 /** Returns the properties of a message from any sender. */
-export function readProperties(headers: ReadonlyMap<string, string>): PrimitiveMap {
+export function readJmsProperties(headers: ReadonlyMap<string, string>): PrimitiveMap {
   const types = readTypes(headers.get('jms-types'));
   const properties: PrimitiveMap = new Map();
   for (const [header, text] of headers) {

@@ -5,7 +5,7 @@ import { encodePrimitiveMap } from '../codec/primitive-map.ts';
 import { restoreExactValues } from './exact-values.ts';
 import { toJmsBody } from './jms-bodies.ts';
 import { toJmsDestination } from './jms-destinations.ts';
-import { readProperties } from './jms-properties.ts';
+import { readJmsProperties } from './jms-properties.ts';
 import type { Draft } from '../codec/layouts.ts';
 import type { TemporaryTranslation } from './jms-destinations.ts';
 import type { WireMessageIds } from './message-ids.ts';
@@ -88,7 +88,7 @@ function isMarkedOnly(headers: Headers): boolean {
 }
 
 function encodeProperties(headers: Headers): Buffer | null {
-  const properties = readProperties(headers);
+  const properties = readJmsProperties(headers);
   // The translation has added this one, and not the sender.
   if (headers.get('duplicate-id')?.startsWith('ID:') && !headers.has('jms.duplicate-id'))
     properties.delete('duplicate-id');

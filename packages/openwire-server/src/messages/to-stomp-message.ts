@@ -12,13 +12,13 @@ import { appendProperties } from './jms-properties.ts';
 import { jmsIdOf } from './message-ids.ts';
 import type { Structure } from '../codec/layouts.ts';
 import type { PrimitiveMap } from '../codec/primitive-map.ts';
-import type { HeaderList } from '../stomp-headers.ts';
+import type { StompHeaders } from '../stomp-headers.ts';
 import type { StoredBody } from './jms-bodies.ts';
 import type { TemporaryTranslation } from './jms-destinations.ts';
 
 /** A SEND without its `receipt`, `transaction` and `content-length`. */
 export interface TranslatedSend {
-  readonly headers: HeaderList;
+  readonly headers: StompHeaders;
   readonly body: StoredBody;
 }
 
@@ -58,10 +58,10 @@ function translateFields(
   destination: Structure<'Destination'>,
   isRepeated: boolean,
   { temporary, isFaultTolerant }: SendTranslation,
-): HeaderList {
+): StompHeaders {
   const { isPersistent, priority, expiration, replyTo } = message;
   const parts = splitJmsDestination(destination);
-  const headers: HeaderList = [
+  const headers: StompHeaders = [
     ['destination', toStompDestination(parts, temporary)],
     ['persistent', String(isPersistent)],
   ];

@@ -1,7 +1,7 @@
 import { ackTypes } from '../codec/layouts.ts';
 import { JmsRefusal } from '../jms-refusal.ts';
 import type { Structure } from '../codec/layouts.ts';
-import type { HeaderList } from '../stomp-headers.ts';
+import type { StompHeaders } from '../stomp-headers.ts';
 import type { HeldDelivery } from './held-deliveries.ts';
 import type { JmsConsumer } from './jms-consumer.ts';
 import type { JmsContext } from './jms-context.ts';
@@ -122,7 +122,7 @@ export class Acknowledgements {
   }
 
   /** Null: the delivery gets an ACK. */
-  #nackHeaders({ ackType, poisonCause }: Ack, { expiresAtMs }: HeldDelivery): HeaderList | null {
+  #nackHeaders({ ackType, poisonCause }: Ack, { expiresAtMs }: HeldDelivery): StompHeaders | null {
     if (ackType === ackTypes.poison) {
       const cause = poisonCause?.message ?? 'The JMS client has rejected the message.';
       return [

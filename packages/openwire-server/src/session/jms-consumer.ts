@@ -4,11 +4,11 @@ import { RecentMap } from '@lockstep/kernel';
 
 import { HeldDeliveries } from './held-deliveries.ts';
 import type { Draft, Structure } from '../codec/layouts.ts';
-import type { HeaderList } from '../stomp-headers.ts';
+import type { StompHeaders } from '../stomp-headers.ts';
 import type { HeldDelivery } from './held-deliveries.ts';
 import type { JmsContext } from './jms-context.ts';
 import type { OnAnswer } from './stomp-requests.ts';
-import type { ConsumerRequest } from './subscribe-request.ts';
+import type { SubscribeTranslation } from './subscribe-request.ts';
 
 /** The greatest `prefetch-count` that the STOMP session grants. */
 const windowMessagesMax = 65_535;
@@ -29,7 +29,7 @@ export class JmsConsumer {
   readonly prefetch: number;
   readonly held: HeldDeliveries = new HeldDeliveries();
   readonly #context: JmsContext;
-  readonly #request: ConsumerRequest;
+  readonly #request: SubscribeTranslation;
   readonly #silentShare: number;
   /** `waiting`: no SUBSCRIBE is in force or unanswered, as between two attempts. */
   #state: 'waiting' | 'subscribing' | 'subscribed' | 'closed' = 'waiting';
@@ -41,7 +41,12 @@ export class JmsConsumer {
   #seenSequence = -Infinity;
   #groups: RecentMap<number, true> | null = null;
 
-  constructor(context: JmsContext, info: Structure<'ConsumerInfo'>, request: ConsumerRequest, subscription: string) {
+  constructor(
+    context: JmsContext,
+    info: Structure<'ConsumerInfo'>,
+    request: SubscribeTranslation,
+    subscription: string,
+  ) {
     const { sessionId, value } = info.consumerId!;
     this.id = { kind: 'ConsumerId', connectionId: context.connectionId, sessionId, value };
     this.subscription = subscription;
@@ -63,10 +68,10 @@ export class JmsConsumer {
     if (this.isClosed) return;
     const { destination, headers } = this.#request;
     const { prefetch } = this;
-    const window: HeaderList[number] =
+    const window: StompHeaders[number] =
       prefetch === 0 ? ['lockstep-pull', 'none'] : ['prefetch-count', String(prefetch)];
     this.#state = 'subscribing';
-    const all: HeaderList = [['id', this.subscription], ['destination', destination], window, ...headers];
+    const all: StompHeaders = [['id', this.subscription], ['destination', destination], window, ...headers];
     this.#context.stomp.write('SUBSCRIBE', all, (refusal) => {
       if (this.isClosed) return onAnswer(null);
       this.#state = refusal === null ? 'subscribed' : 'waiting';
@@ -90,7 +95,7 @@ export class JmsConsumer {
     const { stomp, client } = this.#context;
     this.#earlyPull = null;
     this.#lastPull = { limit, answer: null };
-    const headers: HeaderList = [
+    const headers: StompHeaders = [
       ['id', this.subscription],
       ['destination', this.#request.destination],
       ['lockstep-pull', limit],
@@ -177,8 +182,8 @@ export class JmsConsumer {
     this.held.markKept(delivery);
   }
 
-  writeSettlement(command: 'ACK' | 'NACK', { messageId }: HeldDelivery, more: HeaderList, onAnswer?: OnAnswer): void {
-    const headers: HeaderList = [['subscription', this.subscription], ['message-id', messageId], ...more];
+  writeSettlement(command: 'ACK' | 'NACK', { messageId }: HeldDelivery, more: StompHeaders, onAnswer?: OnAnswer): void {
+    const headers: StompHeaders = [['subscription', this.subscription], ['message-id', messageId], ...more];
     this.#context.stomp.write(command, headers, onAnswer);
   }
 
@@ -195,7 +200,7 @@ export class JmsConsumer {
     const seen = this.#findSeen(Math.max(lastSeenSequence, this.#seenSequence));
     const rolledBack = seen.filter(({ isCommitting }) => !isCommitting);
     this.held.clear();
-    const id: HeaderList[number] = ['id', this.subscription];
+    const id: StompHeaders[number] = ['id', this.subscription];
     const lastSeen = seen.at(-1)?.messageId ?? 'none';
     const unsubscribe = (): void => {
       stomp.write('UNSUBSCRIBE', this.getsCopies ? [id] : [id, ['lockstep-last-seen', lastSeen]]);

@@ -5,10 +5,10 @@ import { toJmsMessage } from '../messages/to-jms-message.ts';
 import { refuseOversizedHeaders } from '../stomp-headers.ts';
 import { JmsConsumer } from './jms-consumer.ts';
 import { keyOfId } from './jms-context.ts';
-import { readConsumerRequest } from './subscribe-request.ts';
+import { translateConsumerInfo } from './subscribe-request.ts';
 import type { CommandHead, Structure } from '../codec/layouts.ts';
 import type { DeliveryTranslation } from '../messages/to-jms-message.ts';
-import type { HeaderList } from '../stomp-headers.ts';
+import type { StompHeaders } from '../stomp-headers.ts';
 import type { JmsContext } from './jms-context.ts';
 import type { JmsTemporaries } from './jms-temporaries.ts';
 import type { OnAnswer } from './stomp-requests.ts';
@@ -71,7 +71,7 @@ export class JmsConsumers {
     if (known?.waiting.length === 1) return void known.waiting.push(head);
     if (known !== undefined) return client.answer(head);
 
-    const request = readConsumerRequest(info, this.#temporaries);
+    const request = translateConsumerInfo(info, this.#temporaries);
     if (request instanceof JmsRefusal) return this.#context.refuse(head, request);
     const refusal =
       refuseOversizedHeaders([['destination', request.destination], ['id', key], ...request.headers], limits) ??
@@ -152,7 +152,7 @@ export class JmsConsumers {
     const { stomp, client, limits } = this.#context;
     const name = command.subscriptionName ?? '';
     if (name === '') return this.#context.refuse(command, new JmsRefusal('not-found', 'The subscription has no name.'));
-    const headers: HeaderList = [
+    const headers: StompHeaders = [
       ['id', 'none'],
       ['activemq.subscriptionName', name],
       ['lockstep-strict', 'true'],

@@ -16,7 +16,7 @@ import { isJmsTemporary, isJmsTopic, jmsDestination, readableJmsName } from '../
 import { refuseOversizedHeaders } from '../stomp-headers.ts';
 import type { CommandHead, Draft, Structure } from '../codec/layouts.ts';
 import type { JmsDestination, TemporaryTranslation } from '../messages/jms-destinations.ts';
-import type { HeaderList } from '../stomp-headers.ts';
+import type { StompHeaders } from '../stomp-headers.ts';
 import type { JmsContext } from './jms-context.ts';
 import type { TemporaryWatcher, UserTemporaries } from './known-temporaries.ts';
 import type { OnAnswer } from './stomp-requests.ts';
@@ -123,7 +123,7 @@ export class JmsTemporaries implements TemporaryTranslation, TemporaryWatcher {
     const name = shortNameOf(destination);
     if (this.#own.has(name)) return onAnswer(null);
     const secret = destinationName(isJmsTopic(destination) ? 'temp-topic' : 'temp-queue', destination.name);
-    const headers: HeaderList = [
+    const headers: StompHeaders = [
       ['id', name],
       ['destination', secret],
       ['selector', 'FALSE'],
@@ -162,7 +162,7 @@ export class JmsTemporaries implements TemporaryTranslation, TemporaryWatcher {
     this.#watching = { ...info.consumerId!, connectionId };
     this.#known.watch(this);
     if (isRestricted) return client.answer(head);
-    const headers: HeaderList = [
+    const headers: StompHeaders = [
       ['id', listSubscription],
       ['destination', temporaryListDestination],
     ];

@@ -3,7 +3,7 @@ import type { ClientCommand, ErrorCode, Frame } from '@lockstep/stomp-server/cod
 
 import { JmsRefusal } from '../jms-refusal.ts';
 import type { StoredBody } from '../messages/jms-bodies.ts';
-import type { HeaderList } from '../stomp-headers.ts';
+import type { StompHeaders } from '../stomp-headers.ts';
 
 /** Called with null for a RECEIPT. It is never called if the connection ends first. */
 export type OnAnswer = (refusal: JmsRefusal | null) => void;
@@ -24,7 +24,7 @@ export class StompRequests {
   }
 
   /** Without `onAnswer`, the frame asks for no receipt, and its refusal ends the connection. */
-  write(command: ClientCommand, headers: HeaderList, onAnswer?: OnAnswer, body?: StoredBody): void {
+  write(command: ClientCommand, headers: StompHeaders, onAnswer?: OnAnswer, body?: StoredBody): void {
     const writer = this.#writer;
     writer.begin(command);
     if (onAnswer !== undefined) {

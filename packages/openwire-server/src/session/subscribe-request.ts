@@ -5,13 +5,13 @@ import { isJmsTopic, splitJmsDestination, toStompDestination } from '../messages
 import { temporaryAdvisoryTopics } from './jms-temporaries.ts';
 import type { Structure } from '../codec/layouts.ts';
 import type { JmsDestination, TemporaryTranslation } from '../messages/jms-destinations.ts';
-import type { HeaderList } from '../stomp-headers.ts';
+import type { StompHeaders } from '../stomp-headers.ts';
 
 /** What a JMS consumer asks for, in the terms of STOMP. */
-export interface ConsumerRequest {
+export interface SubscribeTranslation {
   readonly destination: string;
   /** The further headers of its SUBSCRIBE, except those for the prefetch. */
-  readonly headers: HeaderList;
+  readonly headers: StompHeaders;
   /** It gets copies, which no queue takes back: it is a browser, or subscribes to topics and is not durable. */
   readonly getsCopies: boolean;
 }
@@ -30,10 +30,10 @@ function isAdvisory({ variant, name }: JmsDestination): boolean {
 }
 
 /** ActiveMQ ignores an option that does not fit the destination, while STOMP may refuse it. So those are left out. */
-export function readConsumerRequest(
+export function translateConsumerInfo(
   info: Structure<'ConsumerInfo'>,
   temporary: TemporaryTranslation,
-): ConsumerRequest | JmsRefusal {
+): SubscribeTranslation | JmsRefusal {
   if (info.destination === null) return new JmsRefusal('invalid-destination', 'The consumer has no destination.');
   if (info.isNetworkSubscription) return unsupportedJmsFeature('network');
   const parts = splitJmsDestination(info.destination);
@@ -41,7 +41,7 @@ export function readConsumerRequest(
   const { selector, subscriptionName, isBrowser } = info;
   const isTopic = parts.every(isJmsTopic);
   const isSubscriber = isTopic && subscriptionName === null;
-  const headers: HeaderList = [['ack', 'client-individual']];
+  const headers: StompHeaders = [['ack', 'client-individual']];
   if (selector !== null) headers.push(['selector', selector], ['lockstep-typed-selector', 'true']);
   if (isBrowser) headers.push(['browser', 'true']);
   if (isTopic && subscriptionName !== null) headers.push(['activemq.subscriptionName', subscriptionName]);
