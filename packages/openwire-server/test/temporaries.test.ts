@@ -55,6 +55,51 @@ t.test("the broker's list becomes advisories", async (t) => {
   t.same(dispatches(bench), ['added ID:a:1', 'removed ID:a:1']);
 });
 
+const deletion = {
+  kind: 'DestinationInfo',
+  destination: temporaryQueue(),
+  operation: 1,
+  responseRequired: true,
+} as const;
+
+async function owning(isFaultTolerant: boolean): Promise<TranslationBench> {
+  const bench = await TranslationBench.loggedIn({ isFaultTolerant });
+  bench.client({ kind: 'DestinationInfo', destination: temporaryQueue(), operation: 0 });
+  await bench.frames();
+  bench.answer();
+  return bench;
+}
+
+t.test('only a client without failover waits until its deletion is stored', async (t) => {
+  for (const isFaultTolerant of [false, true]) {
+    const bench = await owning(isFaultTolerant);
+    bench.client(deletion);
+    t.same(await bench.frames('lockstep-temporary'), ['SEND delete']);
+    const early = bench.answers().length;
+    bench.answer();
+    t.same([early, bench.answers().length], isFaultTolerant ? [1, 0] : [0, 1]);
+  }
+});
+
+t.test('the session does not see a second deletion, which it would refuse', async (t) => {
+  const bench = await owning(true);
+  bench.client(deletion, deletion);
+  t.same([await bench.frames('lockstep-temporary'), bench.answers().length], [['SEND delete'], 2]);
+});
+
+t.test('a destination whose deletion is refused can be deleted later', async (t) => {
+  const bench = await owning(true);
+  bench.client(deletion);
+  await bench.frames();
+  bench.answer('in-use');
+  t.same(
+    bench.commands().map(({ kind }) => kind),
+    ['Response', 'ConnectionError'],
+  );
+  bench.client(deletion);
+  t.same(await bench.frames('lockstep-temporary'), ['SEND delete']);
+});
+
 t.test("another user's destination is announced before its request, to all connections of the receiver", async (t) => {
   const temporaries = new KnownTemporaries();
   const [receiver, pooled] = [await watching({ temporaries }), await watching({ temporaries })];

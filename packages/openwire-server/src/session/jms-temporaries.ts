@@ -95,7 +95,7 @@ export class JmsTemporaries implements TemporaryTranslation, TemporaryWatcher {
     if (refusal !== null) return this.#context.refuse(head, refusal);
     const onAnswer: OnAnswer = (answer) => client.answer(head, answer);
     if (isAdded) restoration.carryOut((handle) => this.#create(destination, handle), onAnswer);
-    else this.#delete(shortNameOf(destination), onAnswer);
+    else this.#delete(shortNameOf(destination), head);
   }
 
   #create(destination: JmsDestination, onAnswer: OnAnswer): void {
@@ -135,23 +135,27 @@ export class JmsTemporaries implements TemporaryTranslation, TemporaryWatcher {
     });
   }
 
-  #delete(name: string, onAnswer: OnAnswer): void {
-    const { stomp, isRestricted } = this.#context;
+  #delete(name: string, head: CommandHead): void {
+    const { stomp, client, isRestricted, isFaultTolerant } = this.#context;
+    const stompName = this.#own.get(name);
+    // As in ActiveMQ, deleting a destination twice is no error. A pool does so with each one.
+    if (stompName === undefined) return client.answer(head);
+    this.#own.delete(name);
+    // After a fail-over, the client neither repeats an unanswered deletion nor gives it up: its thread waits for ever.
+    // If this node dies before the deletion is stored, the destination ends because nobody claims it again.
+    if (isFaultTolerant) client.answer(head);
+    const waiting: CommandHead = isFaultTolerant ? { ...head, responseRequired: false } : head;
     const onDeleted: OnAnswer = (refusal) => {
-      if (refusal === null) this.#own.delete(name);
-      // As in ActiveMQ, deleting a destination twice is no error.
-      onAnswer(refusal?.code === 'not-found' ? null : refusal);
+      if (refusal === null || refusal.code === 'not-found') return client.answer(waiting);
+      this.#own.set(name, stompName);
+      client.answer(waiting, refusal);
     };
-    if (isRestricted) stomp.write('UNSUBSCRIBE', [['id', name]], onDeleted);
-    else
-      stomp.write(
-        'SEND',
-        [
-          ['destination', name],
-          ['lockstep-temporary', 'delete'],
-        ],
-        onDeleted,
-      );
+    if (isRestricted) return stomp.write('UNSUBSCRIBE', [['id', name]], onDeleted);
+    const headers: StompHeaders = [
+      ['destination', name],
+      ['lockstep-temporary', 'delete'],
+    ];
+    stomp.write('SEND', headers, onDeleted);
   }
 
   /** Serves the client's consumer of advisories. The answer follows the advisories of the existing destinations. */
