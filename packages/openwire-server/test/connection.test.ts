@@ -159,6 +159,12 @@ t.test('a client with failover: hears that the end of its connection has dropped
   }
 });
 
+t.test('the Response that a client replays after a fail-over is ignored', async (t) => {
+  const bench = await TranslationBench.loggedIn({ isFaultTolerant: true, isReconnect: true });
+  bench.client({ kind: 'Response' });
+  t.same([bench.answers(), await bench.frames()], [[], []]);
+});
+
 t.test('back-pressure passes through in both directions', async (t) => {
   const bench = await TranslationBench.loggedIn();
   bench.connection.pause();

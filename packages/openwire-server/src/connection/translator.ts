@@ -51,6 +51,12 @@ const passingCodes: ReadonlySet<string> = new Set([
   'broker-full',
 ]);
 
+/** Replaces the STOMP session's advice on heart-beats and CONNECT. */
+const silence = new JmsRefusal(
+  'timed-out',
+  'The client has been silent for longer than its wireFormat.maxInactivityDuration, or has not used its new connection for ten minutes.',
+);
+
 export interface TranslatorEvents {
   /** Frames for either side have been written, or input can be read again, outside a call of the translator. */
   onWork(): void;
@@ -279,7 +285,7 @@ export class OpenWireTranslator {
       isPassing &&
       refusal.code !== 'timed-out' &&
       !phase.commands.producers.hasUnrepeatableSends;
-    if (!isHarmless) this.client.report(refusal);
+    if (!isHarmless) this.client.report(refusal.code === 'timed-out' ? silence : refusal);
   }
 
   /** Refuses the client for a reason that the STOMP session does not know. */

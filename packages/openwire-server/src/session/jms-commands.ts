@@ -66,6 +66,9 @@ export class JmsCommands {
       case 'ConnectionControl':
       case 'FlushCommand':
         return client.answer(command);
+      case 'Response':
+        // After a fail-over, the client sends its own placeholders for the answers that it still awaits.
+        return;
       case 'BrokerInfo':
         return this.#context.refuse(command, unsupportedJmsFeature('network'));
       default: {
