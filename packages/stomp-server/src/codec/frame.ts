@@ -162,7 +162,8 @@ export class Frame {
   /** The index in `lines` of the first header of that name; -1 if absent. */
   #findLine(name: string): number {
     const { bytes, base, lines, nameBits, hasBackslash } = this.head;
-    if (hasBackslash || (!this.head.isAscii && !isAscii(name))) {
+    // An escape stands for one of these characters, so a name without them can be compared byte by byte.
+    if ((hasBackslash && /[\\:\r\n]/.test(name)) || (!this.head.isAscii && !isAscii(name))) {
       for (let i = 0; i < lines.length; i += 3) if (this.#nameAt(i) === name) return i;
       return -1;
     }
