@@ -1,8 +1,8 @@
 import type { ErrorCode } from '@lockstep/stomp-server/codec';
 
 /**
- * Why a command of a JMS client is refused: by the STOMP session, or by the translation itself. Like `FrameError`, it is
- * returned and never thrown.
+ * Why a command of a JMS client is refused: by the STOMP session, or by the translation itself. Like `FrameError`, it
+ * is returned and never thrown.
  */
 export class JmsRefusal {
   readonly code: ErrorCode;

@@ -6,7 +6,9 @@ import { JmsRefusal } from './jms-refusal.ts';
 /** The headers of a frame that the translation writes, in order and unescaped. */
 export type StompHeaders = [name: string, value: string][];
 
-/** Room for the command line, and for the headers that are added last: `receipt`, `content-length` and `transaction`. */
+/**
+ * Room for the command line, and for the headers that are added last: `receipt`, `content-length` and `transaction`.
+ */
 const reserved = { bytes: 128, headers: 3 } as const;
 /** UTF-8 takes at most this for a UTF-16 unit, and an escape less. */
 const bytesPerUnitMax = 3;

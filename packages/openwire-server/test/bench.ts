@@ -135,7 +135,9 @@ export class TranslationBench {
     );
   }
 
-  /** Answers the last of the latest frames that has asked for a receipt: with a RECEIPT, or with an ERROR of that code. */
+  /**
+   * Answers the last of the latest frames that has asked for a receipt: with a RECEIPT, or with an ERROR of that code.
+   */
   answer(code?: string, refused: 'temporary' | 'permanent' | null = 'permanent'): void {
     const receipt = this.#latest.findLast((frame) => frame.header('receipt') !== undefined)!.header('receipt')!;
     if (code === undefined) return this.session('RECEIPT', { 'receipt-id': receipt });

@@ -65,7 +65,10 @@ const outcomes: readonly SettlementGroup['outcome'][] = [
   'cancel',
 ];
 const outcome = oneOf(outcomes);
-/** From feature level 6 on, `error` and a text can precede the outcome of a group. From level 8 on, `postpone` stands for `return` with a delay. `rollback` needs level 10. */
+/**
+ * From feature level 6 on, `error` and a text can precede the outcome of a group. From level 8 on, `postpone` stands
+ * for `return` with a delay. `rollback` needs level 10.
+ */
 const outcomeOrError = oneOf([...outcomes, 'error', 'postpone', 'rollback'] as const);
 
 /** Only a group with the outcome `delay` or `postpone` has a delay. */

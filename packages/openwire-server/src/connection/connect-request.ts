@@ -6,8 +6,8 @@ import type { ClientOffer } from './handshake.ts';
 const generatedId = /-(\d+-\d+)-\d+:\d+$/;
 
 /**
- * The client generates a client id if the application has set none. Such an id is of no use, and claiming it would make a
- * client that fails over wait until the broker has given up its old connection.
+ * The client generates a client id if the application has set none. Such an id is of no use, and claiming it would make
+ * a client that fails over wait until the broker has given up its old connection.
  */
 function chosenClientId({ clientId, connectionId }: Structure<'ConnectionInfo'>): string | null {
   const stamp = generatedId.exec(clientId ?? '')?.[1];

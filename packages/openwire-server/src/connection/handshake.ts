@@ -1,5 +1,5 @@
-// The first frame of each side is a WireFormatInfo with its offers. An encoding is used only if both offer it, and of two
-// numbers the smaller applies.
+// The first frame of each side is a WireFormatInfo with its offers. An encoding is used only if both offer it, and of
+// two numbers the smaller applies.
 import { MalformedData } from '../codec/data-reader.ts';
 import { decodePrimitiveMap, encodePrimitiveMap } from '../codec/primitive-map.ts';
 import type { Draft, Structure } from '../codec/layouts.ts';

@@ -18,14 +18,15 @@ const sliceMs = 10;
 const noLimits = { headerBytesMax: Infinity, headersMax: Infinity, bodyBytesMax: Infinity };
 
 /**
- * Makes the connection of a JMS client look like that of a STOMP client. A `StompConnection` takes it like any other, and
- * so has all checks, limits and flow control. This class moves the bytes and passes on the back-pressure in both
+ * Makes the connection of a JMS client look like that of a STOMP client. A `StompConnection` takes it like any other,
+ * and so has all checks, limits and flow control. This class moves the bytes and passes on the back-pressure in both
  * directions; `OpenWireTranslator` knows what the bytes mean.
  *
  *   transport --> FrameSplitter --> translator --> handlers.data --> StompConnection
  *   transport <--  WireOutput   <-- translator <--  FrameParser  <-- write
  *
- * No handler is called from inside one of the session's calls. Work that such a call causes is done at the end of the turn.
+ * No handler is called from inside one of the session's calls. Work that such a call causes is done at the end of the
+ * turn.
  */
 export class OpenWireConnection implements Connection {
   readonly remote: Address;

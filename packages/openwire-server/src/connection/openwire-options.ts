@@ -38,8 +38,9 @@ export interface OpenWireOptions {
 const loginWaitMs = 10 * 60_000;
 
 /**
- * The limits for the STOMP session behind an OpenWire connection. The client logs in only when its application first uses
- * the connection, which can be long after `createConnection`. So `limits.connectMs` applies to the handshake instead.
+ * The limits for the STOMP session behind an OpenWire connection. The client logs in only when its application first
+ * uses the connection, which can be long after `createConnection`. So `limits.connectMs` applies to the handshake
+ * instead.
  */
 export function limitsBehindOpenWire(limits: StompLimits): StompLimits {
   return { ...limits, connectMs: Math.max(limits.connectMs, loginWaitMs) };

@@ -23,13 +23,13 @@ import type { OpenWireOptions } from './openwire-options.ts';
 /*
  * The life of a connection:
  *
- *            WireFormatInfo            ConnectionInfo                CONNECTED          RemoveInfo or ShutdownInfo
- *   greeting --------------> greeted ----------------> logging-in -------------> open ---------------------------> leaving
+ *            WireFormatInfo            ConnectionInfo                CONNECTED          RemoveInfo
+ *   greeting --------------> greeted ----------------> logging-in -------------> open -----------> leaving
  *       |                       |                           |                     |
  *       +-----------------------+---------------------------+---------------------+--> refusing
  *
- * A client with `failover:` connects again as soon as its connection closes, and repeats what it has sent. So a client that
- * is refused for good stays connected for a moment.
+ * A client with `failover:` connects again as soon as its connection closes, and repeats what it has sent. So a client
+ * that is refused for good stays connected for a moment.
  */
 type Phase =
   | { readonly name: 'greeting' | 'leaving' }
@@ -42,7 +42,9 @@ const refusingMs = 1000;
 /** The limit for the fields of a frame other than its properties and body, and for all frames before the login. */
 const fieldBytesMax = 64 * 1024;
 
-/** After an ERROR with one of these codes, the client only has to connect again, and to repeat its unanswered commands. */
+/**
+ * After an ERROR with one of these codes, the client only has to connect again, and to repeat its unanswered commands.
+ */
 const passingCodes: ReadonlySet<string> = new Set([
   'unavailable',
   'outcome-unknown',
@@ -67,8 +69,8 @@ export interface TranslatorEvents {
 
 /**
  * Translates between one JMS client and its STOMP session: it takes the frames of each side, and writes those for the
- * other into `stomp` and `client`. This class has the beginning and the end of the connection, and `JmsCommands` all that
- * lies between. It never throws because of a client's input.
+ * other into `stomp` and `client`. This class has the beginning and the end of the connection, and `JmsCommands` all
+ * that lies between. It never throws because of a client's input.
  */
 export class OpenWireTranslator {
   readonly stomp: StompRequests = new StompRequests();
@@ -292,7 +294,8 @@ export class OpenWireTranslator {
   #refuseClient(refusal: JmsRefusal, login?: Structure<'ConnectionInfo'>): void {
     if (this.delaysClose) return;
     this.#events.log('info', 'client refused, connection closed', { refusal: refusal.message });
-    // This is no sign that a message has killed the client, so its messages return before the connection counts as lost.
+    // This is no sign that a message has killed the client, so its messages return before the connection counts as
+    // lost.
     if (this.#phase.name === 'open') this.#phase.commands.consumers.abandonAll();
     this.#beginRefusing(refusal, login);
   }

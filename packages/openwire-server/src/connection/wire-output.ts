@@ -5,9 +5,9 @@ import type { Connection } from '@lockstep/kernel';
 const ownBytesMax = 128 * 1024;
 
 /**
- * Writes to the client's connection, and says how much of the STOMP session's output has left. The session sends only as
- * fast as that number grows, and charges the rest to the node's memory. So the translated bytes that wait here are never
- * more than what the session has been charged for, or not by much.
+ * Writes to the client's connection, and says how much of the STOMP session's output has left. The session sends only
+ * as fast as that number grows, and charges the rest to the node's memory. So the translated bytes that wait here are
+ * never more than what the session has been charged for, or not by much.
  */
 export class WireOutput {
   readonly #transport: Connection;

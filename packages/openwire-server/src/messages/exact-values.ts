@@ -1,8 +1,8 @@
 /*
  * The translation speaks STOMP 1.1, because only there a MESSAGE shows whether its SEND had a `content-length`, which
- * tells bytes from text. A header of 1.1 cannot have a carriage return or NUL, and UTF-8 cannot express half a surrogate
- * pair. Such a value is stored with substitutes, which STOMP clients and selectors see. The header `jms-exact` has the
- * true values as a JSON list of pairs.
+ * tells bytes from text. A header of 1.1 cannot have a carriage return or NUL, and UTF-8 cannot express half a
+ * surrogate pair. Such a value is stored with substitutes, which STOMP clients and selectors see. The header
+ * `jms-exact` has the true values as a JSON list of pairs.
  */
 import type { StompHeaders } from '../stomp-headers.ts';
 

@@ -10,8 +10,9 @@
  *   map, object, stream    as Java has written it      yes              map, object, stream
  *   no body                empty                       yes              none
  *
- * The first two rows are what STOMP clients send and receive, so text and bytes are inflated when they arrive. The broker
- * never looks into a body that is stored as Java has written it. If that is compressed, `jms-compressed` says so.
+ * The first two rows are what STOMP clients send and receive, so text and bytes are inflated when they arrive. The
+ * broker never looks into a body that is stored as Java has written it. If that is compressed, `jms-compressed` says
+ * so.
  */
 import { inflateSync } from 'node:zlib';
 

@@ -6,8 +6,9 @@
  *   for a duplicate and makes it a dead letter. So the pair is made from Lockstep's `message-id`, which is the same for
  *   each delivery of a stored message, and differs between the runs of a schedule and between forwarded copies.
  *
- * The library keeps one bit for each sequence number of a producer, and steps through the whole gap between two numbers.
- * So only the last digits of the `message-id` become the number, behind a 1 that preserves their leading zeros:
+ * The library keeps one bit for each sequence number of a producer, and steps through the whole gap between two
+ * numbers. So only the last digits of the `message-id` become the number, behind a 1 that preserves their leading
+ * zeros:
  *
  *   message-id 9000001234 of the broker `shop`  ->  producer `ID:shop:90000`, sequence number 101234
  *

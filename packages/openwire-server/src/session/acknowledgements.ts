@@ -40,8 +40,8 @@ function isOfDuplicate({ ackType, poisonCause, firstMessageId }: Ack): boolean {
  *   expired       a message has expired in its buffer                the message returns, and expires by its policy
  *   unmatched     a range is of no use to it                         an ACK for each
  *
- * Outside a transaction, an acknowledgement of a message that the consumer does not hold is ignored. It stems from before
- * a fail-over, and the message is delivered again.
+ * Outside a transaction, an acknowledgement of a message that the consumer does not hold is ignored. It stems from
+ * before a fail-over, and the message is delivered again.
  */
 export class Acknowledgements {
   readonly #context: JmsContext;

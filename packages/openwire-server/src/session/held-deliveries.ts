@@ -58,7 +58,9 @@ export class HeldDeliveries {
     return this.#bySequence.get(sequence) ?? null;
   }
 
-  /** After a fail-over, the client names a message by its delivery on the earlier connection. Then only the id counts. */
+  /**
+   * After a fail-over, the client names a message by its delivery on the earlier connection. Then only the id counts.
+   */
   find(sequence: number, messageId: string | null): HeldDelivery | null {
     const named = this.#bySequence.get(sequence);
     if (named?.messageId === messageId) return named;
@@ -67,7 +69,9 @@ export class HeldDeliveries {
     return delivery;
   }
 
-  /** Returns the deliveries from `first` to `last`; null if `last` comes earlier, or if they are more than `countMax`. */
+  /**
+   * Returns the deliveries from `first` to `last`; null if `last` comes earlier, or if they are more than `countMax`.
+   */
   range(first: HeldDelivery, last: HeldDelivery, countMax: number): HeldDelivery[] | null {
     const range: HeldDelivery[] = [];
     for (let at: HeldDelivery | null = first; at !== null && range.length < countMax; at = at.next) {

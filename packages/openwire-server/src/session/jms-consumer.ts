@@ -108,8 +108,8 @@ export class JmsConsumer {
   }
 
   /**
-   * The client's library has withheld this delivery from its application, because it had the message before a fail-over.
-   * If it was the answer to a pull, the application still waits, and the library does not ask again.
+   * The client's library has withheld this delivery from its application, because it had the message before a
+   * fail-over. If it was the answer to a pull, the application still waits, and the library does not ask again.
    */
   noteWithheld({ sequence }: HeldDelivery): void {
     if (this.#lastPull?.answer === sequence) this.#writePull(this.#lastPull.limit);
@@ -188,8 +188,8 @@ export class JmsConsumer {
   }
 
   /**
-   * Ends the subscription. The deliveries up to `lastSeenSequence` return as redelivered and count one more delivery, by
-   * which the next consumer's redelivery policy goes on. The later ones return as if they had never been sent.
+   * Ends the subscription. The deliveries up to `lastSeenSequence` return as redelivered and count one more delivery,
+   * by which the next consumer's redelivery policy goes on. The later ones return as if they had never been sent.
    * `onClosed` is called when the last frame for that has been written.
    */
   close(lastSeenSequence: number, onClosed: () => void): void {

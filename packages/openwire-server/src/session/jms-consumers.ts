@@ -109,8 +109,8 @@ export class JmsConsumers {
   }
 
   /**
-   * Whether a consumer is still being closed. The client does not wait for that, and its next command may depend on it: it
-   * may subscribe durably again, or delete the temporary queue.
+   * Whether a consumer is still being closed. The client does not wait for that, and its next command may depend on it:
+   * it may subscribe durably again, or delete the temporary queue.
    */
   get isClosing(): boolean {
     return this.#closing > 0;
@@ -128,7 +128,9 @@ export class JmsConsumers {
     else onClosed();
   }
 
-  /** Ends all subscriptions without knowing what the application has seen. Their messages are marked, but not counted. */
+  /**
+   * Ends all subscriptions without knowing what the application has seen. Their messages are marked, but not counted.
+   */
   abandonAll(): void {
     for (const subscription of this.#bySubscription.keys())
       this.#context.stomp.write('UNSUBSCRIBE', [['id', subscription]]);

@@ -15,8 +15,8 @@ const messageOverheadBytes = 1024;
 const windowedProducersMax = 10_000;
 
 /**
- * The producers of a connection. Each SEND asks for a receipt, even if the client does not wait, so that a refusal leaves
- * the connection open and reaches the application. The STOMP session slows a producer down by not reading.
+ * The producers of a connection. Each SEND asks for a receipt, even if the client does not wait, so that a refusal
+ * leaves the connection open and reaches the application. The STOMP session slows a producer down by not reading.
  */
 export class JmsProducers {
   readonly #context: JmsContext;

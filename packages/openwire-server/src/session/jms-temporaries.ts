@@ -42,8 +42,9 @@ const variantsByKind: ReadonlyMap<string | null, 'tempQueue' | 'tempTopic'> = ne
 /**
  * The temporary destinations of a connection, and the advisories about them.
  *
- * The client refuses to send to a temporary destination that no advisory has announced. It gets an advisory for each one
- * of its own user, and for the `reply-to` of each message, before that message. It learns nothing else about other users.
+ * The client refuses to send to a temporary destination that no advisory has announced. It gets an advisory for each
+ * one of its own user, and for the `reply-to` of each message, before that message. It learns nothing else about other
+ * users.
  */
 export class JmsTemporaries implements TemporaryTranslation, TemporaryWatcher {
   readonly #context: JmsContext;
@@ -116,8 +117,8 @@ export class JmsTemporaries implements TemporaryTranslation, TemporaryWatcher {
   }
 
   /**
-   * A restricted user cannot choose names, and gets a destination that ends with the connection. The subscription creates
-   * it, and keeps the session from subscribing by itself when the name appears in a `reply-to`.
+   * A restricted user cannot choose names, and gets a destination that ends with the connection. The subscription
+   * creates it, and keeps the session from subscribing by itself when the name appears in a `reply-to`.
    */
   #createSecret(destination: JmsDestination, onAnswer: OnAnswer): void {
     const name = shortNameOf(destination);

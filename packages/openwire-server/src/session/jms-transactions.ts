@@ -33,8 +33,8 @@ const acksMayBeLost = new JmsRefusal(
 /**
  * The local transactions of a connection.
  *
- * A commit is answered with a rollback only if it has surely had no effect. If its outcome is unknown, the STOMP session
- * ends, and the client gets no answer.
+ * A commit is answered with a rollback only if it has surely had no effect. If its outcome is unknown, the STOMP
+ * session ends, and the client gets no answer.
  */
 export class JmsTransactions {
   readonly #context: JmsContext;
@@ -158,8 +158,8 @@ export class JmsTransactions {
 
   #findObstacle({ acknowledged, isReplayed, sendingSession }: OpenTransaction): JmsRefusal | null {
     for (const [delivery, { held }] of acknowledged) if (delivery.isCommitting || !held.has(delivery)) return unheld;
-    // The client replays the messages of a transaction, but not its acknowledgements. If the connection has broken between
-    // those and the commit, the commit would send the results of messages that are delivered again.
+    // The client replays the messages of a transaction, but not its acknowledgements. If the connection has broken
+    // between those and the commit, the commit would send the results of messages that are delivered again.
     const lacksAcks = isReplayed && acknowledged.size === 0 && sendingSession !== null;
     return lacksAcks && this.#consumers.hasSession(sendingSession) ? acksMayBeLost : null;
   }

@@ -16,13 +16,14 @@ interface Reply {
 }
 
 /**
- * The temporary destinations that the JMS connections of one user know at this node. A JMS client knows such a destination
- * by the name that its creator has chosen, which is unique only among those of one user. The keys here are those names,
- * in STOMP's short form.
+ * The temporary destinations that the JMS connections of one user know at this node. A JMS client knows such a
+ * destination by the name that its creator has chosen, which is unique only among those of one user. The keys here are
+ * those names, in STOMP's short form.
  *
- * The user's own destinations are `listed` by the broker. A destination of another user or broker, or of a STOMP client,
- * is known only from the `reply-to` of a request, and can be reached only by its secret full name. All connections share
- * these names, because a pool may send the reply over another connection than the one that has got the request.
+ * The user's own destinations are `listed` by the broker. A destination of another user or broker, or of a STOMP
+ * client, is known only from the `reply-to` of a request, and can be reached only by its secret full name. All
+ * connections share these names, because a pool may send the reply over another connection than the one that has got
+ * the request.
  */
 export class UserTemporaries {
   readonly listed: Set<string> = new Set();
