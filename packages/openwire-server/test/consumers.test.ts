@@ -162,6 +162,20 @@ t.test('a commit whose outcome is unknown gets no answer', async (t) => {
   t.same(bench.answers(), []);
 });
 
+t.test('a commit of messages that the broker has taken back ends the connection', async (t) => {
+  const reported = 'ConnectionError javax.jms.TransactionRolledBackException';
+  for (const isFaultTolerant of [false, true]) {
+    const bench = await consuming(10, { isFaultTolerant });
+    bench.client(begin, { ...ack('standard', bench.deliver(['1'])), transactionId }, commit);
+    await bench.frames();
+    bench.answer('rolled-back', 'temporary');
+    t.same(bench.answers(), isFaultTolerant ? [reported] : [rolledBack, reported]);
+    t.same(await settlements(bench), ['UNSUBSCRIBE'], 'its other messages count no delivery');
+    await bench.pass(1000);
+    t.ok(bench.hasInputEnded);
+  }
+});
+
 t.test('after a fail-over, a commit needs all its messages on the new connection', async (t) => {
   const earlier = (await consuming(10)).deliver(['1', '2']).map((id) => ({ ...id, brokerSequence: 1 }));
   for (const [delivered, frames] of [

@@ -220,6 +220,7 @@ export class OpenWireTranslator {
       connectionId: login.connectionId?.value ?? '',
       windowBytesOf: (subscription: string) => serving().windowBytesOf(subscription),
       refuse: (command: CommandHead, refusal: JmsRefusal) => this.#refuseCommand(command, refusal),
+      end: onFailed,
     };
     const commands = new JmsCommands(context, temporaries.enter(user), onWork);
     this.#enter({ name: 'open', commands, isFaultTolerant });

@@ -26,6 +26,8 @@ export interface JmsContext {
   windowBytesOf(subscription: string): number;
   /** Answers and logs a refusal that does not come from the STOMP session, which logs its own. */
   refuse(command: CommandHead, refusal: JmsRefusal): void;
+  /** Tells the client's ExceptionListener, and closes the connection. */
+  end(refusal: JmsRefusal): void;
 }
 
 /** Identifies a consumer or a producer within its connection. */

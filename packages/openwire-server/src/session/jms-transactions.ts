@@ -29,6 +29,10 @@ const acksMayBeLost = new JmsRefusal(
   'rolled-back',
   'The transaction was open during a fail-over, in which its acknowledgements may have been lost. Repeat it.',
 );
+const takenBack = new JmsRefusal(
+  'rolled-back',
+  'The broker has taken back messages that this connection had, as after a fail-over or an ackTimeout. The transaction that acknowledges them had no effect. Connect again.',
+);
 
 /**
  * The local transactions of a connection.
@@ -151,9 +155,20 @@ export class JmsTransactions {
         delivery.isCommitting = false;
         if (refusal === null) consumer.held.remove(delivery);
       }
+      if (refusal?.code === 'rolled-back') return this.#endStaleConnection(command);
       for (const consumer of new Set(acknowledged.values())) consumer.preventStall();
       client.answer(command, refusal && asRollback(transaction.failure ?? refusal));
     });
+  }
+
+  /**
+   * The client still has the messages that the broker has taken back, perhaps a whole prefetch of them. After a rollback it
+   * would repeat each until its redelivery policy gives up, and make dead letters of the other messages in the transaction.
+   * It drops them only with its connection. With `failover:`, the connection must end before the commit does.
+   */
+  #endStaleConnection(commit: CommandHead): void {
+    if (!this.#context.isFaultTolerant) this.#context.client.answer(commit, takenBack);
+    this.#context.end(takenBack);
   }
 
   #findObstacle({ acknowledged, isReplayed, sendingSession }: OpenTransaction): JmsRefusal | null {
