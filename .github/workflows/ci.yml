@@ -20,7 +20,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [unit, check, simulation, package, clients, browser, cluster, logins, federation, upgrade, chaos]
+        part: [unit, check, simulation, package, clients, browser, cluster, logins, federation, jms, upgrade, chaos]
     # The gate installs Debian's packages, and its tests make network namespaces and mount file systems.
     container:
       image: node:20-bookworm

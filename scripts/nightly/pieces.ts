@@ -46,6 +46,7 @@ export interface PlanInput {
 /** The suites that the gate runs in short, in part, or not at all. */
 const fullSuites = [
   'federation',
+  'jms',
   'upgrade',
   'chaos',
   'package',

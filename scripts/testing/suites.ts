@@ -69,6 +69,9 @@ const unitSettings = {
   env: { SHORT_RUN: '1' },
 };
 
+/** ActiveMQ runs too briefly to gain from Java's optimising compiler. */
+const briefJava = { JDK_JAVA_OPTIONS: '-XX:TieredStopAtLevel=1 -XX:+UseSerialGC' };
+
 const engineSettings = { needs: ['tarball'], fileSecondsMax: 3600, jobsMax: 1, env: {} } as const;
 
 /**
@@ -146,9 +149,9 @@ export const suites: readonly [Suite, ...Suite[]] = [
   processSuite('logins', inTest('logins')),
   processSuite('federation', inTest('federation'), {
     slowest: named('federation', 'activemq', 'rabbitmq'),
-    // ActiveMQ runs too briefly to gain from Java's optimising compiler.
-    env: { JDK_JAVA_OPTIONS: '-XX:TieredStopAtLevel=1 -XX:+UseSerialGC' },
+    env: briefJava,
   }),
+  processSuite('jms', inTest('jms'), { slowest: named('jms', 'oracle'), fileSecondsMax: 1800, env: briefJava }),
   processSuite('upgrade', inTest('upgrade'), {
     needs: ['releases'],
     slowest: inTest('upgrade'),

@@ -15,14 +15,17 @@ const guestPlugin = `<plugins>
       <statisticsBrokerPlugin/>
     </plugins>`;
 
-/** Returns the configuration of STOMP connectors and a user. `keys`: the result of `keyStores`, or null without TLS. */
-function elements(port: number, tlsPort: number, keys: string | null, settings: string = guestPlugin): string {
+/** Returns the configuration of the connectors and a user. `keys`: the result of `keyStores`, or null without TLS. */
+function elements(port: number, tlsPort: number, keys: string | null, { own, openWirePort }: ActiveMqWishes): string {
   const connectors = [`<transportConnector name="stomp" uri="stomp://127.0.0.1:${port}"/>`];
+  // Connectors open in their order, and the start waits for that of STOMP.
+  if (openWirePort !== undefined)
+    connectors.unshift(`<transportConnector name="openwire" uri="tcp://127.0.0.1:${openWirePort}"/>`);
   if (keys !== null) {
     const uri = `stomp+ssl://127.0.0.1:${tlsPort}?needClientAuth=true`;
     connectors.push(`<transportConnector name="stomps" uri="${uri}"/>`);
   }
-  return `${settings}
+  return `${own?.elements ?? guestPlugin}
     ${keys === null ? '' : `<sslContext><sslContext ${keys}/></sslContext>`}
     <transportConnectors>${connectors.join('')}</transportConnectors>`;
 }
@@ -51,6 +54,8 @@ export interface ActiveMqWishes {
   /** Waits for syncs, as ActiveMQ does by default. Tests that never kill the server do not need this. */
   readonly syncs?: boolean;
   readonly certificate?: Certificate;
+  /** Adds a connector for JMS clients. */
+  readonly openWirePort?: number;
   /** `policyEntry` elements. */
   readonly policies?: string;
   /** Elements of the broker in place of the user `guest`, and a user that they admit. */
@@ -76,7 +81,7 @@ export async function startActiveMq(wishes: ActiveMqWishes = {}): Promise<Restar
       directory,
       attributes,
       storeAttributes,
-      elements: policy + elements(port, tlsPort, keys, own?.elements),
+      elements: policy + elements(port, tlsPort, keys, wishes),
     });
   let child = await spawn();
   const stop = async (): Promise<void> => {

@@ -1,0 +1,92 @@
+/** The parts of JMS and of ActiveMQ's client that the tests call. */
+import type { JavaException, JavaValue } from './java.ts';
+
+export interface JavaDestination {
+  getQualifiedName(): Promise<string>;
+  /** Only a temporary destination has it. */
+  delete(): Promise<void>;
+}
+
+export interface JavaMessage {
+  acknowledge(): Promise<void>;
+  equals(other: JavaMessage): Promise<boolean>;
+  getJMSMessageID(): Promise<string>;
+  getJMSTimestamp(): Promise<number>;
+  getJMSExpiration(): Promise<number>;
+  getJMSReplyTo(): Promise<JavaDestination>;
+  setJMSReplyTo(destination: JavaDestination): Promise<void>;
+  setJMSCorrelationID(id: string): Promise<void>;
+  setJMSType(type: string): Promise<void>;
+  setObjectProperty(name: string, value: JavaValue): Promise<void>;
+  /** Each of the remaining methods belongs to one kind of message. */
+  getText(): Promise<string>;
+  setObject(name: string, value: JavaValue): Promise<void>;
+  writeObject(value: JavaValue): Promise<void>;
+  writeBytes(bytes: JavaValue): Promise<void>;
+}
+
+export interface JavaProducer {
+  send(to: JavaDestination, message: JavaMessage, mode: number, priority: number, ttlMs: number): Promise<void>;
+  send(to: JavaDestination, message: JavaMessage, onAnswer: (refusal: JavaException | null) => void): Promise<void>;
+}
+
+export interface JavaConsumer {
+  receive(timeoutMs: number): Promise<JavaMessage | null>;
+  receiveNoWait(): Promise<JavaMessage | null>;
+  setMessageListener(listener: (message: JavaMessage) => void): Promise<void>;
+  close(): Promise<void>;
+}
+
+interface JavaBrowser {
+  getEnumeration(): Promise<{ hasMoreElements(): Promise<boolean>; nextElement(): Promise<JavaMessage> }>;
+  close(): Promise<void>;
+}
+
+export interface JavaSession {
+  createMessage(): Promise<JavaMessage>;
+  createTextMessage(text: string | null): Promise<JavaMessage>;
+  createBytesMessage(): Promise<JavaMessage>;
+  createMapMessage(): Promise<JavaMessage>;
+  createStreamMessage(): Promise<JavaMessage>;
+  createObjectMessage(object: JavaValue): Promise<JavaMessage>;
+  createBlobMessage(url: object): Promise<JavaMessage>;
+  createTemporaryQueue(): Promise<JavaDestination>;
+  createTemporaryTopic(): Promise<JavaDestination>;
+  createProducer(to: JavaDestination | null): Promise<JavaProducer>;
+  createConsumer(from: JavaDestination, selector: string | null, noLocal: boolean): Promise<JavaConsumer>;
+  createDurableSubscriber(
+    topic: JavaDestination,
+    name: string,
+    selector: string | null,
+    noLocal: boolean,
+  ): Promise<JavaConsumer>;
+  createBrowser(queue: JavaDestination, selector: string | null): Promise<JavaBrowser>;
+  unsubscribe(name: string): Promise<void>;
+  commit(): Promise<void>;
+  rollback(): Promise<void>;
+  recover(): Promise<void>;
+  close(): Promise<void>;
+}
+
+export interface JavaConnection {
+  setClientID(id: string): Promise<void>;
+  setExceptionListener(listener: (exception: JavaException) => void): Promise<void>;
+  createSession(isTransacted: boolean, mode: number): Promise<JavaSession>;
+  destroyDestination(destination: JavaDestination): Promise<void>;
+  /** True also for a temporary destination of which the client has not heard. */
+  isDeleted(destination: JavaDestination): Promise<boolean>;
+  getTransport(): Promise<{ getRemoteAddress(): Promise<string | null> }>;
+  start(): Promise<void>;
+  close(): Promise<void>;
+}
+
+/** What `Descriptions.java` reads of a message. */
+export interface MessageDescription {
+  readonly kind: string;
+  readonly body: unknown;
+  readonly headers: Readonly<Record<string, string>>;
+  readonly properties: Readonly<Record<string, unknown>>;
+}
+
+export const sessionModes = { transacted: 0, auto: 1, client: 2, dupsOk: 3, individual: 4 } as const;
+export type SessionMode = keyof typeof sessionModes;
