@@ -1,6 +1,7 @@
 import { freePorts } from '../../harness/free-ports.ts';
 import { startActiveMq } from '../../compatibility/servers/activemq.ts';
 import { destinationSequences } from './destination-sequences.ts';
+import { edgeSequences } from './edge-sequences.ts';
 import { messageSequences } from './message-sequences.ts';
 import { sessionSequences } from './session-sequences.ts';
 import type { JmsSequence, Observation } from './trial.ts';
@@ -9,6 +10,7 @@ export const jmsSequences: Readonly<Record<string, JmsSequence>> = {
   ...messageSequences,
   ...sessionSequences,
   ...destinationSequences,
+  ...edgeSequences,
 };
 
 /** These make ActiveMQ keep the order that Lockstep always keeps. */

@@ -114,6 +114,12 @@ export const intendedDifferences: readonly IntendedDifference[] = [
     lockstep: 'String 😀',
   },
   {
+    topic: 'Wildcards in a send',
+    example: async (trial) => trial.attempt('send', (await trial.session()).send(`${trial.name}.#`, 'text')),
+    activeMq: 'ok',
+    lockstep: 'InvalidDestinationException',
+  },
+  {
     topic: 'Composite destinations',
     excuses: ({ field, expected, actual }) =>
       field === 'headers.OriginalDestination' && String(expected).includes(',') && actual === 'null',
