@@ -125,6 +125,7 @@ function addConfigCommands(program: Command): void {
     .option('--from <uri>', "the old broker's STOMP listener, for the link that fetches its messages: tcp://HOST:PORT")
     .option('--login <name>', "the link's user at the old broker")
     .option('--passcode-file <file>', 'file with the passcode of this user')
+    .option('--no-link', 'write no such link: for JMS clients of ActiveMQ, whose messages it would change')
     .option('--one-broker', "write RabbitMQ's virtual hosts as those of one broker (default: a broker for each)")
     .option('--force', 'replace the files of an earlier conversion')
     .action(async (files: string[], flags: ConvertFlags) => (await import('@lockstep/convert')).convert(files, flags));

@@ -8,11 +8,11 @@ import { printText } from '@lockstep/platform/program';
 import { convertActiveMq } from './activemq/convert-activemq.ts';
 import { convertArtemis, isArtemisFile } from './artemis/convert-artemis.ts';
 import { hasBrokerProperties } from './artemis/property-files.ts';
-import { ADMIN_USER, freeName, hasTls, movesOf } from './converted-broker.ts';
+import { ADMIN_USER, freeName, hasTls, isForJms, movesOf } from './converted-broker.ts';
 import type { ConvertedBroker } from './converted-broker.ts';
 import { InputFiles, refuse } from './input-files.ts';
 import type { InputFile } from './input-files.ts';
-import { ADMIN_PASSCODE_FILE, adminPortOf, formatFiles } from './output-files.ts';
+import { ADMIN_PASSCODE_FILE, adminPortOf, fallbackListenerOf, formatFiles } from './output-files.ts';
 import type { OldBroker } from './output-files.ts';
 import { convertRabbitMq } from './rabbitmq/convert-rabbitmq.ts';
 import { Report } from './report.ts';
@@ -23,6 +23,8 @@ export interface ConvertFlags {
   readonly from?: string;
   readonly login?: string;
   readonly passcodeFile?: string;
+  /** False with `--no-link`. */
+  readonly link?: boolean;
   readonly force?: boolean;
   readonly oneBroker?: boolean;
 }
@@ -59,8 +61,10 @@ async function readBrokers(
     refuse(`${first.path}, ${second.path}`, 'the files belong to different brokers: convert one at a time');
   let brokers: readonly ConvertedBroker[];
   if (artemis.length > 0) brokers = [convertArtemis(artemis, properties, files, report)];
-  else if (xml.length > 0) brokers = convertActiveMq({ xml: first, files, report }, old.login);
+  else if (xml.length > 0) brokers = convertActiveMq({ xml: first, files, report }, old);
   else brokers = await convertRabbitMq({ json, confs, files, report }, { isOneBroker, login: old.login });
+  if (old.hasLink === false && xml.length === 0)
+    refuse('--no-link', "it is only for ActiveMQ's activemq.xml: delete the link from broker.yaml instead");
   if (isOneBroker && brokers.length > 1)
     refuse(
       '--one-broker',
@@ -94,10 +98,10 @@ function describeBroker(broker: ConvertedBroker, old: OldBroker): readonly Verdi
       "As at the old broker, every web page can connect without a login (`origins: ['*']`). List the origins of your pages instead.",
     ]);
   }
-  if (listeners.every((listener) => tls === undefined && hasTls(listener))) {
+  if (listeners.every((listener) => isForJms(listener) || (tls === undefined && hasTls(listener)))) {
     verdicts.push([
       'todo',
-      'The files name no STOMP listener that can start, so the node listens at 127.0.0.1:61613. Change `listeners` for clients on other machines.',
+      `The files name no STOMP listener that can start, so the node listens at 127.0.0.1:${fallbackListenerOf(broker).port}. Change \`listeners\` for clients on other machines.`,
     ]);
   }
   return [...verdicts, ...movesOf(broker).map(({ name }) => describeMove(name, broker, old))];
@@ -193,7 +197,10 @@ export async function convert(paths: readonly string[], flags: ConvertFlags): Pr
       'must be the address of a STOMP listener, such as tcp://HOST:61613; give the user with --login and --passcode-file',
     );
   }
-  const { contents, first, report } = await convertFiles(paths, { uri, ...credentials(flags, {}) }, flags.oneBroker);
+  const old = { uri, ...credentials(flags, {}), hasLink: flags.link };
+  if (flags.link === false && (uri ?? old.login) !== undefined)
+    refuse('--no-link', '--from and --login describe the link: leave them out too');
+  const { contents, first, report } = await convertFiles(paths, old, flags.oneBroker);
   writeFiles(flags.to, contents, flags.force === true);
 
   printText(`wrote ${[...contents.keys()].map((name) => join(flags.to, name)).join(', ')}`);

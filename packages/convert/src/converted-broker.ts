@@ -24,7 +24,7 @@ export const mebibyte: number = 1024 * 1024;
 const bodyBytesMax = 128 * mebibyte;
 
 export interface ConvertedListener {
-  readonly kind: Exclude<ConfiguredListenerKind, 'openwire' | 'openwires'>;
+  readonly kind: ConfiguredListenerKind;
   readonly host: string;
   readonly port: number;
   readonly clientCertificates?: 'optional' | 'required' | undefined;
@@ -123,7 +123,11 @@ export function movesOf(broker: ConvertedBroker): readonly ConvertedLink[] {
 }
 
 export function hasTls({ kind }: ConvertedListener): boolean {
-  return kind === 'stomps' || kind === 'wss';
+  return kind === 'stomps' || kind === 'wss' || kind === 'openwires';
+}
+
+export function isForJms({ kind }: ConvertedListener): boolean {
+  return kind === 'openwire' || kind === 'openwires';
 }
 
 export function formatListener({ kind, host, port }: ConvertedListener): Record<string, string> {

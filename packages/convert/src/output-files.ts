@@ -11,6 +11,7 @@ import {
   ADMIN_USER,
   formatListener,
   hasTls,
+  isForJms,
   MOVE_LINK,
   movesOf,
   WATCH_GROUP,
@@ -25,12 +26,15 @@ import type {
 
 export const ADMIN_PASSCODE_FILE = 'admin.passcode';
 const defaultAdminPort = 8161;
+const defaultStompPort = 61_613;
 
 /** The address and login with which a link fetches the old broker's messages. */
 export interface OldBroker {
   readonly uri?: string | undefined;
   readonly login?: string | undefined;
   readonly passcode?: string | undefined;
+  /** False: the settings get no such link. */
+  readonly hasLink?: boolean | undefined;
 }
 
 /** Formats values as YAML: a block for each key, and a line for each short entry of a list. */
@@ -131,7 +135,7 @@ function formatNodeFile(broker: ConvertedBroker, nodeKeys: object): string {
     };
   };
   const ready = broker.listeners.filter((listener) => tls !== undefined || !hasTls(listener));
-  const listeners = ready.length > 0 ? ready.map(format) : [format({ kind: 'stomp', host: '127.0.0.1', port: 61_613 })];
+  const listeners = [...(ready.every(isForJms) ? [fallbackListenerOf(broker)] : []), ...ready].map(format);
   const admin = `127.0.0.1:${adminPortOf(broker)}`;
   const text = toYaml({
     broker: name,
@@ -150,6 +154,13 @@ function formatNodeFile(broker: ConvertedBroker, nodeKeys: object): string {
       ? ''
       : `\n# When the certificate is ready, use these keys in place of \`listeners\`:\n${toComment(toYaml({ listeners: broker.listeners.map(format), tls: laterTls }))}`;
   return `# The configuration of a node: lockstep start --config lockstep.yaml\n${text}${later}`;
+}
+
+/** The listener of a node whose files name none for STOMP that can start. */
+export function fallbackListenerOf({ listeners }: ConvertedBroker): ConvertedListener {
+  let port = defaultStompPort;
+  while (listeners.some((listener) => isForJms(listener) && listener.port === port)) port--;
+  return { kind: 'stomp', host: '127.0.0.1', port };
 }
 
 export function adminPortOf({ adminPort, listeners }: ConvertedBroker): number {

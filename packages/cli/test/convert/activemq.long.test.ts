@@ -94,6 +94,39 @@ t.test('what cannot be converted stays closed', async (t) => {
   t.match(report, 'keytool -importkeystore -srckeystore b.ks');
 });
 
+t.test('OpenWire connectors become listeners, and the report names what JMS clients would miss', async (t) => {
+  const plugin =
+    '<plugins><redeliveryPlugin><redeliveryPolicy queue="a" maximumRedeliveries="4" redeliveryDelay="5000"/></redeliveryPlugin></plugins>';
+  const uris = ['tcp://0.0.0.0:61616', 'nio+ssl://0.0.0.0:61617', 'stomp://0.0.0.0:61700', 'amqp://0.0.0.0:5672'];
+  const files = { 'activemq.xml': xml(uris.map(connector).join('') + plugin) };
+  const { node, document, report } = await convertTexts(t, files);
+  t.same(node['listeners'], [
+    { openwire: '0.0.0.0:61616', anonymous: true },
+    { stomp: '0.0.0.0:61700', anonymous: true },
+  ]);
+  t.match(document['links'], [{ name: 'old', uri: 'tcp://activemq.example:61700' }], 'the link speaks STOMP');
+  t.match(report, 'The listener `openwires: 0.0.0.0:61617`. It is a comment');
+  t.match(report, '- XA transactions');
+  t.match(report, 'convert with --no-link');
+  t.match(report, 'jms.redeliveryPolicy.maximumRedeliveries=4&jms.redeliveryPolicy.redeliveryDelay=5000`');
+});
+
+t.test('a broker with only JMS clients keeps a STOMP listener on loopback, and needs no link', async (t) => {
+  const files = { 'activemq.xml': xml(connector('tcp://0.0.0.0:61613')) };
+  const { node, document, report } = await convertTexts(t, files, '', ['--no-link']);
+  t.match(node['listeners'], [{ stomp: '127.0.0.1:61612' }, { openwire: '0.0.0.0:61613' }]);
+  t.equal(document['links'], undefined);
+  t.notMatch(report, /link `old`|--no-link/);
+  await t.rejects(convertTexts(t, files, '', ['--no-link', '--from', 'tcp://a:1']), {
+    message: /^exit 2: .*--no-link/,
+  });
+});
+
+t.test('the report for a broker without OpenWire does not speak of JMS', async (t) => {
+  const { report } = await convertTexts(t, { 'activemq.xml': xml(connector('stomp://0.0.0.0:61613')) });
+  t.notMatch(report, 'JMS clients');
+});
+
 t.test('bad input gets a refusal, and nothing is written', async (t) => {
   const refused = (text: string, reason: RegExp): Promise<unknown> =>
     t.rejects(convertTexts(t, { 'activemq.xml': text }), { message: reason });

@@ -13,6 +13,7 @@ import type { Bean } from './beans.ts';
 import { convertDestinations, destinationsIn } from './destinations.ts';
 import { readProperties, splitList } from './logins.ts';
 import type { Sources } from './logins.ts';
+import { reportJmsGaps } from './jms.ts';
 import { convertMove } from './move.ts';
 import { convertNetwork, convertTransports, defaultBodyBytes } from './transports.ts';
 
@@ -21,6 +22,14 @@ const storeBytesMin = 512 * mebibyte;
 
 /** The `storeUsage` of ActiveMQ's example file, which ActiveMQ lowers to the free space of the disk. */
 const stockStoreBytes = 100 * 1024 * mebibyte;
+
+/** About the link that fetches the old broker's messages. */
+interface MoveWishes {
+  /** The user as whom the link logs in at ActiveMQ. */
+  readonly login?: string | undefined;
+  /** False: the settings get no such link. */
+  readonly hasLink?: boolean | undefined;
+}
 
 const DIFFERENCES = [
   'A message without `persistent:true` is stored, and becomes a dead letter after a NACK. ActiveMQ drops it then, unless `processNonPersistent` is set.',
@@ -83,7 +92,7 @@ const EXPLANATIONS: readonly (readonly [RegExp, ...Verdict])[] = [
   [
     /persistence(?:Adapter|Factory)|@\w*[dD]ataDirectory$/,
     'converted',
-    '`data: ./data`, a new directory for the journal, which needs no tuning. The link `old` fetches the messages.',
+    '`data: ./data`, a new directory for the journal, which needs no tuning. The messages in the old one are not read.',
   ],
   [
     /[sS]ystemUsage/,
@@ -183,7 +192,7 @@ function convertUsage(source: Bean, broker: ConvertedBroker): void {
   }
 }
 
-function convertBroker(source: Bean, sources: Sources, login: string | undefined): ConvertedBroker {
+function convertBroker(source: Bean, sources: Sources, { login, hasLink = true }: MoveWishes): ConvertedBroker {
   const broker = newBroker();
   const name = source.get('brokerName') ?? 'localhost';
   if (name !== 'localhost' && !isPlaceholder(name)) broker.name = toId(name, broker.name);
@@ -205,7 +214,8 @@ function convertBroker(source: Bean, sources: Sources, login: string | undefined
   reportVirtualQueues(source, broker, sources.report);
   convertUsage(source, broker);
   convertNetwork(source, broker);
-  convertMove(source, broker, { uri, login }, sources.report);
+  if (hasLink) convertMove(source, broker, { uri, login }, sources.report);
+  reportJmsGaps(source, broker, sources.report);
   source.reportRest(explain);
   return broker;
 }
@@ -262,20 +272,14 @@ function explainOutside(bean: Bean): Verdict {
   ];
 }
 
-/**
- * Converts each broker in the file. `login`: the user as whom the link that fetches the messages logs in at ActiveMQ.
- * @throws CommandError
- */
-export function convertActiveMq(
-  { xml, files, report }: Sources,
-  login: string | undefined,
-): readonly ConvertedBroker[] {
+/** Converts each broker in the file. @throws CommandError */
+export function convertActiveMq({ xml, files, report }: Sources, move: MoveWishes): readonly ConvertedBroker[] {
   const placeholders = new Map<string, string>();
   const root = readBeans(xml, { report, placeholders });
   const sources = root.find('broker').filter((bean) => bean.find('broker').length === 0);
   if (sources.length === 0) refuse(xml.path, "the file has no <broker> element: name ActiveMQ's activemq.xml");
   readPlaceholders(root, placeholders, { xml, files, report });
-  const brokers = sources.map((source) => convertBroker(source, { xml, files, report }, login));
+  const brokers = sources.map((source) => convertBroker(source, { xml, files, report }, move));
   report.add(xml.name, '', listDifferences(DIFFERENCES));
   for (const bean of root.children) {
     if (sources.includes(bean) || /placeholder/i.test(bean.get('class') ?? bean.name)) continue;

@@ -1,14 +1,15 @@
 import { isIP } from 'node:net';
 import { allQueues, allTopics, isNamedQueue } from '@lockstep/kernel';
 
-import { addListener, allowBodies, freeName, hasTls, mebibyte, toId } from '../converted-broker.ts';
+import { addListener, allowBodies, freeName, hasTls, isForJms, mebibyte, toId } from '../converted-broker.ts';
 import type { ConvertedBroker, ConvertedListener } from '../converted-broker.ts';
 import { isPlaceholder, lastPartOf } from '../input-files.ts';
 import type { Verdict } from '../report.ts';
 import type { Bean } from './beans.ts';
 import { destinationsIn } from './destinations.ts';
 
-const STOMP_PORTS = { stomp: 61613, stomps: 61612, ws: 61614, wss: 61615 } as const;
+const USUAL_PORTS = { stomp: 61613, stomps: 61612, ws: 61614, wss: 61615, openwire: 61616, openwires: 61617 } as const;
+const OPENWIRE_SCHEMES = /^(?:tcp|nio|ssl|nio\+ssl)$/i;
 
 interface Connector {
   readonly bean: Bean;
@@ -37,10 +38,11 @@ function readConnector(bean: Bean): Connector {
   const isSecure = parts.some((part) => ['ssl', 'wss', 'https'].includes(part));
   const speaksStomp = parts.includes('stomp') || parts.includes('auto');
   const webSocket = parts[0] === 'ws' || parts[0] === 'wss' ? parts[0] : null;
+  const openWire = OPENWIRE_SCHEMES.test(scheme) ? (isSecure ? 'openwires' : 'openwire') : null;
   const options = query.split('&').map((option) => option.trim().split('='));
   return {
     bean,
-    kind: speaksStomp ? (isSecure ? 'stomps' : 'stomp') : webSocket,
+    kind: speaksStomp ? (isSecure ? 'stomps' : 'stomp') : (webSocket ?? openWire),
     isSecure,
     host: host === 'localhost' ? '127.0.0.1' : isHost(host) ? host : undefined,
     port: /^\d{1,5}$/.test(port) && Number(port) < 65_536 ? Number(port) : undefined,
@@ -89,20 +91,21 @@ function convertConnector(connector: Connector, broker: ConvertedBroker): Verdic
   if (kind === null)
     return [
       'todo',
-      'Lockstep speaks only STOMP. Clients of this connector need a STOMP library: see docs/clients/libraries.md.',
+      'Lockstep speaks STOMP, and OpenWire over TCP and TLS. Clients of this connector need a STOMP library: see docs/clients/libraries.md.',
     ];
   const clientCertificates = clientCertificatesOf(connector);
   const [outcome, text] = addListener(broker, {
     kind,
     host: host ?? '127.0.0.1',
-    port: port ?? STOMP_PORTS[kind],
+    port: port ?? USUAL_PORTS[kind],
     clientCertificates,
   });
   if (host === undefined || port === undefined)
     return ['todo', `${text} The files do not tell the address: correct it.`];
   if (connector.isSecure)
     return ['todo', `${text} It is a comment in lockstep.yaml until the certificate is converted.`];
-  return [outcome, /^auto/i.test(connector.bean.get('uri') ?? '') ? `${text} It speaks only STOMP.` : text];
+  if (!/^auto/i.test(connector.bean.get('uri') ?? '')) return [outcome, text];
+  return [outcome, `${text} It speaks only STOMP. JMS clients need a listener \`openwire\` with a port of its own.`];
 }
 
 function convertKeyStores(source: Bean, broker: ConvertedBroker): void {
@@ -166,9 +169,10 @@ export function convertTransports(source: Bean, broker: ConvertedBroker): string
       'uri',
     );
   }
-  const old = broker.listeners.find(({ kind }) => kind === 'stomp') ?? broker.listeners[0];
-  const scheme = old === undefined ? 'tcp' : { stomp: 'tcp', stomps: 'ssl', ws: 'ws', wss: 'wss' }[old.kind];
-  return `${scheme}://activemq.example:${old?.port || STOMP_PORTS.stomp}`;
+  const forStomp = broker.listeners.filter((listener) => !isForJms(listener));
+  const old = forStomp.find(({ kind }) => kind === 'stomp') ?? forStomp[0];
+  const scheme = old === undefined || old.kind === 'stomp' ? 'tcp' : old.kind === 'stomps' ? 'ssl' : old.kind;
+  return `${scheme}://activemq.example:${old?.port || USUAL_PORTS.stomp}`;
 }
 
 /** Converts network connectors to links that the operator enables. */
@@ -181,7 +185,7 @@ export function convertNetwork(source: Bean, broker: ConvertedBroker): void {
     const uris = [
       ...new Set(
         peers.map(([, scheme, host]) =>
-          scheme!.endsWith('ssl') ? `ssl://${host}:${STOMP_PORTS.stomps}` : `tcp://${host}:${STOMP_PORTS.stomp}`,
+          scheme!.endsWith('ssl') ? `ssl://${host}:${USUAL_PORTS.stomps}` : `tcp://${host}:${USUAL_PORTS.stomp}`,
         ),
       ),
     ];
