@@ -25,6 +25,15 @@ async function failoverAt(port: number): Promise<string | null> {
   return /^failover:(.*)$/m.exec(await engine.run(script).catch(() => ''))?.[1] ?? null;
 }
 
+/** Offers version 12 of OpenWire at this port, and returns the mark in the answer; null while no node answers there. */
+async function openWireMarkAt(port: number): Promise<string | null> {
+  const script = `
+    exec 3<> /dev/tcp/127.0.0.1/${port}
+    printf '\\0\\0\\0\\x0e\\x01ActiveMQ\\0\\0\\0\\x0c\\0' >&3
+    head -c 13 <&3 | tail -c 8`;
+  return (await engine.run(script).catch(() => '')) || null;
+}
+
 t.test('a container without users exits, and names the setting for them', async (t) => {
   await t.rejects(engine.run('docker run --rm lockstep'), /name users \(in `users` or LOCKSTEP_USERS\)/);
 });
@@ -50,7 +59,10 @@ t.test('one node keeps its messages through a kill', async (t) => {
 t.test('three nodes keep serving clients on the host and in the network of Compose', async (t) => {
   const run = (script: string): Promise<string> => engine.run(`cd deploy/container\n${script}`);
   engine.atEnd('cd deploy/container; docker compose down --volumes');
-  await run(printedBlock('start/containers', 'docker compose up'));
+  const withJms = 'echo COMPOSE_FILE=compose.yaml:compose.openwire.yaml >> .env\ndocker compose up';
+  await run(printedBlock('start/containers', 'docker compose up').replace('docker compose up', withJms));
+  for (const port of [61_616, 61_626, 61_636])
+    t.equal(await until(`OpenWire at ${port}`, () => openWireMarkAt(port)), 'ActiveMQ');
   const fromHost = printed('start/containers', 'failover 127.0.0.1');
   await until('the addresses of all nodes', async () => (await failoverAt(61_613))?.split(',').length === 3);
   t.equal(await failoverAt(61_613), fromHost);

@@ -46,6 +46,7 @@ const everything = {
   spreadOverZones: 'require',
   service: { type: 'LoadBalancer' },
   webSocketService: { enabled: true, annotations: { 'example.com/scheme': 'public' } },
+  openwire: { enabled: true },
   holdFeatureLevel: true,
   serviceMonitor: { enabled: true, labels: { release: 'monitoring' } },
 };
@@ -150,6 +151,15 @@ t.test('the Service for WebSocket publishes no other port', async (t) => {
   t.same(published({ webSocketService: { enabled: true } }), ['shop-websocket:443 ws']);
   t.same(published({ service: { type: 'LoadBalancer' } }), ['shop:61613 stomp', 'shop:61614 ws', 'shop:8161 admin']);
   t.same(published({ webSocketService: null }), [], 'the values of an earlier chart');
+});
+
+t.test('the port for JMS clients is open only on request, and follows `tls`', async (t) => {
+  const openwire = { enabled: true };
+  const rendered = renderChart('shop', { openwire });
+  for (const part of ['- openwire: 0.0.0.0:61616', 'containerPort: 61616', 'port: 61616, targetPort: openwire'])
+    t.match(rendered, part);
+  t.match(renderChart('shop', { openwire, tls: { enabled: true } }), '- openwires: 0.0.0.0:61616');
+  for (const values of [{}, { openwire: null }]) t.notMatch(renderChart('shop', values), '61616');
 });
 
 t.test('the hold of the feature level is a variable, which earlier versions ignore', async (t) => {

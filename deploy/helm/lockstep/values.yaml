@@ -36,6 +36,10 @@ webSocketTls:
   certKey: tls.crt
   keyKey: tls.key
 
+# A listener for ActiveMQ's JMS clients, at port 61616 of the Service. It uses TLS if `tls` is enabled.
+openwire:
+  enabled: false
+
 # The addresses that clients get for fail-over, as HOST:PORT, or as HOST for the port of the Service. Empty: each node's name in
 # this namespace.
 advertise:
@@ -71,7 +75,7 @@ tolerations: []
 # before the installation.
 spreadOverZones: none
 
-# The Service for STOMP, WebSocket and the admin port. Another type publishes all three.
+# The Service for STOMP, WebSocket, OpenWire and the admin port. Another type publishes all of them.
 service:
   type: ClusterIP
 

@@ -82,8 +82,12 @@ securityContext:
 {{- end }}
 {{- $_ := set $ws "advertise" (include "lockstep.advertised" $listener) }}
 {{- end }}
+{{- $listeners := list $stomp $ws }}
+{{- if (.Values.openwire).enabled }}
+{{- $listeners = append $listeners (dict (ternary "openwires" "openwire" $tls.enabled) "0.0.0.0:61616") }}
+{{- end }}
 {{- $cluster := dict "listen" "0.0.0.0:61619" "members" $members }}
-{{- $config := dict "data" "/var/lib/lockstep" "listeners" (list $stomp $ws) "admin" "0.0.0.0:8161" "cluster" $cluster }}
+{{- $config := dict "data" "/var/lib/lockstep" "listeners" $listeners "admin" "0.0.0.0:8161" "cluster" $cluster }}
 {{- if or $tls.enabled (hasKey .Values.config "admin") }}
 {{- $_ := set $config "admin" (dict "listen" "0.0.0.0:8161" "tls" $tls.enabled) }}
 {{- end }}

@@ -82,6 +82,9 @@ spec:
           ports:
             - { name: stomp, containerPort: 61613 }
             - { name: ws, containerPort: 61614 }
+            {{- if (.Values.openwire).enabled }}
+            - { name: openwire, containerPort: 61616 }
+            {{- end }}
             - { name: peers, containerPort: 61619 }
             - { name: admin, containerPort: 8161 }
           # The node serves clients until the service sends no new ones.

@@ -12,6 +12,9 @@ spec:
   ports:
     - { name: stomp, port: 61613, targetPort: stomp }
     - { name: ws, port: 61614, targetPort: ws }
+    {{- if (.Values.openwire).enabled }}
+    - { name: openwire, port: 61616, targetPort: openwire }
+    {{- end }}
     - { name: admin, port: 8161, targetPort: admin }
 ---
 # Gives each node a name of its own.
