@@ -407,6 +407,9 @@ function addClients(metrics: Metrics, connections: readonly ConnectionView[]): v
   sum('subscriptions', 'Subscriptions of the clients of this node.', ({ subscriptions }) => subscriptions);
   sum('unsettled', 'Unacknowledged messages of the clients of this node.', ({ unsettled }) => unsettled);
   sum('unsent_bytes', 'Bytes that the clients of this node have not read yet.', ({ unsentBytes }) => unsentBytes);
+  const byProtocol = metrics.gauge('clients_connections', 'Sessions of the clients of this node.', 'protocol');
+  for (const protocol of ['stomp', 'openwire'])
+    byProtocol.set({ protocol }, connections.filter((one) => one.protocol === protocol).length);
 }
 
 function addTopics(metrics: Metrics, { items, matched }: Page<TopicView>): void {

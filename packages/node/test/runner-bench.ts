@@ -23,7 +23,7 @@ export class Endpoint implements SessionEndpoint {
   unacknowledged = 0;
   isReceiving = true;
   readonly client = '127.0.0.1:5000';
-  readonly protocol = { transport: 'tcp', tls: false, stompVersion: '1.2' } as const;
+  readonly protocol = { transport: 'tcp', tls: false, protocol: 'stomp', stompVersion: '1.2' } as const;
   readonly user = null;
   readonly clientId = null;
   readonly host: string = defaultHost;

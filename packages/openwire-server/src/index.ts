@@ -11,6 +11,8 @@ export { OpenWireConnection } from './connection/openwire-connection.ts';
 export { limitsBehindOpenWire } from './connection/openwire-options.ts';
 export type { OpenWireOptions } from './connection/openwire-options.ts';
 export { KnownTemporaries } from './session/known-temporaries.ts';
+export { readMapEntries } from './messages/map-entries.ts';
+export type { MapMessageEntry } from './messages/map-entries.ts';
 // For programs that speak OpenWire in tests.
 export { DataWriter } from './codec/data-writer.ts';
 export type { AnyDraft, Draft } from './codec/layouts.ts';

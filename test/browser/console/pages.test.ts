@@ -168,6 +168,20 @@ t.test('a message is shown with its headers, and with its body as JSON or hexade
   await opened.close();
 });
 
+t.test('a JMS map message is shown with its entries', async (t) => {
+  // One entry, whose name has four bytes, and whose value is a string of three.
+  const map = '\0\0\0\x01\0\x04item\x09\0\x03<b>';
+  producer!.say(send('/queue/maps', map, ['jms-body:map', `content-length:${map.length}`]));
+  const opened = await OpenConsole.at(browser, cluster.nodes[1]!);
+  await opened.go('queue/maps');
+  await opened.page.getByRole('table', { name: 'Messages in /queue/maps' }).getByRole('button').first().click();
+  const entry = opened.page.getByRole('dialog').getByRole('table', { name: 'Map' }).getByRole('row');
+  await entry.waitFor();
+  t.same(await entry.locator('th, td').allInnerTexts(), ['item', '<b>', 'string']);
+  t.same(await opened.accessibilityProblems(), []);
+  await opened.close();
+});
+
 t.test('a queue can be found and opened with the keyboard alone', async (t) => {
   const opened = await OpenConsole.at(browser, cluster.nodes[1]!);
   const { keyboard } = opened.page;

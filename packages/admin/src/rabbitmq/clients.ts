@@ -59,9 +59,10 @@ function describePeer(client: string): Row {
   return { peer_host: client.slice(0, colon).replace(/^\[|\]$/g, ''), peer_port: Number(client.slice(colon + 1)) };
 }
 
-function describeConnection({ id, node, client, user, unsentBytes }: ConnectionView): Row {
+function describeConnection({ id, node, client, user, unsentBytes, protocol: spoken }: ConnectionView): Row {
   const common = { name: id, node: nodeName(node), user: user ?? '', state: 'running' };
-  return { ...common, protocol: 'STOMP', channels: 1, send_pend: unsentBytes, ...describePeer(client) };
+  const protocol = spoken === 'openwire' ? 'OpenWire' : 'STOMP';
+  return { ...common, protocol, channels: 1, send_pend: unsentBytes, ...describePeer(client) };
 }
 
 function describeChannel({ id, node, client, user, subscriptions, unsettled }: ConnectionView): Row {

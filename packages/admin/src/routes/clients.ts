@@ -36,7 +36,8 @@ const rates = {
 const activity = {
   transport: z.enum(['tcp', 'websocket']).exactOptional(),
   tls: z.boolean().exactOptional(),
-  stompVersion: z.string().exactOptional().meta({ example: '1.2' }),
+  protocol: z.string().exactOptional().describe('`stomp`, or `openwire` for a JMS client; absent before version 0.10'),
+  stompVersion: z.string().exactOptional().describe('Absent for a JMS client').meta({ example: '1.2' }),
   clientId: z.string().exactOptional().describe('The `client-id` of its CONNECT; absent: none'),
   ageMs: countSchema('Time since the client connected').exactOptional(),
   ...rates,

@@ -119,6 +119,10 @@ const message = z
     bodyBytes: countSchema('Length of the body'),
     body: z.string().exactOptional().describe('Requested part of the body, if the body is UTF-8'),
     bodyBase64: z.string().exactOptional().describe('Requested part of the body, if the body is not UTF-8'),
+    mapEntries: z
+      .array(z.object({ name: z.string(), type: z.string(), value: z.string() }))
+      .exactOptional()
+      .describe('The content of a JMS map message, if all of it fits into the requested bytes'),
     truncated: z.boolean(),
   })
   .meta({ id: 'Message' });

@@ -29,6 +29,8 @@ const columns: readonly Column[] = [
   { title: 'stomp', value: ({ stompVersion }) => stompVersion },
   { title: 'age', value: ({ ageMs }) => ageMs, format: formatDuration },
   { title: 'sends-to', value: ({ sendsTo }) => sendsTo?.[0]?.destination },
+  // A node of an earlier version speaks only STOMP, and does not say so.
+  { title: 'protocol', value: ({ protocol }) => protocol ?? 'stomp' },
 ];
 
 export const connectionTitles: readonly string[] = columns.map(({ title }) => title);

@@ -37,6 +37,11 @@ function transportText({ transport, tls }: ConnectionView): string | null {
   return tls === true ? 'TLS' : 'TCP';
 }
 
+function protocolText({ protocol, stompVersion }: ConnectionView): string | null {
+  if (protocol === 'openwire') return 'OpenWire';
+  return stompVersion === undefined ? null : `STOMP ${stompVersion}`;
+}
+
 /**
  * Returns the connections that match the search. Other pages link to a connection by searching for its id. An exact
  * match is therefore shown alone, since that id can be the beginning of other ids.
@@ -63,7 +68,7 @@ const columns: readonly Column<ConnectionView>[] = [
   { key: 'user', title: 'User', isWide: true, isMinor: true, value: ({ user }) => user },
   { key: 'node', title: 'Node', isMinor: true, value: ({ node }) => node },
   { key: 'transport', title: 'Transport', isMinor: true, value: transportText },
-  { key: 'stomp', title: 'STOMP', isMinor: true, value: ({ stompVersion }) => stompVersion ?? null },
+  { key: 'stomp', title: 'Protocol', isMinor: true, value: protocolText },
   {
     key: 'age',
     title: 'Age',

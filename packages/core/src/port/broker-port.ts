@@ -11,7 +11,10 @@ import type { DestinationSendStatus } from '../model/status.ts';
 export interface ClientProtocol {
   readonly transport: 'tcp' | 'websocket';
   readonly tls: boolean;
-  readonly stompVersion: string;
+  /** `stomp`, or the protocol that the node translates for this client. */
+  readonly protocol: string;
+  /** Absent for another protocol. */
+  readonly stompVersion?: string;
 }
 
 /** Receives the broker's effects for a connection. */

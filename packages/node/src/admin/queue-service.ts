@@ -9,6 +9,7 @@ import type {
   StatusReader,
 } from '@lockstep/core';
 import { isNamedQueue, plainName, sleep } from '@lockstep/kernel';
+import { readMapEntries } from '@lockstep/openwire-server';
 import { messageHeaders } from '@lockstep/stomp-server';
 import type { Clock, NodeId } from '@lockstep/kernel';
 
@@ -343,12 +344,14 @@ function messageView(found: BrowsedMessage, record: Uint8Array | null, bodyBytes
   // Of repeated headers the first one counts. The last entry wins in the object, hence the reversed order.
   const headers = Object.fromEntries(messageHeaders(message, redelivered, count + 1).toReversed());
   const shown = message.body.subarray(0, bodyBytesMax);
+  const mapEntries = readMapEntries(headers, message.body, bodyBytesMax);
   return {
     ...common,
     state,
     headers,
     bodyBytes: length,
     ...encodeBody(shown, length > bodyBytesMax),
+    ...(mapEntries !== null && { mapEntries }),
     truncated: length > bodyBytesMax,
   };
 }

@@ -1,5 +1,6 @@
 import type { ClientProtocol, DeadLetter, HolderDetails, QueueStatus, SettingsRevision } from '@lockstep/core';
 import type { NodeId } from '@lockstep/kernel';
+import type { MapMessageEntry } from '@lockstep/openwire-server';
 
 import type { DestinationRule } from '../settings/destination-policies.ts';
 import type { ExportBlock } from '../export/export-blocks.ts';
@@ -78,6 +79,8 @@ export interface MessageView {
   /** The requested part of the body: text if it is UTF-8, otherwise base64. */
   readonly body?: string;
   readonly bodyBase64?: string;
+  /** For a JMS map message whose whole content fits into the requested bytes. */
+  readonly mapEntries?: readonly MapMessageEntry[];
   readonly truncated: boolean;
 }
 

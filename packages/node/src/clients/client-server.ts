@@ -320,6 +320,7 @@ export class ClientServer {
       secrets: this.#secrets,
       isOperator: listener === null,
       usesTls: listenerProtocols[kind].hasTls,
+      translatedFrom: isStomp ? undefined : listenerProtocols[kind].protocol,
       self: { broker, server: `lockstep/${version}`, failover: () => this.#failoverOfTurn(group) },
       limits: isStomp ? limits : this.#openWire.limits,
       budget: this.budget,

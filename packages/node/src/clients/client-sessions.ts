@@ -15,6 +15,8 @@ export interface ClientFacts {
   readonly outputWaitMs?: number;
   readonly user?: string;
   readonly clientId?: string;
+  /** Absent: STOMP. */
+  readonly protocol?: string;
 }
 
 export interface ClientSessionsOptions {
@@ -98,7 +100,12 @@ export class ClientSessions {
     if (outbox === undefined) return null;
     const { client: address, unsentBytes, user, clientId } = outbox.endpoint;
     const outputWaitMs = Math.round(this.#options.clock.monotonicMs() - outbox.starvedSinceMs);
-    const identity = { ...(user ? { user } : {}), ...(clientId ? { clientId } : {}) };
+    const { protocol = 'stomp' } = outbox.endpoint.protocol ?? {};
+    const identity = {
+      ...(user && { user }),
+      ...(clientId && { clientId }),
+      ...(protocol !== 'stomp' && { protocol }),
+    };
     return { address, unsentBytes, ...(outputWaitMs > 0 && { outputWaitMs }), ...identity };
   }
 

@@ -25,6 +25,8 @@ export interface ConsumerDescription {
   readonly client: string | null;
   readonly user: string | null;
   readonly clientId: string | null;
+  /** Absent: STOMP. */
+  readonly protocol?: string;
   readonly messages: number;
   readonly bytes: number;
   readonly messagesMax: number;
@@ -49,6 +51,7 @@ export function describeConsumer(
     client: found?.client ?? null,
     user: found?.user ?? null,
     clientId: found?.clientId ?? null,
+    ...(found?.protocol !== undefined && { protocol: found.protocol }),
     messages,
     bytes,
     messagesMax,
@@ -78,9 +81,12 @@ export function formatClient({
   client,
   user,
   clientId,
+  protocol,
 }: Pick<ConsumerDescription, 'node' | 'session' | 'client'> &
-  Partial<Pick<ConsumerDescription, 'user' | 'clientId'>>): string {
-  const details = [client, user && `user ${user}`, clientId && `client-id ${clientId}`].filter(Boolean).join(', ');
+  Partial<Pick<ConsumerDescription, 'user' | 'clientId' | 'protocol'>>): string {
+  const details = [client, protocol, user && `user ${user}`, clientId && `client-id ${clientId}`]
+    .filter(Boolean)
+    .join(', ');
   const name = session === null ? 'a consumer' : `session ${session}`;
   return `${name} on node ${node}${details === '' ? '' : ` (${escapeControls(details)})`}`;
 }

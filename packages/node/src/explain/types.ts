@@ -125,6 +125,8 @@ export interface NodeSubscription {
   /** Absent if the client has none, and in the answers of older nodes. */
   readonly user?: string;
   readonly clientId?: string;
+  /** Absent: STOMP. */
+  readonly protocol?: string;
   /** The node's number of the consumer; null for a topic subscription. */
   readonly consumer: number | null;
   /** Present for the reader of a stream. */

@@ -33,6 +33,8 @@ export interface StompConnectionOptions extends SessionOptions {
   readonly log: Logger;
   /** Absent: all clients are accepted, with all permissions. */
   readonly access?: AccessControl;
+  /** For display: the client's own protocol, if the connection translates it into STOMP. */
+  readonly translatedFrom?: string | undefined;
   /** Absent: links are refused. */
   readonly onLink?: (guest: IncomingLink) => void;
   /** Sees the first chunk of input, so that it can recognise a client of another protocol. */

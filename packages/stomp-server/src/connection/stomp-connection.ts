@@ -213,7 +213,9 @@ export class StompConnection implements SessionEndpoint {
 
   get protocol(): ClientProtocol {
     const transport = this.#connection.writeMessage === undefined ? 'tcp' : 'websocket';
-    return { transport, tls: this.#options.usesTls === true, stompVersion: this.#writer.version };
+    const { usesTls: tls = false, translatedFrom } = this.#options;
+    if (translatedFrom !== undefined) return { transport, tls, protocol: translatedFrom };
+    return { transport, tls, protocol: 'stomp', stompVersion: this.#writer.version };
   }
 
   get user(): string | null {

@@ -29,7 +29,9 @@ export function MessageDialog({ queue, message: listed, mayManage, onClose }: Me
   const [whole, setWhole] = useState<MessageView | null>(null);
   useEffect(() => {
     dialog.current?.showModal();
-    if (!listed.truncated) return;
+    // A compressed map can be too long for the list although its body is not.
+    const lacksEntries = listed.headers['jms-body'] === 'map' && listed.mapEntries === undefined;
+    if (!listed.truncated && !lacksEntries) return;
     const path = `${queuePath(queue)}/messages?from=${listed.id}&limit=1&bytes=${bodyBytesMax}`;
     ask<MessagesPage>('GET', path).then(
       // If the message no longer exists, the answer contains the next one.
@@ -86,8 +88,28 @@ export function MessageDialog({ queue, message: listed, mayManage, onClose }: Me
           ))}
         </tbody>
       </table>
-      <BodyText message={message} />
+      {message.mapEntries === undefined ? <BodyText message={message} /> : <MapEntries entries={message.mapEntries} />}
     </dialog>
+  );
+}
+
+/** The body of a JMS map message. */
+function MapEntries({ entries }: { readonly entries: NonNullable<MessageView['mapEntries']> }): JSX.Element {
+  return (
+    <>
+      <h3>Map</h3>
+      <table class="headers" aria-label="Map">
+        <tbody>
+          {entries.map(({ name, type, value }) => (
+            <tr key={name}>
+              <th scope="row">{name}</th>
+              <td>{value}</td>
+              <td class="quiet">{type}</td>
+            </tr>
+          ))}
+        </tbody>
+      </table>
+    </>
   );
 }
 
