@@ -9,6 +9,7 @@ export interface JavaDestination {
 
 export interface JavaMessage {
   acknowledge(): Promise<void>;
+  reset(): Promise<void>;
   equals(other: JavaMessage): Promise<boolean>;
   getJMSMessageID(): Promise<string>;
   getJMSTimestamp(): Promise<number>;
