@@ -119,6 +119,7 @@ export const suites: readonly [Suite, ...Suite[]] = [
   },
   { name: 'turns', folders: inTest('turns'), fileSecondsMax: 3600, env: {} },
   processSuite('clients', inTest('clients', 'compatibility'), {
+    needs: ['tarball'],
     slowest: named('clients', 'examples', 'staying', 'tours', 'vanished-clients'),
     fileSecondsMax: 1800,
   }),

@@ -1,4 +1,4 @@
-/** The commands of README.md and docs/start/quickstart.md, as a newcomer types them. */
+/** The commands of README.md, the quickstart and the trial of a network, as a newcomer types them. */
 import t from 'tap';
 
 import { Guide } from '../harness/guide.ts';
@@ -9,7 +9,6 @@ import { until } from '../harness/until.ts';
 const hosts = await PrivateHosts.make(['host'], t.testdir({}));
 t.teardown(() => hosts.remove());
 const terminal = async (name: string): Promise<Terminal> => Terminal.open(hosts, 'host', '/opt/lockstep', name);
-const networkGuide = (): Guide => new Guide('docs/start/quickstart.md', 'A network of brokers');
 
 t.test('the commands of README.md work', async (t) => {
   const guide = new Guide('README.md');
@@ -37,8 +36,10 @@ t.test('the commands of docs/start/quickstart.md work', async (t) => {
   const output = await second.run(guide.next('lockstep send'));
   t.match(output, /^hello$/m, 'the message arrives');
   t.match(output, /master/, 'the status names the master');
-  second.start(guide.next('consumer.js'));
-  const producer = guide.next('producer.js');
+  // The suite's runner has packed already. The worker's file goes into a folder that only this host sees.
+  await second.run(`cat > .lockstep/worker.mjs <<'END'\n${guide.next('client.work(')}END`);
+  second.start(guide.next('node worker.mjs').replace(/^npx --yes pnpm@12 pack\b.*/, 'cd .lockstep'));
+  const producer = guide.next('lockstep send');
   await third.run(producer);
   t.match(await second.shows(/^5$/m), /1\s+2\s+3\s+4\s+5/, 'the consumer gets the messages');
   // The consumer prints a message before it acknowledges it. Without the ACK, the next master delivers it again.
@@ -61,11 +62,11 @@ t.test('the commands of docs/start/quickstart.md work', async (t) => {
   t.match(status, /node a does not answer, so node ([bc]) was asked.*broker lockstep: node \1 /s);
   first.type('q');
   await first.shows(/the ports are free/);
-  t.same(guide.rest, networkGuide().rest, 'every other command was run');
+  t.same(guide.rest, [], 'every command was run');
 });
 
-t.test('the network of the quickstart works', async (t) => {
-  const guide = networkGuide();
+t.test('the trial of a network works', async (t) => {
+  const guide = new Guide('docs/operate/networks.md', 'Try a network on one machine');
   const [first, second] = [await terminal('four'), await terminal('five')];
   first.start(guide.next('--brokers 3'));
   await first.shows(/^network: http:\/\/127.0.0.1:8161\/#\/links/m);
