@@ -55,6 +55,11 @@ export class GarbageCollector {
     this.#collect({ type: 'minor' });
   }
 
+  /** Frees the garbage of the young generation, which usually takes less than a millisecond. */
+  collectYoung(): void {
+    this.#collect({ type: 'minor' });
+  }
+
   /** Frees the garbage in short steps, between which the thread goes on. */
   collectInSteps(onCollected: () => void): void {
     this.#callbacks.register({}, () => {
@@ -78,9 +83,8 @@ export class GarbageCollector {
 
 /**
  * Returns by how many percent the heap may grow until a full collection; 0 selects V8's heuristic. A small heap grows
- * by a fixed amount, if the memory has that much room. V8 counts buffers too: with bodies of 64 KiB, its own heuristic
- * would run ten full collections per second, which takes a third of the CPU time
- * (`pnpm measure bench --only large-64k`).
+ * by a fixed amount, if the memory has that much room. V8 counts buffers that have reached the old generation too, and
+ * its own heuristic would collect a small heap with large bodies several times per second.
  */
 export function growthPercent(liveBytes: number, roomBytes: number): number {
   if (liveBytes >= headroomBytes && roomBytes >= (ownGrowthMax - 1) * liveBytes) return 0;

@@ -4,6 +4,7 @@ import { getHeapSpaceStatistics, getHeapStatistics } from 'node:v8';
 import { alignedDelay, memoryShareOf, memorySteps } from '@lockstep/kernel';
 import type { MemoryAmount, MemoryGauge, MemoryReading } from '@lockstep/kernel';
 
+import { BufferWatch } from './buffer-watch.ts';
 import { socketBytesOfGroup } from './control-group.ts';
 import type { GarbageCollector } from './garbage-collector.ts';
 
@@ -15,6 +16,7 @@ export interface MemorySample extends MemoryAmount {
 
 export interface ProcessMemoryPorts {
   readonly collector: Pick<GarbageCollector, 'allowGrowth' | 'fixYoungGeneration' | 'collect' | 'collectInSteps'>;
+  readonly buffers: Pick<BufferWatch, 'check'>;
   readonly monotonicMs: () => number;
   readonly sample: () => MemorySample;
   /** Resident memory, without the files that the operating system can drop. */
@@ -94,7 +96,8 @@ export class ProcessMemory implements MemoryGauge {
    */
   static start(budgetBytes: number, limit: MemoryAmount, collector: GarbageCollector): ProcessMemory {
     const monotonicMs = (): number => performance.now();
-    const ports = { collector, monotonicMs, sample, residentBytes, socketBytes: socketBytesOfGroup };
+    const buffers = new BufferWatch({ bufferBytes, collectYoung: () => collector.collectYoung() });
+    const ports = { collector, buffers, monotonicMs, sample, residentBytes, socketBytes: socketBytesOfGroup };
     const gauge = new ProcessMemory(budgetBytes, limit, ports);
     const watch = (): void => {
       const before = gauge.#previous.totalBytes;
@@ -111,6 +114,7 @@ export class ProcessMemory implements MemoryGauge {
 
   read(unseen: MemoryAmount): MemoryReading {
     const nowMs = this.#ports.monotonicMs();
+    this.#ports.buffers.check(nowMs);
     if (nowMs < this.#nextSampleMs) return this.#reading;
     this.#unseen = unseen;
     const used = this.#ports.sample();
@@ -194,7 +198,11 @@ function sample(): MemorySample {
     if (space.space_name === 'new_space') youngBytes = space.space_size;
     else if (space.space_name !== 'new_large_object_space') heapBytes += space.space_used_size;
   }
-  return { heapBytes, totalBytes: heapBytes + getHeapStatistics().external_memory, youngBytes };
+  return { heapBytes, totalBytes: heapBytes + bufferBytes(), youngBytes };
+}
+
+function bufferBytes(): number {
+  return getHeapStatistics().external_memory;
 }
 
 /**

@@ -40,6 +40,7 @@ class Bench {
     };
     const ports = {
       collector,
+      buffers: { check() {} },
       sample,
       monotonicMs: () => this.#nowMs,
       residentBytes: () => this.resident * this.#percent,
