@@ -4,6 +4,8 @@ import { FrameReader } from '@lockstep/raft-log';
 
 import { ChannelFrameWriter } from './channel-frame-writer.ts';
 
+const unfitting = 'it sent a message that does not fit the earlier ones';
+
 /** Work that is too long for one turn of the event loop and continues in later turns. */
 export class SteppedTask<Result> {
   readonly #steps: Iterator<void, Result>;
@@ -37,6 +39,8 @@ export interface ChannelLimits {
 export interface ChannelEvents<Incoming> {
   /** Messages arrive in order. Returns false if the message violates the protocol; the channel is then closed. */
   onMessage(message: Incoming): boolean;
+  /** No further message follows in this call of the event loop. The result is that of `onMessage`. */
+  onPause?(): boolean;
   /**
    * The last call, made once unless `close` ended the channel. The reason is for the log; null: the other side has
    * disconnected.
@@ -177,10 +181,12 @@ export class Channel<Outgoing, Incoming> {
       if (message instanceof SteppedTask) {
         this.#isReading = true;
         this.#connection.pause();
-        return this.#continueReading(message);
+        this.#continueReading(message);
+        break;
       }
       if (!this.#handleMessage(message)) return;
     }
+    if (this.#events.onPause?.() === false) this.#end(unfitting);
   }
 
   /** Continues in the next turns. */
@@ -199,7 +205,7 @@ export class Channel<Outgoing, Incoming> {
   /** Returns false if the channel is closed. */
   #handleMessage(message: Incoming | null): boolean {
     if (message === null) this.#end('it sent an invalid message');
-    else if (!this.#events.onMessage(message)) this.#end('it sent a message that does not fit the earlier ones');
+    else if (!this.#events.onMessage(message)) this.#end(unfitting);
     return !this.#isClosed;
   }
 }

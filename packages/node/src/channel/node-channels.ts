@@ -11,8 +11,11 @@ export interface NodeChannelsPorts {
   readonly clock: Pick<Clock, 'atNextTurn'>;
   readonly logger: Logger;
   readonly limits: ChannelLimits;
-  /** Returns false if the message does not fit the earlier ones; its channel is then closed. */
-  onMessage(node: NodeId, message: NodeMessage): boolean;
+  /**
+   * Topic messages that arrive together come in one call, so that the master can store them together. Returns false if a
+   * message does not fit the earlier ones; its channel is then closed.
+   */
+  onMessages(node: NodeId, messages: readonly NodeMessage[]): boolean;
   /** The node's channel has opened or closed. */
   onChange(node: NodeId, isOpen: boolean): void;
 }
@@ -39,8 +42,21 @@ export class NodeChannels {
   /** `from` has been authenticated. */
   accept(connection: Connection, from: NodeId): void {
     const { clock, limits } = this.#ports;
+    // The topic messages that have just arrived. If the channel closes first, the node sends them again.
+    let run: NodeMessage[] = [];
+    const passRun = (): boolean => {
+      const messages = run;
+      if (messages.length === 0) return true;
+      run = [];
+      return this.#open.get(from) === channel && this.#ports.onMessages(from, messages);
+    };
     const channel: NodeChannel = new Channel({ connection, clock }, codec, limits, {
-      onMessage: (message) => this.#handleMessage(channel, from, message),
+      onMessage: (message) => {
+        if (message.type !== 'publish') return passRun() && this.#handleMessage(channel, from, message);
+        run.push(message);
+        return true;
+      },
+      onPause: passRun,
       onClose: (reason) => this.#handleClose(channel, from, reason),
     });
     this.#unidentified.add(channel);
@@ -73,7 +89,7 @@ export class NodeChannels {
   #handleMessage(channel: NodeChannel, from: NodeId, message: NodeMessage | ChannelHello): boolean {
     if (message.type !== 'hello') {
       return (
-        this.#open.get(from) === channel && this.#isSupported(from, message) && this.#ports.onMessage(from, message)
+        this.#open.get(from) === channel && this.#isSupported(from, message) && this.#ports.onMessages(from, [message])
       );
     }
     if (!this.#unidentified.delete(channel) || message.node !== from) return false;

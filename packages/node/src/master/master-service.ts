@@ -60,10 +60,10 @@ export class MasterService {
       clock,
       logger,
       limits,
-      onMessage: (node, message) => {
+      onMessages: (node, messages) => {
         this.#activeNodes.add(node);
         wake();
-        return this.handleNodeMessage(node, message);
+        return this.handleNodeMessages(node, messages);
       },
       onChange: (node, isOpen) => {
         if (!isOpen) this.handleNodeDetached(node);

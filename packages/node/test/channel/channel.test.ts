@@ -51,9 +51,9 @@ class Bench {
       },
       logger,
       limits,
-      onMessage: (from, message) => {
-        this.received.push(message);
-        this.atMaster.push(`${from} ${message.type}`);
+      onMessages: (from, messages) => {
+        this.received.push(...messages);
+        this.atMaster.push(`${from} ${messages.map(({ type }) => type).join(' ')}`);
         return this.isAccepting;
       },
       onChange: (from, isOpen) => this.atMaster.push(`${from} ${isOpen ? 'open' : 'gone'}`),
@@ -148,6 +148,23 @@ t.test('a node dials the master until it is ready, and then they exchange messag
   bench.channels.send('b' as NodeId, [{ type: 'stale' }]);
   bench.channels.flush();
   t.ok(await bench.until(() => bench.atNode.includes('stale') && bench.received.length === 1));
+});
+
+t.test('topic messages that arrive together reach the master together, and in their place', async (t) => {
+  const bench = new Bench(8);
+  bench.lead('a');
+  t.ok(await bench.until(() => bench.atMaster.includes('b open')));
+  const message = { headerBlock: new Uint8Array(0), body: Uint8Array.of(1), attributes: null };
+  const fields = { type: 'publish', from: 1, sender: '', stored: 0, destination: '/topic/t', timestampMs: 1, message };
+  const publish = (number: number) => ({ ...fields, number }) as NodeMessage;
+  bench.masterConnection.send([publish(1), publish(2), { type: 'expedite' }, publish(3), publish(4)]);
+  bench.masterConnection.flush();
+  t.ok(await bench.until(() => bench.received.length === 5));
+  t.same(bench.atMaster, ['b open', 'b publish publish', 'b expedite', 'b publish publish']);
+  bench.isAccepting = false;
+  bench.masterConnection.send([publish(5)]);
+  bench.masterConnection.flush();
+  t.ok(await bench.until(() => bench.atMaster.includes('b gone')), 'a run that does not fit closes the channel');
 });
 
 t.test('the master rejects a command of an unknown type, logs the type and closes the channel', async (t) => {
