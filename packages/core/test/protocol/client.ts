@@ -184,6 +184,9 @@ export class Client {
       case 'browsed':
       case 'revoked':
       case 'slowSubscriber':
+      case 'caughtUp':
+      case 'pulledNothing':
+      case 'temporaryChanged':
         return;
       case 'closeSession':
         require(effect.code === 'missed-messages', `${this.id} was closed: ${effect.message}`);
