@@ -1,4 +1,4 @@
-import { InputBudget, silentLogger } from '@lockstep/kernel';
+import { chosenNameOf, InputBudget, silentLogger } from '@lockstep/kernel';
 import type { Connection, ConnectionHandlers } from '@lockstep/kernel';
 import { defaultStompLimits } from '@lockstep/stomp-server';
 import type { StompLimits } from '@lockstep/stomp-server';
@@ -19,6 +19,8 @@ interface BenchOptions {
   readonly windowBytes?: number;
   readonly isRestricted?: boolean;
   readonly obstacle?: string;
+  /** The one temporary destination that the user has. */
+  readonly ownFullName?: string;
   readonly temporaries?: KnownTemporaries;
 }
 
@@ -62,7 +64,10 @@ export class TranslationBench {
       limits: { ...defaultStompLimits, ...options.limits },
       temporaries: options.temporaries ?? new KnownTemporaries(),
       log: { ...silentLogger, warn: (message) => this.warnings.push(message) },
-      serving: () => ({ user: 'ann', isRestricted, inputBytes: 0, windowBytesOf: () => windowBytes }),
+      serving: () => ({
+        ...{ user: 'ann', isRestricted, inputBytes: 0, windowBytesOf: () => windowBytes },
+        ownChosenNameOf: (fullName) => (fullName === options.ownFullName ? chosenNameOf(fullName) : null),
+      }),
       findObstacle: () => obstacle,
       adviceFor: (protocol) => `advice for ${protocol}`,
     });

@@ -4,7 +4,7 @@ import t from 'tap';
 
 import { MalformedData } from '../src/codec/data-reader.ts';
 import { FrameSplitter } from '../src/codec/frame-splitter.ts';
-import { decodeJavaText, encodeJavaText } from '../src/codec/java-text.ts';
+import { decodeJavaText, encodeJavaText, javaTextToUtf8 } from '../src/codec/java-text.ts';
 import { layouts } from '../src/codec/layouts.ts';
 import { decodePrimitiveMap } from '../src/codec/primitive-map.ts';
 import { decodeStructure } from '../src/codec/structures.ts';
@@ -82,6 +82,10 @@ t.test('damaged bytes are decoded, or refused as malformed', async (t) => {
 
 t.test('any Java string survives its encoding', async (t) => {
   t.doesNotThrow(() => fc.assert(fc.property(anyText, (text) => decodeJavaText(encodeJavaText(text)) === text)));
+  const isConverted = (text: string): boolean =>
+    javaTextToUtf8(encodeJavaText(text))?.toString() === (/\p{Surrogate}/u.test(text) ? undefined : text);
+  t.doesNotThrow(() => fc.assert(fc.property(anyText, isConverted)));
+  t.equal(javaTextToUtf8(encodeJavaText('\0😀ä'))?.toString(), '\0😀ä');
   t.equal(encodeJavaText('\0😀').toString('hex'), 'c080eda0bdedb880');
 });
 

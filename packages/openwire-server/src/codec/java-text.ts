@@ -44,6 +44,33 @@ export function decodeJavaText(bytes: Buffer): string {
   return text + String.fromCodePoint(...codes);
 }
 
+/**
+ * Converts a body without making a string of it, which would block the event loop much longer. Null: it is no Unicode
+ * text, as with a surrogate that lacks its partner.
+ */
+export function javaTextToUtf8(bytes: Buffer): Buffer | null {
+  const text = Buffer.allocUnsafe(bytes.length);
+  let end = 0;
+  for (let at = 0; at < bytes.length;) {
+    const first = bytes[at]!;
+    if (first === 0xc0 && bytes[at + 1] === 0x80) {
+      text[end++] = 0;
+      at += 2;
+    } else if (first === 0xed && isSurrogateAt(bytes, at, 0xa0) && isSurrogateAt(bytes, at + 3, 0xb0)) {
+      const code = 0x10000 + ((codeAt(bytes, at, 3) & 0x3ff) << 10) + (codeAt(bytes, at + 3, 3) & 0x3ff);
+      text[end++] = 0xf0 | (code >> 18);
+      for (let shift = 12; shift >= 0; shift -= 6) text[end++] = 0x80 | ((code >> shift) & 0x3f);
+      at += 6;
+    } else text[end++] = bytes[at++]!;
+  }
+  return isUtf8(text.subarray(0, end)) ? text.subarray(0, end) : null;
+}
+
+/** `half`: 0xa0 for a high surrogate, and 0xb0 for a low one. */
+function isSurrogateAt(bytes: Uint8Array, at: number, half: number): boolean {
+  return bytes[at] === 0xed && ((bytes[at + 1] ?? 0) & 0xf0) === half && isContinuation(bytes, at + 2);
+}
+
 /** Encodes text in Java's variant. If that takes more than `bytesMax`, the end of the text is left out. */
 export function encodeJavaText(text: string, bytesMax: number = Infinity): Buffer {
   const bytes = Buffer.allocUnsafe(3 * text.length);
@@ -60,11 +87,6 @@ export function encodeJavaText(text: string, bytesMax: number = Infinity): Buffe
     }
   }
   return bytes.subarray(0, end);
-}
-
-/** Whether UTF-8 can express the text, which it cannot if a surrogate lacks its partner. */
-export function isUnicode(text: string): boolean {
-  return !/\p{Surrogate}/u.test(text);
 }
 
 /** Whether the bytes mean the same in both encodings, because they have no NUL and no character beyond U+FFFF. */

@@ -68,6 +68,7 @@ export class OpenWireConnection implements Connection {
     this.#translator = new OpenWireTranslator(options, {
       onWork: () => this.#workAtTurnEnd(),
       onEnd: () => this.#endInput(),
+      isCongested: () => this.#output.isCongested,
       log: (level, message, fields) => options.log[level](message, { client: formatAddress(this.remote), ...fields }),
     });
     this.#reservation = new FrameReservation(options.budget, {

@@ -12,6 +12,8 @@ export interface ServingConnection {
   readonly inputBytes: number;
   /** The byte limit of a subscription's prefetch window; Infinity: there is no such subscription. */
   windowBytesOf(subscription: string): number;
+  /** The name that the connection's user has chosen for this temporary destination; null: it is not that user's. */
+  ownChosenNameOf(fullName: string): string | null;
 }
 
 export interface OpenWireOptions {

@@ -1,5 +1,6 @@
 import { HeartBeats } from '@lockstep/stomp-server';
-import type { Timer } from '@lockstep/kernel';
+import { BudgetShare } from '@lockstep/kernel';
+import type { InputBudget, Timer } from '@lockstep/kernel';
 import type { Frame } from '@lockstep/stomp-server/codec';
 
 import { MalformedData } from '../codec/data-reader.ts';
@@ -10,6 +11,7 @@ import { bodyTooLarge, javaTextBytesMax } from '../messages/jms-bodies.ts';
 import { WireMessageIds } from '../messages/message-ids.ts';
 import { ClientCommands } from '../session/client-commands.ts';
 import { JmsCommands } from '../session/jms-commands.ts';
+import { UserTemporaries } from '../session/known-temporaries.ts';
 import { Restoration } from '../session/restoration.ts';
 import { refusalOfError, StompRequests } from '../session/stomp-requests.ts';
 import { refuseOversizedHeaders } from '../stomp-headers.ts';
@@ -59,11 +61,20 @@ const silence = new JmsRefusal(
   'The client has been silent for longer than its wireFormat.maxInactivityDuration, or has not used its new connection for ten minutes.',
 );
 
+function hasRoomIn(budget: InputBudget, bytes: number): boolean {
+  const share = new BudgetShare(budget);
+  const hasRoom = share.resize(bytes);
+  share.release();
+  return hasRoom;
+}
+
 export interface TranslatorEvents {
   /** Frames for either side have been written, or input can be read again, outside a call of the translator. */
   onWork(): void;
   /** No more frames for the STOMP session follow, and the connection is to be closed. */
   onEnd(): void;
+  /** See `WireOutput.isCongested`. */
+  isCongested(): boolean;
   log(level: 'info' | 'warn', message: string, fields: Record<string, string | number>): void;
 }
 
@@ -200,7 +211,7 @@ export class OpenWireTranslator {
   }
 
   #open(login: Structure<'ConnectionInfo'>): void {
-    const { broker, limits, clock, temporaries, serving, findObstacle } = this.#options;
+    const { broker, limits, clock, budget, temporaries, serving, findObstacle } = this.#options;
     const obstacle = findObstacle();
     if (obstacle !== null) return this.#refuseClient(new JmsRefusal('unsupported', obstacle), login);
     const { stomp, client } = this;
@@ -219,15 +230,19 @@ export class OpenWireTranslator {
       ids: new WireMessageIds(broker, isFaultTolerant),
       connectionId: login.connectionId?.value ?? '',
       windowBytesOf: (subscription: string) => serving().windowBytesOf(subscription),
+      ownChosenNameOf: (fullName: string) => serving().ownChosenNameOf(fullName),
+      isCongested: () => this.#events.isCongested(),
+      hasRoomFor: (bytes: number) => hasRoomIn(budget, bytes),
       refuse: (command: CommandHead, refusal: JmsRefusal) => this.#refuseCommand(command, refusal),
       end: onFailed,
     };
-    const commands = new JmsCommands(context, temporaries.enter(user), onWork);
+    // Restricted clients without a login are one user, and must not learn each other's secret names.
+    const commands = new JmsCommands(context, isRestricted ? new UserTemporaries() : temporaries.enter(user), onWork);
     this.#enter({ name: 'open', commands, isFaultTolerant });
     this.#leave = () => {
       restoration.cancel();
       commands.temporaries.close();
-      temporaries.leave(user);
+      if (!isRestricted) temporaries.leave(user);
     };
     client.answer(login);
     onWork();

@@ -17,7 +17,7 @@
 import { inflateSync } from 'node:zlib';
 
 import { DataReader, MalformedData } from '../codec/data-reader.ts';
-import { decodeJavaText, encodeJavaText, isCommonText, isUnicode } from '../codec/java-text.ts';
+import { encodeJavaText, isCommonText, javaTextToUtf8 } from '../codec/java-text.ts';
 import { JmsRefusal } from '../jms-refusal.ts';
 import type { Structure } from '../codec/layouts.ts';
 
@@ -83,10 +83,10 @@ function convertText(content: Buffer): StoredBody {
   if (length < 0) return asWritten;
   const bytes = data.bytes(length);
   if (isCommonText(bytes)) return { bytes, hasContentLength: false };
-  const text = decodeJavaText(bytes);
-  if (!isUnicode(text)) return asWritten;
-  const hasNul = text.includes('\0');
-  return { bytes: Buffer.from(text), hasContentLength: hasNul, form: hasNul ? 'text' : undefined };
+  const text = javaTextToUtf8(bytes);
+  if (text === null) return asWritten;
+  const hasNul = text.includes(0);
+  return { bytes: text, hasContentLength: hasNul, form: hasNul ? 'text' : undefined };
 }
 
 /** The client states the length, and compresses its whole buffer, which can be twice as long. */

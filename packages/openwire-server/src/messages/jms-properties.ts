@@ -62,9 +62,12 @@ export function readJmsProperties(headers: ReadonlyMap<string, string>): Primiti
   return properties;
 }
 
-/** Receivers trust these properties, so `jms.NAME` does not replace them. Restricted users cannot set `JMSXUserID`. */
+/**
+ * Receivers trust these properties, and the broker obeys some of them when a receiver sends the message on. So
+ * `jms.NAME`, which restricted users may send, does not stand for them.
+ */
 function isBrokersProperty(name: string, headers: ReadonlyMap<string, string>): boolean {
-  return name === 'JMSXUserID' || (name === 'scheduledJobId' && headers.has(name));
+  return name === 'JMSXUserID' || obeyedNames.has(name) || (name === 'scheduledJobId' && headers.has(name));
 }
 
 function readTypes(list: string | undefined): ReadonlyMap<string, string> | null {

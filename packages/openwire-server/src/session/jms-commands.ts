@@ -90,7 +90,9 @@ export class JmsCommands {
   /** Handles a MESSAGE. */
   deliver(frame: Frame): void {
     const subscription = frame.header('subscription')!;
-    if (subscription === listSubscription) this.temporaries.handleListed(frame);
-    else this.consumers.deliver(frame, subscription);
+    if (subscription === listSubscription) return this.temporaries.handleListed(frame);
+    const replyTo = frame.header('reply-to');
+    if (replyTo !== undefined) this.temporaries.allowReply(replyTo);
+    this.consumers.deliver(frame, subscription);
   }
 }

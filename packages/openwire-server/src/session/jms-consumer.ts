@@ -176,9 +176,11 @@ export class JmsConsumer {
   }
 
   #keep(delivery: HeldDelivery): void {
+    // A restricted user may keep little. With a receipt, the refusal only leaves the message in the window.
+    const onAnswer = this.#context.isRestricted ? (): void => {} : undefined;
     // A pulling subscription has no window.
     if (!delivery.isKept && !delivery.isCommitting && this.prefetch > 0)
-      this.writeSettlement('NACK', delivery, [['action', 'keep']]);
+      this.writeSettlement('NACK', delivery, [['action', 'keep']], onAnswer);
     this.held.markKept(delivery);
   }
 

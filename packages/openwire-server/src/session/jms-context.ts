@@ -24,6 +24,12 @@ export interface JmsContext {
   readonly isRestricted: boolean;
   /** The byte limit of the prefetch window that the STOMP session has given a subscription. */
   windowBytesOf(subscription: string): number;
+  /** See `ServingConnection.ownChosenNameOf`. */
+  ownChosenNameOf(fullName: string): string | null;
+  /** Whether the client has left many of the translator's own commands unread. */
+  isCongested(): boolean;
+  /** Whether the node's budget for input has this many bytes left. */
+  hasRoomFor(bytes: number): boolean;
   /** Answers and logs a refusal that does not come from the STOMP session, which logs its own. */
   refuse(command: CommandHead, refusal: JmsRefusal): void;
   /** Tells the client's ExceptionListener, and closes the connection. */

@@ -3,7 +3,7 @@ import { toStompMessage } from '../messages/to-stomp-message.ts';
 import { keyOfId } from './jms-context.ts';
 import type { CommandHead, Draft, Structure } from '../codec/layouts.ts';
 import type { MessageStart } from '../codec/structures.ts';
-import type { SendTranslation } from '../messages/to-stomp-message.ts';
+import type { SendTranslation, TranslatedSend } from '../messages/to-stomp-message.ts';
 import type { JmsContext } from './jms-context.ts';
 import type { JmsTemporaries } from './jms-temporaries.ts';
 import type { JmsTransactions } from './jms-transactions.ts';
@@ -13,6 +13,16 @@ import type { OnAnswer } from './stomp-requests.ts';
 const messageOverheadBytes = 1024;
 /** Only the producers with a window take memory. */
 const windowedProducersMax = 10_000;
+
+const compressionClosed = new JmsRefusal(
+  'forbidden',
+  'Compressed messages are closed to restricted users. Switch `useCompression` off.',
+);
+const noRoomToInflate = new JmsRefusal(
+  'broker-full',
+  'The node has no memory for the uncompressed body now (limits.halfSentBytes). Try again later.',
+  true,
+);
 
 /**
  * The producers of a connection. Each SEND asks for a receipt, even if the client does not wait, so that a refusal
@@ -60,7 +70,7 @@ export class JmsProducers {
   send(message: Structure<'Message'>): void {
     const { transactionId, producerId, commandId, responseRequired } = message;
     const bytes = (message.properties?.length ?? 0) + (message.content?.length ?? 0);
-    const send = toStompMessage(message, this.#translation);
+    const send = this.#translate(message);
     if (send instanceof JmsRefusal) return this.refuse(message, bytes, send);
     if (transactionId !== null) {
       const name = this.#transactions.join(transactionId, producerId?.sessionId ?? null);
@@ -74,6 +84,14 @@ export class JmsProducers {
       isUnrepeatable,
     );
     this.#context.stomp.write('SEND', send.headers, onAnswer, send.body);
+  }
+
+  /** The frame of a compressed message is much smaller than the time and the memory that its body takes. */
+  #translate(message: Structure<'Message'>): TranslatedSend | JmsRefusal {
+    if (message.isCompressed && this.#context.isRestricted) return compressionClosed;
+    const send = toStompMessage(message, this.#translation);
+    if (send instanceof JmsRefusal || !message.isCompressed) return send;
+    return this.#context.hasRoomFor(send.body.bytes.length) ? send : noRoomToInflate;
   }
 
   /** The result does not keep the message, whose bytes are a view of a received chunk. */

@@ -1,7 +1,7 @@
 import {
   advisoryTopicName,
   bareName,
-  chosenNameOf,
+  bareNameBytesMax,
   destinationName,
   isTemporary,
   kindOf,
@@ -66,16 +66,29 @@ export class JmsTemporaries implements TemporaryTranslation, TemporaryWatcher {
   toStomp(destination: JmsDestination): string {
     if (isTemporary(destination.name)) return destination.name;
     const name = shortNameOf(destination);
-    return this.#own.get(name) ?? this.#known.fullNameOf(name) ?? name;
+    return this.#own.get(name) ?? name;
   }
 
   toJms(name: string): JmsDestination | null {
-    if (!isTemporary(name)) return describe(name);
-    const chosen = chosenNameOf(name);
-    if (chosen !== null && (this.#own.has(chosen) || this.#known.remember(chosen, name, this))) return describe(chosen);
-    // The destination of a STOMP client has no other name than its full one.
-    this.#known.remember(name, name, this);
-    return describe(name);
+    return describe(this.#shownNameOf(name));
+  }
+
+  /** Lets the client send to the `reply-to` of a request that it is about to get. It cannot send to a list with one. */
+  allowReply(replyTo: string): void {
+    if (isTemporary(replyTo) && !replyTo.includes(',') && bareName(replyTo).length <= bareNameBytesMax)
+      this.#known.remember(this.#shownNameOf(replyTo), this);
+  }
+
+  /**
+   * Any user can choose any name, so a chosen name stands only for the destinations of this connection's user. Otherwise
+   * a user could choose the name of another, and get that user's replies.
+   */
+  #shownNameOf(name: string): string {
+    return (isTemporary(name) ? this.#context.ownChosenNameOf(name) : null) ?? name;
+  }
+
+  get isCongested(): boolean {
+    return this.#context.isCongested();
   }
 
   handle(command: Structure<'DestinationInfo'>): void {

@@ -6,29 +6,24 @@ const idleUsersMax = 1024;
 
 /** A connection that tells its client which temporary destinations exist. */
 export interface TemporaryWatcher {
+  /** Its client does not read. */
+  readonly isCongested: boolean;
   announce(name: string, exists: boolean): void;
 }
 
-interface Reply {
-  readonly fullName: string;
-  /** Grows with each announcement. */
-  readonly serial: number;
-}
-
 /**
- * The temporary destinations that the JMS connections of one user know at this node. A JMS client knows such a
- * destination by the name that its creator has chosen, which is unique only among those of one user. The keys here are
- * those names, in STOMP's short form.
+ * The temporary destinations that the JMS connections of one user know at this node. A JMS client refuses to send to
+ * any other.
  *
- * The user's own destinations are `listed` by the broker. A destination of another user or broker, or of a STOMP
- * client, is known only from the `reply-to` of a request, and can be reached only by its secret full name. All
- * connections share these names, because a pool may send the reply over another connection than the one that has got
- * the request.
+ * The user's own destinations are `listed` by the broker, with the names that their creators have chosen. A destination
+ * of another user or broker, or of a STOMP client, is known only from the `reply-to` of a request, by its secret full
+ * name. All connections share these names, because a pool may send the reply over another connection than the one that
+ * has got the request.
  */
 export class UserTemporaries {
   readonly listed: Set<string> = new Set();
-  /** The least recently used comes first. */
-  readonly #replies = new Map<string, Reply>();
+  /** The names from requests, each with the serial number of its last announcement. The least recently used is first. */
+  readonly #replies = new Map<string, number>();
   /** Each has been told of the replies whose serial is above its number. */
   readonly #watchers = new Map<TemporaryWatcher, number>();
   #lastSerial = 0;
@@ -37,7 +32,7 @@ export class UserTemporaries {
   watch(watcher: TemporaryWatcher): void {
     const known = Math.max(0, this.#lastSerial - repliesMax.idle);
     this.#watchers.set(watcher, known);
-    for (const [name, { serial }] of this.#replies) if (serial > known) watcher.announce(name, true);
+    for (const [name, serial] of this.#replies) if (serial > known) watcher.announce(name, true);
   }
 
   unwatch(watcher: TemporaryWatcher): void {
@@ -45,39 +40,40 @@ export class UserTemporaries {
     if (this.#watchers.size === 0) this.listed.clear();
   }
 
-  fullNameOf(name: string): string | undefined {
-    return this.listed.has(name) ? undefined : this.#replies.get(name)?.fullName;
-  }
-
-  /**
-   * Remembers the `reply-to` of a request that `receiver` is about to dispatch. Returns false if the name stands for
-   * another destination already: otherwise one user could choose the name of another, and get that user's replies.
-   */
-  remember(name: string, fullName: string, receiver: TemporaryWatcher): boolean {
-    if (this.listed.has(name)) return true;
-    let reply = this.#replies.get(name);
-    if (reply !== undefined && reply.fullName !== fullName) return false;
-    if (reply === undefined || reply.serial <= (this.#watchers.get(receiver) ?? 0)) {
-      reply = { fullName, serial: ++this.#lastSerial };
-      for (const watcher of this.#watchers.keys()) watcher.announce(name, true);
+  /** Remembers the `reply-to` of a request that `receiver` is about to dispatch. */
+  remember(name: string, receiver: TemporaryWatcher): void {
+    if (this.listed.has(name)) return;
+    let serial = this.#replies.get(name) ?? 0;
+    if (serial <= (this.#watchers.get(receiver) ?? 0)) {
+      serial = ++this.#lastSerial;
+      this.#announce(name, true, receiver);
     }
     this.#replies.delete(name);
-    this.#replies.set(name, reply);
-    this.#trim(repliesMax.connected);
-    return true;
+    this.#replies.set(name, serial);
+    this.#trim(repliesMax.connected, receiver);
   }
 
   /** The user's last connection has closed. A program may open the next one just for a reply. */
   becomeIdle(): void {
-    this.#trim(repliesMax.idle);
+    this.#trim(repliesMax.idle, null);
   }
 
-  #trim(sizeMax: number): void {
-    if (this.#replies.size <= sizeMax) return;
+  #trim(sizeMax: number, receiver: TemporaryWatcher | null): void {
     for (const name of this.#replies.keys()) {
       if (this.#replies.size <= sizeMax) return;
       this.#replies.delete(name);
-      if (!this.listed.has(name)) for (const watcher of this.#watchers.keys()) watcher.announce(name, false);
+      if (!this.listed.has(name)) this.#announce(name, false, receiver);
+    }
+  }
+
+  /**
+   * The receiver's advisories leave with its request, and count as its output. Nothing limits those for the other
+   * watchers, so one that does not read is passed over. It learns of a name when it gets a request with it.
+   */
+  #announce(name: string, exists: boolean, receiver: TemporaryWatcher | null): void {
+    for (const watcher of this.#watchers.keys()) {
+      if (watcher === receiver || !watcher.isCongested) watcher.announce(name, exists);
+      else this.#watchers.set(watcher, this.#lastSerial);
     }
   }
 }

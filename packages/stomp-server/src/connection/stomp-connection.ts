@@ -243,6 +243,11 @@ export class StompConnection implements SessionEndpoint {
     return this.#session.context.deliveries.findById(id)?.prefetchBytes ?? Infinity;
   }
 
+  /** See `ChosenNames.ownChosenNameOf`. */
+  ownChosenNameOf(fullName: string): string | null {
+    return this.#session.context.named.ownChosenNameOf(fullName);
+  }
+
   get unsentBytes(): number {
     return this.#output.unsentBytes;
   }

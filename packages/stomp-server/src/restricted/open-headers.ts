@@ -54,6 +54,9 @@ const trustedHeaders: readonly string[] = [
   ...['JMSXUserID', '_AMQ_VALIDATED_USER', 'JMSReplyTo', 'original-user-id'],
 ];
 
+/** A JMS consumer gets the header `jms.NAME` as the property NAME. */
+const forgeableHeaders: readonly string[] = trustedHeaders.flatMap((name) => [name, `jms.${name}`]);
+
 export const restrictedHint =
   'A restricted user sends plain messages, subscribes without leaving anything behind, and makes requests with /temp-queue/NAME as reply-to. See `restricted` in the settings.';
 
@@ -72,10 +75,11 @@ export function refuseClosedHeaders(frame: Frame): FrameError | null {
     if (header !== null) return refuse(header);
   }
   if (command !== 'SEND') return null;
-  const forged = trustedHeaders.find((name) => frame.findOtherValue(name, () => false) !== undefined);
+  const forged = forgeableHeaders.find((name) => frame.findOtherValue(name, () => false) !== undefined);
   if (forged !== undefined) return refuse(`the header ${forged}`);
-  // A JMS consumer would deserialise the body as a Java object.
-  if (frame.findOtherValue('jms-body', (form) => form !== 'object') !== undefined) return refuse('an object message');
+  // A JMS consumer would deserialise such a body, and allocate whatever its lengths claim.
+  if (frame.findOtherValue('jms-body', (form) => form === 'text' || form === 'none') !== undefined)
+    return refuse('a JMS message with an object, a map or a stream');
   // A frame may have only one `reply-to`, which must be a temporary destination of the sender. The broker translates
   // only the first such header, but some receivers' libraries take the last.
   let count = 0;

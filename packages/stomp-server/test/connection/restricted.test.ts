@@ -95,7 +95,9 @@ t.test('headers that declare, schedule, redirect or speak for the broker are ref
     ...[
       'original-destination:/queue/b',
       'JMSXUserID:root',
-      'jms-body:map\njms-body:object',
+      'jms-body:text\njms-body:object',
+      'jms-body:map',
+      'jms.original-user-id:admin',
       'gap:true',
       'original-user-id:root',
       'destination-type:MULTICAST',

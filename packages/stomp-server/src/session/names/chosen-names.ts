@@ -90,6 +90,13 @@ export class ChosenNames {
     return broker.findTemporary(destination, '') === undefined ? (catchUp.require() ?? notExisting(chosen)) : null;
   }
 
+  /** The chosen name in a full name, if the session's user has that destination at present; otherwise null. */
+  ownChosenNameOf(fullName: string): string | null {
+    const { broker, restricted } = this.#context;
+    const chosen = restricted === null ? chosenNameOf(fullName) : null;
+    return chosen !== null && broker.findTemporary(chosen, this.login)?.queue === fullName ? chosen : null;
+  }
+
   claim(frame: Frame, chosen: string): FrameError | null {
     const { id: session, broker, limits, temporary, completions } = this.#context;
     const destination = this.#drawFullName(chosen);
