@@ -41,7 +41,10 @@ t.test('a prefetch of 1 leaves the further messages to other workers, and the de
     const worker = await ReceiptClient.accepted(node.stompPort, asRoot);
     await worker.subscribe('/queue/orders', { ack: 'client-individual', ...headers });
     await worker.raw.frame('MESSAGE');
-    t.match(await run(node, printed('clients/queues', 'lockstep queues orders')), new RegExp(`${held} unacknowledged`));
+    t.match(
+      await run(node, printed('clients/queues', 'lockstep queues orders')),
+      new RegExp(`^/queue/orders .* ${held} +1$`, 'm'),
+    );
     await worker.leave();
   }
 });
@@ -89,12 +92,12 @@ t.test('a backup and a purge free a full disk', async (t) => {
   };
   const alarms = printed('operate/troubleshooting', 'lockstep alarms');
   await until('a refusal', async () => (await send()) !== 'RECEIPT');
-  await until('the alarm', async () => (await run(node, alarms)).includes('disk-full'));
+  await until('the alarm', async () => /(?:disk|store)-full/.test(await run(node, alarms)));
   t.match(await run(node, printed('operate/troubleshooting', 'lockstep queues')), /orders .*\d MiB/);
   const backup = printed('operate/troubleshooting', 'lockstep backup').replace('/mnt', cluster.directory);
   t.match(await run(node, backup), join(cluster.directory, 'before-purge.jsonl'));
   t.match(await run(node, printed('operate/troubleshooting', 'lockstep purge')), /\d\d messages/);
-  await until('the alarm to end', async () => !(await run(node, alarms)).includes('disk-full'));
+  await until('the alarm to end', async () => !/(?:disk|store)-full/.test(await run(node, alarms)));
   t.equal(await send(), 'RECEIPT');
   t.match(await run(node, printed('operate/troubleshooting', 'lockstep policies set')), 'maxBytes');
 });
