@@ -148,7 +148,7 @@ t.test('every step of the guide for JMS works, and every message arrives unchang
   const start = guide.next('lockstep start');
   for (const node of nodeNames) machines.start(t, node, start);
   for (const node of nodeNames) await until(`node ${node}`, async () => (await machines.ask('/readyz', node)) !== null);
-  await machines.run(guide.next('lockstep settings apply'));
+  await machines.run(`echo y | ${guide.next('lockstep settings apply')}`);
   const moved = machines.localize(guide.next('failover:')).trim();
   t.same(guide.rest, []);
 
