@@ -26,7 +26,8 @@ const noRoomToInflate = new JmsRefusal(
 
 /**
  * The producers of a connection. Each SEND asks for a receipt, even if the client does not wait, so that a refusal
- * leaves the connection open and reaches the application. The STOMP session slows a producer down by not reading.
+ * leaves the connection open and reaches the application. In a transaction it needs none, because the commit then
+ * fails with the cause. The STOMP session slows a producer down by not reading.
  */
 export class JmsProducers {
   readonly #context: JmsContext;
@@ -77,12 +78,11 @@ export class JmsProducers {
       if (name instanceof JmsRefusal) return this.refuse(message, bytes, name);
       send.headers.push(['transaction', name]);
     }
+    const confirmation = this.#confirmationOf(message, bytes);
+    const needsReceipt = responseRequired || transactionId === null || confirmation !== null;
     const isUnrepeatable = !responseRequired && transactionId === null;
-    const onAnswer = this.#awaitAnswer(
-      { commandId, responseRequired },
-      this.#confirmationOf(message, bytes),
-      isUnrepeatable,
-    );
+    const head = { commandId, responseRequired };
+    const onAnswer = needsReceipt ? this.#awaitAnswer(head, confirmation, isUnrepeatable) : undefined;
     this.#context.stomp.write('SEND', send.headers, onAnswer, send.body);
   }
 

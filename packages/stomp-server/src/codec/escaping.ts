@@ -31,6 +31,8 @@ export function findUndefinedEscape(bytes: Uint8Array, start: number, end: numbe
 /** Decodes escapes. findUndefinedEscape must have accepted the text. */
 export function unescapeText(text: string, rule: EscapingRule): string {
   if (rule === '1.0' || rule === 'plain' || !text.includes('\\')) return text;
+  // Most escapes are those of colons, as in ids and times. A replacement without a function is several times as fast.
+  if (!/\\[^c]/.test(text)) return text.replaceAll('\\c', ':');
   return text.replace(/\\[nrc\\]/g, (escape) => {
     if (escape === '\\n') return '\n';
     if (escape === '\\r') return '\r';
@@ -46,6 +48,7 @@ export function escapeText(text: string, rule: EscapingRule, isName: boolean): s
   if (rule === '1.0' || rule === 'plain') {
     return isName ? text.replace(/[\r\n\0:]/g, ' ') : text.replace(/[\r\n\0]/g, ' ');
   }
+  if (!/[\\\r\n\0]/.test(text)) return text.replaceAll(':', '\\c');
   return text.replace(/[\\\r\n\0:]/g, (octet) => {
     if (octet === '\\') return '\\\\';
     if (octet === '\n') return '\\n';

@@ -1,4 +1,4 @@
-import { blankByte, decodeRange, EMPTY, joinKept, matchesAscii } from './bytes.ts';
+import { backslashByte, blankByte, decodeRange, EMPTY, joinKept, matchesAscii } from './bytes.ts';
 import { escapeText, unescapeText } from './escaping.ts';
 import { nameBit } from './head-scanner.ts';
 import type { Command } from './command.ts';
@@ -142,7 +142,7 @@ export class Frame {
       const end = base + lines[i + 1]!;
       if (end - start < name.length) continue;
       const isNamed =
-        !hasBackslash && isVisible(bytes[start]!) && isVisible(bytes[end - 1]!)
+        isVisible(bytes[start]!) && isVisible(bytes[end - 1]!) && !(hasBackslash && hasEscape(bytes, start, end))
           ? end - start === name.length && matchesAscii(bytes, start, name)
           : escapeText(this.#nameAt(i), '1.0', true).trim() === name;
       if (!isNamed) continue;
@@ -200,6 +200,11 @@ export class Frame {
     const text = decodeRange(bytes, start, end);
     return this.head.hasBackslash ? unescapeText(text, this.rule) : text;
   }
+}
+
+function hasEscape(bytes: Buffer, start: number, end: number): boolean {
+  for (let at = start; at < end; at++) if (bytes[at] === backslashByte) return true;
+  return false;
 }
 
 function isVisible(byte: number): boolean {

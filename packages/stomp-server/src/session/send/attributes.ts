@@ -100,8 +100,9 @@ const anyHeaders = new FurtherHeaders('any', null);
  * one pass over its bytes; null: it asks for neither. For any other frame, it says what remains to be read.
  */
 export function scanSendHeaders(frame: Frame): MessageAttributes | null | FurtherHeaders {
-  const { bytes, base, lines, hasBackslash, isAscii } = frame.head;
-  let hasRequests = hasBackslash;
+  // No name that the broker obeys has a character that needs an escape, so the bytes can be compared as they are.
+  const { bytes, base, lines, isAscii } = frame.head;
+  let hasRequests = false;
   let declares = false;
   let hasId = false;
   let hasKey = false;
