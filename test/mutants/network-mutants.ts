@@ -102,7 +102,7 @@ export const networkMutants: readonly NetworkMutant[] = [
     ),
   ),
   broken('the topics of a full queue resume one by one', smallQueues, {
-    file: incoming,
+    file: 'core/build/src/master/links/transfer-admission.js',
     from: 'sharesLanes === true',
     to: 'false',
   }),
@@ -180,7 +180,7 @@ export const networkMutants: readonly NetworkMutant[] = [
     to: '',
   }),
   broken('a received non-persistent message does not wait for the stored ones', quiet, {
-    file: incoming,
+    file: 'core/build/src/master/links/incoming-unstored.js',
     from: 'Math.max(this.#lastStoredPosition, this.#lastInterestPosition)',
     to: 'this.#lastInterestPosition',
   }),

@@ -134,6 +134,7 @@ export class Mastership {
    */
   expireLease(node: string, gone: boolean): void {
     const connection = this.#parts.connections.get(node);
+    // A node with waiting messages has an open channel, and is about to attach.
     if (connection !== undefined && (connection.attachedNode !== null || connection.waiting.size > 0)) return;
     this.#parts.leaseExpiry.request(node, gone);
     if (this.#parts.starts.startPosition !== null) this.#parts.leaseExpiry.flush();
@@ -177,6 +178,7 @@ export class Mastership {
     this.#parts.leaseExpiry.handleApplied(epoch);
     const attachedNode = this.#parts.attachments.handleLeaseExpiry(epoch);
     if (attachedNode !== undefined) this.#parts.receiver.removeNode(attachedNode);
+    // The node's subscriptions end too, unless a newer process of the node has attached meanwhile.
     const connection = attachedNode === undefined ? undefined : this.#parts.connections.get(attachedNode.node);
     if (attachedNode === undefined || connection?.lastAttachedNode !== attachedNode) return;
     this.#parts.advisories.handleDetached(connection);

@@ -15,16 +15,18 @@ export interface CommandLog {
   propose(commands: readonly Uint8Array[], waitMs: number): LogPosition | object | null;
 }
 
-/** Proposes the commands of one mastership to the log, and counts each of them while it is in flight. */
+/**
+ * Proposes the commands of one mastership to the log, and counts each of them while it is in flight.
+ *
+ * It also settles the room that `CostAdmission` has reserved since the last proposal: the reservation goes with an
+ * accepted proposal, and is released with a refused one.
+ */
 export class Proposer {
   readonly #log: CommandLog;
   readonly #reservations: Reservations;
   /** Entries in the log have this position or a lower one; later proposals have higher ones. */
   position: number;
-  /**
-   * Clients may have the RECEIPTs of messages up to this position before they are applied: see
-   * `EdgeSession.answerAccepted`.
-   */
+  /** Clients may have the RECEIPTs of non-persistent messages up to this position, even before these are committed. */
   answeredThrough = 0;
   /**
    * The position of the last entry that removes superseded messages. The clients that have replaced these messages

@@ -14,11 +14,14 @@ import type { MasterContext } from '../master-context.ts';
  * it answers, the owner's node checks the connection, and closes it if the client's machine does not respond. The
  * second client waits meanwhile. It gets the client-id if the owner goes away, unless the second client's own node has
  * given up waiting by then.
+ *
+ * Invariant: at most one consumer of a client-id is in `#owners`.
  */
 export class ClientIds {
   readonly #context: MasterContext;
   /** The consumers that own their client-ids. The set is weak, so a consumer that has left needs no removal. */
   readonly #owners = new WeakSet<DispatchConsumer>();
+  /** The consumers that have asked for a client-id and have no answer yet, oldest first. */
   readonly #claims = new Set<DispatchConsumer>();
 
   constructor(context: MasterContext) {
@@ -39,7 +42,10 @@ export class ClientIds {
   resume({ consumers }: AttachedNode, attached: readonly AttachedConsumer[]): void {
     for (const { consumer: key, destination, prefetchMessages } of attached) {
       const consumer = isClientDestination(destination) ? consumers.get(key) : undefined;
-      if (consumer === undefined || prefetchMessages === 0) continue;
+      // A node reports a consumer without a prefetch window if that consumer is leaving. Its client is giving the
+      // client-id up, and must not keep it from another client.
+      const isLeaving = prefetchMessages === 0;
+      if (consumer === undefined || isLeaving) continue;
       const owner = this.#ownerOf(destination);
       if (owner === undefined) this.#owners.add(consumer);
       else if (owner !== consumer) this.#refuse(consumer);
@@ -65,11 +71,7 @@ export class ClientIds {
     for (const claim of this.#claims) {
       const name = destinationOf(claim);
       if (claim.isGone) this.#claims.delete(claim);
-      else if (
-        claim.getsDeliveries &&
-        this.#ownerOf(name) === undefined &&
-        this.#context.dispatcher.canDispatch(name)
-      ) {
+      else if (this.#mayGrant(claim, name)) {
         this.#claims.delete(claim);
         this.#owners.add(claim);
         this.#context.connections
@@ -78,6 +80,17 @@ export class ClientIds {
         this.#checkOwner(name);
       }
     }
+  }
+
+  /**
+   * A client-id is granted under the conditions under which a queue would deliver a message, so that no two masters
+   * grant it to different clients.
+   */
+  #mayGrant(claim: DispatchConsumer, name: string): boolean {
+    // The claim's node is attached, and the log has its registration. So the next master will wait for that node.
+    const isRegistered = claim.getsDeliveries;
+    // `canDispatch`: no node that has yet to attach to this master may have the owner.
+    return isRegistered && this.#ownerOf(name) === undefined && this.#context.dispatcher.canDispatch(name);
   }
 
   #ownerOf(name: string): DispatchConsumer | undefined {
@@ -92,6 +105,7 @@ export class ClientIds {
     let isContested = false;
     for (const claim of this.#claims) {
       if (destinationOf(claim) !== name) continue;
+      // The attributes of these consumers hold the logins of their clients.
       if (isSameOwner(claim.attributes, owner.attributes)) isContested = true;
       else this.#refuse(claim);
     }

@@ -114,7 +114,7 @@ export class ConsumerRequests {
     }
   }
 
-  /** Whether a consumer with that `ConsumerRequest.pull` waits to be accepted. */
+  /** Whether a consumer of the node's pulling subscription with that number waits to be accepted. */
   isJoining(node: AttachedNode, pull: number): boolean {
     return this.#pending.some(
       ({ attachedNode, consumerRequest }) =>
@@ -144,7 +144,8 @@ export class ConsumerRequests {
    */
   isReady(consumer: AttachedConsumer): boolean {
     const { destination, prefetchMessages } = consumer;
-    if (prefetchMessages === 0) return true;
+    const isLeaving = prefetchMessages === 0;
+    if (isLeaving) return true;
     const wanted = requestedDeclaration(consumer);
     const declared = this.#declared;
     if (declared.isDeclared(destination, wanted)) return declared.decide(destination, wanted, true) === 'take';
@@ -204,6 +205,10 @@ export class ConsumerRequests {
       : this.#tryUnbind(pending, consumerRequest);
   }
 
+  /**
+   * Passes the request on by the kind of its declaration, and itself handles exclusive and auto-delete queues. The
+   * consumer's `destination` is the key of the declaration, which for a binding is the name of its queue.
+   */
   #trySubscribe(pending: Pending, consumerRequest: ConsumerRequest): boolean {
     const queue = consumerRequest.destination;
     const { changes } = this.#context;
@@ -308,6 +313,8 @@ export class ConsumerRequests {
     const refusal = this.#admit(wanted, pending.isReattached);
     if (refusal === null) {
       changes.declare(wanted);
+      // If nothing was proposed, the room that `#admit` has reserved must not go to another proposal. In either case,
+      // the next try looks at the state again.
       limits.reservations.cancel();
       return false;
     }
@@ -327,6 +334,7 @@ export class ConsumerRequests {
     const { kind, queue } = wanted;
     const unclaimed = kind === 'binding' ? this.#unclaimed.get(queue) : undefined;
     if (unclaimed !== undefined && this.#unclaimed.delete(queue)) return unclaimed;
+    // The owner of a subscription that exists already is admitted too, so that a full broker can be drained.
     if (isReattached || (kind === 'durable-owner' && state.declarations.get(queue) !== undefined)) return null;
     // The replies in a temporary queue may have filled the broker, and only a further claim can consume them.
     if (kind === 'temporary' && state.declarations.get(declarationKey(wanted)) !== undefined) return null;
@@ -344,6 +352,11 @@ export class ConsumerRequests {
     connection.send({ type: 'subscribed', consumer: consumerRequest.consumer, refusal });
   }
 
+  /**
+   * `unbind` removes a durable subscription once it has no consumers. `undeclare` removes a temporary destination at
+   * once, but only the declaration at the position that it names, and not a later claim of the name. The answer is sent
+   * by the try that finds the declaration gone.
+   */
   #tryUnbind({ connection, isGraceOver }: Pending, request: Unbind): boolean {
     const { number, queue } = request;
     const { changes, state } = this.#context;

@@ -22,12 +22,15 @@ const aliasInUse = `this is another name of an ordinary queue; ${inUse}`;
  * consumer uses such a queue without making it auto-delete.
  *
  * For the same reason, it decides whether a client may make a queue a stream (`decideStream`).
+ *
+ * The *owner* of an exclusive queue is a client's connection. The state lists the living owners in `temporaryQueues`,
+ * also those that have no temporary queue.
  */
 export class DeclaredQueues {
   readonly #context: MasterContext;
   /**
-   * The number of ended owners plus created exclusive queues at the last check that found no queue without its owner.
-   * While that sum stays the same, `flush` has nothing to do.
+   * The number of ended owners plus created exclusive queues at the last check that found no queue without its owner;
+   * -1: there was no such check. Both counts only rise, so `flush` has nothing to do while their sum stays the same.
    */
   #checkedChanges = -1;
 
@@ -119,12 +122,14 @@ export class DeclaredQueues {
     if (existing !== undefined) return findConflict(options, existing, wanted) ?? 'take';
     if (isDeclaredByConsumer(state.declarations.get(queue))) return streamRefusal(queue, endsWithConsumer);
     const isPermitted = this.isInScope(queue, scope);
+    // The policy makes the queue a stream anyway. Without the permission, the client only cannot choose its limits.
     if (isStreamByPolicy(options, queue)) return isPermitted ? wanted : policyStream(queue);
     if (wanted.isByPolicy)
       return streamRefusal(queue, "it is no stream by the master's policy: give all nodes the same");
     if (!this.#isFree(queue)) return streamRefusal(queue, inUse);
     if (!isPermitted) return streamRefusal(queue, notPermitted);
     if (this.#isAliasOfUsedQueue(queue)) return streamRefusal(queue, aliasInUse);
+    // The queue of a durable subscription stays subject to the limits of its topics.
     return isTopicBacklog(queue) ? { ...wanted, hasTopicLimits: true } : wanted;
   }
 
@@ -150,6 +155,7 @@ export class DeclaredQueues {
     return !this.#isFree(target);
   }
 
+  /** True if the queue is no stream, and has neither messages nor consumers. */
   #isFree(queue: string): boolean {
     if (this.#context.state.messages.streams.isDeclared(queue)) return false;
     return (this.#context.state.queues.get(queue)?.list.length ?? 0) === 0 && !this.#context.consumers.isUsed(queue);

@@ -34,6 +34,13 @@ const clockErrorMs = 60_000;
  * Deletes durable subscriptions and virtual-topic queues that were unused for the time in their policy (`deleteIdle`),
  * queues that were unused for the time that their clients declared (`x-expires`), and queues that end with their
  * consumers.
+ *
+ * Each of the three has its own method, which returns when to examine the queue again (`nextPass`: in a second;
+ * Infinity: after a change):
+ *
+ * - `#checkIdleTime`, for `deleteIdle`. The last use is logged now and then (`usedMs`), so the time outlasts a master.
+ * - `#expireIfDue`, for `x-expires`. The last use is only in `#seen`.
+ * - `#removeUnused`, for queues that end with their consumers.
  */
 export class IdleBindingExpiry extends QueuePasses {
   readonly #context: MasterContext;
@@ -48,8 +55,9 @@ export class IdleBindingExpiry extends QueuePasses {
    */
   #unused = new Set<string>();
   #unusedBefore = new Set<string>();
+  /** The bindings that have needed a correction of their last use in this pass: see `correctedMax`. */
   #corrected = 0;
-  /** `Timekeeping.idleFromMs` at the last pass. */
+  /** `Timekeeping.idleFromMs` at the last pass: the end of the last outage, or when the broker's time was last set. */
   #idleFromMs = 0;
 
   constructor(context: MasterContext, timekeeping: Timekeeping, expiry: Expiry, queueAdmin: QueueAdmin) {
@@ -105,6 +113,7 @@ export class IdleBindingExpiry extends QueuePasses {
 
   protected *examine(queue: string): Steps<number> {
     const { state, proposer } = this.#context;
+    // `defining` is the queue's binding, or its declaration as exclusive or auto-delete.
     const [defining, expiry] = [state.declarations.get(queue), state.declarations.expiryOf(queue)];
     const { position } = proposer;
     if (expiry === undefined) this.#seen.delete(expiryKey(queue));
@@ -184,6 +193,7 @@ export class IdleBindingExpiry extends QueuePasses {
   #checkIdleTime(binding: Stored<'binding'>): number {
     const { queue, usedMs } = binding;
     const { options, changes, consumers, now } = this.#context;
+    // The stream of a topic's retained messages has a binding too, which `StreamTrimmer` removes.
     if (isRetainedQueue(queue)) return Infinity;
     const { deleteIdle } = options.policyOf(queue);
     if (deleteIdle === Infinity) return Infinity;
@@ -200,6 +210,7 @@ export class IdleBindingExpiry extends QueuePasses {
     const isUsed = consumers.isUsed(queue);
     if (isUsed) this.#seen.set(queue, nowMs);
     const [seenMs, loggedUntilMs] = [this.#seen.get(queue), usedMs + deleteIdle * loggedFraction];
+    // Declaring the same binding again only logs the present time as its last use.
     if (seenMs !== undefined && seenMs >= loggedUntilMs) {
       changes.declare(binding);
       return nextPass;

@@ -78,6 +78,7 @@ export class IdleQueues extends QueuePasses {
   /** Returns the time until the queue is deleted, or must be examined again. Infinity: not before the queue changes. */
   #leftMs(queue: Queue): number {
     const { state, options, changes, dispatcher } = this.#context;
+    // Either value can rule the deletion out: a limit of Infinity means never, and an idle time of -Infinity in use.
     const limitMs = state.declarations.keeps(queue.name) ? Infinity : idleLimitMs(queue, options.policyOf(queue.name));
     const idleMs = limitMs === Infinity || changes.isInFlight(queue.name) ? -Infinity : this.idleMs(queue);
     if (idleMs !== -Infinity) {

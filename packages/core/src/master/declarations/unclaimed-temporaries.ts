@@ -17,6 +17,9 @@ const pace: Pace = { costPerSlice: 2500, pauseMs: 1 };
 /**
  * Deletes the named temporary destinations that nobody claims again (ADR 0067). The wait begins anew with each master,
  * because clients cannot claim anything during an election.
+ *
+ * A client *claims* such a destination by the name that it has chosen, and its connection is then the *holder* (`owner`
+ * in the state). The destination outlasts that connection, so that the client can reconnect and claim it again.
  */
 export class UnclaimedTemporaries implements MasterPart {
   readonly #context: MasterContext;

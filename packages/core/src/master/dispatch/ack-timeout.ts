@@ -26,6 +26,10 @@ export interface AckTimeoutPorts<T> {
  * Only the time of the subscription's oldest open delivery runs, because the later ones may still wait in the client's
  * buffer. For the same reason, the time does not run while the client works on older deliveries of other subscriptions
  * of its connection (`ConnectionProgress`).
+ *
+ * For example, the timeout is 30 s, and a client gets the deliveries 1 and 2 together. It acknowledges 1 after 20 s, so
+ * 2 is overdue after 50 s. `MasterSettlements.returnOverdue` then decides what the client loses, and it sets `hangsOn`,
+ * `stalled` and `keptThrough`.
  */
 export class AckTimeout<T extends TimedConsumer> {
   readonly #ms: number;
@@ -111,6 +115,9 @@ export class AckTimeout<T extends TimedConsumer> {
     this.#cancelTimer = null;
   }
 
+  /**
+   * Returns the number of the oldest open delivery; 0: there is none. It drops the ended deliveries before that one.
+   */
   #findOldest(): number {
     if (this.deliveries.get(this.#oldest)?.oldestDelivery() === this.#oldest) return this.#oldest;
     for (const [delivery, consumer] of this.deliveries) {
@@ -129,6 +136,7 @@ export class AckTimeout<T extends TimedConsumer> {
     this.hasSettledOthers = false;
   }
 
+  /** Also moves the start of the timeout on, if the client can have reached the oldest delivery only later. */
   #isOverdue(): boolean {
     const oldest = this.#oldest;
     if (oldest === 0 || this.#findOldest() !== oldest || this.#remainingMs > 0) return false;

@@ -10,7 +10,7 @@ import type { ConnectionProgress } from './connection-progress.ts';
 import { noHolder } from './message-holder.ts';
 import type { SelectorView } from './selector-views.ts';
 import type { PrefetchWindow, WindowFreeze } from '../../model/prefetch-window.ts';
-import type { InspectionClient } from './selector-scan.ts';
+import type { ScannedQueue } from './selector-scan.ts';
 
 /** `Consumer.stalledAt` of a consumer that has not stalled. It is below all delivery numbers. */
 export const notStalled = 0;
@@ -43,13 +43,15 @@ export interface ConsumerNode {
 }
 
 /** The part of a `QueueDispatch` that a consumer needs. */
-export interface ConsumerQueue extends InspectionClient {
+export interface ConsumerQueue extends ScannedQueue {
   joinView(selector: string): SelectorView;
 }
 
 /**
  * One subscription to a queue, as the master sees it. Each message names its own holder (`QueueMessages.holder`), so a
  * consumer's list of deliveries may contain messages that it no longer holds.
+ *
+ * Invariant: `window` counts exactly the messages whose holder is `holderId`, until the consumer is gone.
  */
 export class Consumer<Queue extends ConsumerQueue = ConsumerQueue> {
   readonly key: ConsumerKey;
@@ -60,7 +62,10 @@ export class Consumer<Queue extends ConsumerQueue = ConsumerQueue> {
   /** Identifies the consumer in `QueueMessages.holder`: see `nextHolderId`. */
   readonly holderId: number;
   readonly window: PrefetchWindow;
-  /** How the client works through its messages: see `ConsumerRequest.client`. */
+  /**
+   * How the client works through its messages. The number of its session: one at a time, across all consumers of that
+   * session. `worker`: several at the same time. Undefined: it uses `ack:auto`, or the feature level is below 8.
+   */
   readonly client: ConsumerRequest['client'];
   /** The attributes change only for a link's consumer and for a draining consumer: see `ConsumerLine.update`. */
   attributes: ConsumerAttributes;
@@ -84,6 +89,9 @@ export class Consumer<Queue extends ConsumerQueue = ConsumerQueue> {
    * consumer.
    */
   hasHandedOver = false;
+  /**
+   * True once the consumer has been removed from its queue. Timers and lists that still refer to it must check this.
+   */
   isGone = false;
   /**
    * The priority in the list of ready consumers; that of the consumer's attributes, unless the consumer has stalled.
@@ -111,7 +119,11 @@ export class Consumer<Queue extends ConsumerQueue = ConsumerQueue> {
   /** The position of the message for which the consumer's window is paused: see `#isolate`. */
   #isolated: number | null = null;
   readonly #policies: Pick<BrokerOptions, 'policyOf'>;
-  /** Deliveries in order. Settled ones stay until `#compact`, which recognizes them by their holder. */
+  /**
+   * The consumer's deliveries in order, as two columns: the message's position, and the delivery's number. Those before
+   * `#head` have ended. Later ones may have ended too, and stay until `#compact`, which recognizes them by their
+   * holder.
+   */
   #positions: number[] = [];
   #deliveries: number[] = [];
   #head = 0;

@@ -36,6 +36,10 @@ const searchedPerTurn = 20_000;
 /**
  * Messages of one queue that the dispatcher found before their delivery time. An entry takes three times the memory of
  * its message, so only the earliest are kept. When these have become due, the queue is searched for the next ones.
+ *
+ * For example, 128 entries are kept, and 1,000 messages are due one after the other. The 257th entry cuts the list back
+ * to the first 128, and the 129th message becomes the `#horizon`. When the 128 have become due, the search adds the
+ * messages from that one on.
  */
 export class DelayedMessages {
   readonly #ports: DelayedMessagesPorts;

@@ -47,18 +47,23 @@ export interface DispatchContext<Queue extends ConsumerQueue> {
   findConsumer(holder: number): Consumer | undefined;
   /** See `BrokerOptions.filterOf`. */
   filterOf(selector: string): MessageFilter;
-  readonly inspection: SelectorScan<Queue>;
+  /** Matches messages against selectors, and reads the records for that. */
+  readonly selectorScan: SelectorScan<Queue>;
   /** Returns true if every node that may hold messages of the queue has attached to this master. */
   canDispatch(queue: string): boolean;
-  /** See `AwaitedNodes`. */
+  /** The nodes that have yet to attach to this master. */
   readonly awaited: {
+    /** For a queue's name: true if such a node may hold messages of that queue. */
     hasRegistration(registration: string): boolean;
+    /** True if the queue may meanwhile deliver the messages from `heldBelow` on, which those nodes cannot hold. */
     allowsEarlyDeliveries(queue: string): boolean;
     heldBelow(queue: StoredQueue): number;
   };
   /** See `DispatchRanges`. */
   readonly ranges: {
+    /** A queue with no more messages than this lies within its dispatch range, and need not ask `admits`. */
     readonly movingDistance: number;
+    /** False: the message lies beyond the dispatch range, and must wait until the log has moved that range. */
     admits(queue: StoredQueue, position: number, check: RangeCheck): boolean;
   };
   /** Neither consumers nor links get the messages of a stream. */
@@ -67,7 +72,9 @@ export interface DispatchContext<Queue extends ConsumerQueue> {
   hasStrictGroups(queue: string): boolean;
   /** Gives the queue the `DeliveryLimit` of its present policy. */
   renewLimit(queue: Queue): void;
+  /** The queues that wait for a link after a change of master. */
   readonly awaitedLinks: AwaitedLinks;
+  /** Bounds the number of message groups that all queues remember. */
   readonly groupRoom: GroupRoom;
   /** The message that the queue's list has found becomes a dead letter. */
   reportDeadLetter(queue: Queue, dead: DeadLetters, count: number): void;
@@ -83,4 +90,4 @@ export interface DispatchContext<Queue extends ConsumerQueue> {
 }
 
 /** The `DispatchContext` of the parts of a `QueueDispatch`. */
-export type SharedDispatch = Omit<DispatchContext<DispatchParts>, 'inspection'>;
+export type SharedDispatch = Omit<DispatchContext<DispatchParts>, 'selectorScan'>;

@@ -86,7 +86,8 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
   readonly now: () => number;
   readonly timers: Timers;
   /** Reads the records that selectors need. */
-  readonly inspection: SelectorScan<QueueDispatch>;
+  readonly selectorScan: SelectorScan<QueueDispatch>;
+  /** The queues that wait for a link after a change of master. */
   readonly awaitedLinks: AwaitedLinks;
   readonly groupRoom: GroupRoom;
   /** By queue. Invariant: a queue is here exactly while it has consumers or messages in flight. */
@@ -96,12 +97,15 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
   /** The dispatches that may have something to deliver, in the order of their turns. */
   #awake: QueueDispatch[] = [];
   #lastHolderId = 0;
+  /** Null: no link has had a consumer so far. */
   #linkReceiver: LinkReceiver | null = null;
   /** Destinations that gained or lost a consumer; the reader clears the set. Null: not tracked. */
   changedDestinations: Set<string> | null = null;
   /** Queues that were created or deleted; the reader clears the set. Null: not tracked. */
   changedQueues: Set<string> | null = null;
+  /** Queues that may have room for more messages from other brokers; the reader replaces the set. Null: not tracked. */
   changedCapacity: Set<string> | null = null;
+  /** The number of the last delivery. All queues share one series, so that the numbers show which delivery is older. */
   lastDelivery = 0;
   /** The deliveries that remain in this turn of the event loop. */
   readonly turnBudget: TurnBudget = new TurnBudget(deliveriesPerTurn);
@@ -122,7 +126,7 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
       this.resumeQueue(queue),
     );
     const wake = (dispatch: QueueDispatch): void => this.wake(dispatch);
-    this.inspection = new SelectorScan(
+    this.selectorScan = new SelectorScan(
       options.records,
       new DispatchBudget(options.timers, options.monotonicMs, wake),
       wake,
@@ -157,9 +161,10 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
   }
 
   handleRecords(positions: readonly LogPosition[], records: readonly (Uint8Array | null)[]): void {
-    this.inspection.receiveRecords(positions, records);
+    this.selectorScan.receiveRecords(positions, records);
   }
 
+  /** Gives the queue the `rateLimit` and `maxUnacknowledged` of its present policy. */
   renewLimit(dispatch: QueueDispatch): void {
     const { name } = dispatch.queue;
     // The queue of schedules has no limit. A run is limited by the policy of the queue to which it is sent.
@@ -182,13 +187,16 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
     return consumer;
   }
 
+  /** Returns the window of the node's pulling subscription with that number, and creates it if necessary. */
   pullWindowOf(receiver: ConsumerNode, pull: number): PullWindow {
     return this.#windows.pullWindowOf(receiver, pull);
   }
 
+  /** The consumers of one subscription share a timeout if it has the same duration for their queues. */
   #addAckTimeout(consumer: DispatchConsumer): void {
     const { receiver, client, attributes } = consumer;
-    // A client that handles one message at a time has one `ConnectionProgress` for all its subscriptions.
+    // A client that handles one message at a time is named by the number of its session, and has one
+    // `ConnectionProgress` for all its subscriptions.
     if (typeof client === 'number' && consumer.connection === undefined)
       receiver.connections?.set(client, new ConnectionProgress());
     const shared = this.#windows.ackTimeoutsOf(consumer);
@@ -245,6 +253,9 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
    * Stops the deliveries to a consumer that leaves, and takes back all of the consumer's messages except those in
    * `held`. A worker keeps the groups of the `held` messages, and its place as the exclusive consumer. A consumer with
    * `ack:auto` hands its groups and that place over to other consumers, after at most `handOverMs`.
+   *
+   * `type` is the node's message: `drain` for `ack:auto`, `drainWorker` for a worker, and `drainUnseen` if the client
+   * has not seen the messages that are taken back, so that their next delivery is no redelivery.
    */
   drain(consumer: DispatchConsumer, held: readonly number[], type: 'drain' | 'drainWorker' | 'drainUnseen'): void {
     const { dispatch } = consumer;
@@ -272,7 +283,12 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
     this.#options.advisories.publishConsumerEvent(dispatch.queue.name, event, dispatch.clients, receiver.node);
   }
 
-  /** See `InFlightMessages.startSettlement`. */
+  /**
+   * Marks a message as settling, before its settlement is proposed. If the log refuses that, call `cancelSettlement`.
+   * False: the message is gone, is being settled, or may be held by another consumer. `consumer` null: the master
+   * itself settles, or the consumer is gone. `comesBack`: the message returns to its queue, and its group must wait for
+   * it.
+   */
   startSettlement(
     consumer: DispatchConsumer | null,
     destination: string,
@@ -326,6 +342,7 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
         }
         dispatch.isAwake = false;
       }
+      // A subscription to several queues may still have room in its shared window, which wakes its next queue.
     } while (this.#windows.resumeWaiting());
   }
 

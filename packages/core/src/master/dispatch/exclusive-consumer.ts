@@ -1,7 +1,13 @@
 import { assert } from '@lockstep/kernel';
 import type { Consumer } from './consumer.ts';
 
-/** Selects the consumer that receives all of a queue's messages while any consumer has asked to be exclusive. */
+/**
+ * Selects the consumer that receives all of a queue's messages while any consumer has asked to be exclusive.
+ *
+ * The consumers that ask are the *candidates*, and all but the chosen one are *on standby*. Invariant: a newly chosen
+ * consumer gets nothing while another candidate's client holds messages. For example, B joins with a higher priority
+ * than A. A gets no more messages, and B begins when A has settled its last one.
+ */
 export class ExclusiveConsumer {
   readonly #consumers: ReadonlySet<Consumer>;
   /** The number of consumers that ask to be exclusive. */
@@ -98,6 +104,7 @@ export class ExclusiveConsumer {
 
 /** Compares two exclusive consumers, of which `later` subscribed later. */
 function takesPrecedence(later: Consumer, earlier: Consumer): boolean {
+  // `stalledAt` is 0 for a consumer that has not stalled, and otherwise rises with the time of the stall.
   if (later.isStalled || earlier.isStalled) return later.stalledAt < earlier.stalledAt;
   const difference = later.attributes.priority - earlier.attributes.priority;
   return difference > 0 || (difference === 0 && earlier.window.messages === 0 && later.window.messages > 0);

@@ -3,7 +3,9 @@ import type { Consumer } from './consumer.ts';
 
 /** A message group that is assigned to a consumer or has in-flight messages. */
 export interface MessageGroup {
-  /** See `groupKeyOf`; always even. */
+  /**
+   * A hash of the group's name (`groupKeyOf`). It is even, because a message uses the lowest bit to close its group.
+   */
   readonly key: number;
   /** Null: the owner is gone, and its messages are being returned. */
   owner: Consumer | null;

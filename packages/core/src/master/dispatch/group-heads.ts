@@ -40,6 +40,7 @@ const stalePositionsMax = 64;
 export class GroupHeads {
   readonly #list: QueueMessages;
   readonly #views: SelectorViews;
+  /** By the group's key, without the flag by which a message closes its group (`keyWithoutFlag`). */
   readonly #groups = new Map<number, HeadedGroup>();
   /** Groups whose head has left the queue. */
   readonly #headless = new Set<HeadedGroup>();
@@ -79,6 +80,7 @@ export class GroupHeads {
     this.#isFull ||= this.#groups.size >= groupsMax;
     const group = this.#groups.get(keyWithoutFlag(found.group));
     if (this.#isFull && group === undefined) return false;
+    // An older message has come back, and replaces the head that nobody has taken.
     if (group?.takenBy === null && found.position < group.head && priority >= group.headPriority) {
       this.#putBehind(group, group.headPriority, group.head);
       group.head = found.position;
@@ -103,6 +105,7 @@ export class GroupHeads {
     if (group?.head === position && group.takenBy === 'link') group.takenBy = null;
   }
 
+  /** Makes the message the head of a new group, or lists it behind its group's head. True: it is the head. */
   #enter({ position, group: value }: MessageListView, priority: number): boolean {
     const key = keyWithoutFlag(value);
     const group = this.#groups.get(key);

@@ -97,6 +97,7 @@ export class MessageGroups {
     // Nobody may overtake a message that is on its way back to the queue.
     if (group.returning.size > 0) return this.#keepForOwner(consumer.view, group);
     if (owner === consumer && !isReassigned(group)) return cursorDecision.take;
+    // Another consumer owns the group. This one takes it over only if nothing of the group is in flight.
     if (owner !== null && owner !== consumer) {
       if (inFlight === 0 && !isActive(owner)) return this.#assign(group, consumer);
       // If the owner's selector rejects the message, the group must change its owner, or the message would wait for
@@ -320,6 +321,7 @@ export class MessageGroups {
     return cursorDecision.pass;
   }
 
+  /** Makes the consumer the owner at once, and has the other views examine the messages that they have kept. */
   #assign(group: MessageGroup, consumer: Consumer): CursorDecision<'take'> {
     this.#assignments.assign(group, consumer);
     group.isLeaving = false;

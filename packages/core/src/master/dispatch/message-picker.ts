@@ -2,7 +2,7 @@ import { assert } from '@lockstep/kernel';
 import type { MessageFilter } from '../../model/message-filter.ts';
 import type { MessageListView } from '../../state/messages/message-list.ts';
 import type { QueueMessages } from '../../state/queues/queue-messages.ts';
-import type { SelectorScan, InspectionClient } from './selector-scan.ts';
+import type { SelectorScan, ScannedQueue } from './selector-scan.ts';
 import { GroupHeads } from './group-heads.ts';
 import type { GroupRoom } from './group-room.ts';
 import { MessageGroups } from './message-groups.ts';
@@ -12,8 +12,8 @@ import type { CursorDecision, ExamineMessage } from './queue-cursors.ts';
 import { SelectorViews } from './selector-views.ts';
 import type { SelectorView } from './selector-views.ts';
 
-export interface MessagePickerPorts<T extends InspectionClient> {
-  readonly inspection: SelectorScan<T>;
+export interface MessagePickerPorts<T extends ScannedQueue> {
+  readonly selectorScan: SelectorScan<T>;
   readonly filterOf: (selector: string) => MessageFilter;
   readonly consumers: ReadonlySet<Consumer>;
   readonly groupRoom: GroupRoom;
@@ -40,7 +40,7 @@ export interface MessagePickerPorts<T extends InspectionClient> {
  * For example, A owns the group x, and the queue has x1, y1, x2 and z1. B asks, passes over x1, and takes y1. A asks:
  * x1 is reserved for it, and the view stands at x2. That is behind x1, so the view stops, and A takes x1.
  */
-export class MessagePicker<T extends InspectionClient> {
+export class MessagePicker<T extends ScannedQueue> {
   readonly views: SelectorViews;
   readonly #queue: T;
   readonly #list: QueueMessages;
@@ -266,10 +266,14 @@ export class MessagePicker<T extends InspectionClient> {
     }));
   }
 
-  /** Decides whether the asking consumer receives the free message that the list has found. */
+  /**
+   * Decides whether the asking consumer receives the free message that the list has found. `pass` skips the message,
+   * `wait` pauses the search at it, and `stop` ends the search before it. `admit` comes last, because it can give the
+   * message's group to the consumer.
+   */
   readonly #examine: ExamineMessage = (list) => {
     if (this.#heldBelow !== 0 && (list.position < this.#heldBelow || list.group !== 0))
-      return this.#ports.inspection.mayStep(this.#queue) ? cursorDecision.pass : cursorDecision.wait;
+      return this.#ports.selectorScan.mayStep(this.#queue) ? cursorDecision.pass : cursorDecision.wait;
     const { view, ackTimeout } = this.#consumer!;
     if (this.#firstPriority !== -1 && this.#isBehindFirst(list.priority, list.position)) return cursorDecision.stop;
     const heads = list.group === 0 ? null : this.#getOrCreateHeads();
@@ -296,8 +300,9 @@ export class MessagePicker<T extends InspectionClient> {
     return this.#mayExamine(view) ? cursorDecision.pass : cursorDecision.wait;
   }
 
+  /** Charges one examined message to the view's round and to the time slice. False: the search must pause. */
   #mayExamine(view: SelectorView): boolean {
-    return this.views.mayExamine(view) && this.#ports.inspection.mayStep(this.#queue);
+    return this.views.mayExamine(view) && this.#ports.selectorScan.mayStep(this.#queue);
   }
 
   /**
@@ -316,15 +321,19 @@ export class MessagePicker<T extends InspectionClient> {
     return cursorDecision.take;
   }
 
+  /** Whether that place in the queue comes after the first message that is reserved for the asking consumer. */
   #isBehindFirst(priority: number, position: number): boolean {
     return priority < this.#firstPriority || (priority === this.#firstPriority && this.#firstPosition < position);
   }
 
+  /** Whether the message that the list has found is due, and matches the view's selector. Groups play no part here. */
   #select(view: SelectorView): CursorDecision<'take' | 'pass' | 'wait'> {
     const { found } = this.#list;
     if (found.mayHaveTimes && !this.#ports.isDeliverable(found))
-      return this.#ports.inspection.mayStep(this.#queue) ? cursorDecision.pass : cursorDecision.wait;
+      return this.#ports.selectorScan.mayStep(this.#queue) ? cursorDecision.pass : cursorDecision.wait;
     if (view.filter === null) return cursorDecision.take;
-    return this.views.mayExamine(view) ? this.#ports.inspection.examine(this.#queue, view.filter) : cursorDecision.wait;
+    return this.views.mayExamine(view)
+      ? this.#ports.selectorScan.examine(this.#queue, view.filter)
+      : cursorDecision.wait;
   }
 }

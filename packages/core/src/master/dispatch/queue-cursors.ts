@@ -93,6 +93,7 @@ class Cursor {
       if (list.holder !== noHolder) continue;
       const found = examine(list);
       const isUndecided = found === cursorDecision.wait || found === cursorDecision.stop;
+      // The next search must examine this message again. `examine` may have moved `#next` further back already.
       if (isUndecided && position < this.#next) this.#next = position;
       if (found !== cursorDecision.pass) return found;
     }

@@ -66,7 +66,7 @@ export class QueueDispatch implements QueueListener {
   #delayed: DelayedMessages | null = null;
   /** Created with the first call of `examineAt`. */
   #examinedLater: DelayedMessages | null = null;
-  /** Created with the first delivery from a long queue. */
+  /** Spares most deliveries the check of the dispatch range. Created with the first delivery from a long queue. */
   #rangeCheck: RangeCheck | null = null;
 
   constructor(queue: Queue, context: DispatchContext<QueueDispatch>) {
@@ -75,7 +75,7 @@ export class QueueDispatch implements QueueListener {
     this.line = new ConsumerLine(this, context);
     this.inFlight = new InFlightMessages(this, this.line, context);
     this.picker = new MessagePicker(this, {
-      inspection: context.inspection,
+      selectorScan: context.selectorScan,
       filterOf: (selector) => context.filterOf(selector),
       consumers: this.consumers,
       groupRoom: context.groupRoom,
@@ -115,6 +115,7 @@ export class QueueDispatch implements QueueListener {
    * messages that those nodes cannot hold (ADR 0058).
    */
   get deliversEarly(): boolean {
+    // `maxUnacknowledged` and an exclusive consumer both depend on what the awaited nodes hold, which is unknown.
     const countsHolders = this.limit !== null && this.limit.policy.maxUnacknowledged !== Infinity;
     if (countsHolders || this.exclusive.hasCandidates) return false;
     return this.#context.awaited.allowsEarlyDeliveries(this.queue.name);
@@ -236,6 +237,7 @@ export class QueueDispatch implements QueueListener {
         if (decision === cursorDecision.none) consumer.pull?.grant?.noteNothingFound(consumer);
         this.line.ready.skip(consumer);
       }
+      // Consumers that were skipped in this round may now have a message, so `deliverAll` begins another round.
       if (this.picker.views.hasNewMessages) break;
     }
     return false;
@@ -258,8 +260,11 @@ export class QueueDispatch implements QueueListener {
     const { messages, messagesMax } = consumer.window;
     assert(messages === 0 || messages < messagesMax, 'a delivery exceeds the prefetch window');
     let counts = packDelivery(found.count + 1, this.queue.foundWasDelivered);
+    // A consumer has returned the message without its client having seen it. The special count keeps the node from
+    // marking it as redelivered, even if it arrives after later messages.
     if (this.inFlight.unseen?.delete(found.position) === true && counts === packDelivery(1, false))
       counts = unseenDelivery;
+    // A pull's grant is good for one message.
     consumer.pull?.grant?.end();
     consumer.receiver.deliver(consumer.key, found.position, found.size, counts);
     this.inFlight.noteDelivery(found, consumer);

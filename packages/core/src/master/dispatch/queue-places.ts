@@ -59,7 +59,7 @@ export class QueuePlaces {
   }
 }
 
-/** Positions, each with a number attached. */
+/** Like `QueuePlaces`, with a number attached to each position. `GroupAssignments` attaches the key of its group. */
 export class AnnotatedPlaces {
   readonly #places = new QueuePlaces();
   readonly #notes = new Map<number, number>();

@@ -8,6 +8,7 @@ import type { Queue } from '../../state/queues/queue.ts';
 import { cursorDecision } from './queue-cursors.ts';
 import type { CursorDecision } from './queue-cursors.ts';
 import type { DispatchBudget } from './dispatch-budget.ts';
+import { noHolder } from './message-holder.ts';
 
 /** Entries of the cache; a power of two. */
 const entries = 4096;
@@ -16,7 +17,8 @@ const valueLengthMax = 256;
 
 /**
  * Caches the header value by which stored messages were last matched. Many consumers with selectors like `kind = 'a'`
- * ask for the same header of every message. Only strings are kept, so that no record stays in memory.
+ * ask for the same header of every message. That header and value are the selector's *key*. Only strings are kept, so
+ * that no record stays in memory. The value null means that the message lacks the header.
  */
 class SelectorKeyCache {
   readonly #positions = new Float64Array(entries);
@@ -52,7 +54,7 @@ const cacheBytesMax = 4 * 1024 * 1024;
 const exclusionsPerStep = 32;
 
 /** A queue whose messages are examined. */
-export interface InspectionClient {
+export interface ScannedQueue {
   readonly queue: Queue;
 }
 
@@ -60,7 +62,7 @@ export interface InspectionClient {
  * Matches messages against consumers' selectors, for all queues of a mastership. Records that are not in memory are
  * read in batches, ahead of the queue that needs them; `wake` resumes the queue afterwards.
  */
-export class SelectorScan<T extends InspectionClient> {
+export class SelectorScan<T extends ScannedQueue> {
   readonly #port: RecordPort;
   readonly #workShare: DispatchBudget<T>;
   readonly #wake: (waiting: T) => void;
@@ -68,6 +70,7 @@ export class SelectorScan<T extends InspectionClient> {
   readonly #requested = new Map<number, number>();
   #requestedBytes = 0;
   readonly #cache = new RecordCache(cacheBytesMax);
+  /** The queues that wait for a record. Any finished read wakes all of them. */
   readonly #waiting = new Set<T>();
   readonly #keyValues = new SelectorKeyCache();
   #exclusions = 0;
@@ -89,11 +92,13 @@ export class SelectorScan<T extends InspectionClient> {
     const { position, deadLetter, count } = list;
     const { key } = filter;
     if (key !== undefined && this.#keyValues.excludes(position, key)) {
+      // An exclusion is cheap, so only every `exclusionsPerStep`th one is charged to the budget.
       return ++this.#exclusions % exclusionsPerStep !== 0 || this.mayStep(requester)
         ? cursorDecision.pass
         : cursorDecision.wait;
     }
     const record = this.#port.payload(position) ?? this.#cache.get(position);
+    // The log's memory and the cache both lack the record. Null, in contrast, is a record that could not be read.
     if (record === undefined) {
       this.#waiting.add(requester);
       this.#readAhead(queue);
@@ -147,7 +152,8 @@ export class SelectorScan<T extends InspectionClient> {
     for (let seen = 0; seen < batchMessagesMax && bytes < batchBytesMax && list.findFromOf(priority, next); seen++) {
       const { position, size, holder } = list;
       next = position + 1;
-      if (holder !== 0 || this.#requested.has(position) || this.#cache.has(position)) continue;
+      if (holder !== noHolder || this.#requested.has(position) || this.#cache.has(position)) continue;
+      // `payload` is not null if the log has the record in memory.
       if (position !== first && this.#port.payload(position) !== null) continue;
       positions.push(position);
       bytes += size;

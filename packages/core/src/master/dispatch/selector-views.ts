@@ -18,6 +18,7 @@ export class SelectorView {
   cursors: QueueCursors;
   /** Positions of selected messages that wait for their group's owner, by group key. */
   readonly waiting: Map<number, QueuePlaces> = new Map();
+  /** The number of consumers that share the view. It ends with the last one. */
   consumers = 0;
   /** True if no message is available for this view, until `SelectorViews.makeReady` reports one. */
   isDry = false;
@@ -48,11 +49,18 @@ export class SelectorView {
   }
 }
 
-/** The views of a queue: one for each selector of its consumers. */
+/**
+ * The views of a queue: one for each selector of its consumers.
+ *
+ * The dispatch of a queue asks its consumers in *rounds*. In each round, a view examines at most `examinedMax`
+ * messages, so that a selector that matches nothing does not hold up the others. A view that has reached the end of the
+ * queue is *dry*, and costs nothing until a message becomes ready.
+ */
 export class SelectorViews {
   readonly #list: QueueMessages;
   readonly #filterOf: (selector: string) => MessageFilter;
   readonly #views: SelectorView[] = [];
+  /** Invariant: the number of views with `isDry`. */
   #dry = 0;
   #round = 0;
   #isLimitReached = false;

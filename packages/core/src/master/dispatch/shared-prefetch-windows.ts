@@ -139,6 +139,7 @@ export class PullWindow extends SharedPrefetchWindow {
     this.retain();
     this.consumers.add(consumer);
     consumer.pull = this;
+    // The part holds nothing yet, so it begins with room for one message.
     return new PullPart(this, consumer, 1, prefetchBytes);
   }
 

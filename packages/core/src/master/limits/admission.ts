@@ -32,7 +32,7 @@ import { QueueLimits, removesOldest } from './queue-limits.ts';
 import type { QueueConsumers } from './queue-limits.ts';
 import { ReachedQuotas } from './reached-quotas.ts';
 import type { ReachedQuota } from './reached-quotas.ts';
-import { Reservations } from './reservations.ts';
+import { lastCommand, Reservations } from './reservations.ts';
 
 /**
  * The number of empty queues in each virtual host that may get messages beyond the limits: see `#passesAsOverdraft`.
@@ -73,6 +73,10 @@ export interface Fullness {
  *
  * Invariant: the state's `CostAccount` and the `reservations` together count each admitted command exactly once. The
  * class also tells alarms and `explain` how full the owners are.
+ *
+ * A caller prices its commands (`costOf`), has them admitted (`admit` or a variant), and proposes them next. The
+ * `Proposer` ties the reservation to that proposal, or releases it if the log refuses. A new quota belongs in
+ * `#findQuota`.
  */
 export class CostAdmission {
   readonly queues: QueueLimits;
@@ -138,9 +142,10 @@ export class CostAdmission {
 
   /**
    * Reserves the cost of one request and returns null, or returns why it is refused. The commands must be in the next
-   * proposal, or the caller cancels the reservation. `index`: see `Reservations.add`.
+   * proposal, or the caller cancels the reservation. `index`: the place, within that proposal, of the command
+   * whose application ends the reservation.
    */
-  admit(cost: NetCost | Refusal, index: number = Infinity): Refusal | null {
+  admit(cost: NetCost | Refusal, index: number = lastCommand): Refusal | null {
     if (!(cost instanceof NetCost)) return cost;
     const refusal = this.#refusalOf(cost, 'request');
     if (refusal === null) this.#clearOverdrafts(cost);
@@ -163,17 +168,17 @@ export class CostAdmission {
     const host = hostOf(queueOfSchedules);
     if (refusal === null) {
       this.#clearOverdrafts(cost);
-      return this.#accept(cost, Infinity);
+      return this.#accept(cost, lastCommand);
     }
     // While the queues of an earlier run are still overdrawn, only a last run may pass, like any other swap.
     const isOverdrawn = this.#scheduleOverdraft.exceeds(host, 0);
-    if (isOverdrawn) return cost.isSwap && this.#passesAsOverdraft(cost) ? this.#accept(cost, Infinity) : refusal;
+    if (isOverdrawn) return cost.isSwap && this.#passesAsOverdraft(cost) ? this.#accept(cost, lastCommand) : refusal;
     const opened = this.#openedQueuesOf(cost);
     const size = this.#reader.read(command)?.size ?? 0;
     for (const queue of opened) cost.waiveOpening(queue, size);
     if (this.#refusalOf(cost, 'request') !== null) return refusal;
     this.#scheduleOverdraft.add(host, opened);
-    return this.#accept(cost, Infinity);
+    return this.#accept(cost, lastCommand);
   }
 
   /**
@@ -201,7 +206,7 @@ export class CostAdmission {
     const cost = this.costOf(commands);
     if (!(cost instanceof NetCost) || this.#refusalOf(cost, 'batch') !== null) return false;
     this.#clearOverdrafts(cost);
-    this.reservations.add(cost, Infinity);
+    this.reservations.add(cost, lastCommand);
     return true;
   }
 
@@ -239,7 +244,7 @@ export class CostAdmission {
     if (isLimited && removesOldest(this.#options.policyOf(destination)))
       cost.passing = new Map([[destination, { messages: 1, bytes: size }]]);
     this.#noteWritten(cost);
-    this.reservations.add(cost, Infinity);
+    this.reservations.add(cost, lastCommand);
   }
 
   /** Returns the quota for which a message would be refused now; null: none. It reserves nothing. */
@@ -308,6 +313,10 @@ export class CostAdmission {
     return quota.refusal;
   }
 
+  /**
+   * Returns the first quota that the cost would exceed; null: none. The order only decides which refusal the client
+   * gets: that of its host, the broker, the disk, the forward queues, the streams, or the declarations.
+   */
   #findQuota(cost: NetCost, kind: CostKind): ReachedQuota | null {
     const { destination } = cost;
     const options = this.#options;
@@ -331,6 +340,7 @@ export class CostAdmission {
     return this.#reached(declarations, 'heapBytes', storeFull(destination, limit));
   }
 
+  /** Describes a quota that refuses a request, with a function by which alarms can measure it later. */
   #reached(owner: Owner, resource: ReachedQuota['resource'], refusal: Refusal): ReachedQuota {
     const limit =
       resource === 'disk' ? 'the disk' : resource === 'bytes' ? 'maxBytes' : limitNameOf(this.#options, resource);
@@ -420,10 +430,12 @@ export class CostAdmission {
     return makesRoom && this.#spentBytes + writtenBytes <= this.#options.diskRoom().spareBytes;
   }
 
+  /** Returns why the disks cannot take these bytes besides the reserved ones; null: they can. */
   #refusalOfDisks(writtenBytes: number): string | null {
     return this.#options.sendsRefused(this.reservations.costs.all.storeBytes + writtenBytes);
   }
 
+  /** Each measurement of the disk is a new object, and includes what was written before it. */
   get #spentBytes(): number {
     return this.#spent.room === this.#options.diskRoom() ? this.#spent.bytes : 0;
   }
@@ -454,12 +466,14 @@ export class CostAdmission {
     return [...(opened ?? [])].filter((queue) => !isStream(queue));
   }
 
+  /** Reserves the cost. The result is the null with which `admit` says that nothing is refused. */
   #accept(cost: NetCost, index: number): null {
     if (cost.isSwap) this.#noteWritten(cost);
     this.reservations.add(cost, index);
     return null;
   }
 
+  /** Counts bytes that are written although the disk is full, towards the limit of `#fitsOnFullDisk`. */
   #noteWritten({ writtenBytes }: NetCost): void {
     if (this.#refusalOfDisks(writtenBytes) !== null)
       this.#spent = { room: this.#options.diskRoom(), bytes: this.#spentBytes + writtenBytes };
@@ -476,6 +490,7 @@ export class CostAdmission {
   }
 }
 
+/** Whether two messages can be priced as one with their total size. Keys and schedules have prices of their own. */
 function isAlike(one: SequencedMessage, other: SequencedMessage): boolean {
   if (one.attributes?.key !== undefined || other.attributes?.key !== undefined) return false;
   return one.destination === other.destination && !one.attributes?.schedule && !other.attributes?.schedule;

@@ -5,10 +5,11 @@ import type { MessageAmount } from '../../model/destinations/queue-amounts.ts';
 import type { Queue } from '../../state/queues/queue.ts';
 import type { StreamStore } from '../../state/streams/stream-store.ts';
 import type { Dispatcher } from '../dispatch/dispatcher.ts';
+import { noHolder } from '../dispatch/message-holder.ts';
 
 export type StreamLimit = 'retainFor' | 'retain' | 'retainBytes';
 
-/** Returns the position below which the messages of a stream are too old. */
+/** Returns the position below which the messages of a stream are too old; 0: none is. `retainFor` 0 means no limit. */
 export function findFirstNewer(
   { times, adopted }: StreamStore,
   { name, list, isStream }: Queue,
@@ -25,6 +26,8 @@ export function findFirstNewer(
 /**
  * Yields for each of the oldest messages of a stream the limit that it exceeds. The newest message always stays, even
  * if it alone exceeds `retainBytes`.
+ *
+ * `firstNewer`: the result of `findFirstNewer`. The last argument is what the stream has. A limit of 0 means none.
  */
 export function* findStreamExcess(
   { list }: Queue,
@@ -55,13 +58,27 @@ export function measureOverflow(
   const { maxMessages, maxBytes, whenFull, countUnacknowledged } = policy;
   if (whenFull !== 'drop-oldest' && whenFull !== 'dead-letter') return null;
   const counted = dispatcher?.countForLimits(queue.name, policy) ?? { messages: queue.list.length, bytes: queue.bytes };
-  const settling = countUnacknowledged ? (dispatcher?.countSettling(queue.name) ?? 0) : 0;
-  // Superseded messages do not count. Otherwise a SEND that only replaces the message of its key would push the queue
-  // over its limit, and displace the message of another key.
-  const keys = countUnacknowledged ? queue.keys : null;
-  const leaving = Math.max(settling, keys?.superseded.size ?? 0);
-  const leavingBytes = keys?.supersededBytes ?? 0;
-  return { messages: counted.messages - leaving - maxMessages, bytes: counted.bytes - leavingBytes - maxBytes };
+  // Without `countUnacknowledged`, `counted` already lacks the messages that are held or being settled. A superseded
+  // message is normally one of these, because the master proposes its removal before it trims the queue.
+  const leaving = countUnacknowledged ? measureLeaving(queue, dispatcher) : { messages: 0, bytes: 0 };
+  return {
+    messages: counted.messages - leaving.messages - maxMessages,
+    bytes: counted.bytes - leaving.bytes - maxBytes,
+  };
+}
+
+/**
+ * Estimates the messages that are about to leave the queue, and so need not displace others: those whose settlement is
+ * in flight, and superseded ones. Otherwise a SEND that only replaces the message of its key would push the queue over
+ * its limit, and displace the message of another key.
+ */
+function measureLeaving({ name, keys }: Queue, dispatcher: Dispatcher | null): MessageAmount {
+  return {
+    // The master removes a superseded message by settling it, so a sum would count such a message twice.
+    messages: Math.max(dispatcher?.countSettling(name) ?? 0, keys?.superseded.size ?? 0),
+    // The dispatcher knows no size of the settling messages alone. Their bytes count until the settlement is applied.
+    bytes: keys?.supersededBytes ?? 0,
+  };
 }
 
 /**
@@ -77,7 +94,7 @@ export function* findOverflow(
   for (let from = 0; (messages > 0 || bytes > 0) && list.findFrom(from);) {
     const { position, size, holder, deadLetter } = list;
     from = position + 1;
-    if (holder !== 0) continue;
+    if (holder !== noHolder) continue;
     messages--;
     bytes -= size;
     yield hasTarget && deadLetter === null && !list.found.isNonPersistent ? 'deadLettered' : 'destroyed';

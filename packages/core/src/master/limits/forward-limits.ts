@@ -53,12 +53,21 @@ const nothing: MessageTotals = { messages: 0, bytes: 0 };
  * none of the queue's messages.
  */
 interface Standstill {
+  /** How many messages had left the queue for that broker when the period began. Any other count ends the period. */
   readonly forwarded: number;
   readonly sinceMs: number;
+  /** The time of the latest refusal. */
   refusedMs: number;
 }
 
-/** The exceptions to the limits for messages on their way to other brokers (ADR 0055). */
+/**
+ * The special rules of the limits for messages on their way to other brokers (ADR 0055). They have three purposes:
+ *
+ * - One broker's backlog must not stop the messages for another (`fitsWindows`).
+ * - Two brokers that are full of messages for each other must not wait for each other (`allowanceOf`).
+ * - A message in transit should stay at the previous broker rather than be dropped here (`refusesTransit`,
+ *   `refusesQueued`).
+ */
 export class ForwardLimits {
   /** Null: the links are not open, so no broker is connected. */
   links: RemoteDemandSource | null = null;
@@ -70,7 +79,7 @@ export class ForwardLimits {
   /** The messages that links were transferring at the position `applied`, by the forward queue that they came from. */
   #inTransfer: { readonly applied: number; readonly amounts: QueueAmounts } | null = null;
 
-  /** `reserved`: see `NetCost.passing`. */
+  /** `reserved`: the messages in flight in the log, by queue (`Reservations.passing`). */
   constructor(state: ReplicatedState, options: BrokerOptions, consumers: () => QueueConsumers, reserved: QueueAmounts) {
     this.#state = state;
     this.#options = options;
@@ -149,6 +158,7 @@ export class ForwardLimits {
     if (!removesOldest(policy)) return Infinity;
     const space = policy.maxMessages - this.#consumers().countForLimits(queue, policy).messages;
     if (space > 0) return space;
+    // The queue is full. If it would accept a message all the same, it gets credit for one at a time.
     return this.refusesQueued(queue, 0) ? 0 : 1;
   }
 
@@ -193,6 +203,7 @@ export class ForwardLimits {
     return nowMs - known.sinceMs >= stuckMs && !links.isLineBusy(broker, host);
   }
 
+  /** Returns one broker's window, which is smaller than `window` if all windows would exceed `windowShare`. */
   #windowOf(host: string): MessageTotals {
     const options = this.#options;
     const part = windowShare / Math.max(1, this.#state.messages.directory.forwardQueues.size);

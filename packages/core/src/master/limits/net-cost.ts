@@ -32,7 +32,7 @@ import { scheduleKeyOf } from '../../state/messages/schedule-names.ts';
 import type { ReplicatedState } from '../../state/replicated-state.ts';
 import { fullGrowth, growthOf, receiversOf, streamGrowthOf } from '../../state/streams/stream-growth.ts';
 import { retainShare, streamShare } from './quotas.ts';
-import { keepsOut, removesOldest } from './queue-limits.ts';
+import { keepsNewMessagesOut, removesOldest } from './queue-limits.ts';
 import { routedBrokers } from '../../state/messages/enqueue-message.ts';
 import type { MessageAttributes } from '../../model/attributes.ts';
 import type { MessageKey } from '../../model/message-key.ts';
@@ -69,6 +69,9 @@ export interface PricedMessage extends SequencedMessage {
  * Each *owner* (`quotas.ts`) is charged separately. The broker pays for a message's bytes once, because its queues share
  * one record. A virtual host and the streams pay for them once for each queue. For example, a message of 100 bytes for a
  * topic with three subscriptions adds 100 bytes to `all` and 300 to its host, and three entries of the index to both.
+ *
+ * `Cost.addMessages` takes the number of messages, their bytes, the log's overhead for each, and the number of queues
+ * that they open. Negative numbers subtract.
  */
 export class NetCost {
   /** The cost for the whole broker. The next four are those for the other owners. */
@@ -109,6 +112,10 @@ export class NetCost {
   /**
    * Adds `count` messages with that destination and those attributes. `size` is the size of all these messages
    * together.
+   *
+   * It takes four steps: it finds the queues and brokers that get the messages, charges a key or a schedule's name,
+   * charges each queue, and at last charges the record, which all queues share. A new kind of cost for each queue
+   * belongs in `#addToQueue`.
    */
   addMessages(message: PricedMessage, count: number = 1): this {
     const { destination, size, attributes = null, addressees } = message;
@@ -136,6 +143,7 @@ export class NetCost {
     let recordBytes = 0;
     this.destination ||= destination;
     this.writtenBytes += size + count * recordOverheadBytes;
+    // A SEND that only removes the message of a key is written to the log, but enters no queue.
     if (attributes?.key?.action === 'remove') {
       this.isSwap ||= known?.keys?.positionOf(attributes.key.name) !== undefined;
       return this;
@@ -244,6 +252,7 @@ export class NetCost {
     this.#hostOf(queue)?.addMessages(-1, -bytes, overheadBytesOf(queue), -1, queue);
   }
 
+  /** Charges the heap for a message's key. The first key of a queue also pays for the queue's index of keys. */
   #addKey(queue: string, key: MessageKey, host: Cost | null): void {
     const { state, opening } = this.#ports;
     const isOpening = opening.has(queue) || this.opened?.has(queue) === true;
@@ -258,6 +267,7 @@ export class NetCost {
     return routedBrokers(destination, brokers);
   }
 
+  /** Charges the forward queues of these brokers. The caller charges the bytes of the record. */
   #addForwards(route: string, brokers: readonly string[], count: number, size: number, host: HostCost | null): void {
     const { state, options } = this.#ports;
     // The first waiting message of a topic also pays for the note of that topic and its path (`ForwardWays`).
@@ -288,6 +298,7 @@ export class NetCost {
     if (host !== null) (host.forwards ??= new Cost()).addGrowth(growth, 1);
   }
 
+  /** Whether the queue keeps its number of messages, and its size, because it drops an old message for the new one. */
   #forwardGrowthOf(name: string, size: number): ReturnType<typeof growthOf> {
     const { state, options } = this.#ports;
     const queue = options.hasQueueLimits() ? state.queues.get(name) : undefined;
@@ -315,6 +326,7 @@ export class NetCost {
     const overheadBytes = queue?.overheadBytes ?? overheadBytesOf(name);
     let waivedBytes = 0;
     if (isStream) {
+      // A stream at its limit drops an old message for the new one, so that its size or its count does not grow.
       const { keepsSize, keepsCount } = streamGrowthOf(state, options, name, size / count);
       if (keepsCount) messages = 0;
       // The newest message stays even if it exceeds the limit alone.
@@ -324,7 +336,7 @@ export class NetCost {
       if (messages + bytes > 0) this.streamShare = Math.min(this.streamShare, this.#shareOf(name));
     }
     // `all` gets no bytes here: the caller adds them once for the shared record.
-    for (const cost of [all, all && host, isStream ? this.streams : null]) {
+    for (const cost of [all, all === null ? null : host, isStream ? this.streams : null]) {
       if (cost === null) continue;
       cost.addMessages(messages, cost === all ? 0 : bytes, overheadBytes, Number(opens), name);
       cost.overheadBytes -= waivedBytes;
@@ -362,6 +374,7 @@ export class NetCost {
       this.addDeclaration({ kind: 'binding', queue, topic, selector: '', notFrom: '' });
   }
 
+  /** Returns the part of the broker that all streams together may take when this one grows. */
   #shareOf(stream: string): number {
     const { retainFor, retainBytes } = this.#ports.options.policyOf(stream);
     return isRetainedQueue(stream) && retainFor + retainBytes === 0 ? retainShare : streamShare;
@@ -373,7 +386,7 @@ export class NetCost {
    */
   #addToLimit(queue: string, count: number, size: number, isOfTopic: boolean): void {
     const policy = this.#ports.options.policyOf(queue);
-    if (keepsOut(policy) && (!isOfTopic || policy.rejectsTopics))
+    if (keepsNewMessagesOut(policy) && (!isOfTopic || policy.rejectsTopics))
       addAmount((this.queues ??= new Map()), queue, count, size);
   }
 

@@ -16,7 +16,10 @@ export interface QueueConsumers {
   isDispatching(queue: string): boolean;
 }
 
-/** The limits of queues whose policy keeps further messages out. */
+/**
+ * Checks `maxMessages` and `maxBytes` of the queues whose policy keeps new messages out when they are full: `whenFull`
+ * is `wait` or `reject`. `QueueOverflow` handles the policies that remove old messages instead.
+ */
 export class QueueLimits {
   readonly #state: ReplicatedState;
   readonly #options: BrokerOptions;
@@ -48,22 +51,24 @@ export class QueueLimits {
   countFree(queue: string): number {
     if (!this.#options.hasQueueLimits()) return Infinity;
     const policy = this.#options.policyOf(queue);
-    if (!keepsOut(policy)) return Infinity;
+    if (!keepsNewMessagesOut(policy)) return Infinity;
     const { messages, bytes } = this.#consumers().countForLimits(queue, policy);
     return bytes >= policy.maxBytes ? 0 : Math.max(0, policy.maxMessages - messages);
   }
 
   /**
-   * Returns whether a queue that is bound to a topic misses a message because it is full. Messages in flight are not
-   * counted, so the queue may exceed its limit by that many. A full queue with `rejectsTopics` normally refuses the
-   * message instead (`refusalOf`). It misses the message only if `mayRefuse` is false, as for the run of a schedule,
-   * which no client could send again.
+   * Returns whether a queue that is bound to a topic misses a message because it is full. Topic messages in flight are
+   * reserved only for a queue with `rejectsTopics`, so another queue may exceed its limit by that many.
+   *
+   * A full queue with `rejectsTopics` normally refuses the message instead (`refusalOf`). It misses the message only if
+   * `mayRefuse` is false, as for the run of a schedule, which no client could send again.
    */
   misses(queue: string, size: number, mayRefuse: boolean): boolean {
     if (!this.#options.hasQueueLimits()) return false;
     const policy = this.#options.policyOf(queue);
-    if (!keepsOut(policy)) return false;
+    if (!keepsNewMessagesOut(policy)) return false;
     if (policy.rejectsTopics && mayRefuse) return false;
+    // These policies need the exact check, which includes the messages in flight in the log and the consumers' room.
     if (policy.rejectsTopics || !policy.countUnacknowledged)
       return this.#excess(queue, { messages: 1, bytes: size }) !== null;
     const found = this.#state.queues.get(queue);
@@ -98,11 +103,11 @@ export class QueueLimits {
 }
 
 /** Whether the policy keeps new messages out of a full queue. Other policies have no limit, or remove old messages. */
-export function keepsOut({ maxMessages, maxBytes, whenFull }: DestinationPolicy): boolean {
+export function keepsNewMessagesOut({ maxMessages, maxBytes, whenFull }: DestinationPolicy): boolean {
   return (maxMessages !== Infinity || maxBytes !== Infinity) && (whenFull === 'wait' || whenFull === 'reject');
 }
 
 /** Whether the policy has a limit at which a queue removes old messages. */
 export function removesOldest(policy: DestinationPolicy): boolean {
-  return (policy.maxMessages !== Infinity || policy.maxBytes !== Infinity) && !keepsOut(policy);
+  return (policy.maxMessages !== Infinity || policy.maxBytes !== Infinity) && !keepsNewMessagesOut(policy);
 }

@@ -86,10 +86,12 @@ export function quotaOf(options: BrokerOptions, owner: Owner, resource: Resource
     return Math.min(options.heapBytesMax, Math.max(1, all.heapBytes));
   // Without a limit of its own, the store is full when the disk says so (`sendsRefused`).
   if (owner.kind === 'broker') return resource === 'storeBytes' ? options.storeBytesMax : capacityOf(options, resource);
+  // A host's `bytes` are the sizes of its messages, which its operator has limited directly.
   if (owner.kind === 'host' && resource === 'bytes') return owner.maxBytes;
   if (owner.kind === 'forwards' && owner.within !== null)
     return forwardShare * quotaOf(options, owner.within, resource, own, all);
   const capacity = capacityOf(options, resource);
+  // What all other owners leave. The overhead of records takes room in the store, so it competes with all of that.
   const left = capacity - Math.max(0, all[resource === 'overheadBytes' ? 'storeBytes' : resource] - own);
   if (owner.kind === 'streams') return Math.min(owner.share * capacity, leftShare * left);
   if (owner.kind === 'forwards')

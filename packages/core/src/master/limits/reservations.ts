@@ -4,23 +4,32 @@ import { Fifo } from '../../model/fifo.ts';
 import { CostAccount } from '../../state/limits/cost-account.ts';
 import type { NetCost } from './net-cost.ts';
 
+/** As an index within a proposal: its last command, however many it has. */
+export const lastCommand: number = Infinity;
+
 /**
  * The room that admitted commands have taken, until they are applied. The room that they will free counts only once
  * they are applied, because a transaction can still fail.
+ *
+ * A reservation begins with `add`. The `Proposer` then calls `noteProposed` or `cancel` for its very next proposal, and
+ * `noteApplied` ends the reservation. A caller that proposes nothing after all must call `cancel` itself.
  */
 export class Reservations {
   readonly costs: CostAccount = new CostAccount();
-  /** See `NetCost.queues`. */
+  /** The messages in flight for each queue that keeps new messages out when it is full. */
   readonly queues: QueueAmounts = new Map();
-  /** See `NetCost.passing`. */
+  /**
+   * The messages in flight that `ForwardLimits` counts: for forward queues, and from links for queues that drop old
+   * ones.
+   */
   readonly passing: QueueAmounts = new Map();
-  /** See `PricingPorts.opening`. */
+  /** The empty queues that messages in flight will fill. Only the first message pays for the queue itself. */
   readonly opening: Set<string> = new Set();
   #unproposed: { readonly cost: NetCost; readonly index: number }[] = [];
   readonly #proposed = new Fifo<{ readonly cost: NetCost; readonly position: number }>();
 
   /**
-   * `index`: the index, within the next proposal, of the command that has this cost; Infinity: the last command. The
+   * `index`: the index, within the next proposal, of the command that has this cost, or `lastCommand`. The
    * room is reserved until that command is applied.
    */
   add(cost: NetCost, index: number): void {

@@ -30,6 +30,10 @@ function lanesOf({ message: { destination, to } }: ReceivedTransfer): readonly s
  * A refusal can also close *shared lanes*, each with all topics of a full queue (`findSharedLanes`). A retry passes such
  * a lane without opening it, because it may be the retry of another lane with the same topic. The lane opens with the
  * first transfers after its own retry, which report the refusals as settled.
+ *
+ * Each transfer has a `number`, and reports as `settled` up to which number its sender has processed the answers. For
+ * example, the transfer 5 is refused. 6 was sent before the sender knew that, has `settled` 4, and is held back. The
+ * retry 7 has `settled` 6, and passes.
  */
 export class ClosedLanes {
   /** By sender and link, which `seriesLane` joins into one key. */

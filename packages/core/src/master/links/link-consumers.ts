@@ -89,6 +89,10 @@ interface LinkConsumer {
 /**
  * Represents the demand of linked brokers in the dispatcher, with one consumer for each queue and link. Messages for
  * links are thereby chosen like those for any consumer: a link can own a group, or be the exclusive consumer.
+ *
+ * The dispatcher asks a link's consumer like a selector whether it takes a message (`filterOf`, `#takes`). If it does,
+ * `deliver` follows at once and uses the credit that `#takes` has chosen. `MasterDispatchPort` then collects the
+ * messages (`takeForwarded`), and proposes to bind them.
  */
 export class LinkConsumers implements ConsumerNode {
   /** Empty, because these consumers are not local clients. */
@@ -189,6 +193,7 @@ export class LinkConsumers implements ConsumerNode {
   #add(queue: string, remote: RemoteConsumer): void {
     const key = ++this.#lastKey;
     const window = new LinkWindow(() => this.#remoteDemand.hasCredit(queue, remote.link));
+    // The prefetch values are placeholders, because `window` replaces the window that they would describe.
     const request = {
       consumer: key,
       destination: queue,
@@ -208,6 +213,10 @@ export class LinkConsumers implements ConsumerNode {
     consumer.dispatch.line.start(consumer);
   }
 
+  /**
+   * Any change of the demand has all messages offered to the link again, because it may now take some that it has
+   * declined.
+   */
   #update(known: LinkConsumer, remote: RemoteConsumer): void {
     const { consumer } = known;
     const isSame = JSON.stringify(remote) === JSON.stringify(known.remote);
@@ -259,6 +268,8 @@ export class LinkConsumers implements ConsumerNode {
     const { name, list } = consumer.dispatch.queue;
     if (list.size > remote.bytesMax || remote.selectors?.some(selects) === false) return false;
     const { path, arrivedMs } = readOriginInQueue(message);
+    // The queue behind the link collects the same topics, so it has its own copy of a message that began here. `path`
+    // lists the brokers that the message has passed.
     if (remote.hasOwnCopies && path.length === 0) return false;
     // This message has a group, and has come here from the link's peer. If some of the group's messages went back to
     // the peer, while a consumer here or further on takes the others, two consumers would share the group.
@@ -273,6 +284,7 @@ export class LinkConsumers implements ConsumerNode {
       this.#ports.dispatcher.examineAt(name, list.position, choice);
       return false;
     }
+    // `choice` null: the link has no credit that this message may use.
     const lacksCredit = choice === null && this.#remoteDemand.isWantedBehind(offered, remote.link);
     // The search is for another consumer, which has met a message of a group that this link owns. True makes the
     // message wait for the link.
@@ -331,6 +343,10 @@ export class LinkConsumers implements ConsumerNode {
   }
 }
 
+/**
+ * A link with the `distance` 0 competes with the local consumers as an equal. The selector is only a name, by which the
+ * dispatcher finds `filterOf` for this link.
+ */
 function attributesOf({ link, distance, exclusive }: RemoteConsumer): ConsumerAttributes {
   const priority = exclusive ? exclusivePriority : distance === 0 ? 0 : lowestPriority - distance;
   return { ...noConsumerAttributes, priority, exclusive, selector: linkSelectorPrefix + link };

@@ -13,12 +13,15 @@ type SeriesEntry = Extract<LinkEntry, { messages: unknown } | { refused: unknown
 
 /** What this master has proposed for a series. */
 interface SeriesProposals {
-  /** The entries that bind messages and may not be applied yet, and the number of their messages. */
+  /** The entries that bind messages and may not be applied yet, each with the number of its messages. */
   readonly binds: Fifo<{ readonly position: number; readonly messages: number }>;
+  /** The sum of the messages in `binds`. */
   messages: number;
+  /** The highest number that may have been settled as refused. */
   lastRefused: number;
 }
 
+/** Leaves out what members below the feature `interestPaths` cannot read. */
 function withoutPath(change: InterestChange): InterestChange {
   if (change.interest === null) return change;
   const { destination, broker, since, durable } = change.interest;
@@ -84,6 +87,7 @@ export class LinkProposer {
     return proposer.propose([command]) !== null;
   }
 
+  /** Proposes the entry with its `SeriesNote`, which describes the series as it is after all entries in flight. */
   #proposeNoted(entry: SeriesEntry, link: string): boolean {
     const { state, proposer } = this.#ports;
     const series = state.links.bound.get(link)?.series;
@@ -121,6 +125,7 @@ export class LinkProposer {
     return proposed;
   }
 
+  /** Returns the numbers by which each receiving broker recognizes a repetition of this topic message. */
   #numbersOf({ position, to }: TopicBinding): SeriesNote['topics'][number] {
     const forward = describeForward(this.#ports.state, position, to);
     const numbers = to.map((broker) => forward?.to.find(([name]) => name === broker)?.[1] ?? 0);

@@ -1,29 +1,41 @@
 import { isAdvisoryTopic, isNamedDestination, isNamedTopic } from '@lockstep/kernel';
 import { isTopicSource } from '../../model/declarations.ts';
 import { splitComposite } from '../../model/destinations/composite.ts';
-import { DestinationPattern, hasWildcard } from '../../model/destinations/destination-pattern.ts';
+import { hasWildcard } from '../../model/destinations/destination-pattern.ts';
 import type { DispatchConsumer } from '../dispatch/queue-dispatch.ts';
 import type { LocalCapacity, LocalDemand, LocalDemandPort } from '../../links/link-port.ts';
-import type { ReplicatedState } from '../../state/replicated-state.ts';
 import type { MasterContext } from '../master-context.ts';
+import { LocalCapacityTracker } from './local-capacity-tracker.ts';
 import { PatternDemand } from './pattern-demand.ts';
 
-/** Summarizes the demand of all clients of this broker, for linked brokers. */
+/** Topic messages need no credit. */
+const unlimitedCredit = null;
+
+/**
+ * Tells the links which destinations this broker's clients want. The links ask `takeChanged` in each turn, and then
+ * `demandFor` each of the changed destinations. `LocalCapacityTracker` answers how many messages there is room for.
+ *
+ * Invariant: the demand for a topic or queue does not end only because the master has changed. For example, a topic's
+ * only subscriber is at a node that has yet to attach. The demand stays, as *provisional*, and is looked at again when
+ * no node is awaited.
+ */
 export class LocalDemandTracker implements LocalDemandPort {
   readonly #context: MasterContext;
-  readonly #incoming: IncomingLinkMessages;
+  /** The destinations whose demand may have changed. The dispatchers of queues and topics add to this very set. */
   #changed = new Set<string>();
-  /** See `BrokerOptions.retainedTopics`. */
+  /** The topics and patterns whose policies retain messages. */
   #retained: ReadonlySet<string> = new Set();
   /** The destinations whose demand may change when the last awaited node has attached, or its lease has expired. */
   readonly #provisional = new Set<string>();
   readonly patterns: PatternDemand;
+  readonly capacity: LocalCapacityTracker;
 
   constructor(context: MasterContext) {
     const { state, dispatcher, connections } = context;
     this.#context = context;
-    this.#incoming = new IncomingLinkMessages(state);
     this.patterns = new PatternDemand(context, (pattern) => this.#changed.add(pattern));
+    this.capacity = new LocalCapacityTracker(context, this.patterns);
+    // The first `takeChanged` must return everything that may have demand.
     for (const { topics, formerTopics } of connections.values())
       for (const topic of [...topics.keys(), ...formerTopics]) this.#changed.add(topic);
     for (const one of state.declarations.all())
@@ -31,7 +43,7 @@ export class LocalDemandTracker implements LocalDemandPort {
     for (const destination of dispatcher.consumedQueues()) this.#changed.add(destination);
     for (const registration of context.awaited.registrations()) this.#changed.add(registration);
     this.updateRetained();
-    this.#noteChanges();
+    this.#shareChangedSet();
   }
 
   /** A topic whose policy retains messages has durable demand, as if it had a durable subscription. */
@@ -42,7 +54,7 @@ export class LocalDemandTracker implements LocalDemandPort {
   }
 
   close(): void {
-    this.#context.dispatcher.changedCapacity = null;
+    this.capacity.close();
     this.#context.dispatcher.changedDestinations = null;
     this.#context.topicDispatcher.changedDestinations = null;
   }
@@ -60,44 +72,52 @@ export class LocalDemandTracker implements LocalDemandPort {
       for (const destination of this.#provisional) this.#changed.add(destination);
       this.#provisional.clear();
     }
-    const topics = this.#context.state.links.changes?.topics;
-    for (const name of topics ?? []) this.patterns.noteQueueChange(name);
+    // The state lists the topics and the queues whose declarations have changed, and the queues that were paused or
+    // resumed. A pattern's demand leaves out declared and paused queues, so the patterns must look at these names too.
+    const changedByLog = this.#context.state.links.changes?.topics;
+    for (const name of changedByLog ?? []) this.patterns.noteQueueChange(name);
     this.patterns.advance();
-    if (this.#changed.size === 0 && (topics === undefined || topics.size === 0)) return [];
-    const changed = [...this.#changed, ...(topics ?? [])].filter(isShared);
-    topics?.clear();
+    if (this.#changed.size === 0 && (changedByLog === undefined || changedByLog.size === 0)) return [];
+    const changed = [...this.#changed, ...(changedByLog ?? [])].filter(isShared);
+    changedByLog?.clear();
     this.#changed = new Set();
-    this.#noteChanges();
+    this.#shareChangedSet();
     return changed;
   }
 
   takeChangedCapacity(): Iterable<string> {
-    const { dispatcher } = this.#context;
-    const changed = dispatcher.changedCapacity;
-    if (changed?.size === 0) return [];
-    // The dispatcher notes nothing until the first call gives it a set.
-    dispatcher.changedCapacity = new Set();
-    return changed ?? [];
+    return this.capacity.takeChangedCapacity();
   }
 
+  capacityFor(destination: string): LocalCapacity {
+    return this.capacity.capacityFor(destination);
+  }
+
+  /** Null: no client of this broker wants the destination. */
   demandFor(destination: string): LocalDemand | null {
-    if (isNamedTopic(destination)) {
-      const bound =
-        this.#retained.has(destination) ||
-        [...this.#context.state.declarations.matching(destination)].some(({ topic }) =>
-          splitComposite(topic).includes(destination),
-        );
-      const isAwaited = [...this.#context.connections.values()].some(({ formerTopics }) =>
-        formerTopics.has(destination),
-      );
-      if (!bound && !isAwaited && this.#countSubscribers(destination) === 0) {
-        if (this.isComplete) return null;
-        // The topic has no known subscriber, but after a fail-over a node that has yet to attach may have one. The
-        // demand stays until that is known.
-        this.#provisional.add(destination);
-      }
-      return { credit: null, durable: bound, selectors: null };
+    return isNamedTopic(destination) ? this.#demandForTopic(destination) : this.#demandForQueue(destination);
+  }
+
+  #demandForTopic(topic: string): LocalDemand | null {
+    const { state, connections } = this.#context;
+    const durable =
+      this.#retained.has(topic) ||
+      [...state.declarations.matching(topic)].some((source) => splitComposite(source.topic).includes(topic));
+    const isWantedByDetachedNode = [...connections.values()].some(({ formerTopics }) => formerTopics.has(topic));
+    if (!durable && !isWantedByDetachedNode && this.#countSubscribers(topic) === 0) {
+      if (this.isComplete) return null;
+      // The topic has no known subscriber, but after a fail-over a node that has yet to attach may have one. The
+      // demand stays until that is known.
+      this.#provisional.add(topic);
     }
+    return { credit: unlimitedCredit, durable, selectors: null };
+  }
+
+  /**
+   * The credit is the sum of the clients' windows. Demand with the credit 0 makes other brokers send nothing, but keeps
+   * the groups and the exclusive place of the consumers here. `selectors` null: all messages are wanted.
+   */
+  #demandForQueue(destination: string): LocalDemand | null {
     // A declared queue normally announces no demand. If the queue is bound to a topic, the topic's messages are on this
     // broker already. Any other declared queue belongs to this broker alone, and is deleted with its messages. The
     // exception is a queue that only collects topics. Its messages can go to workers at other brokers. If such a worker
@@ -105,8 +125,10 @@ export class LocalDemandTracker implements LocalDemandPort {
     const collects = this.#context.state.declarations.onlyCollects(destination);
     if (this.isDeclared(destination) && !collects) return null;
     if (hasWildcard(destination)) return this.#demandForPattern(destination);
-    const active = this.#consumersOf(destination);
-    const consumers = [...active, ...[...this.#context.dispatcher.consumersOf(destination)].filter(isFinishingInOrder)];
+    const all = [...this.#context.dispatcher.consumersOf(destination)];
+    // The consumers that stand for other brokers are no demand of this one.
+    const active = all.filter(({ isClosing, isClient }) => !isClosing && isClient);
+    const consumers = [...active, ...all.filter(isFinishingInOrder)];
     const isPaused = this.#context.state.queues.get(destination)?.paused === true;
     const credit = isPaused ? 0 : active.reduce((sum, { window }) => sum + window.messagesMax, 0);
     const selectors = new Set(consumers.map(({ attributes }) => attributes.selector));
@@ -151,50 +173,9 @@ export class LocalDemandTracker implements LocalDemandPort {
     return this.#context.state.declarations.keeps(queue);
   }
 
-  /** A message from another broker has been proposed for the queue at that position. */
-  noteArrival(queue: string, position: number): void {
-    this.#incoming.add(queue, position);
-    this.patterns.noteArrival(queue);
-  }
-
-  capacityFor(destination: string): LocalCapacity {
-    const { limits, state } = this.#context;
-    const queueSpace = hasWildcard(destination) ? Infinity : limits.queues.countFree(destination);
-    const isPaused = state.queues.get(destination)?.paused === true;
-    const transitSpace = hasWildcard(destination) ? Infinity : limits.forwards.countTransitSpace(destination);
-    return { ...this.#capacityOfConsumers(destination), queueSpace: isPaused ? 0 : queueSpace, transitSpace };
-  }
-
-  #capacityOfConsumers(destination: string): Omit<LocalCapacity, 'queueSpace' | 'transitSpace'> {
-    const arriving = this.#incoming.countFor(destination);
-    if (!hasWildcard(destination)) {
-      const found = this.#context.state.queues.get(destination);
-      let [freeCapacity, totalCapacity, waiting] = [0, 0, found?.list.length ?? 0];
-      for (const consumer of this.#consumersOf(destination)) {
-        const { window, getsDeliveries, dispatch } = consumer;
-        waiting -= window.messages;
-        if (dispatch.exclusive.isStandby(consumer)) continue;
-        totalCapacity += window.messagesMax;
-        // Several queues can share a window. When a shared window gets room again, it wakes only the consumers that
-        // have called `admits` while the window was full.
-        const hasCapacity = window.hasCapacity || window.admits();
-        if (getsDeliveries && hasCapacity) freeCapacity += window.messagesMax - window.messages;
-      }
-      return { arriving, freeCapacity, totalCapacity, waiting };
-    }
-    const freeCapacity = this.patterns.freeCapacityOf(destination, (queue) => this.#incoming.countFor(queue) > 0);
-    return { arriving, freeCapacity, totalCapacity: this.patterns.totalCapacityOf(destination), waiting: 0 };
-  }
-
-  #noteChanges(): void {
+  #shareChangedSet(): void {
     this.#context.dispatcher.changedDestinations = this.#changed;
     this.#context.topicDispatcher.changedDestinations = this.#changed;
-  }
-
-  #consumersOf(queue: string): readonly DispatchConsumer[] {
-    return [...this.#context.dispatcher.consumersOf(queue)].filter(
-      ({ isClosing, receiver }) => !isClosing && receiver.node !== '',
-    );
   }
 
   #countSubscribers(topic: string): number {
@@ -204,7 +185,10 @@ export class LocalDemandTracker implements LocalDemandPort {
   }
 }
 
-/** Whether a leaving consumer holds a message that the rest of its group, or of its queue, must wait for. */
+/**
+ * Whether a leaving consumer holds a message that the rest of its group, or of its queue, must wait for. Nothing waits
+ * for a consumer that has *handed over*: it has let others take its groups and its exclusive place.
+ */
 function isFinishingInOrder(consumer: DispatchConsumer): boolean {
   if (!consumer.isClosing || consumer.hasHandedOver) return false;
   const { list } = consumer.dispatch.queue;
@@ -216,49 +200,4 @@ function isFinishingInOrder(consumer: DispatchConsumer): boolean {
 /** Excludes advisories, which describe this broker alone, and queues that store messages for one subscriber. */
 function isShared(destination: string): boolean {
   return isNamedDestination(destination) && !isAdvisoryTopic(destination);
-}
-
-/**
- * Queue messages from other brokers that are in flight in the log. They use capacity that the consumers still report as
- * free.
- */
-class IncomingLinkMessages {
-  readonly #state: ReplicatedState;
-  readonly #counts = new Map<string, number>();
-  /** In the order of their positions. */
-  #messages: { readonly queue: string; readonly position: number }[] = [];
-  #head = 0;
-
-  constructor(state: ReplicatedState) {
-    this.#state = state;
-  }
-
-  /** `position`: the log position for which the message was proposed. */
-  add(queue: string, position: number): void {
-    this.#messages.push({ queue, position });
-    this.#counts.set(queue, (this.#counts.get(queue) ?? 0) + 1);
-  }
-
-  /** Counts the messages for a queue, or for all queues that match a pattern. */
-  countFor(destination: string): number {
-    this.#removeApplied();
-    if (this.#counts.size === 0 || !hasWildcard(destination)) return this.#counts.get(destination) ?? 0;
-    const pattern = DestinationPattern.parse(destination);
-    let count = 0;
-    for (const [queue, messages] of this.#counts) if (pattern?.covers(queue) === true) count += messages;
-    return count;
-  }
-
-  #removeApplied(): void {
-    const messages = this.#messages;
-    for (; this.#head < messages.length && messages[this.#head]!.position <= this.#state.applied; this.#head++) {
-      const { queue } = messages[this.#head]!;
-      const left = this.#counts.get(queue)! - 1;
-      if (left === 0) this.#counts.delete(queue);
-      else this.#counts.set(queue, left);
-    }
-    if (this.#head < messages.length) return;
-    this.#messages = [];
-    this.#head = 0;
-  }
 }

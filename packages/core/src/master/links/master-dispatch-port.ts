@@ -66,6 +66,7 @@ export class MasterDispatchPort implements DispatchPort {
       refused: this.#refused,
       filterOf: options.filterOf,
       timers: dispatcher.timers,
+      // No connection has the empty name, so this asks whether any connection owns the queue.
       isExclusive: (queue) => declarations.exclusive.size > 0 && declarations.isLockedFor('', queue),
     });
     dispatcher.changedQueues = this.#toUpdate;
@@ -93,12 +94,14 @@ export class MasterDispatchPort implements DispatchPort {
     }
   }
 
+  /** Lets the queues deliver that have waited for this link since the change of master. */
   handleLinkUp(link: string): void {
     this.#context.dispatcher.awaitedLinks.release(link, (queue, groups) =>
       this.#linkConsumers?.restoreGroups(queue, link, groups),
     );
   }
 
+  /** `resumed`: the queues whose links have credit again. True: there is more work, so another turn must follow. */
   handleNewCredit(resumed: readonly QueueOnLink[]): boolean {
     // `applyChanges` runs only before a dispatch, and a master that has no answer from a majority does not dispatch. So
     // the consumers are updated here too.

@@ -12,6 +12,7 @@ import type { LinkChanges } from '../../state/links/replicated-link-state.ts';
 import type { MasterContext } from '../master-context.ts';
 import type { LinkProposer } from './link-proposer.ts';
 import { ConvertedExpiry } from '../../upgrade/converted-expiry.ts';
+import { noHolder } from '../dispatch/message-holder.ts';
 
 /** Messages that one entry of `purge` removes. */
 const purgedPerEntryMax = 4000;
@@ -38,7 +39,10 @@ export class MasterForwardPort implements ForwardPort {
    * in the order of these changes.
    */
   readonly #newLinkLists = new Map<string, LinkList>();
-  /** The foundings of the forward queues that keep messages for a broker's former cluster, by queue. */
+  /**
+   * By forward queue, the founding up to whose position `through` the messages were meant for the broker's former
+   * cluster. They are kept, and not sent to the new one.
+   */
   readonly kept: Map<string, Founding>;
   /** The foundings that the log has not accepted yet, by name. */
   readonly #newFoundings = new Map<string, Founding>();
@@ -58,6 +62,7 @@ export class MasterForwardPort implements ForwardPort {
     this.kept = new Map([...context.state.links.foundings].filter(([name]) => name !== ownFounding));
   }
 
+  /** Whether messages may be dropped or purged. */
   get mayRemove(): boolean {
     return this.#hasForwardQueues;
   }
@@ -89,13 +94,17 @@ export class MasterForwardPort implements ForwardPort {
     return found;
   }
 
+  /**
+   * Returns the queue's first message from that position on; null: there is none. `isLeaving`: it has expired, or its
+   * binding or removal is in flight, so no link may take it.
+   */
   next(queue: string, from: number): WaitingForward | null {
     const list = this.#context.state.queues.get(queue)?.list;
     if (list?.findFrom(from) !== true) return null;
     const { forward, expiresAtMs } = list.found.traits!;
     const { way, arrivedMs } = forward!;
     const { topic: destination, path } = way;
-    const isLeaving = list.holder !== 0 || (expiresAtMs !== 0 && expiresAtMs <= this.#context.now());
+    const isLeaving = list.holder !== noHolder || (expiresAtMs !== 0 && expiresAtMs <= this.#context.now());
     return { destination, path, arrivedMs, position: list.position, bytes: list.size, isLeaving };
   }
 
@@ -115,11 +124,16 @@ export class MasterForwardPort implements ForwardPort {
     this.#proposeLinkLists();
   }
 
+  /** Returns where this broker's links in that virtual host lead; null: not all of its links are known yet. */
   exitsIn(host: string): readonly LinkExit[] | null {
     if (!this.#context.state.links.hasAllLinks(this.routes)) return null;
     return this.routes.own.flatMap((one) => (one.host === host ? one.exits : []));
   }
 
+  /**
+   * Proposes to bind the messages to the link. They count as settling until then, so that nothing else takes them.
+   * False: the log accepts nothing now.
+   */
   bind(link: string, messages: readonly TopicBinding[]): boolean {
     const { state, dispatcher, proposer } = this.#context;
     if (!this.#proposer.propose({ type: 'bindTopic', link, messages })) return false;
@@ -137,6 +151,7 @@ export class MasterForwardPort implements ForwardPort {
     return this.#hasForwardQueues && this.#context.settlements.propose(queue, positions, reason) !== null;
   }
 
+  /** Begins to delete the queue's messages up to the position `through`, or all that are proposed so far. */
   purge(queue: string, through?: number): void {
     const { position } = this.#context.proposer;
     this.#purges.set(queue, { from: 0, through: through ?? position, after: position });

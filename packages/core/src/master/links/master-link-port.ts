@@ -38,6 +38,7 @@ export class MasterLinkPort implements LinkPort {
   readonly forwards: MasterForwardPort;
   readonly incoming: MasterIncomingPort;
   readonly outgoing: MasterOutgoingPort;
+  /** The log position at which this port began. The stamps of its demand contain it. */
   readonly startPosition: number;
   readonly checksInvariants: boolean;
   readonly now: () => number;
@@ -71,7 +72,7 @@ export class MasterLinkPort implements LinkPort {
     this.dispatch = new MasterDispatchPort(context, this.#proposer, changes, this.localDemand.patterns);
     this.forwards = new MasterForwardPort(context, this.#proposer, changes);
     this.outgoing = new MasterOutgoingPort(context);
-    this.incoming = new MasterIncomingPort(context, this.localDemand, this.outgoing, now);
+    this.incoming = new MasterIncomingPort(context, this.localDemand.capacity, this.outgoing, now);
     topicDispatcher.outgoing = this.outgoing;
   }
 
@@ -91,6 +92,10 @@ export class MasterLinkPort implements LinkPort {
     this.dispatch.close();
   }
 
+  /**
+   * Returns this broker's name and incarnation, as the log has them. Null: the log lacks them, or has another name. The
+   * method then proposes a new incarnation, once, and the links ask again in a later turn.
+   */
   identify(broker: string): LinkedBroker | null {
     const { self, numberOffset } = this.#context.state.links;
     const hasIdentity = self.broker === broker && self.incarnation > 0;
@@ -112,6 +117,10 @@ export class MasterLinkPort implements LinkPort {
     return null;
   }
 
+  /**
+   * The incarnation with which this broker began with empty data (its *founding*); 0: that is unknown, or it has taken
+   * over other data since.
+   */
   get foundedAs(): number {
     const { links, messages } = this.#context.state;
     // The offsets jump when a broker takes over the data of another history: by an import, a restore or a repair.
@@ -126,7 +135,7 @@ export class MasterLinkPort implements LinkPort {
   propose(entry: LinkEntry): boolean {
     if (!this.#proposer.propose(entry)) return false;
     const addsInterest = entry.type === 'interests' && entry.changes.some(({ interest }) => interest !== null);
-    if (addsInterest) this.incoming.noteInterest(this.#context.proposer.position);
+    if (addsInterest) this.incoming.unstored.noteInterest(this.#context.proposer.position);
     return true;
   }
 

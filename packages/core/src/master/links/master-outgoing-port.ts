@@ -10,7 +10,7 @@ import type { BoundCopy } from '../../state/links/replicated-link-state.ts';
 import { deliveriesIn, returnedFlag } from '../../state/messages/message-chunk.ts';
 import { findHome } from '../../state/queues/dead-letter-origins.ts';
 import type { MasterContext } from '../master-context.ts';
-import { MasterRecordReader } from '../messages/master-record-reader.ts';
+import { MasterRecordReader, recordNotRead, recordUnreadable } from '../messages/master-record-reader.ts';
 
 /** Longer paths are cut to their last brokers. */
 const pathBrokersMax = 32;
@@ -31,6 +31,9 @@ export class MasterOutgoingPort implements OutgoingPort {
   }
 
   /**
+   * Builds the message that a link sends for a bound message. `recordNotRead` (null): call `read`, and ask again in a
+   * later turn. `recordUnreadable` (undefined): the log cannot supply the message.
+   *
    * The record has the message as it arrived at this broker. `copy` adds what has happened since: in `place` for a
    * message from an ordinary queue, or in `forward` for a message from forward queues. Exactly one of the two is set.
    */
@@ -38,7 +41,7 @@ export class MasterOutgoingPort implements OutgoingPort {
     const { state } = this.#context;
     const { destination, position, forward, place } = copy;
     const record = this.#records.take(position);
-    if (record === null || record === undefined) return record;
+    if (record === recordNotRead || record === recordUnreadable) return record;
     const storedDeadLetter = place?.traits?.deadLetter ?? null;
     const message = readMessage(record, { position, destination, deadLetter: storedDeadLetter });
 
@@ -52,8 +55,8 @@ export class MasterOutgoingPort implements OutgoingPort {
 
     const counts = place?.counts ?? 0;
     const wasReturned = (counts & returnedFlag) !== 0;
-    // A subscriber at another broker may have had this topic message already: see
-    // `ReplicatedLinkState.doubtfulThrough`.
+    // A subscriber at another broker may have had this topic message already: a receiver may have forgotten the
+    // numbers up to `doubtfulThrough`, as after a restore, or the message has arrived here marked as redelivered.
     const isDoubtful = forward !== null && (position <= state.links.doubtfulThrough || readArrivedRedelivered(message));
 
     return {
@@ -67,8 +70,11 @@ export class MasterOutgoingPort implements OutgoingPort {
       origin: forward?.origin ?? '',
       to,
       deliveries: deliveriesIn(counts),
+      // `isRenumbered`: a repair of the log has given the message a new number, so a receiver that has it under the old
+      // number cannot recognize it.
       redelivered: wasReturned || isDoubtful || isRenumbered(to),
       deadLetter: message.deadLetter,
+      // A dead letter's `home` names its original queue, if that exists at only one broker, like a subscription's.
       home: storedDeadLetter === null ? null : findHome(state, storedDeadLetter.originalDestination, message),
     };
   }
@@ -85,6 +91,11 @@ export class MasterOutgoingPort implements OutgoingPort {
    * Hands a non-stored topic message to the links. Call it directly after the message was added to the
    * `TopicDistribution`. The links send the message once the caller has set `isComplete` in the result. Null: no other
    * broker wants the message.
+   *
+   * The caller must set `isComplete` in the same call in which the distribution completes the message, before any link
+   * asks for its `state` (`TopicReceiver.flush`). If the distribution has completed it and the flag is not set, the
+   * producer's node has lost its lease. The message is then `void`: no link sends it, and that node publishes it again
+   * if it returns.
    */
   sendPublished({ destination, timestampMs, message }: PublishedMessage): { isComplete: boolean } | null {
     const { state, proposer, distribution } = this.#context;

@@ -19,6 +19,7 @@ export class MasterStatePort implements LinkStatePort {
     return this.#state.links.separatesHosts;
   }
 
+  /** The series of the messages that this broker sends over the link; null: none is open. */
   bound(link: string): BoundSeries<BoundCopy> | null {
     return this.#state.links.bound.get(link)?.series ?? null;
   }
@@ -31,6 +32,10 @@ export class MasterStatePort implements LinkStatePort {
     return this.#state.links.bound.keys();
   }
 
+  /**
+   * How far this broker has got in a series that it receives. `lane` is here the key of a sender and its link
+   * (`seriesLane`).
+   */
   received(lane: string): SeriesProgress | undefined {
     return this.#state.links.received.get(lane)?.progress;
   }

@@ -8,16 +8,24 @@ const creditPerSubscriber = 100;
 const examinedPerTurn = 1000;
 
 interface Subscribed {
+  /** Undefined: the text is no valid pattern, and matches nothing. */
   readonly pattern: DestinationPattern | undefined;
   /** The matching queues that may still hold messages from other brokers for the subscribers. */
   readonly queuesWithTransfers: Set<string>;
-  /** See `LocalDemand.except`. */
+  /** The matching queues that are paused or declared, and so take no messages from other brokers. */
   readonly except: Set<string>;
   /** The names that may still have to be added to `except`; null: `except` is complete. */
   search: Iterator<string | null> | null;
 }
 
-/** The demand and the capacity of this broker's subscribers to patterns of queues. */
+/**
+ * The demand and the capacity of this broker's subscribers to patterns of queues, such as `/queue/orders.>`. A `text`
+ * is such a pattern, and the nodes count its subscribers in `EdgeConnection.topics`, like those of a topic.
+ *
+ * A pattern's demand lists the matching queues that other brokers must not send to (`except`). A new pattern needs a
+ * search through all queues for that list, which can take many turns. Invariant: a pattern has no demand before its
+ * list is complete.
+ */
 export class PatternDemand {
   readonly #context: MasterContext;
   readonly #subscribed = new Map<string, Subscribed>();
@@ -99,7 +107,7 @@ export class PatternDemand {
     if (queue === undefined) return 0;
     const hasIdleClient = [...dispatcher.consumersOf(name)].some(
       (consumer) =>
-        consumer.receiver.node !== '' &&
+        consumer.isClient &&
         consumer.getsDeliveries &&
         consumer.window.hasCapacity &&
         !consumer.dispatch.exclusive.isStandby(consumer),
@@ -108,6 +116,7 @@ export class PatternDemand {
     return isPassedOver ? dispatcher.countConsumers(name).inFlight : queue.list.length;
   }
 
+  /** Null: some subscriber has no selector. */
   #selectorsOf(text: string): readonly string[] | null {
     const selectors = new Set<string>();
     for (const { topics, patternSelectors } of this.#context.connections.values()) {
@@ -133,6 +142,7 @@ export class PatternDemand {
     return one;
   }
 
+  /** Yields the names that may match. Null is a step of the search that has found none. */
   *#candidates(text: string): Iterator<string | null> {
     const { declarations, messages } = this.#context.state;
     yield* messages.directory.candidates(text);

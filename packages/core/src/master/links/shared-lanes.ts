@@ -1,6 +1,6 @@
 import { readRouteTopic, selectRoutedQueues } from '../../model/destinations/topic-route.ts';
 import type { PricedMessage } from '../limits/net-cost.ts';
-import { keepsOut } from '../limits/queue-limits.ts';
+import { keepsNewMessagesOut } from '../limits/queue-limits.ts';
 import type { MasterContext } from '../master-context.ts';
 
 /**
@@ -17,14 +17,17 @@ export function findSharedLanes(
 ): readonly string[] {
   if (!options.hasQueueLimits()) return [];
   const topic = readRouteTopic(route);
+  // `route` lists the queues that get the message. Only these of them can refuse it; the others miss it when full.
   const limited = selectRoutedQueues(route, declarations.queuesOf(topic)).filter((queue) => {
     const policy = options.policyOf(queue);
-    return keepsOut(policy) && policy.rejectsTopics;
+    return keepsNewMessagesOut(policy) && policy.rejectsTopics;
   });
   // No consumer can make room for this message, so it would stop the queue's other topics for good.
   if (limited.some((queue) => size > options.policyOf(queue).maxBytes)) return [topic];
   const added = { messages: 1, bytes: size };
-  const full = limited.filter((queue) => limits.queues.refusalOf(new Map([[queue, added]]), true) !== null);
+  // A link cannot be blocked like a producer, so a full queue with `whenFull: wait` refuses its messages too.
+  const includesWaiting = true;
+  const full = limited.filter((queue) => limits.queues.refusalOf(new Map([[queue, added]]), includesWaiting) !== null);
   const queues = full.length > 0 ? full : limited;
   return [...new Set(queues.map((queue) => declarations.topicOf(queue) ?? topic))];
 }

@@ -56,6 +56,7 @@ export class AgedIds {
     const { length, limits } = ids;
     if (length <= limits.idsMax || state.applied < this.#through) return;
     if (!hasFeature(options, 'agedIds') || !this.#isTimeSettled()) return;
+    // The number of ids that fit into their share of the index, at the present mean size of an id.
     const affordable = (indexShare * options.indexBytesMax * length) / state.costs.duplicateIdBytes;
     const atMs = now();
     const excess = findExcess(ids.countAged(atMs), Math.max(limits.idsMax, affordable));

@@ -5,6 +5,11 @@ import type { RecordPort } from '../../model/record-port.ts';
 /** Limit of records that were read and not yet taken. */
 const cacheBytesMax = 16 * 1024 * 1024;
 
+/** A result of `take`: the record is not in memory, and must be requested first. */
+export const recordNotRead = null;
+/** A result of `take`: the attempt to read the record has failed. */
+export const recordUnreadable: undefined = undefined;
+
 /** Reads individual log records that are needed soon and only once. */
 export class MasterRecordReader {
   readonly #port: RecordPort;
@@ -15,14 +20,12 @@ export class MasterRecordReader {
     this.#port = port;
   }
 
-  /**
-   * Returns the record, and drops it from the cache. Null: the record must be read first (`request`). Undefined: the
-   * record is unreadable. Note that `RecordCache.get` uses the two the other way round.
-   */
+  /** Returns the record and drops it from the cache, or returns `recordNotRead` or `recordUnreadable`. */
   take(position: LogPosition): Uint8Array | null | undefined {
     const found = this.#port.payload(position) ?? this.#cache.get(position);
     this.#cache.delete(position);
-    return found === undefined ? null : (found ?? undefined);
+    // The cache has no entry for a record that was not read, and null for an unreadable one.
+    return found === undefined ? recordNotRead : (found ?? recordUnreadable);
   }
 
   /** Requests records. A turn follows once they have been read. */

@@ -4,7 +4,7 @@ import { ByteWriter } from '../../model/commands/byte-writer.ts';
 import { writeDelayedCopy, writeEnableCopies, writeRecordCopy } from '../../model/commands/queue-admin.ts';
 import { writeStreamTime } from '../../model/commands/streams.ts';
 import { readMessage } from '../../model/read-message.ts';
-import { MasterRecordReader } from './master-record-reader.ts';
+import { MasterRecordReader, recordNotRead, recordUnreadable } from './master-record-reader.ts';
 import type { MasterPorts } from '../master-ports.ts';
 import { hasFeature } from '../../model/features.ts';
 
@@ -25,7 +25,7 @@ export class RecordCopier {
    * able to read these records.
    */
   readonly #unreadable = new Set<number>();
-  /** Position of the last proposed command. */
+  /** The position of the last proposed command. The next batch waits for it, so that no message is copied twice. */
   #through = 0;
 
   constructor(ports: MasterPorts) {
@@ -51,7 +51,7 @@ export class RecordCopier {
     return false;
   }
 
-  /** Runs before messages are dispatched or expire. */
+  /** Copies the next batch. Before the first copy can be needed, it logs that all members are able to apply copies. */
   flush(): void {
     const { copies, messages, applied } = this.#ports.state;
     if (applied < this.#through) return;
@@ -74,6 +74,8 @@ export class RecordCopier {
     const commands: ByteWriter[] = [];
     const add = (): ByteWriter => commands[commands.push(new ByteWriter(0)) - 1]!;
     let [count, bytes] = [0, 0];
+    // `copying`: the batch has a copy for a stream, after the command that gives such copies their time. `waiting`: the
+    // record of a message for a stream is still on the disk.
     let stream: 'none' | 'copying' | 'waiting' = 'none';
     for (const { destination, position, size, place } of copies.all()) {
       if (this.#unreadable.has(position)) continue;
@@ -81,6 +83,7 @@ export class RecordCopier {
       // While the store is full, a copy is made only for an empty queue. Nobody can consume a message that waits for
       // its copy, so without any copies the store would stay full.
       if (isFull && !isStream && (queues.get(destination)?.list.length ?? 0) > 0) {
+        // The search goes on only for the copies into streams that hold back new messages (`holdsBackMessages`).
         if (messages.streams.ordered.size === 0) break;
         continue;
       }
@@ -89,22 +92,24 @@ export class RecordCopier {
       // Messages enter streams in their order, so while one record is being read from the disk, the later messages for
       // streams wait.
       const mustWait = isStream && stream === 'waiting';
-      if (!records.has(position)) records.set(position, mustWait ? null : this.#reader.take(position));
+      if (!records.has(position)) records.set(position, mustWait ? recordNotRead : this.#reader.take(position));
       const record = records.get(position);
-      if (record === undefined) this.#unreadable.add(position);
-      else if (record === null || mustWait) stream = isStream ? 'waiting' : stream;
+      if (record === recordUnreadable) this.#unreadable.add(position);
+      else if (record === recordNotRead || mustWait) stream = isStream ? 'waiting' : stream;
       else {
         if (isStream && stream === 'none') {
           stream = 'copying';
           writeStreamTime(add(), this.#ports.now());
         }
+        // A stream has no delays, so the copy of a message that is not due yet carries its delay, and waits as a
+        // schedule.
         const dueMs = messages.streams.isDeclared(destination) ? (place.traits?.notBeforeMs ?? 0) : 0;
         if (dueMs <= this.#ports.now()) writeRecordCopy(add(), position, record);
         else
           writeDelayedCopy(add(), readMessage(record, { position, destination, deadLetter: null }), destination, dueMs);
       }
     }
-    this.#reader.request([...records.keys()].filter((position) => records.get(position) === null));
+    this.#reader.request([...records.keys()].filter((position) => records.get(position) === recordNotRead));
     if (commands.length > 0) this.#propose(commands);
   }
 

@@ -51,7 +51,7 @@ export class AttachedNode implements ConsumerNode {
   readonly grants: Map<number, OpenGrant> = new Map();
   /** Stops the deliveries to the node's consumers while they hold too many messages together. */
   readonly freeze: DeliveryCap;
-  /** See `NodePressure`. */
+  /** The node has reported that it is too short of memory for new consumers. */
   refusesConsumers = false;
   /** By registration, the number of the node's consumers that need it: see `NodeRegistrations`. */
   readonly neededRegistrations: Map<string, number> = new Map();
@@ -113,7 +113,10 @@ export class AttachedNode implements ConsumerNode {
     this.#counts.push(counts);
   }
 
-  /** See `ConsumerNode.revoke`. Deliveries of this turn that are void already are not sent. */
+  /**
+   * Tells the node that a timeout has taken back the consumer's deliveries: all, or those at the positions `only`.
+   * `applied`: the position of the entry that returns them. Deliveries of this turn that are void already are not sent.
+   */
   revoke(consumer: ConsumerKey, applied: number, only?: readonly number[]): void {
     const consumers = this.#consumers;
     const positions = this.#positions;
@@ -126,6 +129,8 @@ export class AttachedNode implements ConsumerNode {
     this.#counts = this.#counts.filter(isKept);
     if (only === undefined) this.notify({ type: 'revoked', consumer, applied });
     else this.notify({ type: 'revokedSome', consumer, applied, positions: only });
+    // A delivery that is not sent has still used up the grant of a pull, so the node must learn that its grant has
+    // ended.
     const pull = this.consumers.get(consumer)?.pull;
     if (pull && this.#consumers.length < consumers.length)
       this.notify({ type: 'grantEnded', pull: pull.key, applied, isEmpty: false, reason: null });
@@ -177,6 +182,7 @@ export class AttachedNode implements ConsumerNode {
  * next, so that both share a commit (ADR 0026).
  */
 class FastProducer {
+  /** The session of the last proposed message. `waitMsOf` sets it, and `noteReceipt` follows for the same proposal. */
   #lastSession: SessionKey = 0;
   /** The session and the log position of the last message with an early receipt. */
   #session: SessionKey = 0;

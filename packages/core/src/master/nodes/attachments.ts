@@ -15,7 +15,7 @@ type Attach = Extract<NodeMessage, { type: 'attach' }>;
 
 export interface AttachResult {
   readonly attachedNode: AttachedNode;
-  /** See `ConsumerReport`. */
+  /** The node's lease has expired while it was away, so its consumers have lost the messages that it has reported. */
   readonly leaseExpired: boolean;
 }
 
@@ -61,10 +61,12 @@ export class Attachments {
    */
   attach(sequence: ProposalSequenceView, message: Attach, isReady: ConsumerReport['isReady']): AttachResult | null {
     const { options, timers, followUps } = this.#ports;
+    // The node's consumers are still being started or removed after an earlier attachment, which must end first.
     if (followUps.has(sequence.node)) return null;
     const attachedNode =
       this.#attachedNodes.get(sequence.epoch) ?? new AttachedNode(sequence, options.deliveriesMax, timers);
     this.#attachedNodes.set(sequence.epoch, attachedNode);
+    // Both are log positions: of the last expiry of the node's lease, and of its last attachment.
     const leaseExpired = sequence.leaseExpiredAt > message.attachedAt;
     if (!this.#restore(attachedNode, { consumers: message.consumers, isReady, leaseExpired })) return null;
     attachedNode.isAttached = true;

@@ -26,7 +26,10 @@ type AwaitedNode = Pick<ProposalSequenceView, 'node' | 'registrations'>;
 export class AwaitedNodes {
   /** True once all awaited nodes were silent at the same time. Queues then deliver what these nodes cannot hold. */
   areSilent = false;
-  /** The position of this master's first entry. No earlier master has delivered a message from there on. */
+  /**
+   * The first position after all that earlier masters have committed. None of them has delivered a message from there
+   * on.
+   */
   readonly ownFrom: number;
   /**
    * True if this node has started again, and does not sync every write. A power failure of all nodes may then have

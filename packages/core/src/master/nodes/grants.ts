@@ -15,6 +15,7 @@ class Grant implements OpenGrant {
   proposedThrough = 0;
   /** The consumers that may still find a message; null: the search for the answer has not begun. */
   searching: Set<DispatchConsumer> | null = null;
+  /** Why a consumer was held back although its queue has ready messages; null: none was. */
   reason: EmptyReason | null = null;
 
   constructor(node: AttachedNode, window: PullWindow) {
@@ -33,6 +34,7 @@ class Grant implements OpenGrant {
 
   noteNothingFound(consumer: Consumer): void {
     const searcher = consumer as DispatchConsumer;
+    // A search that has left out the messages which an awaited node may hold does not show that there are none.
     if (!searcher.dispatch.picker.passesOver) this.searching?.delete(searcher);
   }
 }
@@ -43,7 +45,8 @@ class Grant implements OpenGrant {
  *
  * 1. The log has applied all that was proposed before the node asked, such as a SEND or a NACK of the same client.
  * 2. Each consumer of the subscription has searched its queue in vain, or is held back for an `EmptyReason`. Everything
- *    else that stops a queue is waited for: a spent budget, a record on disk, a registration, the dispatch range, an absent node or link.
+ *    else that stops a queue is waited for: a spent budget, a record on disk, a registration, the dispatch range, an
+ *    absent node or link.
  * 3. The master may dispatch, which it does only while a majority answers it.
  */
 export class Grants implements MasterPart {
@@ -67,7 +70,7 @@ export class Grants implements MasterPart {
     grant.window.openGrant(grant);
   }
 
-  /** Handles `endGrant`. */
+  /** Handles `endGrant`: the pull will wait no longer, and needs a message or the answer that there is none. */
   askForAnswer(node: AttachedNode, pull: number): void {
     const grant = node.grants.get(pull);
     if (!(grant instanceof Grant)) return;
@@ -108,6 +111,7 @@ export class Grants implements MasterPart {
     }
   }
 
+  /** True if no consumer of the grant can find a message. It removes those from `searching` for which that is known. */
   #hasSearched(grant: Grant): boolean {
     if (grant.searching === null) return false;
     for (const consumer of grant.searching) {
@@ -121,6 +125,7 @@ export class Grants implements MasterPart {
     return true;
   }
 
+  /** Returns what keeps the consumer from getting a ready message, if the pull must not wait for that to end. */
   #findReason(consumer: DispatchConsumer, window: PullWindow): EmptyReason | null {
     const { queue, line, limit, inFlight, exclusive } = consumer.dispatch;
     if (queue.paused) return 'paused';

@@ -6,7 +6,15 @@ import type { Attachments } from './attachments.ts';
 import type { AwaitedNodes } from './awaited-nodes.ts';
 import type { MasterPorts } from '../master-ports.ts';
 
-/** Expires the leases of nodes that were detached for too long: their messages go to other consumers. */
+/**
+ * Expires the leases of nodes that were detached for too long: their messages go to other consumers.
+ *
+ * This class does not measure the time. The node's `NodeLeases` calls `request`, `flush` proposes the expiry, and
+ * `handleApplied` ends it. A node that attaches before the proposal cancels the request. After the proposal, its
+ * attachment waits (`isInFlight`), because the entry decides which messages its clients still hold.
+ *
+ * The entry also says which messages the node may have held. All replicas mark those as redelivered.
+ */
 export class LeaseExpiry {
   readonly #ports: MasterPorts;
   readonly #attachments: Attachments;
@@ -24,6 +32,7 @@ export class LeaseExpiry {
     this.#attachments = attachments;
   }
 
+  /** `gone`: the node's process has ended, so its clients' temporary queues end too. */
   request(node: string, gone: boolean): void {
     this.#requested.set(node, gone);
     this.#ports.scheduler.wake(this);
@@ -98,6 +107,7 @@ export class LeaseExpiry {
       );
     }
     const inQueues = [...heldBelow].map(([name, position]) => ({ queue: names.bytesOf(name), position }));
+    // `inOthers` is the position for all queues that are not listed. 0: the node holds nothing there.
     if (inQueues.length < queuePositionsMax) return { inQueues, inOthers: 0 };
     return { inQueues, inOthers: attachedNode === undefined ? awaited.ownFrom : state.applied + 1 };
   }

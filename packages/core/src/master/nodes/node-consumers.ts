@@ -157,6 +157,7 @@ export class NodeConsumers {
     const positions = leaseExpired ? [] : request.held;
     if (existing !== undefined || positions.length > 0)
       consumer.dispatch.inFlight.replaceUnacknowledged(consumer, positions);
+    // A node reports a consumer without a prefetch window if that consumer only waits for its last settlements.
     consumer.isClosing = request.prefetchMessages === 0;
     this.#awaited.noteReported(attachedNode.epoch, request.destination, consumer.attributes.selector);
     return consumer;

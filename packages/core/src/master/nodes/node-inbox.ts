@@ -42,6 +42,7 @@ export class NodeInbox {
    */
   storeTopicRun(node: string, messages: readonly NodeMessage[], from: number): number {
     const isTopicAt = (at: number): boolean => at >= 0 && at < messages.length && messages[at]!.type === 'publish';
+    // A run has at least two messages, and is tried only at its beginning. What is left of it takes the ordinary way.
     if (!isTopicAt(from) || !isTopicAt(from + 1) || isTopicAt(from - 1)) return from;
     const { attachedNode, waiting } = this.#context.connections.of(node);
     if (attachedNode === null || waiting.size > 0 || this.#context.copier.holdsBackMessages) return from;
@@ -97,8 +98,10 @@ export class NodeInbox {
   }
 
   #process(connection: EdgeConnection, message: NodeMessage): ProposalAcceptance {
+    // Nothing may enter the log before the entry with which this mastership starts.
     if (this.#context.starts.startPosition === null) return 'later';
     const { type } = message;
+    // Earlier messages are still on their way into a stream, and new ones must not overtake them.
     if (this.#context.copier.holdsBackMessages && (type === 'propose' || type === 'commit' || type === 'publish'))
       return 'later';
     return this.#handler.handle(connection, message);

@@ -156,6 +156,7 @@ export class NodeMessageHandler {
   }
 
   #updateInterest(connection: EdgeConnection, message: Extract<NodeMessage, { type: 'interest' }>): ProposalAcceptance {
+    // The other interests are in patterns of queues, which have no advisories. `Advisories` updates the dispatcher too.
     if (isTopic(message.topic)) this.#context.advisories.updateInterest(connection, message);
     else this.#context.topicDispatcher.updateInterest(connection, message);
     connection.send({ type: 'interested', topic: message.topic });
@@ -181,17 +182,21 @@ export class NodeMessageHandler {
     connection.send({ type: 'accepted', number: attachedNode.number });
   }
 
+  /** A session's SENDs to queues wait for its earlier topic messages, because a refusal of those refuses them too. */
   #propose(attachedNode: AttachedNode, message: Extract<NodeMessage, { type: 'propose' }>): ProposalAcceptance {
     if (this.#parts.receiver.isUndecided(attachedNode, message.sessions)) return 'later';
     return this.#proposals.propose(attachedNode, message);
   }
 
+  /** Like `#propose`. The master first adds to each topic message of the transaction the queues that get it. */
   #commit(attachedNode: AttachedNode, message: Extract<NodeMessage, { type: 'commit' }>): ProposalAcceptance {
     if (this.#parts.receiver.isUndecided(attachedNode, [message.session])) return 'later';
     const commands = this.#context.router.routeParts(attachedNode.epoch, message);
     if (commands === null) return 'later';
     const routed = commands === message.commands ? message : { ...message, commands };
     const acceptance = this.#proposals.commit(attachedNode, routed);
+    // `accepted` also covers a logged refusal. Only the full queues of a transaction that takes effect have missed
+    // anything.
     const key = refusalKeyOf(message.session, message.number + commands.length);
     if (acceptance === 'accepted' && !attachedNode.refused.has(key)) this.#context.router.reportMissed();
     return acceptance;
@@ -222,6 +227,7 @@ export class NodeMessageHandler {
     // Virtual hosts with a limit are refused at a lower share than the others.
     const isShort = share >= memorySteps.refusing || options.hostBytesMax(hostOf(destination)) !== Infinity;
     if (!isShort && !node.refusesConsumers) return null;
+    // These consumers only claim a client-id or store a declaration, and get no messages.
     if (isClientDestination(destination) || isAuxiliaryKey(destination)) return null;
     const { consumers } = dispatcher.countConsumers(destination);
     const hasMessages = (state.queues.get(destination)?.list.length ?? 0) > 0;
@@ -238,6 +244,7 @@ export class NodeMessageHandler {
     const consumer = isClientDestination(request.destination)
       ? attachedNode.consumers.get(request.consumer)
       : undefined;
+    // The claim of a client-id is answered only when it is granted or refused.
     if (consumer !== undefined) this.#parts.clientIds.claim(consumer);
     else connection.send({ type: 'subscribed', consumer: request.consumer, refusal: null });
     return 'accepted';
@@ -250,6 +257,10 @@ export class NodeMessageHandler {
     return 'accepted';
   }
 
+  /**
+   * Handles a node that reports its consumers and subscriptions. `stale` tells it that its proposal sequence is not
+   * open any more.
+   */
   #attach(connection: EdgeConnection, message: Extract<NodeMessage, { type: 'attach' }>): ProposalAcceptance {
     const { epoch, topics } = message;
     // The attachment waits in two cases: this master has not yet applied the entry that opened the node's sequence, or
@@ -268,6 +279,8 @@ export class NodeMessageHandler {
       connection.send({ type: 'stale' });
       return 'accepted';
     }
+    // The node's process may prove that the offsets of streams are still valid, which is logged before its readers
+    // resume.
     if (!this.#context.starts.joinHistories(epoch)) return 'later';
     this.#context.leaseExpiry.cancel(connection.node);
     this.#context.dispatcher.noteTime(this.#context.now());
@@ -293,6 +306,7 @@ export class NodeMessageHandler {
     return 'accepted';
   }
 
+  /** Opens the proposal sequence of a node's new process, unless it is open. `run`: the random id of that process. */
   #openSequence(node: string, run: string): ProposalAcceptance {
     if (this.#context.state.sequences.get(node)?.run === run) return 'accepted';
     return this.#context.proposer.proposeOne((out) => writeOpenSequence(out, node, run)) === null

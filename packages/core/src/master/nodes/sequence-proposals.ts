@@ -51,6 +51,10 @@ const scratchBytesKept = 1024 * 1024;
  *
  * Invariant: `AttachedNode.number` is the last number that is applied or in flight. For example, it is 7, and the node
  * sends 6 to 9. The master skips 6 and 7, and proposes 8 and 9. A message that began with 9 would be invalid.
+ *
+ * Each of a node's messages has the `number` of its first command. `lastCompleted` is the last number whose outcome the
+ * node knows, so that the master can forget the refusals up to it. A `SettlementGroup` is the messages that one
+ * consumer settles with one outcome.
  */
 export class SequenceProposals {
   readonly #state: MasterContext['state'];
@@ -72,6 +76,9 @@ export class SequenceProposals {
     this.#writer = writer;
   }
 
+  /**
+   * Proposes SENDs, and the commands that register the owners of temporary queues. `sessions`: one for each command.
+   */
   propose(attachedNode: AttachedNode, { number, lastCompleted, commands: all, sessions }: Propose): ProposalAcceptance {
     const commands = this.#skipAccepted(attachedNode, number, all, all.length);
     if (commands === null) return 'invalid';
@@ -93,6 +100,10 @@ export class SequenceProposals {
     return 'accepted';
   }
 
+  /**
+   * Proposes ACKs and NACKs as one command. They are never refused: a message that its consumer may not settle any more
+   * is left out. `canWait`: the node lets the command wait, to share a disk write.
+   */
   settle(attachedNode: AttachedNode, { number, groups, canWait }: Settle): ProposalAcceptance {
     if (number <= attachedNode.number) return this.#acceptRepeat(attachedNode, groups);
     if (number !== attachedNode.number + 1) return 'invalid';
@@ -114,6 +125,7 @@ export class SequenceProposals {
     attachedNode: AttachedNode,
     { number, session, lastCompleted, commands: all, groups }: Commit,
   ): ProposalAcceptance {
+    // Each SEND of the transaction has a number, and its end has the next one.
     const last = number + all.length;
     const commands = this.#skipAccepted(attachedNode, number, all, all.length + 1);
     if (commands === null) return 'invalid';
@@ -132,6 +144,7 @@ export class SequenceProposals {
       const positions = this.#beginSettling(attachedNode, group);
       settling.push({ ...group, positions });
       if (positions.length === group.positions.length) continue;
+      // The client has lost one of the messages, for example by a timeout, so nothing of the transaction may happen.
       this.#undo(settling);
       this.#limits.reservations.cancel();
       return this.#refuse(attachedNode, session, last, notUnacknowledged(), lastCompleted);
@@ -202,6 +215,7 @@ export class SequenceProposals {
         decided.push(command);
         continue;
       }
+      // A session with a higher key has declared its requests independent, so a refusal does not affect its later ones.
       if (session < independentKeyBase) newlyRefused.add(session);
       const last = decided.at(-1);
       if (last !== undefined && 'refusal' in last && extendsRun(last, session, refusal)) last.through = number;
@@ -234,6 +248,7 @@ export class SequenceProposals {
     return id !== '' && this.#state.duplicateIds.isDuplicate({ destination, id, timestampMs });
   }
 
+  /** Reserves the room for the transaction's SENDs, less what its ACKs free. Null: it is admitted. */
   #admitTransaction(commands: readonly Uint8Array[], groups: readonly SettlementGroup[]): Refusal | null {
     if (commands.length === 0) return null;
     const cost = this.#limits.costOf(commands);
@@ -262,6 +277,9 @@ export class SequenceProposals {
     return result;
   }
 
+  /**
+   * Proposes commands that use the numbers up to `last`. If the log refuses, the settlements in `settling` are undone.
+   */
   #proposeUpTo(
     attachedNode: AttachedNode,
     commands: readonly Uint8Array[],
@@ -297,6 +315,7 @@ export class SequenceProposals {
       else admitted?.push(position);
     }
     if (consumer !== null) {
+      // The messages that the consumer still held. Any others are settled late, after a timeout has taken them back.
       const timely = heldBefore - consumer.window.messages;
       this.#dispatcher.noteSettlement(consumer, timely < positions.length);
     }

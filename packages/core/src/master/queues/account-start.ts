@@ -10,6 +10,11 @@ import type { MasterPorts } from '../master-ports.ts';
  */
 export class AccountStart {
   readonly #ports: MasterPorts;
+  /**
+   * The last entry that this master has proposed. `accounts` begins the counts. `origin` does that too, and also gives
+   * the offsets of streams their origin, a random name by which readers recognize them. It needs a higher feature
+   * level.
+   */
   #proposed: 'nothing' | 'accounts' | 'origin' = 'nothing';
 
   constructor(ports: MasterPorts) {

@@ -7,7 +7,7 @@ import { aliasSelector, isStreamByPolicy } from '../../model/stream-rules.ts';
 import type { Queue } from '../../state/queues/queue.ts';
 import { replacesOldest } from '../../state/streams/stream-growth.ts';
 import type { MasterContext } from '../master-context.ts';
-import { MasterRecordReader } from '../messages/master-record-reader.ts';
+import { MasterRecordReader, recordNotRead, recordUnreadable } from '../messages/master-record-reader.ts';
 import type { QueueAdmin } from './queue-admin.ts';
 
 /**
@@ -38,6 +38,9 @@ interface Forwarding {
  *
  * From `/queue/NAME` to the subscription that `x-queue-name:NAME` has made: the sender's node cannot choose the
  * subscription's queue itself, because it may not know yet that the subscription has begun or ended.
+ *
+ * Invariant: the messages move in their order, and one move is in flight at a time. `flush` takes a queue from `#due`,
+ * `#forwardingOf` chooses its target, and `#forward` moves one batch.
  */
 export class AliasForwarder {
   readonly #context: MasterContext;
@@ -243,7 +246,7 @@ export class AliasForwarder {
     let isSettling = false;
     for (const [i, position] of positions.entries()) {
       const record = this.#records.take(position);
-      if (record === null) {
+      if (record === recordNotRead) {
         this.#records.request(positions.slice(i));
         if (next === from) this.#reading.set(name, from);
         break;
@@ -253,10 +256,10 @@ export class AliasForwarder {
       const { state } = dispatcher.findHolder(list);
       isSettling = state === 'settling';
       if (isSettling || state === 'held') break;
-      if ((record === undefined || state === 'set-aside') && !this.#unreadable.has(name))
+      if ((record === recordUnreadable || state === 'set-aside') && !this.#unreadable.has(name))
         this.#unreadable.set(name, position);
       const reference = { position, destination: name, deadLetter: list.deadLetter };
-      const isSelected = record !== undefined && selects(readMessage(record, reference));
+      const isSelected = record !== recordUnreadable && selects(readMessage(record, reference));
       if (isSelected && this.#lacksRoom(target, list.size)) break;
       if (isSelected) chosen.push(position);
       next = position + 1;
@@ -266,6 +269,7 @@ export class AliasForwarder {
     // keep it waiting with one settlement after another.
     const awaitsSettlement = isSettling && proposer.position > this.#context.state.applied && !this.#hasClients(name);
     if (awaitsSettlement) this.#interrupted = name;
+    // `moved` null: the log accepts nothing now. `next === from`: not even the first message could be decided.
     this.#proposed = awaitsSettlement ? proposer.position : (moved?.through ?? 0);
     if (moved === null || (next === from && !awaitsSettlement)) this.#retryLater(name, from);
     else this.#examine(name, next);

@@ -70,6 +70,10 @@ export class Expiry extends QueuePasses {
     }
   }
 
+  /**
+   * Drops the messages or makes them dead letters, as the policy `expired` says. `assumesAsked`: see `expireAll`.
+   * False: some are not proposed, because the log or the dead letters must wait.
+   */
   #remove({ name, list }: Queue, positions: readonly number[], assumesAsked = false): boolean {
     const { options, settlements, expired: counts } = this.#context;
     const { expired, deadLetterQueue: to } = options.policyOf(name);
@@ -77,8 +81,9 @@ export class Expiry extends QueuePasses {
     const dead: number[] = [];
     for (const position of positions) {
       list.find(position);
-      const wantsDeadLetter =
-        expired === 'dead-letter' || assumesAsked ? !list.found.isNonPersistent : list.found.isPersistent;
+      // A message that was sent without the header `persistent` has neither of the two flags.
+      const includesUnmarked = expired === 'dead-letter' || assumesAsked;
+      const wantsDeadLetter = includesUnmarked ? !list.found.isNonPersistent : list.found.isPersistent;
       (wantsDeadLetter && expired !== 'discard' && to !== null && to !== name ? dead : dropped).push(position);
     }
     const gone = settlements.propose(name, dropped, 'expired');

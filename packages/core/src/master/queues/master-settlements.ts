@@ -20,7 +20,10 @@ const pendingCopiesMax = 20_000;
 /** The most messages that one command takes back from a stalled consumer. */
 const returnedMax = 4000;
 
-/** Settles messages without a request of their consumer. */
+/**
+ * Settles messages without a request of their consumer: those that the master removes, for example because they have
+ * expired (`propose`), and those that a consumer has held beyond its `ack-timeout` (`returnOverdue`).
+ */
 export class MasterSettlements {
   readonly #ports: MasterPorts;
   readonly #dispatcher: Dispatcher;
@@ -53,8 +56,13 @@ export class MasterSettlements {
   }
 
   /**
-   * Handles the timeout of the consumer's oldest message, which returns to its queue. If the subscription has settled
-   * nothing within its `ack-timeout`, all its other messages return too.
+   * Handles the timeout of the consumer's oldest message. There are three cases:
+   *
+   * 1. The client has settled other messages meanwhile, so only this one is stuck, and returns (`#takeBackJob`).
+   * 2. The client has settled nothing, so it *hangs*. All messages of its subscription return, and its consumers
+   *    *stall*: they come last in their queues. Only one message, the *culprit*, counts a delivery (`#takeBackAll`).
+   * 3. It still hangs at a later timeout, and no other consumer could take its messages. They stay, and only the
+   *    culprit counts another delivery (`#countAgain`), so that it becomes a dead letter in the end.
    */
   returnOverdue(consumer: DispatchConsumer): void {
     const ackTimeout = consumer.ackTimeout!;
@@ -119,7 +127,7 @@ export class MasterSettlements {
     if (waitsForRoom || list.holder === consumer.holderId) this.#takeBack(consumer, [position], () => true);
   }
 
-  /** Only the message at `counted` counts a delivery. False: nothing was taken back. */
+  /** Only the message at the position `counted` counts a delivery; 0: none does. False: nothing was taken back. */
   #takeBackAll(consumer: DispatchConsumer, counted: number): boolean {
     const { dispatch, receiver } = consumer;
     const positions = consumer.unacknowledged(dispatch.queue.list);

@@ -39,6 +39,7 @@ export interface MessageSearchResult {
 export interface ProposedAdminWork {
   /** The number of affected messages. */
   readonly messages: number;
+  /** 0: nothing had to be proposed. */
   readonly through: LogPosition | 0;
 }
 
@@ -83,7 +84,10 @@ export class QueueAdmin {
     return { positions, next: null };
   }
 
-  /** See `LateArrivals.after`. */
+  /**
+   * Returns the messages that have entered the queue after the position `through`, but have an older position. A moved
+   * message or a dead letter keeps the position of its record.
+   */
   findLateArrivals(queue: string, through: number): ReadonlySet<number> {
     const { queues, messages } = this.#context.state;
     const found = queues.get(queue);
@@ -177,6 +181,9 @@ export class QueueAdmin {
       : new MessageImport(importTargetOf(this.#context), startPosition, commandBytesMax, order);
   }
 
+  /**
+   * This and `answerComparison` tell `lockstep reconcile` what the broker has, to compare with the logs of a lost site.
+   */
   describeBasis(): ComparisonBasis {
     return describeBasis(this.#context);
   }

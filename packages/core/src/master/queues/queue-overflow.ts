@@ -11,6 +11,9 @@ const deferredBytesMax = 64 * 1024 * 1024;
  * Removes the oldest messages from queues that exceed their policy's limits, where the policy demands it. This happens
  * soon after newer messages have arrived. Unacknowledged messages stay with their consumers, so a queue may exceed its
  * limit by that many. With `countUnacknowledged` false, unacknowledged messages do not count towards the limit.
+ *
+ * The state adds each queue that gets a message to `grownQueues`, unless that is null because no policy has a limit. A
+ * queue leaves the set when it is within its limits, or has no message that could be removed.
  */
 export class QueueOverflow {
   readonly #context: MasterContext;
@@ -92,6 +95,7 @@ export class QueueOverflow {
     const [first] = dropped.length > 0 ? dropped : dead;
     if (first === undefined) return true;
     const { deadLetterQueue } = policy;
+    // Without a dead letter queue, `dead` is empty, and the reason is not used.
     const to = deadLetterQueue === null ? 'displaced' : { to: deadLetterQueue, reason: 'queue-full' };
     const counts = [
       this.#context.settlements.propose(name, dropped, 'displaced'),

@@ -12,6 +12,7 @@ import type { MasterPorts } from '../master-ports.ts';
 import { hasFeature } from '../../model/features.ts';
 import type { LeaveReason } from '../../model/queue-account.ts';
 import { isLastDelivery, lacksDeadLetter } from '../../state/queues/last-delivery.ts';
+import { noHolder } from '../dispatch/message-holder.ts';
 
 /**
  * A consumer can give an error text when it rejects a message. New dead letters keep this text while less than this
@@ -40,8 +41,17 @@ interface GroupDecisions {
 }
 
 /**
- * Writes settlements into a command and applies the destinations' policies. Replicas that apply the command need no
- * policies.
+ * Turns the outcome that a consumer asks for into the outcome that the log stores, by the destination's policy.
+ * Replicas that apply the command therefore need no policies.
+ *
+ *   asked for                what is written
+ *   ack, auto-ack, discard   The message is removed.
+ *   cancel                   A delayed message is removed, unless it has been delivered.
+ *   return                   It is ready again, at once or after the given delay. No delivery is counted.
+ *   rollback                 It is ready again at once, and a delivery is counted.
+ *   dead-letter              It has had its last delivery (`#decide`).
+ *   lost                     Like `return`. With `countLostConnections`, it is noted as lost and goes to `#decide`.
+ *   any other                A delivery is counted, and `#decide` chooses between a redelivery and the end.
  */
 export class SettlementWriter {
   readonly #ports: MasterPorts;
@@ -133,10 +143,15 @@ export class SettlementWriter {
    */
   #selectWaiting(queue: string, positions: readonly number[]): readonly number[] {
     const list = this.#ports.state.queues.get(queue)?.list;
-    return positions.filter((position) => list?.find(position) === true && list.holder === 0 && !list.wasDelivered);
+    return positions.filter(
+      (position) => list?.find(position) === true && list.holder === noHolder && !list.wasDelivered,
+    );
   }
 
-  /** A lost connection never destroys a message. */
+  /**
+   * Adds the message to one list of `decisions`. After its last delivery it becomes a dead letter, or is discarded if
+   * it cannot be one. Otherwise it returns, perhaps with a delay. A lost connection never destroys a message.
+   */
   #decide(
     destination: string,
     position: number,

@@ -99,6 +99,10 @@ export function answerComparison(context: MasterContext, query: ComparisonQuery)
 /** `consumers` and `dispatcher` are absent when the data of a stopped node is described, which has no consumers. */
 type QueueContext = Pick<MasterContext, 'state' | 'options'> & Partial<Pick<MasterContext, 'consumers' | 'dispatcher'>>;
 
+/**
+ * Describes a queue for an import or a reconciliation, which must not displace the messages that the queue has got
+ * after the position `shared`.
+ */
 export function describeQueue(context: QueueContext, name: string, shared: number): QueueFacts {
   const { state, options, consumers, dispatcher } = context;
   const queue = state.queues.get(name);
@@ -109,6 +113,7 @@ export function describeQueue(context: QueueContext, name: string, shared: numbe
   // The queue of a durable subscription has the policy of its topic. If this broker lacks the subscription, the topic
   // is unknown, and the queue counts as having no limit.
   const drops = destroysOldest(name, policy) && !isNamedTopic(name) && (bound !== undefined || !isTopicBacklog(name));
+  // From here on, a limit of 0 means that the queue destroys no message for a new one, as in the policies of streams.
   const limitOf = (max: number): number => (drops && max !== Infinity ? max : 0);
   const [retained, retainedBytes] = isStream
     ? [policy.retain, policy.retainBytes]
@@ -149,6 +154,7 @@ function destroysOldest(name: string, { whenFull, deadLetterQueue }: Destination
   return whenFull === 'drop-oldest' || (whenFull === 'dead-letter' && (deadLetterQueue ?? name) === name);
 }
 
+/** Returns the size of the queue's messages after that position; 0 also if that would take too long (`examinedMax`). */
 function bytesAfter({ list, bytes }: Queue, position: number): number {
   let rest = bytes;
   for (let from = 0, count = 0; list.findFrom(from) && list.position <= position; from = list.position + 1) {

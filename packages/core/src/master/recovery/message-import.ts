@@ -43,7 +43,7 @@ export interface ImportTarget {
   readonly state: ReplicatedState;
   readonly level: () => number;
   readonly now: () => number;
-  /** The position of the latest start entry. */
+  /** The position of the latest *start entry*. Each mastership and each import begins with one. */
   readonly lastStart: () => number;
   /** Returns the position of the first command; null: the log accepts nothing now. */
   readonly propose: (commands: readonly Uint8Array[]) => LogPosition | null;
@@ -174,6 +174,7 @@ export class MessageImport {
    */
   add(message: ImportedMessage): 'accepted' | 'later' | 'too-large' {
     if (this.#command === null) {
+      // `forLinks`: the brokers to which the exporting broker still had to forward this topic message.
       const isForSelf = message.forLinks?.includes(this.#target.state.links.self.broker) === true;
       const ownQueues = isForSelf ? this.#target.route(message) : [];
       if (ownQueues === null) return 'later';
@@ -257,6 +258,7 @@ export class MessageImport {
       if (typeof found === 'string') return { conflict: found };
       missing.push(found);
     }
+    // `declare` proposes. What the log has accepted before its first refusal is not proposed again by the next call.
     const refused = missing.findIndex((ofOne) => !ofOne.every((declaration) => target.declare(declaration)));
     const declared = new Set(refused === -1 ? some : some.slice(0, refused));
     this.#wanted = this.#wanted.filter((one) => !declared.has(one));

@@ -8,9 +8,10 @@ import type { Message } from '../../model/effects.ts';
 import { readMessage } from '../../model/read-message.ts';
 import { isTimeZone } from '../../schedule/time-zone.ts';
 import { repeatForever, firstRun, followsClock } from '../../schedule/turns.ts';
-import { MasterRecordReader } from '../messages/master-record-reader.ts';
+import { MasterRecordReader, recordNotRead, recordUnreadable } from '../messages/master-record-reader.ts';
 import type { MasterContext } from '../master-context.ts';
 import type { TaskSteps, Wait } from '../scheduler.ts';
+import { noHolder } from '../dispatch/message-holder.ts';
 
 /** The broker's time was `fromMs` and was set to `fromMs + byMs`. */
 export interface TimeChange {
@@ -31,6 +32,7 @@ export interface TimeStep extends TimeChange {
   readonly oldAfterMs: number;
 }
 
+/** Whether the message at that position, which is delayed until `notBeforeMs`, needs the correction. */
 export function waitsByOldTime({ oldAfterMs, created }: TimeStep, position: number, notBeforeMs: number): boolean {
   return notBeforeMs > oldAfterMs && !created.has(position);
 }
@@ -112,17 +114,17 @@ export class ScheduleCorrection {
     const list = state.queues.get(queue)?.list;
     if (list?.find(schedulePosition) !== true) return true;
     const dueMs = list.notBeforeMs;
-    if (list.holder !== 0) {
+    if (list.holder !== noHolder) {
       held.push({ queue, position: schedulePosition, notBeforeMs: dueMs });
       return true;
     }
     const record = this.#records.take(schedulePosition);
-    if (record === null) {
+    if (record === recordNotRead) {
       this.#records.request([schedulePosition]);
       return false;
     }
     const command =
-      record === undefined
+      record === recordUnreadable
         ? postponed(schedulePosition, dueMs + change.byMs)
         : this.#command(schedulePosition, record, dueMs, change);
     if (!dispatcher.startSettlement(null, queue, schedulePosition)) return true;
@@ -132,6 +134,7 @@ export class ScheduleCorrection {
     return position !== null;
   }
 
+  /** Returns the command that gives the schedule its corrected time, or replaces it. */
   #command(schedulePosition: LogPosition, record: Uint8Array, dueMs: number, { fromMs, byMs }: TimeChange): Uint8Array {
     const nowMs = this.#context.now();
     const message = readMessage(record, { position: schedulePosition, destination: scheduleQueue, deadLetter: null });
@@ -146,6 +149,7 @@ export class ScheduleCorrection {
     const attributes = withSchedule(message, { cron, delayMs: leftMs, periodMs, repeat: remaining }, nowMs);
     const out = new ByteWriter(0);
     const destination = this.#context.names.bytesOf(inspectCommand(record)?.queue ?? '');
+    // A last run (`nextMs` 0) ends the old schedule, and its message is the new schedule.
     writeScheduleRun(out, { schedulePosition, nextMs: 0 }, destination, nowMs, message, attributes);
     return out.view(0, out.length);
   }

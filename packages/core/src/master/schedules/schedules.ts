@@ -39,8 +39,16 @@ interface ScheduleRun {
  * Runs the schedules. It consumes the queue of schedules, which delivers each schedule when it is due. One log entry
  * contains both the message of a run and the next due time. No message is therefore sent twice or lost when the master
  * changes.
+ *
+ * A schedule passes these steps:
+ *
+ * 1. The dispatcher delivers it (`deliver`), and it waits in `#due`, perhaps for its record.
+ * 2. `#runOf` builds the command of its run.
+ * 3. If the limits admit the run, `#propose` settles the schedule with that command. Otherwise the schedule waits in
+ *    `#waiting`, in a *line* with the others for its destination, and `#retry` tries again.
  */
 export class Schedules implements ConsumerNode {
+  /** Empty, because this consumer is no client of a node. */
   readonly node = '';
   readonly isAttached = true;
   readonly #context: MasterContext;
@@ -49,6 +57,7 @@ export class Schedules implements ConsumerNode {
    * hold back no other host.
    */
   readonly #consumers = new Map<string, DispatchConsumer>();
+  /** The positions of the delivered schedules that have neither run nor entered a line. */
   #due: number[] = [];
   readonly #waiting = new WaitingSchedules();
   #isRetrySet = false;
@@ -59,6 +68,7 @@ export class Schedules implements ConsumerNode {
    */
   #isMoving = false;
   readonly #cache = new RecordCache(runningBytesMax);
+  /** The positions of the records that are being read. */
   readonly #requested = new Set<number>();
 
   constructor(context: MasterContext) {
@@ -152,6 +162,7 @@ export class Schedules implements ConsumerNode {
     }
     const { notBeforeMs: dueMs, size } = queue.list;
     const record = records.payload(position) ?? this.#cache.get(position);
+    // The record is neither in the log's memory nor in the cache. Null, in contrast, is one that could not be read.
     if (record === undefined) {
       if (!this.#requested.has(position)) records.read([position]);
       this.#requested.add(position);
@@ -211,7 +222,10 @@ export class Schedules implements ConsumerNode {
     if (topic !== null && router.isRouteUncertain(topic)) return null;
     const nowMs = now();
     const attributes = this.#attributesOf(message, topic ?? sentTo, nowMs);
-    const destination = topic === null ? sentTo : (router.route(topic, message, '', false) ?? encodeEmptyRoute(topic));
+    // No client could send a run again, so a full queue misses it instead of refusing it. A run has no client-id.
+    const mayRefuse = false;
+    const destination =
+      topic === null ? sentTo : (router.route(topic, message, '', mayRefuse) ?? encodeEmptyRoute(topic));
     const nextMs = nextRun(schedule, message.timestampMs, dueMs, nowMs);
     writeScheduleRun(out, { schedulePosition, nextMs }, names.bytesOf(destination), nowMs, message, attributes);
     const isLast = nextMs === 0;
@@ -232,6 +246,7 @@ export class Schedules implements ConsumerNode {
     return withTimestamp(sent, nowMs, Math.min(...lifetimes));
   }
 
+  /** Proposes a run that the limits have admitted. False: the log accepts nothing now. */
   #propose(queue: string, position: number, command: Uint8Array): boolean {
     const { dispatcher, proposer, limits } = this.#context;
     // A client or an operator is removing the schedule, so this run is left out.

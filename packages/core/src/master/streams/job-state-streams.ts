@@ -31,7 +31,7 @@ const sparedShare = 0.02;
 /** Messages that one call of `findExcess` walks over. */
 const foundAtOnceMax = 16_000;
 
-/** A stream, while `findExcess` takes its oldest messages. */
+/** A stream that must *yield*, which here means to give up its oldest states, while `findExcess` takes them. */
 interface YieldingStream {
   readonly queue: Queue;
   /** The amount of the resource that its remaining messages take. */
@@ -140,6 +140,8 @@ export class JobStateStreams {
         left -= this.#takeOldest(stream, resource, Math.min(left, stream.amount - keptEach));
       }
     };
+    // Each call sees the amounts that the one before has left. The arguments are the excess, and what each stream
+    // keeps.
     take(large, sumOf(streams) - roomShare * room, equalShare);
     take(large, sumOf(streams) - urgentShare * room, 0);
     take(small, Math.min(sumOf(streams) - urgentShare * room, sumOf(small) - sparedShare * room), 0);

@@ -28,6 +28,7 @@ export function retainUnstored(
   // The stream is declared if it does not exist, and also if its removal as an empty stream is in flight.
   if (hasRoom && (proposed === 'removal' || (proposed === null && state.declarations.get(queue) === undefined)))
     changes.declare(retainedBinding(topic));
+  // This follows the declaration, because a reservation belongs to the next proposal. A refused proposal releases it.
   if (hasRoom) limits.reserve({ destination: queue, size });
   // The command names the topic's stream. If it named the topic itself, the message would go to other brokers again.
   const isStored =

@@ -12,8 +12,8 @@ import type { DeclarationChanges } from '../declarations/declaration-changes.ts'
 import type { MasterPorts } from '../master-ports.ts';
 
 /**
- * The most holes in one command (`StreamHole`). If this many holes
- * wait and the log refuses their command, further holes are merged into one hole in all streams.
+ * The most holes in one command (`StreamHole`). If this many holes wait and the log refuses their command, further
+ * holes are merged into one hole in all streams.
  */
 const missedMax = 100;
 
@@ -122,7 +122,7 @@ export class StreamDeclarations {
     return state.declarations.get(queue) === undefined ? queue : null;
   }
 
-  /** False: the log does not accept commands at present. */
+  /** Declares the topic's stream. False: the log does not accept commands at present. True also if there is no room. */
   #declareIfRoom(topic: string): boolean {
     const { limits } = this.#ports;
     const binding = retainedBinding(topic);
@@ -147,6 +147,7 @@ export class StreamDeclarations {
     return stored === undefined ? this.#changes.declare(policyStream(queue)) : this.#changes.remove(stored);
   }
 
+  /** Like `followPolicy`, for the stream with a topic's retained messages. It only ends such a stream. */
   #followRetention(queue: string, record: StreamRecord): boolean {
     const { state, options } = this.#ports;
     if (retainsMessages(options.policyOf(queue))) this.#hadPolicy.add(record);

@@ -34,6 +34,9 @@ const proposedAtOnceMax = 16_000;
  */
 export class StreamTrimmer {
   readonly #context: MasterContext;
+  /**
+   * The streams to examine next. A stream with an excess stays here, and is examined again once its removal is applied.
+   */
   readonly #due = new Set<string>();
   /** For the streams that are not in `#due`: when to examine each of them again, in the broker's time. */
   readonly #later = new DueTimes<string>();
@@ -45,7 +48,7 @@ export class StreamTrimmer {
   #areJobStatesDue = false;
   /** For each stream of job states that must make room, the position up to which its messages are removed. */
   #displaced = new Map<string, number>();
-  /** Position of the last proposed command. */
+  /** The position of the last proposed command. Nothing is examined before it is applied, so no excess counts twice. */
   #through = 0;
   /** Messages that have entered streams since the last proposal. */
   #added = 0;
@@ -160,6 +163,9 @@ export class StreamTrimmer {
     for (const name of this.#displaced.keys()) this.#due.add(name);
   }
 
+  /**
+   * Takes the streams for one turn: first the changed ones, then those whose time has come, then the unexamined ones.
+   */
   #takeDue(): ReadonlySet<string> {
     const names = new Set<string>();
     const changed = this.#due.values();
@@ -198,6 +204,8 @@ export class StreamTrimmer {
     const { position } = queue.list;
     const { retainFor } = options.policyOf(name);
     if (retainFor === 0) return Infinity;
+    // The stream is due when its oldest message reaches the age limit. The messages that a queue had when it became a
+    // stream, up to the position `through`, count as sent at that moment.
     const { times, adopted } = state.messages.streams;
     const { through = 0, timeMs = 0 } = adopted.get(name) ?? {};
     return Math.max(soonestMs, position > through ? times.agesAtMs(position, retainFor, now()) : timeMs + retainFor);

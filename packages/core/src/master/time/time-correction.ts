@@ -7,6 +7,7 @@ import { retryLater, waitsByOldTime } from '../schedules/schedule-correction.ts'
 import type { ScheduleCorrection, HeldMessage, TimeChange, TimeStep } from '../schedules/schedule-correction.ts';
 import type { MasterContext } from '../master-context.ts';
 import type { Pace, TaskSteps, Wait } from '../scheduler.ts';
+import { noHolder } from '../dispatch/message-holder.ts';
 
 /** A step costs 1. It corrects one schedule, or examines up to `messagesPerStep` messages. */
 const pace: Pace = { costPerSlice: 32, pauseMs: 1 };
@@ -36,11 +37,15 @@ export class TimeCorrection {
     return this.#isRunning;
   }
 
+  /** The broker's time was `fromMs`, and has been changed by `byMs`. */
   start(fromMs: number, byMs: number): void {
     this.#isRunning = true;
     this.#context.scheduler.run(this.#steps({ fromMs, byMs, created: new Set() }), pace);
   }
 
+  /**
+   * Corrects all messages that nobody holds, and then each of the `held` ones as soon as its consumer has let it go.
+   */
   *#steps(change: TimeChange): TaskSteps {
     const through = this.#context.proposer.position;
     let held: HeldMessage[] = [];
@@ -58,10 +63,14 @@ export class TimeCorrection {
     }
   }
 
-  /** `setAt`: the end of the log when the time was set back. */
+  /**
+   * Corrects a time that was set back, in two passes: the messages up to `setAt`, the end of the log at that moment,
+   * and then those that other nodes have dated before they learned the new time.
+   */
   *#stepsBack(change: TimeChange, setAt: number, held: HeldMessage[]): TaskSteps {
     const { state, timers, proposer } = this.#context;
     const { fromMs, byMs } = change;
+    // The end of the second pass; 0: `clockUpdateMs` has not passed yet.
     const late = { through: 0 };
     timers.after(clockUpdateMs, () => void (late.through = Math.max(proposer.position, setAt + 1)));
     // The new time enters the log first. Otherwise, if all nodes restarted now, the next master would find the time set
@@ -97,7 +106,7 @@ export class TimeCorrection {
     const list = state.queues.get(queue)?.list;
     // If the consumer has meanwhile returned the message with a delay, the message is already dated by the new clock.
     if (list?.find(position) !== true || list.notBeforeMs !== notBeforeMs) return true;
-    return list.holder === 0 && this.#delay(queue, new Map([[notBeforeMs + change.byMs, [position]]]));
+    return list.holder === noHolder && this.#delay(queue, new Map([[notBeforeMs + change.byMs, [position]]]));
   }
 
   *#stepsOf({ name, list }: Queue, priority: number, step: TimeStep, held: HeldMessage[]): TaskSteps {
@@ -113,7 +122,7 @@ export class TimeCorrection {
           break;
         }
         if (!waitsByOldTime(step, position, notBeforeMs)) continue;
-        if (list.holder !== 0) {
+        if (list.holder !== noHolder) {
           held.push({ queue: name, position, notBeforeMs });
           continue;
         }
@@ -127,7 +136,10 @@ export class TimeCorrection {
     }
   }
 
-  /** False: the log does not accept commands at present, and nothing has changed. */
+  /**
+   * Proposes the new due times. `waiting`: the positions for each such time. False: the log does not accept commands at
+   * present, and nothing has changed.
+   */
   #delay(queue: string, waiting: ReadonlyMap<number, readonly number[]>): boolean {
     const { names, proposer, dispatcher } = this.#context;
     const delayed: number[] = [];

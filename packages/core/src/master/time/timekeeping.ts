@@ -18,12 +18,18 @@ export class Timekeeping {
   /** Total of all changes by which the time was set, milliseconds. */
   #offsetMs = 0;
   #idleFromMs = 0;
-  /** The log needs another start entry, with the changed time or with the normal age of duplicate ids. */
+  /**
+   * The log needs another *start entry*, the entry with which a mastership begins. It holds the broker's time and the
+   * age limit of duplicate ids, and one of these has changed.
+   */
   #mustLogStart = false;
   /** Cancels the timer that ends the longer window for duplicates. */
   #cancelWindowEnd: Cancel | null = null;
 
-  /** `gap`: the time between the previous mastership and this one. */
+  /**
+   * The last argument describes the time since the previous mastership: by how much the broker's time has gone back,
+   * and for how long the whole broker was down.
+   */
   constructor(context: MasterContext, scheduleCorrection: ScheduleCorrection, { wentBackMs, outageMs }: MastershipGap) {
     this.#context = context;
     this.#broadcast = new TimeBroadcast(context);

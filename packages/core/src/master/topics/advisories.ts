@@ -126,6 +126,9 @@ export class Advisories {
     this.#announceDemand();
   }
 
+  /**
+   * Tells the nodes to begin or to stop reporting events, when advisories get their first subscriber or lose the last.
+   */
   #announceDemand(): void {
     const on = this.hasSubscribers;
     if (on === this.#wasAdvised) return;

@@ -10,16 +10,18 @@ type Publish = Extract<NodeMessage, { type: 'publish' }>;
 
 /** A batch takes no message that would bring it beyond about this size. */
 const batchBytesMax = 48 * 1024;
+/** Batches exist only at feature levels at which each node delivers a stored message to its own subscribers. */
+const nodesDeliverFromLog = true;
 
 /** The commands for consecutive topic messages of a node, which are admitted and proposed together. */
 export class TopicBatch {
   readonly messages: Publish[] = [];
-  /** Views of the writer. */
+  /** One for each of `messages`. They are views of the constructor's `out`, and valid until that is written again. */
   readonly commands: Uint8Array[] = [];
   readonly #context: MasterContext;
   readonly #epoch: number;
   readonly #out: ByteWriter;
-  /** The topic of the last message. */
+  /** The topic of the last message, for which `#canRoute` need not be asked again. */
   #topic = '';
 
   constructor(context: MasterContext, epoch: number, out: ByteWriter) {
@@ -28,7 +30,10 @@ export class TopicBatch {
     this.#out = out;
   }
 
-  /** False: the batch is full, or the message needs more than to be stored for its topic's queues. */
+  /**
+   * Adds the command that stores the message. False: the batch is full, or the message is a special case, which
+   * `TopicReceiver.receive` must handle by itself. The batch ends there, so that the order stays.
+   */
   add(publish: Publish): boolean {
     const { router, names } = this.#context;
     const { number, destination, timestampMs, message, sender } = publish;
@@ -39,8 +44,10 @@ export class TopicBatch {
     if (router.turnBudget.isSpent || (destination !== this.#topic && !this.#canRoute(destination))) return false;
     this.#topic = destination;
     const route = router.route(destination, toTopicDelivery(epoch, number, publish), sender);
+    // `missedQueues` belongs to the routing just above. A batch neither reports the full queues that miss a message,
+    // nor takes a message that no queue gets.
     if (route === null || router.missedQueues.length > 0) return false;
-    writePublished(out, { epoch, number, timestampMs, message }, names.bytesOf(route), true);
+    writePublished(out, { epoch, number, timestampMs, message }, names.bytesOf(route), nodesDeliverFromLog);
     this.messages.push(publish);
     this.commands.push(out.view(start, out.length));
     return true;

@@ -26,8 +26,12 @@ export class TopicCollectors {
    * broker.
    */
   #waitsForLevel = false;
+  /** The feature that the collectors of the policies need next. */
   #needed: 'collectorsAndExpiry' | 'virtualHosts' | 'collectorLifetimes' = 'collectorsAndExpiry';
-  /** The key of the last change. */
+  /**
+   * The key of the last proposed change. The log applies changes in order, so none of this class is in flight once that
+   * one is applied.
+   */
   #lastChanged = '';
   /** Queues of virtual topics that wait for their binding. */
   readonly #unbound = new Set<string>();
@@ -66,7 +70,12 @@ export class TopicCollectors {
     scheduler.wake(this);
   }
 
-  /** Gives each queue in `#unbound` the binding that its first consumer would request. */
+  /**
+   * Gives each queue in `#unbound` the binding that its first consumer would request. True: all are proposed.
+   *
+   * The queue of a *virtual topic* has a name that says to which topic it belongs, as in ActiveMQ's
+   * `Consumer.A.VirtualTopic.T`.
+   */
   #bindVirtualQueues(): boolean {
     if (this.#changes.isInFlight(this.#lastChanged)) return false;
     let count = 0;
@@ -96,6 +105,10 @@ export class TopicCollectors {
     return { kind: 'collector', queue, topic, selector, ...(expires && { timeToLiveMs: timeToLive }) };
   }
 
+  /**
+   * Proposes the next changes. True: the log has the collectors of the policies, or the feature level allows none yet,
+   * so that topic messages need not wait.
+   */
   #updateCollectors(): boolean {
     if (this.#changes.isInFlight(this.#lastChanged)) return false;
     const wanted = new Map<string, Declaration>();

@@ -5,8 +5,11 @@ import type { EarlyPublications } from '../../upgrade/early-publications.ts';
 import type { EdgeConnection } from '../nodes/edge-connection.ts';
 
 /**
- * Tracks the nodes' subscriptions. Each topic message is sent once to every attached node with matching subscribers,
- * however many patterns match.
+ * Knows which nodes have subscribers of which topics, and sends each topic message once to every attached node with
+ * matching subscribers, however many patterns match. The nodes report their subscriptions to patterns of queues in the
+ * same way, for the demand of links.
+ *
+ * Invariant: `#connections` lists a node under exactly the keys of its `EdgeConnection.topics`.
  */
 export class TopicDispatcher {
   readonly #connections = new DestinationIndex<EdgeConnection>();
@@ -16,6 +19,7 @@ export class TopicDispatcher {
   changedDestinations: Set<string> | null = null;
   /** The number of subscriptions to advisories. */
   #advisorySubscriptions = 0;
+  /** Below feature level 3, keeps recent messages for the nodes that have yet to attach. */
   readonly #early: EarlyPublications;
 
   constructor(early: EarlyPublications) {
@@ -29,7 +33,8 @@ export class TopicDispatcher {
     else connection.topics.delete(topic);
     if (selectors === undefined) connection.patternSelectors.delete(topic);
     else connection.patternSelectors.set(topic, selectors);
-    if (consumers > 0 === isKnown) return;
+    const isWanted = consumers > 0;
+    if (isWanted === isKnown) return;
     if (consumers > 0) this.#connections.add(topic, connection);
     else this.#connections.delete(topic, connection);
     if (matchesAdvisories(topic)) this.#advisorySubscriptions += consumers > 0 ? 1 : -1;

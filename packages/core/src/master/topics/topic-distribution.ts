@@ -76,10 +76,10 @@ export class TopicDistribution {
   }
 
   /**
-   * False: a member may run a version that neither confirms topic messages nor delivers them from the log. A message is
-   * then complete when it is forwarded.
+   * Whether all members confirm topic messages, and deliver them from the log: from feature level 3 on. Below that
+   * level, a message is complete when it is forwarded.
    */
-  get isConfirmed(): boolean {
+  get usesConfirmations(): boolean {
     return hasFeature(this.#ports.options, 'confirmedTopics');
   }
 
@@ -115,20 +115,20 @@ export class TopicDistribution {
    * nothing at present.
    */
   store(publication: Publication, command: Uint8Array): number | null {
-    const { isConfirmed } = this;
+    const { usesConfirmations } = this;
     const position = this.logIncomplete() ? this.#ports.proposer.propose([command]) : null;
     if (position === null) return null;
     this.#entries.push({
-      publication: isConfirmed ? null : { ...publication, stored: position },
+      publication: usesConfirmations ? null : { ...publication, stored: position },
       position,
       isBarrier: false,
     });
-    if (isConfirmed) this.#logged = this.last;
+    if (usesConfirmations) this.#logged = this.last;
     this.onWork();
     return position;
   }
 
-  /** Like `store`, for several messages while `isConfirmed`. Returns the first position. */
+  /** Like `store`, for several messages while `usesConfirmations`. Returns the first position. */
   storeAll(commands: readonly Uint8Array[]): number | null {
     const first = this.logIncomplete() ? this.#ports.proposer.propose(commands) : null;
     if (first === null) return null;
@@ -169,6 +169,7 @@ export class TopicDistribution {
     this.#logged = Math.max(this.#logged, this.#completed);
     if (this.#entries.size === 0 || this.#hasTimer || this.#awaitsOnlyOwnNode()) return;
     this.#hasTimer = true;
+    // The timer only causes a turn, in which the next flush can ask for confirmation or find a node late.
     timers.after(confirmIntervalMs, () => (this.#hasTimer = false));
   }
 
@@ -195,7 +196,7 @@ export class TopicDistribution {
 
   /** Sends all incomplete messages through the log, including those that were forwarded. */
   #requireLog(): void {
-    if (!this.isConfirmed) return;
+    if (!this.usesConfirmations) return;
     this.#mustLog = this.last;
     this.#released = Math.min(this.#released, this.#logged);
     this.#requested = Math.min(this.#requested, this.#released);
@@ -222,7 +223,7 @@ export class TopicDistribution {
    */
   #release(mayForward: boolean): void {
     const { state } = this.#ports;
-    const { isConfirmed, last } = this;
+    const { usesConfirmations, last } = this;
     for (; this.#released < last; this.#released++) {
       const { publication, position, isBarrier } = this.#entry(this.#released + 1);
       if (position > state.applied) break;
@@ -232,8 +233,8 @@ export class TopicDistribution {
       }
       if (publication === null) continue;
       if (!mayForward || this.#released < this.#mustLog) break;
-      if (isConfirmed && !this.#isBarrierSent) this.#requestConfirmation();
-      this.#topicDispatcher.publish(publication, !isConfirmed);
+      if (usesConfirmations && !this.#isBarrierSent) this.#requestConfirmation();
+      this.#topicDispatcher.publish(publication, !usesConfirmations);
     }
   }
 
@@ -242,7 +243,7 @@ export class TopicDistribution {
    * of the commit. So it is due at once after a message that they deliver from the log.
    */
   #isRequestDue(nowMs: number): boolean {
-    if (this.#requested >= this.#released || !this.isConfirmed) return false;
+    if (this.#requested >= this.#released || !this.usesConfirmations) return false;
     if (this.#requested < this.#awaited || !this.#isBarrierSent || this.#ports.connections.size === 1) return true;
     return nowMs - this.#requestedMs >= confirmIntervalMs;
   }
@@ -270,7 +271,7 @@ export class TopicDistribution {
    */
   #confirmed(): number {
     let number = this.#released;
-    if (!this.isConfirmed) return number;
+    if (!this.usesConfirmations) return number;
     for (const connection of this.#ports.connections.values())
       if (connection.attachedNode !== null && !this.#isLate(connection))
         number = Math.min(number, connection.confirmed);

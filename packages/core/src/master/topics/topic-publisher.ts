@@ -1,52 +1,17 @@
-import { copyMessage } from '../../model/copy-bytes.ts';
 import { Fifo } from '../../model/fifo.ts';
-import type { NewMessage, Refusal } from '../../model/requests.ts';
-import type { MasterMessage, NodeMessage, Publication, SessionKey } from '../../protocol/messages.ts';
+import type { Refusal } from '../../model/requests.ts';
+import type { MasterMessage, SessionKey } from '../../protocol/messages.ts';
 import { independentKeyBase } from '../../protocol/refused-sessions.ts';
+import type { ReceivedPublication } from './received-publication.ts';
 
-/** A topic message of a node. Its bytes lie in memory that is soon reused, until `keep` has copied them. */
-export class ReceivedPublication implements Publication {
-  readonly type = 'publish';
-  readonly epoch: number;
-  readonly number: number;
-  readonly stored: number;
-  readonly destination: string;
-  readonly timestampMs: number;
-  readonly from: SessionKey;
-  readonly sender: string;
-  message: NewMessage;
-  #isCopied = false;
-
-  constructor(epoch: number, received: Extract<NodeMessage, { type: 'publish' }>) {
-    this.epoch = epoch;
-    this.number = received.number;
-    this.stored = received.stored;
-    this.destination = received.destination;
-    this.timestampMs = received.timestampMs;
-    this.from = received.from;
-    this.sender = received.sender;
-    this.message = received.message;
-  }
-
-  /** Returns the message with bytes that stay valid. A message that enters the log at once does not need them. */
-  keep(): Publication {
-    if (!this.#isCopied) this.message = copyMessage(this.message);
-    this.#isCopied = true;
-    const { type, epoch, number, stored, destination, timestampMs, message } = this;
-    return { type, epoch, number, stored, destination, timestampMs, message };
-  }
-}
-
-/** A message that is not complete, or waits behind another. */
+/** A topic message whose result the node cannot be told yet. */
 export interface WaitingPublication {
   readonly number: number;
-  /** Null: the message is decided, or the number has no topic message. */
+  /** Null: the message is decided, or a node of an older version has used the number for no topic message. */
   message: ReceivedPublication | null;
-  /**
-   * The publication is complete when the `TopicDistribution` has completed the message with this number. Infinity: the
-   * master has not yet *decided* whether to store, forward or refuse the message.
-   */
+  /** The message is complete when `TopicDistribution.completed` reaches this number. Infinity: it is not decided. */
   completeWith: number;
+  /** Null: the message is accepted, or not decided. */
   refusal: Refusal | null;
   /**
    * For a non-stored message that other brokers want: the flag that lets the links send it. Null for any other message.
@@ -60,35 +25,104 @@ export interface WaitingPublication {
  */
 const rememberedMax = 1000;
 
-/** Tracks the topic messages of one epoch of a node. */
+/**
+ * Tracks the topic messages of one process of a node, and reports their results to that node in order.
+ *
+ * The node numbers its topic messages, apart from its proposal sequence, and repeats each until it knows the result. A
+ * message is first *decided*: the master chooses to store, forward or refuse it. It is *complete* when it and all
+ * earlier ones have reached the nodes, or are refused.
+ *
+ * A refusal is not in the log. If the node missed it, the node would repeat the message, and a later stored number
+ * would make that look like a repetition of a stored message. So from feature level 3 on, no later message is decided
+ * until the node has confirmed the refusal. For example, message 7 is refused while 6 is incomplete:
+ *
+ *   call                  what happens
+ *   refuse(7)             The decision. `hasUnconfirmedRefusal` becomes true.
+ *   requestConfirmation   Message 8 has arrived, and must wait. This can also come after the next two steps.
+ *   completeThrough       6 is complete, and so is 7.
+ *   collectResults        The node gets the refusal, and then the request `confirmRefusals`.
+ *   forgetRefusals(7)     The node has confirmed. Message 8 can be decided.
+ */
 export class TopicPublisher {
-  /** Numbers of the last received message and of the last one that is complete. */
+  /** The number of the last received message. A message up to this number is a repetition. */
   lastReceived = 0;
-  #completed = 0;
   /** A client waits for the messages up to this number. */
   awaited = 0;
-  /** The node has yet to be told the last complete number. */
-  #hasNews = false;
-  /** In order. */
-  readonly waiting: Fifo<WaitingPublication> = new Fifo();
-  /** The number of messages at the start of `waiting` that are decided. */
-  decidedCount = 0;
   /** The sessions of the messages that are not decided. The set is emptied when all waiting messages are decided. */
   readonly undecidedSessions: Set<SessionKey> = new Set();
+  /** The messages that are not complete, by number. Invariant: exactly the first `#decidedCount` are decided. */
+  readonly #waiting = new Fifo<WaitingPublication>();
+  #decidedCount = 0;
+  /** The number of the last complete message. */
+  #completed = 0;
+  /** The node has yet to be told `#completed`. */
+  #hasNews = false;
   /**
-   * The refused sessions, each with the refusal of its first refused message; null: only the node knows that refusal.
+   * The sessions whose later messages are refused, each with the cause. Null: this master does not know the cause,
+   * because the node has reported the session when it attached.
    */
   readonly #refusedSessions = new Map<SessionKey, Refusal | null>();
-  /** Refusals by number. The node must learn of each refusal before it learns the result of a later message. */
+  /** The refusals of complete messages that the node has not confirmed, by number. `detach` has them sent again. */
   readonly #refusals = new Map<number, Refusal>();
+  /** Those of `#refusals` that are yet to be sent. They precede the result of any later message. */
   #unreported: [number, Refusal][] = [];
   /** The number of the last refused message, until the node confirms that it knows of the refusal; else 0. */
   #unconfirmed = 0;
   /** The state of the `confirmRefusals` request. `sent`: the request was sent since the node last attached. */
   #request: 'none' | 'due' | 'sent' = 'none';
 
-  /** Notes that all messages up to `number` are complete. */
-  noteCompleted(number: number): void {
+  get hasWaiting(): boolean {
+    return this.#waiting.size > 0;
+  }
+
+  /** The message to decide next; undefined: all are decided. */
+  get firstUndecided(): WaitingPublication | undefined {
+    return this.#decidedCount < this.#waiting.size ? this.#waiting.at(this.#decidedCount) : undefined;
+  }
+
+  /** Adds the node's next message. False: the number has no message and waits for none, so it is complete at once. */
+  add(number: number, message: ReceivedPublication | null): boolean {
+    this.lastReceived = number;
+    if (message === null && this.#waiting.size === 0) {
+      this.#noteCompleted(number);
+      return false;
+    }
+    this.#waiting.push({ number, message, completeWith: Infinity, refusal: null, unstored: null });
+    return true;
+  }
+
+  /** Adds the node's next message, which is proposed already. All earlier messages must be decided. */
+  addStored(number: number, completeWith: number): void {
+    this.lastReceived = number;
+    this.#waiting.push({ number, message: null, completeWith, refusal: null, unstored: null });
+    this.#decidedCount++;
+  }
+
+  /** `publication` must be `firstUndecided`. */
+  noteDecided(publication: WaitingPublication, completeWith: number): void {
+    publication.completeWith = completeWith;
+    publication.message = null;
+    this.#decidedCount++;
+  }
+
+  /**
+   * Completes the messages that have waited for the `TopicDistribution` to reach `distributed`. `confirmsRefusals`:
+   * false below feature level 3, where no node confirms refusals, so that only the latest ones are kept.
+   */
+  completeThrough(distributed: number, confirmsRefusals: boolean): void {
+    while ((this.#waiting.peek()?.completeWith ?? Infinity) <= distributed) {
+      const { number, refusal, unstored } = this.#waiting.shift()!;
+      this.#decidedCount--;
+      this.#noteCompleted(number);
+      if (unstored !== null) unstored.isComplete = true;
+      if (refusal === null) continue;
+      this.#refusals.set(number, refusal);
+      this.#unreported.push([number, refusal]);
+      if (!confirmsRefusals) dropOldest(this.#refusals);
+    }
+  }
+
+  #noteCompleted(number: number): void {
     this.#completed = number;
     this.#hasNews = true;
   }
@@ -108,7 +142,10 @@ export class TopicPublisher {
     if (session < independentKeyBase) this.refuseSession(session, refusal);
   }
 
-  /** Refuses the session's later messages, also those in the node's sequence. */
+  /**
+   * Refuses the session's later messages, which would overtake a refused one. That includes its SENDs to queues, for
+   * which `SequenceProposals` asks `isRefused`.
+   */
   refuseSession(session: SessionKey, cause: Refusal | null = null): void {
     if (!this.isRefused(session)) this.#refusedSessions.set(session, cause);
     dropOldest(this.#refusedSessions);
@@ -118,7 +155,7 @@ export class TopicPublisher {
     return this.#refusedSessions.has(session);
   }
 
-  /** Returns why the session's first topic message was refused; null: this master has refused none. */
+  /** Returns why the session's first topic message was refused; null: none was, or this master does not know why. */
   causeOf(session: SessionKey): Refusal | null {
     return this.#refusedSessions.get(session) ?? null;
   }
@@ -142,14 +179,6 @@ export class TopicPublisher {
     this.#unconfirmed = 0;
     this.#request = 'none';
     this.#refusals.clear();
-  }
-
-  /** Notes that the message is complete without having been forwarded. `isConfirmed`: the node confirms refusals. */
-  noteRefused(number: number, refusal: Refusal, isConfirmed: boolean): void {
-    this.noteCompleted(number);
-    this.#refusals.set(number, refusal);
-    this.#unreported.push([number, refusal]);
-    if (!isConfirmed) dropOldest(this.#refusals);
   }
 
   /** Appends the results that the node has yet to learn. */

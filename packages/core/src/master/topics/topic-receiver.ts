@@ -16,7 +16,7 @@ import { countIfUnreachable } from '../links/unreachable-replies.ts';
 import type { MasterContext } from '../master-context.ts';
 import { hasFeature } from '../../model/features.ts';
 import { TopicBatch } from './topic-batch.ts';
-import { ReceivedPublication } from './topic-publisher.ts';
+import { ReceivedPublication } from './received-publication.ts';
 
 type Publish = Extract<NodeMessage, { type: 'publish' }>;
 
@@ -28,9 +28,9 @@ const scratchBytesKept = 64 * 1024;
  * - A number: it was passed on. The number is the position of its record, or `notStored`.
  * - `done`: nothing more follows from it, since it is a repetition, a duplicate or a completed command.
  * - A `Refusal`: the limits have refused it.
- * - Null: it cannot be decided yet, and is tried again in a later turn.
+ * - `later`: it cannot be decided yet, and is tried again in a later turn.
  */
-type Decision = number | 'done' | Refusal | null;
+type Decision = number | 'done' | Refusal | 'later';
 const notStored = 0;
 
 /**
@@ -42,6 +42,8 @@ const notStored = 0;
  * a durable subscription stays undecided until that binding is applied, and so do the node's later messages.
  *
  * A message to the topic for schedule commands is not passed on. It is decided when its schedules are removed.
+ *
+ * `distribution.usesConfirmations` is false only below feature level 3. The branches for that case serve older nodes.
  */
 export class TopicReceiver {
   readonly #context: MasterContext;
@@ -86,8 +88,8 @@ export class TopicReceiver {
   storeTogether(attachedNode: AttachedNode, messages: readonly NodeMessage[], start: number): number {
     const { limits, distribution, scheduler } = this.#context;
     const { publisher } = attachedNode;
-    const mustWait = publisher.decidedCount < publisher.waiting.size || publisher.hasUnconfirmedRefusal;
-    if (mustWait || !distribution.isConfirmed) return 0;
+    const mustWait = publisher.firstUndecided !== undefined || publisher.hasUnconfirmedRefusal;
+    if (mustWait || !distribution.usesConfirmations) return 0;
     const { batch, ids } = this.#collect(attachedNode, messages, start);
     if (batch.commands.length === 0 || !limits.admitAll(batch.commands)) return 0;
     let completeWith = distribution.last;
@@ -95,11 +97,9 @@ export class TopicReceiver {
     if (first === null) return 0;
     for (const [key, index] of ids) this.#idsInFlight.set(key, first + index);
     for (const { number, destination } of batch.messages) {
-      publisher.waiting.push({ number, message: null, completeWith: ++completeWith, refusal: null, unstored: null });
-      publisher.lastReceived = number;
+      publisher.addStored(number, ++completeWith);
       countIfUnreachable(this.#context, destination);
     }
-    publisher.decidedCount = publisher.waiting.size;
     this.#waiting.add(attachedNode);
     scheduler.wake(this);
     return batch.messages.length;
@@ -171,6 +171,8 @@ export class TopicReceiver {
     const nodes = [...this.#waiting];
     for (const attachedNode of nodes) this.#decideWaiting(attachedNode);
     distribution.flush(mayForward);
+    // This must follow the distribution's flush at once. A link would take a message that the distribution has
+    // completed, but this class has not, for that of a lost node, and would never send it.
     for (const attachedNode of nodes) this.#completeWaiting(attachedNode);
     // The first node may have used up the router's budget of this turn, so it comes last in the next.
     if (nodes.length > 1 && this.#waiting.delete(nodes[0]!)) this.#waiting.add(nodes[0]!);
@@ -188,13 +190,11 @@ export class TopicReceiver {
   /** `message` null: no topic message. The node learns that its number is complete after all earlier ones. */
   #add(attachedNode: AttachedNode, number: number, message: ReceivedPublication | null): void {
     const { publisher } = attachedNode;
-    publisher.lastReceived = number;
-    if (message === null && publisher.waiting.size === 0) return publisher.noteCompleted(number);
-    publisher.waiting.push({ number, message, completeWith: Infinity, refusal: null, unstored: null });
+    if (!publisher.add(number, message)) return;
     this.#waiting.add(attachedNode);
     this.#context.scheduler.wake(this);
     this.#decideWaiting(attachedNode);
-    if (message === null || publisher.decidedCount === publisher.waiting.size) return;
+    if (message === null || publisher.firstUndecided === undefined) return;
     message.keep();
     publisher.undecidedSessions.add(message.from);
   }
@@ -209,19 +209,19 @@ export class TopicReceiver {
 
   #decideWaiting(attachedNode: AttachedNode): void {
     const { publisher } = attachedNode;
-    for (; publisher.decidedCount < publisher.waiting.size; publisher.decidedCount++) {
-      const publication = publisher.waiting.at(publisher.decidedCount)!;
+    for (let publication = publisher.firstUndecided; publication; publication = publisher.firstUndecided) {
       const { message } = publication;
       const decided = message === null ? 'done' : this.#decide(attachedNode, message);
-      if (decided === null) return;
+      if (decided === 'later') return;
       // Each message waits for all messages that the distribution has so far. A duplicate adds nothing there, but must
       // wait for its original, which may be any of them.
-      publication.completeWith = this.#context.distribution.last;
+      publisher.noteDecided(publication, this.#context.distribution.last);
       if (publication.number <= publisher.awaited) this.#context.distribution.expedite();
-      publication.message = null;
       if (typeof decided === 'number') countIfUnreachable(this.#context, message!.destination);
+      // The links get the message now, to keep its place in the order, and send it when it is complete.
       if (decided === notStored)
         publication.unstored = this.#context.topicDispatcher.outgoing?.sendPublished(message!.keep()) ?? null;
+      // What remains is a refusal.
       if (typeof decided !== 'object') continue;
       publication.refusal = decided;
       publisher.refuse(publication.number, message!.from, decided);
@@ -232,34 +232,33 @@ export class TopicReceiver {
   #completeWaiting(attachedNode: AttachedNode): void {
     const { distribution } = this.#context;
     const { publisher } = attachedNode;
-    const { waiting } = publisher;
-    while ((waiting.peek()?.completeWith ?? Infinity) <= distribution.completed) {
-      const { number, refusal, unstored } = waiting.shift()!;
-      publisher.decidedCount--;
-      if (refusal !== null) publisher.noteRefused(number, refusal, distribution.isConfirmed);
-      else publisher.noteCompleted(number);
-      if (unstored !== null) unstored.isComplete = true;
-    }
-    if (waiting.size > 0) return;
+    publisher.completeThrough(distribution.completed, distribution.usesConfirmations);
+    if (publisher.hasWaiting) return;
     // The set is replaced instead of emptied. V8 links the old hash table of an emptied set to its new one, so the
     // tables of all turns would survive minor garbage collections.
     if (this.#waiting.size === 1 && this.#waiting.has(attachedNode)) this.#waiting = new Set();
     else this.#waiting.delete(attachedNode);
   }
 
-  /** Passes the message on, if it may. */
+  /**
+   * Decides about a message in three stages, and passes it on if it may. The order matters:
+   *
+   * 1. Earlier refusals, because no message may overtake a refused one.
+   * 2. Messages that the log has already, which must not be stored or checked against the limits again.
+   * 3. New messages (`#decideNew`).
+   */
   #decide({ epoch, publisher }: AttachedNode, publication: ReceivedPublication): Decision {
-    const { state, router, distribution } = this.#context;
-    const { number, stored, destination, timestampMs, message, sender, from: session } = publication;
+    const { state, distribution } = this.#context;
+    const { number, stored, message, from: session } = publication;
     // The later messages of a refused session are refused too. The exception is a message that a transaction has
     // stored, below feature level 3. Its node has already sent the RECEIPT, and the client would not repeat the
     // message.
-    if (publisher.isRefused(session) && (stored === 0 || distribution.isConfirmed)) return predecessorRefused();
+    if (publisher.isRefused(session) && (stored === 0 || distribution.usesConfirmations)) return predecessorRefused();
     // Later messages wait until the node has confirmed the last refusal. A node that misses a refusal sends the refused
     // message again. If a later number were stored by then, that message would be taken for a repetition.
-    if (publisher.hasUnconfirmedRefusal && distribution.isConfirmed) {
+    if (publisher.hasUnconfirmedRefusal && distribution.usesConfirmations) {
       publisher.requestConfirmation();
-      return null;
+      return 'later';
     }
     const id = duplicateIdOf(message);
     // The message was sent in a transaction, which has already stored it at the position `stored`.
@@ -272,14 +271,22 @@ export class TopicReceiver {
     // From feature level 3 on, all nodes have got the repeated message by then.
     const lastStoredNumber = state.openSequence(epoch)?.published ?? 0;
     if (number <= lastStoredNumber) {
-      if (!distribution.isConfirmed) distribution.add(publication.keep());
+      if (!distribution.usesConfirmations) distribution.add(publication.keep());
       return 'done';
     }
+    return this.#decideNew(publication, id);
+  }
+
+  /** `id`: the message's duplicate id; empty: it has none. */
+  #decideNew(publication: ReceivedPublication, id: string): Decision {
+    const { router, distribution, limits } = this.#context;
+    const { epoch, number, destination, timestampMs, message, sender } = publication;
     if (isScheduleCommandTopic(destination)) {
       const removal = this.#removalOf(publication);
-      if (removal !== null) return removal.advance() ? 'done' : null;
+      if (removal !== null) return removal.advance() ? 'done' : 'later';
     }
-    if (router.mustWait(destination)) return null;
+    if (router.mustWait(destination)) return 'later';
+    // Null: no queue gets the message. The router also remembers the full queues that miss it, until its next routing.
     const route = router.route(destination, toTopicDelivery(epoch, number, publication), sender);
     if (id !== '' && this.#isDuplicate({ destination, id, timestampMs })) {
       this.#replaceOriginal(publication.keep(), id);
@@ -288,10 +295,11 @@ export class TopicReceiver {
     // All replicas must know the id, so that the next master detects a duplicate. The applied entry itself determines
     // which other brokers receive the message.
     const isStored = route !== null || id !== '' || this.#isStoredForBrokers(destination, message);
-    const refusal = isStored ? null : this.#context.limits.refusalOfUnstored(destination);
+    const refusal = isStored ? null : limits.refusalOfUnstored(destination);
     if (refusal !== null) return refusal;
     if (!isStored) distribution.add(publication.keep());
     const outcome = isStored ? this.#store(publication, route ?? encodeEmptyRoute(destination)) : notStored;
+    // Those queues have missed the message only if it was passed on. Otherwise it may be routed again.
     if (typeof outcome === 'number') router.reportMissed();
     return outcome;
   }
@@ -314,20 +322,22 @@ export class TopicReceiver {
     if (isUnpublished) distribution.add({ ...publication, stored: stored ?? unknownOriginal });
   }
 
-  #store(publication: ReceivedPublication, route: string): number | Refusal | null {
+  /** Proposes the entry that stores the message for the queues that `route` names. Returns its position. */
+  #store(publication: ReceivedPublication, route: string): number | Refusal | 'later' {
     const { limits, distribution, names } = this.#context;
     const out = this.#scratch;
-    writePublished(out, publication, names.bytesOf(route), distribution.isConfirmed);
+    writePublished(out, publication, names.bytesOf(route), distribution.usesConfirmations);
     const command = out.view(0, out.length);
     // The view stays valid until the next write, and the log copies it.
     out.clear();
     const refusal = limits.admit(limits.costOf([command]));
     if (refusal !== null) return refusal;
     // Nodes of older versions get a stored message over their channels, after its commit.
-    const position = distribution.store(distribution.isConfirmed ? publication : publication.keep(), command);
+    const position = distribution.store(distribution.usesConfirmations ? publication : publication.keep(), command);
     if (position === null) {
+      // `admit` has reserved room for the next proposal, which will not be this message.
       limits.reservations.cancel();
-      return null;
+      return 'later';
     }
     const id = duplicateIdOf(publication.message);
     if (id !== '') this.#idsInFlight.set(duplicateKey({ destination: publication.destination, id }), position);

@@ -34,6 +34,13 @@ const comparisonsPerTurn = 10_000;
  * Decides which of a topic's bound queues receive a message. The decision is encoded in the destination of the log
  * record, so that replicas need no selectors to apply it. In this class, that encoded destination is called the
  * *route*; it has nothing to do with the routes of links.
+ *
+ * A caller takes three steps, with no other routing between them:
+ *
+ * 1. It asks `mustWait` or `isRouteUncertain`, because the topic's queues may be about to change. `routeParts` asks by
+ *    itself.
+ * 2. It routes the message. A full queue can *miss* it: the message is accepted, but that queue does not get it.
+ * 3. If the message is accepted, it calls `reportMissed`. The next routing forgets the queues that were not reported.
  */
 export class TopicRouter {
   /** The comparisons that remain in this turn of the event loop. */
@@ -65,7 +72,10 @@ export class TopicRouter {
     return this.turnBudget.isSpent || this.isRouteUncertain(topic);
   }
 
-  /** See `DeclarationChanges.affectsTopic`. */
+  /**
+   * True while the topic's queues are about to change, so that its messages must wait. The call also proposes what the
+   * policies demand before the topic's next message: collectors, holes in streams, and the topic's own stream.
+   */
   isRouteUncertain(topic: string): boolean {
     if (!this.#collectors.update() || !this.#streams.logMissed()) return true;
     return !this.#streams.prepareTopic(topic) || this.#changes.affectsTopic(topic);
@@ -87,7 +97,7 @@ export class TopicRouter {
   /** Like `route`, for a message that a link has brought for these brokers. */
   routeReceived(topic: string, message: Message, brokers: readonly string[]): string {
     if (this.#missed.length > 0) this.#missed = [];
-    return this.#withoutFull(topic, this.#route(topic, message, ''), message, brokers, true) ?? encodeEmptyRoute(topic);
+    return this.#withoutFull(topic, this.#route(topic, message, ''), message, brokers) ?? encodeEmptyRoute(topic);
   }
 
   /** Adds to the route that the full forward queues of these brokers miss the message. */
@@ -96,7 +106,7 @@ export class TopicRouter {
     route: string | null,
     { headerBlock, body }: Message,
     brokers: readonly string[],
-    mayRefuse: boolean,
+    mayRefuse: boolean = true,
   ): string | null {
     if (!this.#ports.options.hasQueueLimits()) return route;
     const full = brokers
@@ -121,6 +131,7 @@ export class TopicRouter {
     this.#missed = [];
   }
 
+  /** Routes the message to this broker's own queues; null: none of them gets it. */
   #route(topic: string, message: Message, sender: string, mayRefuse: boolean = true): string | null {
     const bound = this.#ports.state.declarations.matching(topic);
     const stream = this.#streams.missingStreamOf(topic);
@@ -165,13 +176,14 @@ export class TopicRouter {
     return routedParts;
   }
 
+  /** Returns a part of a transaction with the route as its destination; null: its topic's queues are uncertain. */
   #addRoute(part: Uint8Array, destination: string, epoch: number, number: number, sender: string): Uint8Array | null {
     const topic = readRouteTopic(destination);
     if (this.isRouteUncertain(topic)) return null;
     const message = readMessage(part, { position: 0 as LogPosition, destination: topic, deadLetter: null });
     const brokers = this.#ports.state.links.brokersFor(topic);
     const route =
-      this.#withoutFull(topic, this.#route(topic, message, sender), message, brokers, true) ?? encodeEmptyRoute(topic);
+      this.#withoutFull(topic, this.#route(topic, message, sender), message, brokers) ?? encodeEmptyRoute(topic);
     if (route === destination) return part;
     const out = new ByteWriter(0);
     writeSequencedHead(out, epoch, number, commandType.transactionPart);
@@ -180,10 +192,12 @@ export class TopicRouter {
   }
 
   #selects(source: TopicSource, message: Message, sender: string): boolean {
+    // `notFrom` is the client-id whose own messages the subscription does not want.
     if (source.kind === 'binding' && source.notFrom !== '' && source.notFrom === sender) return false;
     if (source.selector === '') return true;
     let filter = this.#filters.get(source);
     if (filter === undefined) this.#filters.set(source, (filter = this.#ports.options.filterOf(source.selector)));
+    // A selector sees the message as in its first delivery: not redelivered, with the delivery count 1.
     return filter.matches(message, false, 1);
   }
 }
