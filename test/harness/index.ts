@@ -23,6 +23,7 @@ export type { Launch } from './program-runs.ts';
 export { failOverSettings, patientSettings } from './patient-settings.ts';
 export { buildCommit, buildReleased, newestRelease, testedReleases } from './released-build.ts';
 export type { ReleasedVersion } from './released-build.ts';
+export { smallCaches, smallTail } from './small-caches.ts';
 export { nodeOptionsFor } from './source-edits.ts';
 export type { SourceEdit } from '../mutants/mutant.ts';
 export { NumberedClient } from './numbered-client.ts';

@@ -2,12 +2,13 @@
 import { spawn } from 'node:child_process';
 import type { ChildProcessByStdio } from 'node:child_process';
 import { once } from 'node:events';
-import { readdirSync, statSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Readable, Writable } from 'node:stream';
 
 import type { Test } from 'tap';
+
+import { checkMavenBuild } from '../harness/maven.ts';
 
 const project = join(import.meta.dirname, '../../jms');
 const classes = join(project, 'target/classes');
@@ -50,24 +51,16 @@ type Line =
   | { readonly id: number; readonly result?: Written; readonly fault?: string }
   | { readonly callback: number; readonly result: Written };
 
-function checkBuilt(): void {
-  const builtMs = statSync(join(classes, 'lockstep/jms/Driver.class'), { throwIfNoEntry: false })?.mtimeMs ?? 0;
-  const sources = readdirSync(join(project, 'src'), { recursive: true, encoding: 'utf8' });
-  const files = ['pom.xml', ...sources.map((name) => join('src', name))];
-  if (files.some((file) => statSync(join(project, file)).mtimeMs > builtMs))
-    throw new Error(`${classes} is missing, or older than its sources: run \`bash .ci/examples jms-driver\``);
-}
-
-/** The options of a JVM that has this client on its class path. */
-export function javaOptionsFor(version: ClientVersion): readonly string[] {
-  checkBuilt();
+/** The options of a JVM that has this client and `libraries` on its class path. */
+export function javaOptionsFor(version: ClientVersion, libraries: readonly string[] = []): readonly string[] {
+  checkMavenBuild(project, 'target/classes/lockstep/jms/Driver.class', 'jms-driver');
   return [
     // It runs too briefly to gain from Java's optimising compiler.
     ...['-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC', '-Xmx512m'],
     // The client looks up the name of its machine, and must ask no name server.
     '-Djdk.net.hosts.file=/etc/hosts',
     '-Dslf4j.internal.verbosity=ERROR',
-    `--class-path=${[classes, jarsIn('shared'), ...clientJars[version]].join(delimiter)}`,
+    `--class-path=${[classes, jarsIn('shared'), ...clientJars[version], ...libraries].join(delimiter)}`,
   ];
 }
 
@@ -81,8 +74,8 @@ export class Java {
   #isKilled = false;
   #calls = 0;
 
-  constructor(version: ClientVersion) {
-    const args = [...javaOptionsFor(version), 'lockstep.jms.Driver'];
+  constructor(version: ClientVersion, libraries: readonly string[] = []) {
+    const args = [...javaOptionsFor(version, libraries), 'lockstep.jms.Driver'];
     this.#process = spawn('java', args, { stdio: ['pipe', 'pipe', 'inherit'] });
     // A call may come just after the JVM was killed. It fails when the process has closed.
     this.#process.stdin.on('error', () => undefined);

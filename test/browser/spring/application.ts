@@ -1,21 +1,13 @@
 import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
-import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 
+import { checkMavenBuild } from '../../harness/maven.ts';
 import type { Page } from '../chromium.ts';
 
 const folder = join(import.meta.dirname, '../../../../examples/spring');
 const jar = join(folder, 'target/orders.jar');
-
-function checkBuilt(): void {
-  const builtMs = statSync(jar, { throwIfNoEntry: false })?.mtimeMs ?? 0;
-  const sources = readdirSync(join(folder, 'src'), { recursive: true, encoding: 'utf8' });
-  const files = ['pom.xml', ...sources.map((name) => join('src', name))];
-  if (files.some((file) => statSync(join(folder, file)).mtimeMs > builtMs))
-    throw new Error(`${jar} is missing, or older than its sources: run \`bash .ci/examples spring\``);
-}
 
 /** The running application of `examples/spring`. */
 export interface Application {
@@ -29,7 +21,7 @@ export async function startApplication(
   properties: Readonly<Record<string, string>>,
   onLine: (line: string) => void,
 ): Promise<Application> {
-  checkBuilt();
+  checkMavenBuild(folder, 'target/orders.jar', 'spring');
   // It runs too briefly to gain from Java's optimising compiler.
   const java = ['-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC', `-Djava.io.tmpdir=${directory}`, '-jar', jar];
   const flags = Object.entries({ 'server.port': '0', ...properties }).map(([name, value]) => `--${name}=${value}`);
