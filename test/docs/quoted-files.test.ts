@@ -36,7 +36,7 @@ t.test('docs/ quotes every file in examples/, except those of whole applications
     .map((entry) => join(entry.parentPath, entry.name).slice(root.length + 1))
     .filter(
       (file) =>
-        !/(?:package\.json|go\.(?:mod|sum))$/.test(file) && !/^examples\/(?:chat|job-service|spring)\//.test(file),
+        !/(?:package\.json|go\.(?:mod|sum))$/.test(file) && !/^examples\/(?:chat|jms|job-service|spring)\//.test(file),
     );
   t.same(
     files.filter((file) => !quoted.has(file)),

@@ -43,6 +43,18 @@ func main() {
   ${loop}
 }`;
 
+/** It also ends the class. */
+const javaRun = (loop: string): string => `
+  void sendLine(String line) {
+    try { sendOnce(line); System.out.println("stored " + line); }
+    catch (InterruptedException interruption) { System.out.println("interrupted"); }
+  }
+  public void run(String... arguments) throws Exception {
+    var lines = new Scanner(System.in);
+    ${loop}
+  }
+}`;
+
 const inJavaScript = (input: string): Omit<Applications, 'main'> => {
   const send = `const sendLine = (line) => sendOnce('QUEUE', line).then(() => 'stored ' + line);`;
   return {
@@ -151,6 +163,20 @@ for i, line in enumerate(sys.stdin):
     threads: goMain(`waiting := make(chan string)
       for i := 0; i < 8; i++ { go func() { for line := range waiting { sendLine(context.Background(), line) } }() }
       for lines.Scan() { waiting <- lines.Text() }`),
+  },
+  jms: {
+    main: /^ {2}@Override/m,
+    timeLimit: javaRun(`while (lines.hasNextLine()) {
+      String line = lines.nextLine();
+      var call = new Thread(() -> sendLine(line));
+      call.start();
+      call.join(line.equals("limited") ? 1000 : 0);
+      call.interrupt();
+      call.join();
+    }`),
+    threads: javaRun(`sendLine(lines.nextLine());
+      var threads = java.util.concurrent.Executors.newFixedThreadPool(8);
+      while (lines.hasNextLine()) { String line = lines.nextLine(); threads.execute(() -> sendLine(line)); }`),
   },
   javascript: { main: /^let last/m, ...inJavaScript('createInterface({ input: process.stdin })') },
   spring: { main: /^document\.forms/m, ...inJavaScript('typedLines()') },

@@ -15,7 +15,7 @@ import { withAsyncHandler } from './libraries.ts';
 import type { Library } from './libraries.ts';
 import { socketsOf } from './program.ts';
 import type { Program } from './program.ts';
-import { asWorker } from './workers.ts';
+import { asWorker, hasHeaders } from './workers.ts';
 
 type Libraries = readonly Library[];
 
@@ -129,7 +129,10 @@ async function playRefusal(
   const programs = deployment.startPrograms(options);
   await deployment.give(producersOf(programs), 'first', 'second', 'third');
   for (const program of programs) {
-    const refusals = (): number => program.errors.filter((line) => reason.test(line)).length;
+    const count = (pattern: RegExp): number => program.errors.filter((line) => pattern.test(line)).length;
+    const { furtherAttempt } = program.library;
+    const refusals = (): number =>
+      count(reason) + (furtherAttempt !== undefined && count(reason) > 0 ? count(furtherAttempt) : 0);
     await program.waitFor('print the reason', () => refusals() >= 4 || program.done.length > stored.length);
     t.same(program.done, stored, `${program.name} reports no refused message`);
   }
@@ -338,15 +341,19 @@ const events: readonly Event[] = [
     play: (...on) => playTransactions(...on, 'SIGTERM'),
     isNightly: true,
   },
-  { name: 'with transactions, a job times out', play: (...on) => playTransactions(...on, null), isNightly: true },
+  {
+    name: 'with transactions, a job times out',
+    play: (...on) => playTransactions(...on, null),
+    isNightly: true,
+    applies: hasHeaders,
+  },
 ];
 
 /**
- * Runs the programs of these libraries through each event. If the process has arguments, it plays only the events that
- * have one of these texts in their names. Call `enterOwnNetwork` first.
+ * Runs the programs of these libraries through each event. If `wanted` has texts, it plays only the events that
+ * have one of them in their names. Call `enterOwnNetwork` first.
  */
-export function playContract(t: Test, libraries: Libraries): void {
-  const wanted = process.argv.slice(2);
+export function playContract(t: Test, libraries: Libraries, wanted: readonly string[] = process.argv.slice(2)): void {
   for (const { name, play, isNightly = false, applies = () => true } of events) {
     const isChosen = wanted.length > 0 ? wanted.some((text) => name.includes(text)) : !(isNightly && isShortRun);
     const players = libraries.filter(applies);

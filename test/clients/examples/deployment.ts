@@ -6,10 +6,10 @@ import type { Test } from 'tap';
 
 import { lead } from '../../harness/lead.ts';
 import { PacketFilter } from '../../harness/packet-filter.ts';
-import { ProcessCluster } from '../../harness/process-cluster.ts';
-import type { ProcessNode } from '../../harness/process-cluster.ts';
+import type { ProcessCluster, ProcessNode } from '../../harness/process-cluster.ts';
 import { access, adminLogin, clientLogin } from '../../harness/secured-setup.ts';
 import { until } from '../../harness/until.ts';
+import { openWireUriOf, startJmsCluster } from '../../jms/jms-cluster.ts';
 import type { Library, Role } from './libraries.ts';
 import { Program, socketsOf } from './program.ts';
 
@@ -38,8 +38,15 @@ export interface StoredMessage {
 
 type Client = Awaited<ReturnType<typeof connect>>;
 
+/** By the last digit of the port in the examples. */
+const listenersOf = (node: ProcessNode): Readonly<Record<string, number>> => ({
+  3: node.stompPort,
+  4: node.wsPort,
+  6: Number(new URL(openWireUriOf(node)).port),
+});
+
 export const clientPortsOf = (...nodes: readonly ProcessNode[]): readonly number[] =>
-  nodes.flatMap(({ stompPort, wsPort }) => [stompPort, wsPort]);
+  nodes.flatMap((node) => Object.values(listenersOf(node)));
 
 /** Three nodes with users, and copies of the example programs. A copy differs only in its ports, login and queue. */
 export class Deployment {
@@ -60,7 +67,7 @@ export class Deployment {
 
   static async start(t: Test, libraries: readonly Library[], settings: object = {}): Promise<Deployment> {
     const config = JSON.stringify({ ...access, destinations, ...settings });
-    const cluster = await ProcessCluster.start({ config, login: adminLogin });
+    const cluster = await startJmsCluster({ config, login: adminLogin });
     await lead(cluster, cluster.nodes[0]!);
     const uri = `failover:(${cluster.uriOf(cluster.nodes[2]!)})?updateURIsSupported=false&maxReconnectDelay=1000`;
     const deployment = new Deployment(cluster, await connect(uri, clientLogin), libraries);
@@ -129,13 +136,13 @@ export class Deployment {
       if (!entry.isFile()) continue;
       const file = join(entry.parentPath, entry.name);
       const source = readFileSync(file, 'utf8')
-        .replaceAll(/616([123])([34])/g, (_, node: string, listener: string) => {
-          const { stompPort, wsPort } = this.cluster.nodes[Number(node) - 1]!;
-          return String(listener === '3' ? stompPort : wsPort);
-        })
+        .replaceAll(/616([123])([346])/g, (_, node: string, listener: string) =>
+          String(listenersOf(this.cluster.nodes[Number(node) - 1]!)[listener]),
+        )
         .replace('shop', clientLogin.login)
         .replace('secret', passcode)
-        .replace('/queue/orders', queue);
+        .replace('/queue/orders', queue)
+        .replace('orders.queue=orders', `orders.queue=${name}`);
       const isEdited = edit !== undefined && file === join(copy, library.file(role));
       writeFileSync(file, isEdited ? edit(source, library, queue) : source);
     }

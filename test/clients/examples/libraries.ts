@@ -13,6 +13,8 @@ export interface Library {
   readonly command: (file: string) => readonly string[];
   /** How many connections an idle program has. Default: 1. */
   readonly connections?: number;
+  /** Matches the line for each further attempt, if the library prints the reason of a refusal only once. */
+  readonly furtherAttempt?: RegExp;
   /** A statement that takes a minute if the message's body is `long`. It follows the one that prints the body. */
   readonly longJob: string;
 }

@@ -1,4 +1,6 @@
 /** Adds to an example consumer what docs/clients/workers.md advises for workers. */
+import { basename } from 'node:path';
+
 import { withAsyncHandler } from './libraries.ts';
 import type { Library } from './libraries.ts';
 
@@ -110,8 +112,29 @@ const additions: Readonly<Record<string, Additions>> = {
   spring: { ...inJavaScript, ack: 'message.ack();', job: stompjsJob('client', awaitGateInPage) },
 };
 
+/** A listener of Spring JMS runs in a transaction already, which also covers its result. */
+function asJmsWorker(source: string, { queue, gate }: WorkerOptions): string {
+  const job = `
+    while (!new java.io.File("${gate}").exists()) Thread.sleep(50);
+    return order;`;
+  return source
+    .replace(
+      '@JmsListener(',
+      `@org.springframework.messaging.handler.annotation.SendTo("${basename(queue)}-results") $&`,
+    )
+    .replace('void receive(String order)', 'String receive(String order) throws InterruptedException')
+    .replace('// process the message', job);
+}
+
+/** Whether the library can add headers such as `ack-timeout` to its subscription. JMS cannot. */
+export function hasHeaders({ folder }: Library): boolean {
+  return folder !== 'jms';
+}
+
 /** Returns the program with `lockstep-worker:true`, and with a transaction that sends each job's body as its result. */
-export function asWorker(library: Library, source: string, { queue, gate, ackTimeoutMs }: WorkerOptions): string {
+export function asWorker(library: Library, source: string, options: WorkerOptions): string {
+  if (!hasHeaders(library)) return asJmsWorker(source, options);
+  const { queue, gate, ackTimeoutMs } = options;
   const { ackHeader, header, ack, job } = additions[library.name] ?? additions[library.folder]!;
   const headers = [ackHeader, header('lockstep-worker', 'true'), header('max-deliveries', '0')];
   if (ackTimeoutMs > 0) headers.push(header('ack-timeout', String(ackTimeoutMs)));
