@@ -53,6 +53,7 @@ const fullSuites = [
   'cluster',
   'browser',
   'spring',
+  'frameworks',
   'clients',
   'turns',
   'models',

@@ -166,6 +166,7 @@ export const suites: readonly [Suite, ...Suite[]] = [
   { name: 'kubernetes', folders: inTest('kubernetes'), ...engineSettings },
   // Each of its events starts Java and Chromium.
   processSuite('spring', named('browser/spring', 'contract'), { fileSecondsMax: 3600 }),
+  processSuite('frameworks', named('jms/frameworks', 'hour'), { fileSecondsMax: 2 * 3600 }),
   { name: 'mutants', folders: inTest('mutants'), fileSecondsMax: 4 * 3600, env: {} },
   // One search takes more than a gigabyte.
   { name: 'models', folders: inTest('models'), fileSecondsMax: 3600, jobsMax: 1, env: {} },
