@@ -73,6 +73,11 @@ export class KeepAlive {
     socket.setKeepAlive(true, Math.min(this.afterMs, systemIdleMsMax));
     this.#watched.set(socket, { bytesRead: socket.bytesRead, acknowledgedBytes: 0, silentSinceMs: null });
     socket.once('close', () => this.#watched.delete(socket));
+    this.#startChecks();
+  }
+
+  /** The timer's callback must not be made in `watch`, where it would keep the first socket in memory. */
+  #startChecks(): void {
     const checkMs = Math.min(this.afterMs / checksPerPeriod, longestDelayMs);
     this.#timer ??= setInterval(() => void this.#check(), checkMs).unref();
   }
