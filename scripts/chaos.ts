@@ -5,9 +5,11 @@ import { dirname, resolve } from 'node:path';
 import {
   brokenBuildNames,
   brokenBuilds,
+  clientVersions,
   conduct,
   describeTotals,
   hasFakeTime,
+  jmsNemeses,
   listCounts,
   missingPackages,
   namedScenarios,
@@ -31,12 +33,12 @@ const program = commandOf(
   'chaos',
   `Starts real brokers with clients for every feature, and injects random faults from a seed. A checker reads the events of all clients, and reports lost, invented, repeated and reordered messages, partial transactions and more. The result is one HTML page. The exit code is 1 if Lockstep has violated a rule.
 
-Faults: ${Object.keys(nemeses).join(', ')}. Faults for other brokers: ${Object.keys(processNemeses).join(', ')}.`,
+Faults: ${Object.keys(nemeses).join(', ')}. With --jms also: ${Object.keys(jmsNemeses).join(', ')}. Faults for other brokers: ${Object.keys(processNemeses).join(', ')}.`,
 )
   .addOption(
     new Option('--scenario <name>', 'a scenario with fixed faults, instead of random faults')
       .choices(Object.keys(namedScenarios))
-      .conflicts(['seconds', 'nemesis', 'setup', 'witness', 'peers', 'broken']),
+      .conflicts(['seconds', 'nemesis', 'setup', 'witness', 'jms', 'peers', 'broken']),
   )
   .option('--seconds <n>', 'duration of the faults in each run, in seconds', positiveNumber, 60)
   .option('--runs <n>', 'number of runs, each with the next seed', positiveNumber, 1)
@@ -51,6 +53,11 @@ Faults: ${Object.keys(nemeses).join(', ')}. Faults for other brokers: ${Object.k
   )
   .option('--old', 'begin with a broker that is a year old; such runs have no fault `upgrade`', false)
   .addOption(new Option('--witness', 'two nodes and a witness, instead of three nodes').default(false).conflicts('old'))
+  .option(
+    '--jms',
+    'add JMS clients, with each version of the Java client in turn; needs `bash .ci/examples jms-driver`; such runs have no fault `upgrade`',
+    false,
+  )
   .option('--pace <ms>', 'time between two messages of a producer, in milliseconds', positiveNumber, 50)
   .option(
     '--peers',
@@ -69,9 +76,14 @@ const options = program.opts();
 
 const broken: BrokenBuild | null = options.broken === undefined ? null : brokenBuilds[options.broken];
 const named = options.scenario === undefined ? null : namedScenarios[options.scenario]!;
-const names = named === null ? (options.nemesis ?? broken?.nemeses ?? Object.keys(nemeses)) : [];
-const unknown = names.find((name) => !(name in nemeses));
-if (unknown !== undefined) program.error(`error: there is no fault ${unknown}`);
+const hasJms = options.jms || broken?.needsJms === true;
+const faults = hasJms ? { ...nemeses, ...jmsNemeses } : nemeses;
+const names = named === null ? (options.nemesis ?? broken?.nemeses ?? Object.keys(faults)) : [];
+const unknown = names.find((name) => !(name in faults));
+if (unknown !== undefined)
+  program.error(
+    unknown in jmsNemeses ? `error: the fault ${unknown} needs --jms` : `error: there is no fault ${unknown}`,
+  );
 if (names.includes('clock') && !hasFakeTime())
   program.error(
     'error: the fault `clock` needs Debian’s `faketime`; install it, or select other faults with --nemesis',
@@ -81,7 +93,7 @@ if (needsNames && options.setup === 'plain') program.error('error: the fault `lo
 for (const name of missingPackages()) print(`one of the clients is missing: install \`${name}\` to include it`);
 const upgradedReleases: readonly ReleasedVersion[] = options.witness ? [newestRelease] : [newestRelease, '0.2.0'];
 /** The versions with which runs begin, in turn. */
-const releases = names.includes('upgrade') && !options.old ? upgradedReleases : [];
+const releases = names.includes('upgrade') && !options.old && !hasJms ? upgradedReleases : [];
 // The first build takes some time.
 for (const version of releases) await buildReleased(version);
 
@@ -154,11 +166,17 @@ function lockstepJob(seed: number): Job {
     secured,
     isOld: options.old,
     hasWitness: options.witness,
+    jms: hasJms ? clientVersions[seed % clientVersions.length] : undefined,
   };
   const start = async (): ReturnType<typeof startLockstep> => startLockstep(upgrades ? { ...setup, released } : setup);
   const isPossible = (kind: string): boolean => (kind !== 'lookups' || secured) && (kind !== 'upgrade' || upgrades);
-  const possible = Object.fromEntries(Object.entries(nemeses).filter(([kind]) => isPossible(kind)));
-  const traits = Object.entries({ secured, 'a year old': options.old, 'with a witness': options.witness });
+  const possible = Object.fromEntries(Object.entries(faults).filter(([kind]) => isPossible(kind)));
+  const traits = Object.entries({
+    secured,
+    'a year old': options.old,
+    'with a witness': options.witness,
+    'with JMS': hasJms,
+  });
   const name = ['Lockstep', ...traits.filter(([, applies]) => applies).map(([trait]) => trait)].join(', ');
   return randomJob(name, seed, start, possible);
 }

@@ -8,6 +8,8 @@ export interface BrokenBuild {
   readonly nemeses: readonly string[];
   /** The rule that it breaks. */
   readonly breaks: keyof Verdict;
+  /** Only JMS clients meet the bug. */
+  readonly needsJms?: boolean;
 }
 
 export const brokenBuildNames = [
@@ -17,6 +19,8 @@ export const brokenBuildNames = [
   'forwards-and-forgets',
   'counts-one-reason',
   'waits-for-the-lease',
+  'stores-repeated-jms-sends',
+  'reports-a-false-rollback',
 ] as const;
 export type BrokenBuildName = (typeof brokenBuildNames)[number];
 
@@ -99,5 +103,26 @@ export const brokenBuilds: Readonly<Record<BrokenBuildName, BrokenBuild>> = {
     ],
     nemeses: ['silence'],
     breaks: 'idleWorkers',
+  },
+  'stores-repeated-jms-sends': {
+    edits: [
+      { file: 'messages/to-stomp-message.js', from: 'mayBeRepeated = isFaultTolerant', to: 'mayBeRepeated = false' },
+    ],
+    // The JMS clients drop their connections anyway.
+    nemeses: [],
+    breaks: 'storedTwice',
+    needsJms: true,
+  },
+  'reports-a-false-rollback': {
+    edits: [
+      {
+        file: 'session/jms-transactions.js',
+        from: 'client.answer(command, refusal && ',
+        to: "client.answer(command, name === '3' ? unheld : refusal && ",
+      },
+    ],
+    nemeses: [],
+    breaks: 'phantoms',
+    needsJms: true,
   },
 };

@@ -1,6 +1,7 @@
 import type { LinkView } from '@lockstep/node';
 
 import type { Age } from '../harness/age/past.ts';
+import { freePorts } from '../harness/free-ports.ts';
 import { LinkProxy } from '../harness/link-proxy.ts';
 import { ProcessCluster } from '../harness/process-cluster.ts';
 import type { Launch } from '../harness/program-runs.ts';
@@ -27,6 +28,8 @@ export interface BrokerPlan {
   readonly wired?: boolean;
   /** The broker uses the secured set-up. The brokers that link to it must use that too. */
   readonly secured?: boolean;
+  /** Its nodes also listen for OpenWire. */
+  readonly hasOpenWire?: boolean;
   /** See `ProcessClusterOptions.age`. */
   readonly age?: Age | null;
   /** How its nodes are first started. */
@@ -124,7 +127,10 @@ export class Network {
     const { name, nodes = 1, wired = false, secured = false, launch = {}, age } = plan;
     this.#plans.set(name, plan);
     const config = await this.#configOf(plan);
-    const flagsOf = async (id: string): Promise<readonly string[]> => (id === plan.witness ? ['--witness'] : []);
+    const flagsOf = async (id: string): Promise<readonly string[]> => {
+      if (id === plan.witness) return ['--witness'];
+      return plan.hasOpenWire === true ? ['--openwire', `127.0.0.1:${(await freePorts(1))[0]}`] : [];
+    };
     this.#brokers.set(
       name,
       await ProcessCluster.start({ nodes, config, flags: ['--broker', name], flagsOf, wired, secured, launch, age }),

@@ -2,7 +2,7 @@ import { leaveReasons } from '@lockstep/core';
 import type { LeaveReason, QueueAccount } from '@lockstep/core';
 import t from 'tap';
 
-import { History } from './history.ts';
+import { deadLetterChannel, History } from './history.ts';
 import type { QueueRole, SentMessage } from './history.ts';
 import { judge } from './verdict.ts';
 
@@ -133,6 +133,18 @@ t.test('a queue that passes its messages on counts them under that reason', (t) 
       `q: ${passesOn} is 0, and the clients saw 1 to 1`,
     ]);
   }
+  t.end();
+});
+
+t.test('a message counts as a dead letter if it is found in a dead letter queue, and only then', (t) => {
+  const history = [began, ...stored('p-0'), delivered('p-0'), acknowledged('p-0')];
+  const found: Step = { type: 'delivered', id: 'p-0', channel: deadLetterChannel, consumer: 'finder', isMarked: false };
+  t.same(miscounted(...history, found, counted(1, { deadLettered: 1 })), []);
+  t.match(miscounted(...history, found, counted(1, { acknowledged: 1 })), [/deadLettered is 0/]);
+  t.match(miscounted(...history, counted(1, { deadLettered: 1 })), [/deadLettered is 1/]);
+  const deadLetterQueue = countedAt([accountOf(1, { acknowledged: 1 })], 0, { channel: deadLetterChannel });
+  t.same(miscounted(...history, found, deadLetterQueue), []);
+  t.match(miscounted(...history, deadLetterQueue), [/entered is 1/, /acknowledged is 1/]);
   t.end();
 });
 

@@ -1,6 +1,7 @@
 /** The rule that the counts of each queue agree with the clients' history. */
 import type { LeaveReason } from '@lockstep/core';
 
+import { deadLetterChannel } from './history.ts';
 import type { HistoryEvent, QueueRole } from './history.ts';
 import { copiesMax } from './records.ts';
 import type { Message, Records } from './records.ts';
@@ -22,12 +23,14 @@ interface Evidence {
   readonly otherReason: 'expired' | 'autoAcknowledged' | null;
   /** An ACK has certainly removed the message. */
   readonly isAcknowledged: boolean;
+  /** The message was found in a dead letter queue. */
+  readonly isDeadLetter: boolean;
 }
 
 const sum = (numbers: readonly number[]): number => numbers.reduce((total, number) => total + number, 0);
 
 /** Returns a function that gives the evidence about a message. */
-function examine({ events, outcomes, autoEnds }: Records): (message: Message) => Evidence {
+function examine({ events, outcomes, autoEnds, deadLetters }: Records): (message: Message) => Evidence {
   const sinceMs = events.find(({ type }) => type === 'countsBegan')?.atMs ?? Infinity;
   const isAborted = (transaction?: string): boolean =>
     transaction !== undefined && outcomes.get(transaction) === 'aborted';
@@ -48,6 +51,7 @@ function examine({ events, outcomes, autoEnds }: Records): (message: Message) =>
       acks: acks.get(id) ?? 0,
       otherReason,
       isAcknowledged: settledBy.length > 0 && !mayHaveLeft,
+      isDeadLetter: deadLetters.has(id),
     };
   };
 }
@@ -72,6 +76,10 @@ function rangesOf({ passesOn }: QueueRole, messages: readonly Evidence[], depth:
     ],
     autoAcknowledged: withoutAck('autoAcknowledged'),
     expired: withoutAck('expired'),
+    deadLettered: [
+      counted.filter(({ isDeadLetter }) => isDeadLetter).length,
+      sum(messages.map(({ isDeadLetter, copies }) => (isDeadLetter ? copies : 0))),
+    ],
   };
 }
 
@@ -100,6 +108,11 @@ function findInQueue({ role, nodes }: Counted, messages: readonly Evidence[]): r
   return [`${queue}: ${account.entered} have entered, ${left} have left, and ${depth} are present`, ...found];
 }
 
+/** What a dead letter proves about the queue in which it was found. Its finder acknowledges it. */
+function asFound(evidence: Evidence): Evidence {
+  return { ...evidence, acks: evidence.copies, otherReason: null, isAcknowledged: true, isDeadLetter: false };
+}
+
 /** Counts of queues that differ between nodes, do not balance, or contradict what the clients have seen. */
 export function findMiscounted(records: Records): readonly string[] {
   const evidenceOf = examine(records);
@@ -107,6 +120,14 @@ export function findMiscounted(records: Records): readonly string[] {
   return records.events.flatMap((event) => {
     if (event.type === 'imbalance') return [`a node has raised an alarm: ${event.line}`];
     if (event.type !== 'counted') return [];
+    if (event.role.channel === deadLetterChannel)
+      return findInQueue(
+        event,
+        messages
+          .map(evidenceOf)
+          .filter(({ isDeadLetter }) => isDeadLetter)
+          .map(asFound),
+      );
     return findInQueue(event, messages.filter(({ channel }) => channel === event.role.channel).map(evidenceOf));
   });
 }

@@ -8,7 +8,7 @@ import type { System } from '../systems/system.ts';
 import type { Nemesis } from './nemesis.ts';
 
 /** Faults that end no process, so that another fault can occur at the same time. */
-const lastingFaults: ReadonlySet<string> = new Set(['partition', 'isolate', 'slow', 'disk', 'clock']);
+const lastingFaults: ReadonlySet<string> = new Set(['partition', 'isolate', 'slow', 'disk', 'clock', 'pause']);
 /** The rule for a silent node needs all other nodes to be healthy, so no other fault occurs at the same time. */
 const soleFault = 'silence';
 /** The permitted reasons for the end of a node: too little disk space, file descriptors or memory. */

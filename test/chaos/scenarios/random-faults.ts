@@ -1,4 +1,5 @@
 import type { Scenario } from '../conductor.ts';
+import { addJmsClients, usualDrops } from '../jms/jms-workload.ts';
 import { injectFaults } from '../nemeses/inject-faults.ts';
 import type { FaultPlan } from '../nemeses/inject-faults.ts';
 import type { System } from '../systems/system.ts';
@@ -14,12 +15,16 @@ export function randomFaults<S extends System>(
   plan: FaultPlan<S> & { readonly paceMs: number },
 ): Scenario<S> {
   const clientOptions = { paceMs: plan.paceMs, random: plan.random.fork('clients') };
+  const jmsOptions = { paceMs: plan.paceMs, drops: usualDrops(plan.random.fork('drops')) };
   return {
     name,
     start,
     acts: (system) => [
       {
-        workload: async (clients) => addFeatureClients(clients, { ...clientOptions, linked: system.linked }),
+        workload: async (clients) => {
+          if (system.jms !== undefined) await addJmsClients(clients, system.jms, jmsOptions);
+          await addFeatureClients(clients, { ...clientOptions, linked: system.linked });
+        },
         faults: async (run) => injectFaults(system, plan, run),
       },
     ],

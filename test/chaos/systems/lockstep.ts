@@ -6,7 +6,9 @@ import { join } from 'node:path';
 import { buildReleased, Network, nodeOptionsFor, failOverSettings, yearOld } from '../../harness/index.ts';
 import type { Launch, ProcessCluster, ProcessNode, ReleasedVersion, SourceEdit } from '../../harness/index.ts';
 
+import type { ClientVersion } from '../../jms/java.ts';
 import { fullQueuePrefix } from '../clients/auto-rounds.ts';
+import { withJms } from '../jms/jms-access.ts';
 import { clusterSystem } from './cluster.ts';
 import type { LockstepSystem } from './cluster.ts';
 import { findAlarms } from './lockstep-alarms.ts';
@@ -53,6 +55,8 @@ export interface LockstepOptions {
   readonly isOld?: boolean;
   /** The third node is a witness. Not with `isOld`. */
   readonly hasWitness?: boolean;
+  /** The three nodes also have JMS clients of this version. Not with `released`. */
+  readonly jms?: ClientVersion | undefined;
 }
 
 /** Debian's libfaketime; the system's loader replaces `$LIB`. */
@@ -61,7 +65,7 @@ const diskWorker = new URL('../nemeses/disk-worker.js', import.meta.url).href;
 
 /** Three nodes, and one of another broker behind a link. */
 export async function startLockstep(options: LockstepOptions = {}): Promise<LockstepSystem> {
-  const { edits = [], hasFakeClocks = false, secured = false, released } = options;
+  const { edits = [], hasFakeClocks = false, secured = false, released, jms } = options;
   const age = options.isOld === true ? yearOld : null;
   const witness = options.hasWitness === true ? 'c' : undefined;
   const build = released === undefined ? null : await buildReleased(released);
@@ -85,9 +89,10 @@ export async function startLockstep(options: LockstepOptions = {}): Promise<Lock
       variables: { CHAOS_DISK: directory, ...threads, ...(hasFakeClocks ? variables : {}) },
     };
   };
+  const hasOpenWire = jms !== undefined;
   const network = await Network.start([
     { name: 'far', settings, secured, age: null },
-    { name: 'near', nodes: 3, witness, wired: true, links: ['far'], settings, secured, launch, age },
+    { name: 'near', nodes: 3, witness, wired: true, links: ['far'], settings, secured, launch, age, hasOpenWire },
   ]);
   const cluster = network.broker('near');
   const far = network.broker('far');
@@ -96,7 +101,9 @@ export async function startLockstep(options: LockstepOptions = {}): Promise<Lock
   const near = clusterSystem(cluster);
   const features = new Set([...near.dialect.has].filter((one) => hasTopics || one !== 'topics'));
   if (released !== undefined) features.delete('streams');
-  return {
+  // The JMS clients need the dead letter queue for themselves.
+  if (jms !== undefined) features.delete('dead-letters');
+  const system: LockstepSystem = {
     ...near,
     linked: clusterSystem(far).places,
     dialect: { ...near.dialect, has: features },
@@ -125,4 +132,5 @@ export async function startLockstep(options: LockstepOptions = {}): Promise<Lock
       await rm(faults, { recursive: true, force: true });
     },
   };
+  return jms === undefined ? system : withJms(system, jms);
 }

@@ -1,5 +1,6 @@
 import type { Verdict } from '../../history/verdict.ts';
 import type { History, QueueRole } from '../../history/history.ts';
+import type { Java } from '../../jms/java.ts';
 
 /** Where clients find a node. */
 export interface Place {
@@ -9,6 +10,13 @@ export interface Place {
   readonly webSocketPort?: number;
   /** Only with the feature `auto`. Returns a function that tells whether the node's present process has crashed. */
   readonly watchProcess?: () => () => boolean;
+}
+
+/** How JMS clients reach a broker. */
+export interface JmsAccess {
+  readonly java: Java;
+  readonly uri: string;
+  readonly login: readonly [user: string, password: string];
 }
 
 /** What differs between brokers in the frames of clients. Headers end with a line end each. */
@@ -71,6 +79,8 @@ export interface System {
   /** The nodes of a linked broker, which consumes what is sent to this one. Null: there is no link. */
   readonly linked: readonly Place[] | null;
   readonly dialect: Dialect;
+  /** Absent: the system has no JMS clients. */
+  readonly jms?: JmsAccess;
   /** Rules that are not checked, since the broker does not promise to keep them or lacks the feature. */
   readonly exemptRules: ReadonlySet<keyof Verdict>;
   readonly nodes: readonly SystemNode[];
