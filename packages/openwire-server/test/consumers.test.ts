@@ -176,6 +176,16 @@ t.test('a commit of messages that the broker has taken back ends the connection'
   }
 });
 
+t.test('a client that repeats a message of its earlier connection must connect again', async (t) => {
+  const earlier = { ...ack('standard', (await consuming(10)).deliver(['1'])), transactionId };
+  const bench = await consuming(10, reconnected);
+  for (const answer of [rolledBack, 'ConnectionError javax.jms.TransactionRolledBackException']) {
+    bench.client(begin, earlier, commit);
+    await bench.frames();
+    t.same(bench.answers(), [answer]);
+  }
+});
+
 t.test('after a fail-over, a commit needs all its messages on the new connection', async (t) => {
   const earlier = (await consuming(10)).deliver(['1', '2']).map((id) => ({ ...id, brokerSequence: 1 }));
   for (const [delivered, frames] of [

@@ -45,6 +45,7 @@ export class JmsTransactions {
   readonly #consumers: JmsConsumers;
   readonly #open = new Map<number, OpenTransaction>();
   #lastName = 0;
+  #unheldCommits = 0;
 
   constructor(context: JmsContext, consumers: JmsConsumers) {
     this.#context = context;
@@ -141,6 +142,10 @@ export class JmsTransactions {
     const obstacle = transaction.failure ?? this.#findObstacle(transaction);
     if (obstacle !== null) {
       this.#abort(transaction);
+      // One such commit can simply follow a fail-over. A further one shows that the client repeats its old copies, as it
+      // does if the fail-over has come during its redelivery delay.
+      if (obstacle === unheld && this.#context.isFaultTolerant && ++this.#unheldCommits > 1)
+        return this.#endStaleConnection(command);
       return this.#context.refuse(command, asRollback(obstacle));
     }
     const { name, acknowledged } = transaction;
