@@ -21,6 +21,7 @@ export const measurements = {
   hub: 'memory, CPU time and delays of a hub and its branches, with up to a million subscriptions',
   instructions: 'instructions for a message, in the working tree and in the revision that it is based on',
   'jms-failover': 'pauses of JMS clients when a node fails or restarts',
+  jms: 'rate and CPU time with JMS clients, beside STOMP, ActiveMQ Classic and Artemis',
   'journal-bench': 'speed of the journal compared with the disk alone',
   'link-figures': 'cost of a link between two brokers',
   'longest-turns': 'time for which single requests and bursts block the event loop',

@@ -9,7 +9,7 @@ import type { SystemPlan } from './system.ts';
  * The default configuration, with two exceptions: higher limits, because some scenarios exceed the defaults on one
  * connection, and a longer election timeout, which a busy machine must not reach.
  */
-const config = `limits: { subscriptions: 100000, connections: 20000 }
+export const benchConfig: string = `limits: { subscriptions: 100000, connections: 20000 }
 journal: { hardLimitBytes: 64GiB }
 cluster: { electionMs: 10s }
 `;
@@ -45,7 +45,7 @@ export function lockstep(
     start: async () => {
       const cluster = await ProcessCluster.start({
         nodes,
-        config: config + more,
+        config: benchConfig + more,
         secured: setups[setup],
         launch: traced(build),
       });
@@ -78,7 +78,7 @@ export function lockstepForBrowsers(build: LockstepBuild): SystemPlan {
       const [node, authority] = [cluster.nodes[0]!, await Authority.create('authority')];
       const { cert, key } = await authority.certify(cluster.directory, 'bench');
       const [tlsPort = 0] = await freePorts(1);
-      await cluster.configure(`${config}tls: ${JSON.stringify({ cert, key })}
+      await cluster.configure(`${benchConfig}tls: ${JSON.stringify({ cert, key })}
 listeners: [{ stomp: 127.0.0.1:${node.stompPort} }, { ws: 127.0.0.1:${node.wsPort} }, { wss: 127.0.0.1:${tlsPort} }]
 admin: { listen: 127.0.0.1:${node.adminPort} }
 `);
