@@ -35,6 +35,10 @@ const noMessages: ReadonlyMap<string, readonly MasterMessage[]> = new Map();
  * This class is the entrance, and leaves the work to its parts (`master-parts.ts`). In a turn of the event loop, the
  * node reports applied entries (`handleApplied`), passes in the nodes' messages (`handleNodeMessage`), ends the turn
  * (`flush`), and collects the answers and deliveries (`takeMessages`). `docs/internals/state.md` has a picture.
+ *
+ * The first entry that a mastership proposes is its *start entry* (`MastershipStarts`), and `flush` does nothing until
+ * the log has accepted it. A mastership logs further start entries, for example when an import begins. The state keeps
+ * the latest one, which shows who has been master last.
  */
 export class Mastership {
   readonly proposer: Proposer;
@@ -137,6 +141,8 @@ export class Mastership {
     // A node with waiting messages has an open channel, and is about to attach.
     if (connection !== undefined && (connection.attachedNode !== null || connection.waiting.size > 0)) return;
     this.#parts.leaseExpiry.request(node, gone);
+    // The expiry is proposed at once, without waiting for the end of a turn. But it must not precede the start entry:
+    // until then the request waits for `flush`.
     if (this.#parts.starts.startPosition !== null) this.#parts.leaseExpiry.flush();
   }
 
@@ -150,6 +156,8 @@ export class Mastership {
 
   /** See `MasterEvents.handlePolicyChange`. Another turn must follow. */
   handlePolicyChange(): void {
+    // The state reports queues that get their first message only if a policy makes streams, so its listeners are set
+    // anew.
     listenToState(this.#parts.state, this.#parts);
     this.#parts.events.handlePolicyChange();
   }
@@ -229,6 +237,7 @@ export class Mastership {
   #proposeStart(): boolean {
     const { starts, awaited, ranges, now } = this.#parts;
     if (starts.propose(now()) === null) return false;
+    // A power failure may have undone acknowledgements, so that delivered messages lie beyond the dispatch ranges.
     if (awaited.mayLackAcknowledgements) ranges.coverAllMessages();
     return true;
   }

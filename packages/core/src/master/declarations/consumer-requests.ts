@@ -67,6 +67,9 @@ interface Pending {
  * A request is decided anew in each turn, from the state alone, until it is answered. For example, a client creates a
  * durable subscription. The first try proposes the binding. The next ones wait while that is in flight. Then a try
  * finds the binding as requested, adds the consumer, and answers the node.
+ *
+ * A request that other consumers obstruct is not refused at once, because they may be the same client's old connection.
+ * It waits for a *grace period*. The timers only set flags in `Pending`, which the next try reads.
  */
 export class ConsumerRequests {
   readonly #context: MasterContext;
@@ -77,7 +80,7 @@ export class ConsumerRequests {
    * New durable subscriptions for which the limits have refused the declaration of the owner. The request for the
    * binding follows, and is refused too, so that no subscription exists without its owner.
    */
-  readonly #unclaimed = new Map<string, Refusal>();
+  readonly #refusedOwners = new Map<string, Refusal>();
 
   constructor(context: MasterContext, declared: DeclaredQueues) {
     this.#declared = declared;
@@ -222,6 +225,8 @@ export class ConsumerRequests {
       this.#answer(pending, consumerRequest, null);
       return true;
     }
+    // `DeclaredQueues` decides about exclusive and auto-delete queues. Its answers are: `take` the consumer, `declare`
+    // the queue first, `evict` the queue's present owner first, `wait` for the owner's node, or a refusal.
     const isDeclared = declared.isDeclared(queue, wanted);
     if (wanted !== null && !isDeclared) return this.#tryBinding(pending, consumerRequest, wanted);
     const answer = isDeclared ? declared.decide(queue, wanted, pending.isReattached) : 'take';
@@ -267,6 +272,7 @@ export class ConsumerRequests {
     // this request, so the request waits until these SENDs are applied.
     pending.arrivedAt ??= proposer.position;
     if (state.applied < pending.arrivedAt || changes.isInFlight(queue)) return false;
+    // `take`: nothing is to be declared. Otherwise the answer is the declaration to propose, or a refusal.
     const answer = this.#declared.decideStream(wanted, requestedScope(consumerRequest));
     const needsDeclaration = answer !== 'take' && 'kind' in answer;
     if (needsDeclaration) return this.#declare(pending, consumerRequest, answer);
@@ -287,6 +293,7 @@ export class ConsumerRequests {
     const { options, dispatcher } = this.#context;
     const existing = this.#context.state.declarations.get(queue);
     const isSame = existing !== undefined && isSameDeclaration(existing, wanted);
+    // Only the queue of a durable subscription is limited to one consumer, unless its name or its policy shares it.
     const canBeShared =
       wanted.kind !== 'binding' ||
       !isTopicBacklog(queue) ||
@@ -300,6 +307,8 @@ export class ConsumerRequests {
     // A queue `A::Q` can have consumers before it is first bound to its topic. They need not leave, because the first
     // binding deletes none of the queue's messages.
     const isFirstBinding = existing === undefined && qualifiedTopicOf(queue) !== null;
+    // Otherwise the queue must be without consumers: either it allows only one, or a different binding is about to
+    // replace the present one, which deletes the queue's messages.
     const refusal = isShared || isFirstBinding ? null : this.#inUse(queue, isGraceOver);
     if (refusal === 'wait') return false;
     if (refusal === null && !isSame) return this.#declare(pending, consumerRequest, wanted);
@@ -318,7 +327,7 @@ export class ConsumerRequests {
       limits.reservations.cancel();
       return false;
     }
-    if (wanted.kind === 'durable-owner') this.#unclaimed.set(wanted.queue, refusal);
+    if (wanted.kind === 'durable-owner') this.#refusedOwners.set(wanted.queue, refusal);
     // The claim of an owner is answered with success. The request for the binding, which follows, gets the refusal.
     this.#answer(pending, consumerRequest, wanted.kind === 'durable-owner' ? null : refusal);
     return true;
@@ -332,12 +341,13 @@ export class ConsumerRequests {
   #admit(wanted: Declaration, isReattached: boolean): Refusal | null {
     const { state, limits } = this.#context;
     const { kind, queue } = wanted;
-    const unclaimed = kind === 'binding' ? this.#unclaimed.get(queue) : undefined;
-    if (unclaimed !== undefined && this.#unclaimed.delete(queue)) return unclaimed;
+    const ownerRefusal = kind === 'binding' ? this.#refusedOwners.get(queue) : undefined;
+    if (ownerRefusal !== undefined && this.#refusedOwners.delete(queue)) return ownerRefusal;
     // The owner of a subscription that exists already is admitted too, so that a full broker can be drained.
     if (isReattached || (kind === 'durable-owner' && state.declarations.get(queue) !== undefined)) return null;
     // The replies in a temporary queue may have filled the broker, and only a further claim can consume them.
     if (kind === 'temporary' && state.declarations.get(declarationKey(wanted)) !== undefined) return null;
+    // A worker must be able to drain a queue with messages even in a full broker, so its declarations are exempt.
     if (limits.isPaidFor(wanted)) return null;
     const price = (): NetCost =>
       limits.newCost().addDeclaration(wanted, state.declarations.get(declarationKey(wanted)));

@@ -31,24 +31,36 @@ const correctedMax = 1000;
 const clockErrorMs = 60_000;
 
 /**
- * Deletes durable subscriptions and virtual-topic queues that were unused for the time in their policy (`deleteIdle`),
- * queues that were unused for the time that their clients declared (`x-expires`), and queues that end with their
- * consumers.
+ * Deletes queues that nobody uses. `QueuePasses` runs a pass about once a second, and calls `examine` for each queue
+ * that has changed or is due. Three independent rules apply. Each has a method that returns when to examine the queue
+ * again (`nextPass`: in a second; Infinity: after a change):
  *
- * Each of the three has its own method, which returns when to examine the queue again (`nextPass`: in a second;
- * Infinity: after a change):
+ *   rule          applies to                                method           last use is known from
+ *   deleteIdle    durable subscriptions, virtual topics     #checkIdleTime   the log (`usedMs`), and `#lastUseMs`
+ *   x-expires     queues whose clients have declared it     #expireIfDue     `#lastUseMs` alone
+ *   auto-delete   queues that end with their consumers      #removeUnused    `#unused`, `#unusedBefore`
  *
- * - `#checkIdleTime`, for `deleteIdle`. The last use is logged now and then (`usedMs`), so the time outlasts a master.
- * - `#expireIfDue`, for `x-expires`. The last use is only in `#seen`.
- * - `#removeUnused`, for queues that end with their consumers.
+ * Invariant: `deleteIdle` and `x-expires` may delete a queue late, but never early. Where the last use is uncertain, as
+ * after a change of master or of the broker's time, the latest possible time is assumed.
+ *
+ * Each declaration has a *key*. The key of a binding, and of an exclusive or auto-delete declaration, is the name of
+ * its queue. An expiry and the *owner* of a durable subscription, which is the login that may use it, have keys of
+ * their own, such as `/expiry/` and the queue's name. A node requests a declaration with a consumer whose destination
+ * is the key, so a key can have consumers like a queue.
  */
 export class IdleBindingExpiry extends QueuePasses {
   readonly #context: MasterContext;
   readonly #timekeeping: Timekeeping;
   readonly #expiry: Expiry;
   readonly #queueAdmin: QueueAdmin;
-  /** When this master last saw a consumer of a queue, by the key of the queue's binding or expiry. */
-  readonly #seen = new Map<string, number>();
+  /**
+   * The time from which a declaration counts as idle, by its key. A queue's binding and its expiry have different keys,
+   * so their two rules never share an entry.
+   *
+   * - For a binding, it is when this master last saw a consumer. Without an entry, the logged use applies.
+   * - For an expiry, it is the same, or else when this master began to count (`#expiryTimeMs`).
+   */
+  readonly #lastUseMs = new Map<string, number>();
   /**
    * The keys of the declarations that end with their last consumer, and whose queues had no consumer in this pass.
    * `#unusedBefore` has those of the previous pass.
@@ -81,25 +93,31 @@ export class IdleBindingExpiry extends QueuePasses {
   }
 
   /**
-   * Notes a use: a consumer has left the queue, or has repeated the declaration with the key `name`. A consumer that
-   * comes and goes between two passes would otherwise stay unnoticed.
+   * Notes a use, which would otherwise stay unnoticed if the consumer came and went between two passes. `name` is the
+   * consumer's destination. If that is a queue, the use counts for the queue's binding and for its expiry. If it is the
+   * key of an expiry, a client has declared `x-expires` again, which counts as a use too.
    */
   handleConsumerLeft(name: string): void {
     const { state, now } = this.#context;
     if (state.declarations.size === 0) return;
     for (const stored of [state.declarations.get(name), state.declarations.expiryOf(name)])
       if (stored !== undefined) {
-        // Only bindings and expiries have an idle time. No pass would ever remove the key of another kind from `#seen`.
-        if (stored.kind === 'binding' || stored.kind === 'expiry') this.#seen.set(stored.key, now());
+        // Only bindings and expiries have an idle time. No pass would ever remove the entry of another kind.
+        if (stored.kind === 'binding' || stored.kind === 'expiry') this.#lastUseMs.set(stored.key, now());
+        // Makes the next pass examine the queue.
         state.messages.changes.noteName(stored.queue);
       }
   }
 
-  /** When the queue would be deleted under that `deleteIdle`, if no consumer comes; Infinity: it is in use. */
+  /**
+   * For the preview of a new policy: when the queue would be deleted under that `deleteIdle`, if no consumer comes;
+   * Infinity: it is in use. It repeats the calculation of `#checkIdleTime` without its effects, so change both
+   * together.
+   */
   deletionTimeMs({ queue, usedMs }: Stored<'binding'>, deleteIdleMs: number): number {
     if (this.#context.consumers.isUsed(queue)) return Infinity;
     if (usedMs < this.#timekeeping.idleFromMs) return this.#context.now() + deleteIdleMs;
-    return (this.#seen.get(queue) ?? usedMs + deleteIdleMs * loggedFraction) + deleteIdleMs;
+    return (this.#lastUseMs.get(queue) ?? usedMs + deleteIdleMs * loggedFraction) + deleteIdleMs;
   }
 
   protected beginPass(): number {
@@ -111,16 +129,18 @@ export class IdleBindingExpiry extends QueuePasses {
     return this.#context.now();
   }
 
+  /** Applies the rules to one queue. What it yields is the cost of its work, by which a pass is cut into slices. */
   protected *examine(queue: string): Steps<number> {
     const { state, proposer } = this.#context;
     // `defining` is the queue's binding, or its declaration as exclusive or auto-delete.
     const [defining, expiry] = [state.declarations.get(queue), state.declarations.expiryOf(queue)];
     const { position } = proposer;
-    if (expiry === undefined) this.#seen.delete(expiryKey(queue));
+    if (expiry === undefined) this.#lastUseMs.delete(expiryKey(queue));
     let dueMs = Infinity;
     if (defining === undefined) {
-      this.#seen.delete(queue);
-      // A master of an earlier version leaves the owner behind when it removes a durable subscription.
+      this.#lastUseMs.delete(queue);
+      // The subscription has no binding, so its owner is of no use, unless the request for the binding is about to
+      // follow. A master of an earlier version leaves the owner behind when it removes a durable subscription.
       for (const owner of state.declarations.ownersOf(queue)) dueMs = Math.min(dueMs, this.#removeUnused(owner));
     } else if (endsWhenUnused(defining)) dueMs = this.#removeUnused(defining);
     else if (defining.kind === 'binding') dueMs = this.#checkIdleTime(defining);
@@ -139,20 +159,25 @@ export class IdleBindingExpiry extends QueuePasses {
   }
 
   /**
-   * Returns when the queue expires or must be examined again. The idle time starts anew with each master, and whenever
-   * the broker's time is set.
+   * Returns `now` if the queue has expired, and otherwise when to examine it again. The idle time starts anew with each
+   * master, and whenever the broker's time is set.
    */
   #expiryTimeMs(expiry: Stored<'expiry'>): number | 'now' {
     const { state, changes, consumers, now } = this.#context;
     const { key, queue, unusedMs } = expiry;
+    // `#expireIfDue` spans several turns, in which the expiry may have been replaced or removed, or may be about to be.
     if (state.declarations.get(key) !== expiry || changes.isInFlight(key)) return nextPass;
     // A stream never expires, because the master does not know its readers and cannot tell whether it is in use.
     if (state.messages.streams.isDeclared(queue) || isStreamByPolicy(this.#context.options, queue)) return Infinity;
-    const seenMs = this.#seen.get(key) ?? -Infinity;
+    const seenMs = this.#lastUseMs.get(key) ?? -Infinity;
     const isUsed = consumers.isUsed(queue);
-    if (!isUsed && seenMs >= this.#timekeeping.idleFromMs && seenMs <= now())
+    // False if this master has noted no time yet, or has noted it before an outage or a change of the broker's time.
+    const isTimeValid = seenMs >= this.#timekeeping.idleFromMs && seenMs <= now();
+    // While a declaration of the queue itself is in flight, a consumer may be about to arrive, so the expiry waits.
+    if (!isUsed && isTimeValid)
       return now() - seenMs >= unusedMs && !changes.isInFlight(queue) ? 'now' : seenMs + unusedMs;
-    this.#seen.set(key, now());
+    // The queue is in use, or its last use is unknown. In both cases the idle time starts now.
+    this.#lastUseMs.set(key, now());
     return isUsed ? this.#dueWhileUsedMs(queue) : now() + unusedMs;
   }
 
@@ -166,6 +191,7 @@ export class IdleBindingExpiry extends QueuePasses {
       const timeMs = this.#expiryTimeMs(expiry);
       if (timeMs !== 'now') return timeMs;
       if (this.#expiry.expireAll(queue) && this.#queueAdmin.forget(queue) !== null) break;
+      // More messages remain, or the log accepts nothing now. This cost ends the slice, so the next try comes later.
       yield passSliceCost;
     }
     yield expiryCost;
@@ -189,6 +215,10 @@ export class IdleBindingExpiry extends QueuePasses {
   /**
    * Removes the binding if it has been idle for its `deleteIdle`, and logs its use now and then. Returns when to
    * examine it again.
+   *
+   * For example, `deleteIdle` is 8 hours, and the logged use is at 10:00. A use before 12:00 is not logged
+   * (`loggedFraction`). If the consumer leaves at 11:00, this master deletes the queue at 19:00. A new master knows
+   * only that the last use was before 12:00, and deletes it at 20:00.
    */
   #checkIdleTime(binding: Stored<'binding'>): number {
     const { queue, usedMs } = binding;
@@ -203,13 +233,13 @@ export class IdleBindingExpiry extends QueuePasses {
     // future. The idle time starts again. The new start is logged, so that the next master does not restart the idle
     // time once more.
     if (usedMs < this.#timekeeping.idleFromMs || usedMs > nowMs + clockErrorMs) {
-      this.#seen.delete(queue);
+      this.#lastUseMs.delete(queue);
       if (this.#corrected++ < correctedMax) changes.declare(binding);
       return nextPass;
     }
     const isUsed = consumers.isUsed(queue);
-    if (isUsed) this.#seen.set(queue, nowMs);
-    const [seenMs, loggedUntilMs] = [this.#seen.get(queue), usedMs + deleteIdle * loggedFraction];
+    if (isUsed) this.#lastUseMs.set(queue, nowMs);
+    const [seenMs, loggedUntilMs] = [this.#lastUseMs.get(queue), usedMs + deleteIdle * loggedFraction];
     // Declaring the same binding again only logs the present time as its last use.
     if (seenMs !== undefined && seenMs >= loggedUntilMs) {
       changes.declare(binding);
@@ -220,7 +250,7 @@ export class IdleBindingExpiry extends QueuePasses {
     // `loggedUntilMs`.
     const deletionMs = (seenMs ?? loggedUntilMs) + deleteIdle;
     if (nowMs < deletionMs) return deletionMs;
-    this.#seen.delete(queue);
+    this.#lastUseMs.delete(queue);
     changes.remove(binding);
     return nextPass;
   }

@@ -84,6 +84,9 @@ export class ConsumerLine {
   /**
    * Gives the consumer new attributes, such as its priority, and offers it all messages again. The consumer keeps its
    * groups.
+   *
+   * It would also give a stalled consumer its priority back. That does no harm with the two present callers: a link's
+   * consumer has no `ack-timeout` and never stalls, and a draining consumer gets no more messages.
    */
   update(consumer: Consumer, attributes: ConsumerAttributes): void {
     const wasExclusive = consumer.attributes.exclusive;
@@ -128,6 +131,8 @@ export class ConsumerLine {
   /** Lists the consumer if it has room, and asks for a dispatch if a message may be waiting. */
   listIfReady(consumer: Consumer): void {
     const dispatch = this.#dispatch;
+    // The links announce to other brokers how many messages the queue's consumers can take, and recount the queues in
+    // this set. It is null while no link needs that.
     this.#context.changedCapacity?.add(dispatch.queue.name);
     if (consumer.getsDeliveries && consumer.window.admits()) this.ready.add(consumer);
     if (dispatch.hasWork) this.#context.wake(dispatch);

@@ -52,6 +52,15 @@ export interface ConsumerQueue extends ScannedQueue {
  * consumer's list of deliveries may contain messages that it no longer holds.
  *
  * Invariant: `window` counts exactly the messages whose holder is `holderId`, until the consumer is gone.
+ *
+ * Four flags describe its life, usually in this order. A consumer can be removed at any stage.
+ *
+ *   event                                flag                    written by
+ *   its node is attached and registered  getsDeliveries = true   ConsumerLine.start
+ *   its node detaches, or it drains      getsDeliveries = false  ConsumerLine.stop
+ *   it drains                            isClosing = true        Dispatcher.drain, or the report of an attaching node
+ *   with `ack:auto`, soon after that     hasHandedOver = true    Dispatcher.drain
+ *   it is removed                        isGone = true           QueueDispatch.remove, which leaves the other flags
  */
 export class Consumer<Queue extends ConsumerQueue = ConsumerQueue> {
   readonly key: ConsumerKey;
@@ -148,13 +157,20 @@ export class Consumer<Queue extends ConsumerQueue = ConsumerQueue> {
     this.view = dispatch.joinView(this.attributes.selector);
   }
 
+  /**
+   * True if a timeout has taken all messages from this consumer, which therefore comes last in its queue. Compare
+   * `hangs`.
+   */
   get isStalled(): boolean {
     return this.stalledAt !== notStalled;
   }
 
   /**
-   * True if the consumer's subscription has stalled and has settled nothing since, not even a delivery that it has
-   * lost.
+   * True if the consumer's subscription has settled nothing for a whole `ack-timeout`. `hangsOn` is the message that is
+   * blamed for that. The consumer then leaves returned messages to healthy consumers.
+   *
+   * It differs from `isStalled` for a subscription to several queues: all its consumers hang, but only those that have
+   * lost messages are stalled. Any settlement ends both, even that of a delivery which the timeout has taken back.
    */
   get hangs(): boolean {
     return this.ackTimeout !== null && this.ackTimeout.hangsOn !== null;
@@ -184,6 +200,8 @@ export class Consumer<Queue extends ConsumerQueue = ConsumerQueue> {
    * which invalidates `found`.
    */
   noteDelivery(found: MessageListView, delivery: number): void {
+    // The message is ready, or this consumer's settlement of it has had no effect and is being undone. Holder ids are
+    // even, and the id plus one marks a message whose settlement by that consumer is in flight.
     assert(found.holder === noHolder || found.holder === this.holderId + 1, "a consumer takes another one's message");
     found.noteDelivery(this.holderId, delivery);
     this.window.add(found.size);
@@ -191,7 +209,9 @@ export class Consumer<Queue extends ConsumerQueue = ConsumerQueue> {
     this.#positions.push(found.position);
     this.#deliveries.push(delivery);
     this.ackTimeout?.deliveries.set(delivery, this);
+    // Only the time of the oldest delivery runs, so a delivery behind others starts no timer.
     if (this.ackTimeout !== null && this.window.messages === 1) this.ackTimeout.watch();
+    // Compacts only when more than half of the entries have ended, so that the cost per delivery stays constant.
     if (this.#positions.length > 2 * this.window.messages + 64) this.#compact(this.dispatch.queue.list);
   }
 
@@ -210,6 +230,10 @@ export class Consumer<Queue extends ConsumerQueue = ConsumerQueue> {
    * Pauses the window, so that the worker gets no job after the suspected one. The suspected job thus becomes the
    * worker's oldest job only when the worker has no other. A lost connection that counts against the suspected job
    * cannot then have been caused by another job.
+   *
+   * A paused window gets no deliveries, but a second suspect can still arrive: in the report of an attaching node, or
+   * by a settlement that is undone. The window counts its pauses, so it is not paused twice. The one pause then lasts
+   * until the later suspect is freed.
    */
   #isolate(position: number): void {
     if (this.#isolated === null) this.window.pause(position);
@@ -270,6 +294,7 @@ export class Consumer<Queue extends ConsumerQueue = ConsumerQueue> {
     return this.#deliveries[this.#head] ?? 0;
   }
 
+  /** Whether the consumer still holds the message by that very delivery, and not by a later one of the same message. */
   #isOpen(list: QueueMessages, index: number): boolean {
     return (
       list.find(this.#positions[index]!) &&

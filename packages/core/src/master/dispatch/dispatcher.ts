@@ -99,17 +99,23 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
   #lastHolderId = 0;
   /** Null: no link has had a consumer so far. */
   #linkReceiver: LinkReceiver | null = null;
-  /** Destinations that gained or lost a consumer; the reader clears the set. Null: not tracked. */
+  /**
+   * Destinations that have gained or lost a consumer. The links read and empty this set and the next two, to learn what
+   * they must announce anew. Each is null while the links do not need it.
+   */
   changedDestinations: Set<string> | null = null;
-  /** Queues that were created or deleted; the reader clears the set. Null: not tracked. */
+  /** Queues that were created or deleted. */
   changedQueues: Set<string> | null = null;
-  /** Queues that may have room for more messages from other brokers; the reader replaces the set. Null: not tracked. */
+  /** Queues that may have room for more messages from other brokers. */
   changedCapacity: Set<string> | null = null;
   /** The number of the last delivery. All queues share one series, so that the numbers show which delivery is older. */
   lastDelivery = 0;
   /** The deliveries that remain in this turn of the event loop. */
   readonly turnBudget: TurnBudget = new TurnBudget(deliveriesPerTurn);
   readonly #deliveryTimes = new DeliveryTimes();
+  /**
+   * Gives each queue its `DeliveryLimit`, and keeps a running period of `rateLimit` while the queue has no dispatch.
+   */
   readonly #limits: DeliveryLimits;
   readonly #windows = new SharedPrefetchWindows();
 
@@ -131,6 +137,7 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
       new DispatchBudget(options.timers, options.monotonicMs, wake),
       wake,
     );
+    // Voids the holders that an earlier mastership of this node has noted, without visiting the messages.
     state.messages.beginMastershipEpoch();
   }
 
@@ -144,6 +151,10 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
     return this.#dispatches.get(queue)?.deliversEarly === true;
   }
 
+  /**
+   * A stream is never dispatched, because each node reads it for its own clients. A queue counts as one as soon as its
+   * policy says so, before the log has the declaration.
+   */
   isStream({ name, isStream }: Queue): boolean {
     return isStream || this.#options.isStreamByPolicy?.(name) === true;
   }
@@ -170,6 +181,7 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
     // The queue of schedules has no limit. A run is limited by the policy of the queue to which it is sent.
     if (isScheduleQueue(name)) return;
     const policy = this.#options.policyOf(policyDestinationOf(name, this.#state.declarations.topicOf(name)));
+    // The queue may be waiting for its old limit, which the new one may have lifted.
     if (dispatch.limit !== null) this.wake(dispatch);
     dispatch.limit = this.#limits.renew(name, dispatch.limit, policy);
   }
@@ -229,6 +241,7 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
     const consumer = new Consumer(receiver, dispatch, this.#lastHolderId, request, windowOf, this.#options);
     this.#consumers.set(consumer.holderId, consumer);
     dispatch.add(consumer);
+    // The parts that delete idle queues examine only those that are noted as changed.
     this.#state.messages.changes.note(dispatch.queue);
     return consumer;
   }
@@ -239,6 +252,7 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
     consumer.dispatch.remove(consumer);
     consumer.closeWindow();
     consumer.ackTimeout?.noteLeaving(consumer);
+    // That was the last timeout of the client's connection, so nothing needs the connection's progress any more.
     if (consumer.connection?.timeouts.size === 0) consumer.receiver.connections!.delete(consumer.client as SessionKey);
     this.#state.messages.changes.note(consumer.dispatch.queue);
     this.#options.onConsumerLeft?.(consumer.dispatch.queue.name);
@@ -313,6 +327,7 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
     }
     if (ackTimeout === null) return;
     ackTimeout.noteSettlement(isLate);
+    // A settlement in any queue of the subscription shows that the client works again, so it ends all the stalls.
     if (ackTimeout.stalled.size === 0) return;
     for (const stalled of ackTimeout.stalled as Set<DispatchConsumer>) stalled.dispatch.line.endStall(stalled);
     ackTimeout.stalled.clear();
@@ -327,7 +342,12 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
     return this.#awake.length > 0 || this.#windows.hasAvailable;
   }
 
-  /** Fills the prefetch windows of waiting consumers within this turn's budget. */
+  /**
+   * Fills the prefetch windows of waiting consumers within this turn's budget.
+   *
+   * A dispatch keeps `isAwake` while it delivers, so what it does meanwhile does not list it again. Other queues that
+   * wake meanwhile go into a new list, which waits for the next call unless a shared window causes another round.
+   */
   dispatch(): void {
     if (this.turnBudget.isSpent) return;
     do {
@@ -394,6 +414,7 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
       const { window, dispatch, receiver, isClosing } = consumer;
       const isClient = receiver !== this.#linkReceiver && receiver.isAttached && !isClosing;
       if (!isClient || !window.hasCapacity || dispatch.queue.paused || dispatch.exclusive.isStandby(consumer)) continue;
+      // A window with any room takes one more message, even if that exceeds its bytes. So both results round up.
       const byBytes = Math.ceil((window.bytesMax - window.bytes) / Math.max(1, size));
       messages += Math.max(1, Math.min(window.messagesMax - window.messages, byBytes));
     }

@@ -99,7 +99,10 @@ export class GroupHeads {
       this.#groups.get(keyWithoutFlag(found.group))!.takenBy = isClient ? 'client' : 'link';
   }
 
-  /** Notes that the message is no longer in flight. The call does not search the list. */
+  /**
+   * Notes that the message is no longer in flight. A head that a link has not taken after all can be replaced again.
+   * One that a client has had stays the head, because it is to be retried first. The call does not search the list.
+   */
   endInFlight({ position, group: value }: MessageListView): void {
     const group = this.#groups.get(keyWithoutFlag(value));
     if (group?.head === position && group.takenBy === 'link') group.takenBy = null;
@@ -137,6 +140,7 @@ export class GroupHeads {
     if (this.#listed > 2 * this.#list.length + stalePositionsMax) this.#dropStale();
     for (const group of this.#headless) this.#replaceHead(group);
     this.#headless.clear();
+    // A restart examines the whole queue again, so it waits until there is room for many groups.
     if (!this.#isFull || this.#groups.size > groupsMax / 2) return;
     this.#isFull = false;
     this.#views.restartAll();

@@ -52,7 +52,10 @@ export class InFlightMessages {
    * consumer returns, or those that the queue's only consumer has lost by stalling.
    */
   awaitsReturns = false;
-  /** The ready messages that a consumer has returned unseen: see `unseenDelivery`. Null: there were none so far. */
+  /**
+   * The ready messages that a consumer has returned before its client saw them. Their next delivery is not marked as a
+   * redelivery. Null: there were none so far.
+   */
   unseen: Set<number> | null = null;
   readonly #dispatch: DispatchParts;
   readonly #queue: Queue;
@@ -128,7 +131,10 @@ export class InFlightMessages {
     this.#makeReady(position);
   }
 
-  /** Takes those of the messages that the consumer holds out of its window: see `PrefetchWindow.keep`. */
+  /**
+   * The client keeps these messages unacknowledged, but wants further ones. Those that the consumer holds therefore
+   * stop taking room in its window (`PrefetchWindow.keep`).
+   */
   keep(consumer: Consumer, positions: readonly number[]): void {
     const { list } = this.#queue;
     for (const position of positions)
@@ -153,6 +159,7 @@ export class InFlightMessages {
         this.#dispatch.picker.noteReturning(list.found);
         this.awaitsReturns ||= consumer.attributes.exclusive;
       }
+      // The window has room from now on, although the settlement is not committed yet.
       if (!consumer.isGone) this.#line.listIfReady(consumer);
       return true;
     }
@@ -162,6 +169,7 @@ export class InFlightMessages {
     // nodes with a registration for the queue have attached.
     const mayBeHeld = list.holder !== noHolder || !this.#context.canDispatch(this.#queue.name);
     if (mayBeHeld) {
+      // The dispatcher may have created the queue's dispatch only for this call.
       this.releaseIfIdle();
       return false;
     }

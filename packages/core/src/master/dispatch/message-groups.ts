@@ -42,6 +42,18 @@ export interface MessageGroupsPorts {
  * For example, A owns the group x and holds x1, and B subscribes. `addConsumer` may give x to B as part of its share. B
  * is then only the `nextOwner`: x2 stays reserved for A, which takes it only if it has nothing else to do. When A
  * acknowledges x1, nothing of x is in flight, B becomes the owner, and B gets x2.
+ *
+ * A `MessageGroup` is in one of these states. `endInFlight` ends the last three when nothing of it is in flight.
+ *
+ *   state                    meaning
+ *   only `owner`             The owner gets the group's messages.
+ *   `returning` not empty    Besides any other state: nobody gets a message until these are back in the queue.
+ *   `nextOwner`              The group will go to that consumer.
+ *   `isLeaving`              The group will be forgotten, and goes to whoever meets its next message.
+ *   no `owner`               The owner is gone, or the master itself settles a message. It will be forgotten too.
+ *
+ * Two indexes find the waiting messages. `SelectorView.waiting` has their positions, by group. `#assignments` has, for
+ * each owner, the first such position of each of its groups. Both may have stale entries, which their readers skip.
  */
 export class MessageGroups {
   readonly #ports: MessageGroupsPorts;
@@ -172,6 +184,7 @@ export class MessageGroups {
    */
   addConsumer(consumer: Consumer): void {
     const { consumers, isActive } = this.#ports;
+    // The newcomer takes groups only from consumers with its selector, and never from one with a higher priority.
     const peers = [...consumers].filter(
       (candidate) =>
         candidate !== consumer &&
@@ -222,6 +235,7 @@ export class MessageGroups {
     const { isActive } = this.#ports;
     for (const group of [...this.#groups.values()]) {
       const { owner, nextOwner, inFlight } = group;
+      // The move is called off, and the group stays with its owner.
       if (nextOwner !== null && !isActive(nextOwner)) {
         this.#assignments.assign(group, owner);
         this.#updateFirstWaiting(group);
@@ -278,16 +292,21 @@ export class MessageGroups {
     return list.find(position) && list.holder === noHolder;
   }
 
-  /** `leaving`: search the groups that are `isReassigned` instead of the others. */
+  /**
+   * Makes the list find the consumer's first waiting message, and drops the stale entries before it. `leaving`: search
+   * the groups that are `isReassigned` instead of the others.
+   */
   #findFirstIn(consumer: Consumer, leaving: boolean): boolean {
     const share = this.#assignments.of(consumer);
     if (share === undefined) return false;
     const places = leaving ? share.leaving : share.waiting;
     while (places.position !== -1) {
+      // The first entry: a position, noted with the key of its group. It is valid if the consumer may still have that
+      // group's messages, and the position is still the group's first free one.
       const { position, firstNote: key } = places;
       const group = key === undefined ? undefined : this.#groups.get(key);
-      const isHere = group?.owner === consumer && group.returning.size === 0 && isReassigned(group) === leaving;
-      const waiting = isHere ? consumer.view.waiting.get(group.key) : undefined;
+      const isEligible = group?.owner === consumer && group.returning.size === 0 && isReassigned(group) === leaving;
+      const waiting = isEligible ? consumer.view.waiting.get(group.key) : undefined;
       if (waiting !== undefined && this.#findFreeIn(waiting) && waiting.position === position) return true;
       places.pop();
       if (waiting?.size === 0) consumer.view.waiting.delete(group!.key);
@@ -371,7 +390,10 @@ export class MessageGroups {
     this.#offerToAllViews(group, null);
   }
 
-  /** Evicts a group that has no in-flight messages and was not used since the last search. */
+  /**
+   * Called by `GroupRoom` when there are too many groups. Forgets one group that has no message in flight and has had
+   * no delivery since the last search met it. Each other group that the search meets goes to the end of the map.
+   */
   evict(): void {
     let tries = 0;
     for (const group of this.#groups.values()) {

@@ -91,6 +91,7 @@ export class MessagePicker<T extends ScannedQueue> {
     const groups = this.#groups;
     if (groups === null) {
       const found = this.views.find(view, this.#examine);
+      // Without groups, only `#leaveToHealthy` stops a search, and this consumer then gets nothing.
       return found === cursorDecision.stop ? cursorDecision.none : found;
     }
     const isReserved = groups.findFirst(consumer);
@@ -163,6 +164,7 @@ export class MessagePicker<T extends ScannedQueue> {
     if (this.#heads === undefined || this.#ports.hasStrictGroups() === (this.#heads !== null)) return;
     this.#heads = undefined;
     const heads = this.#getOrCreateHeads();
+    // The policy has just begun. The messages that consumers hold already must block their groups from now on.
     for (const consumer of heads === null ? [] : this.#ports.consumers) {
       for (const position of consumer.unacknowledged(this.#list))
         if (this.#list.find(position) && this.#list.group !== 0) heads!.noteHeld(consumer);
@@ -272,9 +274,11 @@ export class MessagePicker<T extends ScannedQueue> {
    * message's group to the consumer.
    */
   readonly #examine: ExamineMessage = (list) => {
+    // During early deliveries: see `passOverBelow`. Each skipped message uses up a little of the search's time slice.
     if (this.#heldBelow !== 0 && (list.position < this.#heldBelow || list.group !== 0))
       return this.#ports.selectorScan.mayStep(this.#queue) ? cursorDecision.pass : cursorDecision.wait;
     const { view, ackTimeout } = this.#consumer!;
+    // The consumer's first reserved message precedes this one, so `find` takes that instead.
     if (this.#firstPriority !== -1 && this.#isBehindFirst(list.priority, list.position)) return cursorDecision.stop;
     const heads = list.group === 0 ? null : this.#getOrCreateHeads();
     let found: ReturnType<ExamineMessage> = heads === null ? this.#select(view) : this.#selectHead(view, heads);
@@ -292,6 +296,9 @@ export class MessagePicker<T extends ScannedQueue> {
    * message that its producer has delayed does not block its group before it is due.
    */
   #selectHead(view: SelectorView, heads: GroupHeads): CursorDecision<'take' | 'pass' | 'wait'> {
+    // `heads.admit` makes the first message that it sees of a group the head, and the others wait. For a returned
+    // message it runs before the checks of time and selector, so that such a message blocks its group even if it fails
+    // them.
     const isBehindHead = this.#list.wasDelivered && !heads.admit();
     if (!isBehindHead) {
       const selected = this.#select(view);

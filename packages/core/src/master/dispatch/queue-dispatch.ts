@@ -150,7 +150,10 @@ export class QueueDispatch implements QueueListener {
     this.inFlight.releaseIfIdle();
   }
 
-  /** Call it when a timeout has taken all messages from the consumer: see `ConsumerLine.stall`. */
+  /**
+   * Call it when a timeout has taken all messages from the consumer: see `ConsumerLine.stall`. The queue's only
+   * consumer will get these messages again, so the queue waits for their return to keep the order.
+   */
   stall(consumer: Consumer): void {
     this.inFlight.awaitsReturns ||= this.consumers.size === 1;
     this.line.stall(consumer);
@@ -172,6 +175,7 @@ export class QueueDispatch implements QueueListener {
 
   /** Delivers messages as far as the consumers have capacity, and the policy allows. */
   deliverAll(): void {
+    // With `strictGroupOrder`, the groups whose first message has left the queue offer their next one.
     this.picker.heads?.advance();
     if (!this.#prepareDeliveries()) return;
     const { views } = this.picker;
@@ -197,14 +201,18 @@ export class QueueDispatch implements QueueListener {
     const { queue, inFlight } = this;
     const { awaited, awaitedLinks } = this.#context;
     const waitsForNode = awaited.hasRegistration(queue.name);
+    // After a fail-over, a node that has yet to attach may hold messages. The queue then delivers nothing, or only the
+    // messages that the node cannot hold.
     if (queue.paused || (waitsForNode && !this.deliversEarly)) return false;
     this.picker.passOverBelow(waitsForNode ? awaited.heldBelow(queue) : 0);
+    // A link may have owned groups or the exclusive place under the previous master, so the queue waits for it too.
     if (awaitedLinks.holds(queue.name) || this.#context.isStream(queue)) return false;
     inFlight.awaitsReturns &&= inFlight.settling > 0;
     if (inFlight.awaitsReturns) return false;
     if (!this.exclusive.isUnassigned) return true;
     // Messages that the previous exclusive consumer returns must come first.
     if (inFlight.settling > 0 || !this.exclusive.assign()) return false;
+    // The choice has put the other consumers on standby, so they lose their groups.
     this.picker.releaseInactive();
     return true;
   }
@@ -225,6 +233,7 @@ export class QueueDispatch implements QueueListener {
   #deliverRound(inFlightMax: number): boolean {
     const { turnBudget } = this.#context;
     const { list } = this.queue;
+    // A short queue lies within its dispatch range as a whole, so its deliveries need no check.
     const isLong = list.length > this.#context.ranges.movingDistance;
     for (let consumer = this.line.next(); consumer !== undefined; consumer = this.line.next()) {
       if (turnBudget.isSpent || this.inFlight.count >= inFlightMax) break;
@@ -251,6 +260,7 @@ export class QueueDispatch implements QueueListener {
     const { priority, position } = this.queue.list;
     this.#rangeCheck ??= { freeBelow: 0, requestedStart: 0 };
     if (this.#context.ranges.admits(this.queue, position, this.#rangeCheck)) return false;
+    // The search has moved past the message, so it must be offered again.
     this.picker.views.makeReady(priority, position);
     return true;
   }

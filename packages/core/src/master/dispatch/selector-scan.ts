@@ -64,6 +64,7 @@ export interface ScannedQueue {
  */
 export class SelectorScan<T extends ScannedQueue> {
   readonly #port: RecordPort;
+  /** The time that searches may take before they must let other work run. It wakes the queues that it has stopped. */
   readonly #workShare: DispatchBudget<T>;
   readonly #wake: (waiting: T) => void;
   /** Sizes of the records being read, by position. */
@@ -144,6 +145,7 @@ export class SelectorScan<T extends ScannedQueue> {
   }
 
   #requestBatch({ list }: Queue, first: LogPosition): void {
+    // In both cases a read is running, and its end wakes the waiting queue, which then asks again.
     if (this.#requested.has(first) || this.#requestedBytes >= requestedBytesMax) return;
     const { priority } = list;
     const positions: LogPosition[] = [];

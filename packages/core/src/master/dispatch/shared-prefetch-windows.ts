@@ -8,6 +8,10 @@
 //   the client sends ACK  1 free   B C       A        `resumeWaiting` wakes the queue A
 //   A delivers            full     B C A
 //   the client sends ACK  1 free   C A       B
+//
+// Each consumer's `window` is a `WindowPart`, which counts its own messages and passes each change on to the
+// subscription's `SharedPrefetchWindow`. `PullPart` and `PullWindow` are the same pair for a subscription that pulls.
+// The dispatcher has one `SharedPrefetchWindows`, which creates them all.
 
 import { assert } from '@lockstep/kernel';
 import type { ConsumerRequest } from '../../protocol/messages.ts';
@@ -78,6 +82,7 @@ export class SharedPrefetchWindow extends PrefetchWindow {
     this.wakeWaiting();
   }
 
+  /** Has `resumeWaiting` look at this window. That method checks whether the window really has room. */
   protected wakeWaiting(): void {
     if (this.#waiting.size > 0) this.#owner.onCapacity(this);
   }
@@ -95,6 +100,7 @@ export class SharedPrefetchWindow extends PrefetchWindow {
     const { hasCapacity } = this;
     if (hasCapacity && (this.#waiting.size === 0 || this.#called === consumer)) return true;
     this.#waiting.add(consumer);
+    // There is room, but others were first. `resumeWaiting` must call them, or the room would stay unused.
     if (hasCapacity) this.#owner.onCapacity(this);
     return false;
   }
@@ -130,7 +136,10 @@ export class PullWindow extends SharedPrefetchWindow {
     return this.grant !== null && super.hasCapacity;
   }
 
-  /** True if its node is short of memory, and the window holds too many messages for that. */
+  /**
+   * True if its node is short of memory, and the window holds too many messages for that. The limits of a pull window
+   * are infinite, so only such a freeze or a pause for a suspected job can take its capacity.
+   */
   get isFrozen(): boolean {
     return this.pausedFor === null && !super.hasCapacity;
   }
@@ -148,6 +157,7 @@ export class PullWindow extends SharedPrefetchWindow {
     super.leave(consumer);
   }
 
+  /** The grant counts as a user, so that the window lasts even while the subscription has no consumer. */
   openGrant(grant: OpenGrant): void {
     this.grant = grant;
     this.retain();
@@ -213,6 +223,7 @@ class WindowPart extends PrefetchWindow {
 
   override close(): void {
     if (this.#isClosed) return;
+    // Each kept message has widened the shared window, which must get its size back while this part is still open.
     for (const position of this.kept?.keys() ?? []) this.endKeep(position);
     this.#isClosed = true;
     this.sharedWindow.remove(this.bytes, this.messages);
@@ -300,6 +311,8 @@ export class SharedPrefetchWindows {
         next.dispatch.line.handleCapacity(next);
         if (next.dispatch.isAwake) break;
       }
+      // The window is full, or nobody waits. Otherwise it stays listed, because the woken queue may leave room for the
+      // next.
       if (next === undefined) this.#available.delete(window);
       else hasCalled = true;
     }

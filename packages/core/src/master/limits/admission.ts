@@ -87,8 +87,13 @@ export class CostAdmission {
   readonly #options: BrokerOptions;
   readonly #pricing: PricingPorts;
   readonly #reader: SequencedMessageReader;
+  /**
+   * The empty queues that swaps, and the runs of schedules, have filled beyond the limits. Each kind has its own
+   * allowance, so that neither can use up the other's.
+   */
   readonly #swapOverdraft: Overdraft;
   readonly #scheduleOverdraft: Overdraft;
+  /** The quotas that have refused requests lately, for alarms. */
   readonly #refused: ReachedQuotas;
   /** The bytes that swaps and links have written to a full disk since the measurement `room`. */
   #spent: { readonly room: DiskRoom | null; readonly bytes: number } = { room: null, bytes: 0 };
@@ -174,6 +179,7 @@ export class CostAdmission {
     const isOverdrawn = this.#scheduleOverdraft.exceeds(host, 0);
     if (isOverdrawn) return cost.isSwap && this.#passesAsOverdraft(cost) ? this.#accept(cost, lastCommand) : refusal;
     const opened = this.#openedQueuesOf(cost);
+    // The run is checked again as if its empty queues cost nothing. If it fits then, those queues count as overdrawn.
     const size = this.#reader.read(command)?.size ?? 0;
     for (const queue of opened) cost.waiveOpening(queue, size);
     if (this.#refusalOf(cost, 'request') !== null) return refusal;
@@ -241,6 +247,8 @@ export class CostAdmission {
     const { destination, size } = message;
     const cost = this.newCost().addMessages(message);
     const isLimited = this.#options.hasQueueLimits() && isNamedQueue(destination);
+    // `ForwardLimits.refusesQueued` must count this message, so that further ones from links do not displace older
+    // ones.
     if (isLimited && removesOldest(this.#options.policyOf(destination)))
       cost.passing = new Map([[destination, { messages: 1, bytes: size }]]);
     this.#noteWritten(cost);
@@ -309,6 +317,7 @@ export class CostAdmission {
     if (cost.closedHost !== null) return hostClosed(cost.closedHost, kind === 'received' ? 'host-full' : 'overloaded');
     const quota = this.#findQuota(cost, kind);
     if (quota === null) return cost.queues === null ? null : this.queues.refusalOf(cost.queues, kind === 'received');
+    // A batch that does not fit refuses nothing yet, because its requests are then checked one by one.
     if (kind !== 'batch') this.#refused.note(quota);
     return quota.refusal;
   }
@@ -356,6 +365,9 @@ export class CostAdmission {
     return { owner: owner.kind, resource, host, limit, refusal, measure };
   }
 
+  /**
+   * Checks the share that all forward queues may take together: of the broker, and of each virtual host with a limit.
+   */
   #findQuotaOfForwards({ forwards, hosts, passing, forwardDestination }: NetCost): ReachedQuota | null {
     const added: [Owner, Cost | null][] = [[allForwards, forwards]];
     for (const [name, cost] of hosts ?? [])
@@ -403,6 +415,8 @@ export class CostAdmission {
   /**
    * Returns the first resource, apart from `except`, whose quota the cost would exceed. `hasAllowance`: see
    * `ForwardLimits.allowanceOf`.
+   *
+   * A resource is exceeded if what the state holds, what is in flight and what is added are together above the quota.
    */
   #findExceeded(owner: Owner, added: Cost, hasAllowance = false, except: Resource | null = null): Resource | null {
     const { costs } = this.#state;

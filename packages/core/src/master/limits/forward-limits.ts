@@ -75,6 +75,7 @@ export class ForwardLimits {
   readonly #options: BrokerOptions;
   readonly #consumers: () => QueueConsumers;
   readonly #reserved: QueueAmounts;
+  /** By forward queue. `#isStuck` begins and renews an entry, and a message in transit that fits removes it. */
   readonly #standstills = new Map<string, Standstill>();
   /** The messages that links were transferring at the position `applied`, by the forward queue that they came from. */
   #inTransfer: { readonly applied: number; readonly amounts: QueueAmounts } | null = null;
@@ -98,6 +99,7 @@ export class ForwardLimits {
       const messages = held.messages + amount.messages;
       const storeBytes = held.bytes + amount.bytes + messages * recordOverheadBytes;
       const limit = this.#windowOf(hostOf(queue));
+      // A single message always fits, or one that is larger than the window could never pass.
       if (messages > 1 && (messages > limit.messages || storeBytes > limit.bytes)) return false;
     }
     return true;
@@ -113,6 +115,8 @@ export class ForwardLimits {
     const own = costOfOwner(costs, { kind: 'forwards', within: hostOwnerOf(owner) })[resource];
     if (own === 0 || resource === 'heapBytes') return 0;
     const quota = quotaOf(this.#options, owner, resource, costOfOwner(costs, owner)[resource], costs.all);
+    // `own` is what the forward queues take. Normally it stays within their share plus the windows, and there is no
+    // allowance. Otherwise the allowance is the excess, but at most as much as the windows.
     const excess = own - (forwardShare + windowShare) * quota;
     return excess > 0 ? Math.min(excess, windowShare * quota) : 0;
   }
@@ -127,6 +131,8 @@ export class ForwardLimits {
     const policy = this.#options.policyOf(queue);
     if (policy.rejectsTopics || (policy.maxMessages === Infinity && policy.maxBytes === Infinity)) return false;
     const held = this.countHeld(queue);
+    // An empty queue takes any message. Above `transitShare`, a message is refused, with two exceptions: its topic can
+    // pass the refused ones, or waiting would not help because the next broker is stuck.
     if (held.messages > 0 && exceeds(held, size, policy, transitShare)) {
       const passes = !exceeds(held, size, policy, passingShare) && this.#passesRefused(queue, topic);
       return !passes && !this.#isStuck(queue);
@@ -200,6 +206,7 @@ export class ForwardLimits {
       return false;
     }
     known.refusedMs = nowMs;
+    // A busy line is only slow, and will make room.
     return nowMs - known.sinceMs >= stuckMs && !links.isLineBusy(broker, host);
   }
 

@@ -137,6 +137,7 @@ export class NetCost {
         receivers.some((queue) => state.messages.streams.isDeclared(queue)));
     const isHosted = known?.isHosted ?? hasHostMark(destination);
     if (isHosted && closedHosts.has(hostOf(destination))) this.closedHost = hostOf(destination);
+    // Null unless the message is for a virtual host with a limit. Wherever a `host` is null below, no host is charged.
     const host = isHosted ? this.#hostOf(destination) : null;
     const hostBytesBefore = host?.bytes ?? 0;
     // The size of the record, as far as any queue grows by it.
@@ -170,6 +171,7 @@ export class NetCost {
       recordBytes = size;
     }
     this.all.bytes += recordBytes;
+    // The host has paid once for each queue. Whatever exceeds one record is the repeated part.
     if (host !== null) host.repeatedBytes += host.bytes - hostBytesBefore - recordBytes;
     return this;
   }
@@ -214,6 +216,8 @@ export class NetCost {
     this.#hostOf(name)?.addMessages(-messages, -bytes, queue.overheadBytes, 0);
     if (keyBytes > 0) for (const cost of [this.all, this.#hostOf(name)]) if (cost !== null) cost.heapBytes -= keyBytes;
     if (queue.isOfSchedules) for (const cost of [this.all, this.#hostOf(name)]) cost?.addSchedules(-messages);
+    // The removed messages are unacknowledged, so they make room under the queue's own limit only if it counts such
+    // messages.
     if (this.queues?.has(name) === true && options.policyOf(name).countUnacknowledged)
       addAmount(this.queues, name, -messages, -bytes);
     return this;
@@ -272,6 +276,8 @@ export class NetCost {
     const { state, options } = this.#ports;
     // The first waiting message of a topic also pays for the note of that topic and its path (`ForwardWays`).
     const ways = state.messages.forwardWays.hasTopic(readRouteTopic(route)) ? 0 : 1;
+    // What the forward queues really grow by, for their common share. The brokers share one record for each message, so
+    // bytes and `records` are the maximum over the queues, and not the sum.
     const growth = new Cost();
     let records = 0;
     for (const broker of brokers) {
@@ -331,6 +337,7 @@ export class NetCost {
       if (keepsCount) messages = 0;
       // The newest message stays even if it exceeds the limit alone.
       if (keepsSize) bytes = Math.max(0, size - count * queue!.bytes);
+      // The stream drops at least as many bytes as it gets, so the log's overhead for the new messages is not charged.
       if (bytes === 0 && size > 0) waivedBytes = messages * overheadBytes;
       this.streams ??= new Cost();
       if (messages + bytes > 0) this.streamShare = Math.min(this.streamShare, this.#shareOf(name));

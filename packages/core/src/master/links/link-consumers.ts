@@ -90,9 +90,13 @@ interface LinkConsumer {
  * Represents the demand of linked brokers in the dispatcher, with one consumer for each queue and link. Messages for
  * links are thereby chosen like those for any consumer: a link can own a group, or be the exclusive consumer.
  *
- * The dispatcher asks a link's consumer like a selector whether it takes a message (`filterOf`, `#takes`). If it does,
- * `deliver` follows at once and uses the credit that `#takes` has chosen. `MasterDispatchPort` then collects the
- * messages (`takeForwarded`), and proposes to bind them.
+ * The dispatcher asks a link's consumer like a selector whether it takes a message (`filterOf`, `#takes`). If the
+ * message then goes to the link, `deliver` follows at once and uses the credit that `#takes` has chosen.
+ * `MasterDispatchPort` then collects the messages (`takeForwarded`), and proposes to bind them.
+ *
+ * The dispatcher takes a selector's no as final, and does not offer that message again. A link's no can be temporary.
+ * Invariant: each temporary no sets a timer that has the message offered again (`#retryLater`, `examineAt`), and each
+ * change of the demand does the same at once (`#update`).
  */
 export class LinkConsumers implements ConsumerNode {
   /** Empty, because these consumers are not local clients. */
@@ -102,9 +106,12 @@ export class LinkConsumers implements ConsumerNode {
   readonly #ports: LinkConsumersPorts;
   /** By queue, then link. */
   readonly #byQueue = new Map<string, Map<string, LinkConsumer>>();
+  /** The same consumers, by `Consumer.key`. */
   readonly #byKey = new Map<ConsumerKey, LinkConsumer>();
   #lastKey = 0;
+  /** The messages that `deliver` has given to links, until `takeForwarded` collects them. */
   #assigned: ForwardedQueueMessage[] = [];
+  /** The compiled selectors of the consumers behind the links, by their text. */
   readonly #filters = new BoundedCache<MessageFilter>();
 
   constructor(remoteDemand: RemoteDemandSource, ports: LinkConsumersPorts) {
@@ -173,6 +180,9 @@ export class LinkConsumers implements ConsumerNode {
     };
   }
 
+  /**
+   * Called by the dispatcher directly after `#takes` has accepted the message, so `chosen` is that message's credit.
+   */
   deliver(key: ConsumerKey, position: number, size: number): void {
     const { consumer, chosen } = this.#byKey.get(key)!;
     const queue = consumer.dispatch.queue.name;
@@ -220,6 +230,8 @@ export class LinkConsumers implements ConsumerNode {
   #update(known: LinkConsumer, remote: RemoteConsumer): void {
     const { consumer } = known;
     const isSame = JSON.stringify(remote) === JSON.stringify(known.remote);
+    // Other consumers have left the messages of the link's groups to it, because its old selectors matched them. They
+    // must ask again. This call only marks those messages, and the search that uses the new selectors runs later.
     if (String(remote.selectors) !== String(known.remote.selectors))
       consumer.dispatch.picker.offerGroupsAgain(consumer);
     known.remote = remote;
@@ -260,12 +272,18 @@ export class LinkConsumers implements ConsumerNode {
   }
 
   /**
-   * Decides whether the link takes the message at which the queue's list stands. If so, it sets `chosen` for `deliver`.
-   * If not, and the reason may pass, it has the message offered again later.
+   * The link's filter, for the message at which the queue's list stands. The dispatcher calls it in two situations:
+   *
+   * - It searches a message for this link. True means "the link takes it now", and sets `chosen` for `deliver`.
+   * - It searches for another consumer, and has met a message of a group that this link owns. True means "the message
+   *   must wait for the link". False makes the link lose the group, as soon as none of its messages is in flight.
+   *
+   * The checks up to `choice` are the same for both.
    */
   #takes(known: LinkConsumer, message: Message, selects: (selector: string) => boolean): boolean {
     const { consumer, remote } = known;
     const { name, list } = consumer.dispatch.queue;
+    // These two refusals hold until the demand changes, so they need no timer.
     if (list.size > remote.bytesMax || remote.selectors?.some(selects) === false) return false;
     const { path, arrivedMs } = readOriginInQueue(message);
     // The queue behind the link collects the same topics, so it has its own copy of a message that began here. `path`
@@ -274,22 +292,27 @@ export class LinkConsumers implements ConsumerNode {
     // This message has a group, and has come here from the link's peer. If some of the group's messages went back to
     // the peer, while a consumer here or further on takes the others, two consumers would share the group.
     const splitsGroup = list.group !== 0 && path.includes(remote.peer) && this.#isWantedAhead(consumer, path, selects);
+    // The other consumer may leave, and the queue may stop being exclusive. Neither changes the link's demand, so only
+    // a timer can have the message offered again.
     if (splitsGroup || this.#ports.isExclusive(name)) return this.#retryLater(known);
     const offered = { destination: name, path, arrivedMs, bytes: list.size, selects };
-    const choice =
-      this.#ports.refused.findRetryMs(name, list.position, remote.peer) ??
-      this.#remoteDemand.choose(offered, remote.link);
-    // A number is the time at which to ask again.
+    // If the peer has lately refused this message for its size, this is the end of the message's pause; otherwise null.
+    const pausedUntilMs = this.#ports.refused.findRetryMs(name, list.position, remote.peer);
+    // One of three: the credit that the message would use, the time at which to ask again, or null if the link does not
+    // take the message now.
+    const choice = pausedUntilMs ?? this.#remoteDemand.choose(offered, remote.link);
     if (typeof choice === 'number') {
       this.#ports.dispatcher.examineAt(name, list.position, choice);
       return false;
     }
-    // `choice` null: the link has no credit that this message may use.
+    // A consumer behind the link selects the message, so only the credit is missing.
     const lacksCredit = choice === null && this.#remoteDemand.isWantedBehind(offered, remote.link);
-    // The search is for another consumer, which has met a message of a group that this link owns. True makes the
-    // message wait for the link.
-    if (!consumer.dispatch.picker.isSearchingFor(consumer))
-      return choice !== null || lacksCredit || !consumer.window.hasCapacity || this.#retryLater(known);
+    const isAskedAsGroupOwner = !consumer.dispatch.picker.isSearchingFor(consumer);
+    if (isAskedAsGroupOwner) {
+      // A link that is only out of credit, or cannot send at all now, keeps its group like a client with a full window.
+      const keepsGroup = choice !== null || lacksCredit || !consumer.window.hasCapacity;
+      return keepsGroup || this.#retryLater(known);
+    }
     if (lacksCredit) known.passedOver ??= offered;
     if (choice === null || this.#wouldOvertake(known, choice)) return this.#retryLater(known);
     known.chosen = choice;
@@ -329,7 +352,10 @@ export class LinkConsumers implements ConsumerNode {
     return false;
   }
 
-  /** Offers the queue's messages again later: the link has rejected one for a reason that may be temporary. */
+  /**
+   * Declines a message for a reason that may be temporary. The result is always false, and a timer has all messages of
+   * the queue offered to the link again. `line.update` with unchanged attributes does that.
+   */
   #retryLater(known: LinkConsumer): false {
     if (known.isRetrying) return false;
     known.isRetrying = true;

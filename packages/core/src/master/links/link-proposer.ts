@@ -9,6 +9,10 @@ import type { MasterPorts } from '../master-ports.ts';
 import { settlementWaitMs } from '../proposer.ts';
 import { describeForward } from '../../state/links/forward-queues.ts';
 
+/**
+ * The entries that get a `SeriesNote`. Those with `messages` bind them to a link (`bind`, `bindExclusive`,
+ * `bindTopic`). Those with `refused` log the receiver's answer (`settleSeries`, `endSeries`).
+ */
 type SeriesEntry = Extract<LinkEntry, { messages: unknown } | { refused: unknown }>;
 
 /** What this master has proposed for a series. */
@@ -29,12 +33,24 @@ function withoutPath(change: InterestChange): InterestChange {
 }
 
 /**
- * Proposes the entries about links. It adds redundancy for the repair of a damaged log, so that the loss of one entry
- * does not change the meaning of later ones: an entry that binds or settles ends with a `SeriesNote`, which repeats the
- * numbers that the series has reached, and an entry with interests or with a broker's links is written twice.
+ * Proposes the entries about links, with redundancy for the repair of a damaged log. An intact log never uses it.
+ *
+ * A bound message gets the next number of its series, so its number depends on all earlier entries. If one of those is
+ * lost, later messages would get other numbers than they were sent with, and a confirmation would delete the wrong one.
+ * Each `SeriesEntry` therefore ends with a `SeriesNote`, from which the repair (`LinkRecovery`) restores the numbers.
+ * The note describes the series after all earlier entries, including those in flight:
+ *
+ * - `last` is the last number that they assign. For example, the applied series ends at 6, and an entry in flight binds
+ *   two messages. The next note has 8, so its entry's first message is 9 even if that entry in flight is lost.
+ * - `lastRefused` is at least the highest number that they settle as refused. The repair returns all bound messages up
+ *   to it to their queues, as redelivered. A value that is too high can only repeat messages. One that is too low would
+ *   let a refused message count as confirmed, and lose it.
+ *
+ * An entry with interests or with a broker's links has no note, and is written twice instead.
  */
 export class LinkProposer {
   readonly #ports: MasterPorts;
+  /** By the state's own object for the series, so that a new series of the same link starts afresh. */
   readonly #proposed = new WeakMap<BoundSeries<BoundCopy>, SeriesProposals>();
   /** The position of the last entry that opens a series or binds messages, by link. */
   readonly #lastChanges = new Map<string, number>();
@@ -62,7 +78,8 @@ export class LinkProposer {
   }
 
   #propose(entry: LinkEntry): boolean {
-    // Entries with `messages` bind them to a link, and entries with `refused` settle or end a series.
+    // The next three cases are the two kinds of `SeriesEntry`. Members below the feature `doubtfulTransfers` cannot
+    // read an `endSeries` with `isDoubtful`.
     if ('messages' in entry) return this.#proposeNoted(entry, entry.link);
     if (entry.type === 'endSeries' && !hasFeature(this.#ports.options, 'doubtfulTransfers'))
       return this.#proposeNoted({ ...entry, isDoubtful: false }, entry.series.link);
@@ -76,8 +93,10 @@ export class LinkProposer {
   }
 
   /**
-   * Proposes a later incarnation. The entry has a note without a series, which tells `LinkRecovery` that this
-   * `setIncarnation` is only a renewal. Without the note, the entry would count as the end of a repair.
+   * Proposes a *renewal*: this broker takes a later incarnation, above one that a neighbour has reported for it.
+   *
+   * The same kind of entry, `setIncarnation`, also marks the end of a repair, and `LinkRecovery` tells the two apart by
+   * whether the entry has a note. So a renewal gets a note that names no series: its link and its numbers are empty.
    */
   proposeRenewal(incarnation: number): boolean {
     const { state, proposer } = this.#ports;
@@ -91,6 +110,7 @@ export class LinkProposer {
   #proposeNoted(entry: SeriesEntry, link: string): boolean {
     const { state, proposer } = this.#ports;
     const series = state.links.bound.get(link)?.series;
+    // The state has no series for the link, so there are no numbers that a note could repeat.
     if (series === undefined) return proposer.propose([linkCommand(entry)]) !== null;
     const proposed = this.#proposalsFor(series);
     const topics = entry.type === 'bindTopic' ? entry.messages.map((binding) => this.#numbersOf(binding)) : [];
@@ -112,6 +132,7 @@ export class LinkProposer {
     return true;
   }
 
+  /** Returns what this master has proposed for the series, without the bindings that are applied by now. */
   #proposalsFor(series: BoundSeries<BoundCopy>): SeriesProposals {
     let proposed = this.#proposed.get(series);
     if (proposed === undefined) {
@@ -125,7 +146,11 @@ export class LinkProposer {
     return proposed;
   }
 
-  /** Returns the numbers by which each receiving broker recognizes a repetition of this topic message. */
+  /**
+   * Returns the origin and the numbers by which each receiving broker recognizes a repetition of this topic message. If
+   * the forward queues lack the message, the origin is empty and the number 0. Both mean "unknown" to the repair, which
+   * then keeps the values that it has.
+   */
   #numbersOf({ position, to }: TopicBinding): SeriesNote['topics'][number] {
     const forward = describeForward(this.#ports.state, position, to);
     const numbers = to.map((broker) => forward?.to.find(([name]) => name === broker)?.[1] ?? 0);

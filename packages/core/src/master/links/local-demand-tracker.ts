@@ -59,14 +59,17 @@ export class LocalDemandTracker implements LocalDemandPort {
     this.#context.topicDispatcher.changedDestinations = null;
   }
 
+  /** True if no node is awaited, so that the master knows the consumers of all nodes. */
   get isComplete(): boolean {
     return this.#context.awaited.isEmpty;
   }
 
+  /** True if the links may announce the demand. They need not wait for awaited nodes that have fallen silent. */
   get isUsable(): boolean {
     return this.isComplete || this.#context.awaited.areSilent;
   }
 
+  /** Returns the destinations whose demand may have changed since the last call, some of them more than once. */
   takeChanged(): readonly string[] {
     if (this.#provisional.size > 0 && this.isComplete) {
       for (const destination of this.#provisional) this.#changed.add(destination);
@@ -128,6 +131,8 @@ export class LocalDemandTracker implements LocalDemandPort {
     const all = [...this.#context.dispatcher.consumersOf(destination)];
     // The consumers that stand for other brokers are no demand of this one.
     const active = all.filter(({ isClosing, isClient }) => !isClosing && isClient);
+    // A leaving consumer gives no credit. But it keeps the demand alive while other messages must wait for those it
+    // holds.
     const consumers = [...active, ...all.filter(isFinishingInOrder)];
     const isPaused = this.#context.state.queues.get(destination)?.paused === true;
     const credit = isPaused ? 0 : active.reduce((sum, { window }) => sum + window.messagesMax, 0);
@@ -173,6 +178,7 @@ export class LocalDemandTracker implements LocalDemandPort {
     return this.#context.state.declarations.keeps(queue);
   }
 
+  /** Gives both dispatchers the present `#changed` to add to. Call it whenever that set is replaced. */
   #shareChangedSet(): void {
     this.#context.dispatcher.changedDestinations = this.#changed;
     this.#context.topicDispatcher.changedDestinations = this.#changed;

@@ -33,6 +33,10 @@ type BindType = 'bind' | 'bindExclusive';
 export class MasterDispatchPort implements DispatchPort {
   readonly #context: MasterContext;
   readonly #proposer: LinkProposer;
+  /**
+   * What the applied log reports about links. `applyChanges` empties its lists of failed bindings and of refused
+   * messages.
+   */
   readonly #changes: LinkChanges;
   readonly #localPatterns: PatternDemand;
   readonly #refused: RefusedMessages;
@@ -55,6 +59,10 @@ export class MasterDispatchPort implements DispatchPort {
     this.#refused = new RefusedMessages(context.now);
   }
 
+  /**
+   * Begins to offer messages to the links. Every queue that exists is checked for remote demand, and so is each new
+   * one.
+   */
   connect(remoteDemand: RemoteDemandSource): void {
     const { dispatcher, options, state, limits } = this.#context;
     const { queues, declarations } = state;
@@ -86,6 +94,9 @@ export class MasterDispatchPort implements DispatchPort {
     return this.#remoteDemand !== null && this.#remoteDemand.consumersFor(queue).length > 0;
   }
 
+  /**
+   * The demand behind the links has changed for these queues or patterns. A pattern starts a search through all queues.
+   */
   handleDemandChange(destinations: Iterable<string>): void {
     for (const destination of destinations) {
       const pattern = hasWildcard(destination) ? DestinationPattern.parse(destination) : undefined;
@@ -111,6 +122,7 @@ export class MasterDispatchPort implements DispatchPort {
     return hasResumed || hasUpdates || this.#localPatterns.isSearching;
   }
 
+  /** Lists the messages that stay in their queues because a neighbour refuses their size. */
   listOversized(): readonly OversizedMessages[] {
     return this.#refused.list();
   }
@@ -130,6 +142,7 @@ export class MasterDispatchPort implements DispatchPort {
   bindDispatched(): void {
     const dispatched = this.#linkConsumers?.takeForwarded() ?? [];
     if (dispatched.length === 0) return;
+    // `bindExclusive` lets the next master know that the link had the queue's exclusive place, and wait for it.
     const marksExclusive = hasFeature(this.#context.options, 'exclusiveLinks');
     const byLink = new Map<string, Record<BindType, ForwardedQueueMessage[]>>();
     for (const message of dispatched) {
@@ -143,6 +156,10 @@ export class MasterDispatchPort implements DispatchPort {
     }
   }
 
+  /**
+   * Proposes one binding. For the dispatcher, that is the link's settlement of the messages, like a client's ACK. A
+   * message that cannot be bound gives its credit back.
+   */
   #bind(type: BindType, link: string, messages: readonly ForwardedQueueMessage[]): void {
     const { dispatcher } = this.#context;
     const settling: ForwardedQueueMessage[] = [];
@@ -208,6 +225,7 @@ export class MasterDispatchPort implements DispatchPort {
       const reason = joinDeadLetterReason('max-deliveries', error);
       settled = settlements.propose(queue, [position], { to: deadLetterQueue, reason });
     }
+    // `settled` null: no removal was proposed, so the message stays, and would otherwise be sent again at once.
     if (settled === null && (isExhausted || count >= quickTransfersMax))
       this.#refused.add({ queue, position, broker, size });
   }

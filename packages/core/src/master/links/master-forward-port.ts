@@ -18,12 +18,20 @@ import { noHolder } from '../dispatch/message-holder.ts';
 const purgedPerEntryMax = 4000;
 
 /**
- * The *forward queues*, as the master's links use them. A stored topic message for another broker waits in that broker's
- * forward queue until a link takes it. `ForwardPort` describes each public method.
+ * The *forward queues*, as the master's links use them. A stored topic message for another broker waits in that
+ * broker's forward queue until a link takes it. A link reads the queue in the order of positions (`next`), and binds
+ * the messages that it will send (`bind`).
  *
- * Besides reading, binding and purging those messages, this class logs the two kinds of notes that decide what may stay
- * in the queues: the `LinkList`s, which say what each link can reach, and the `Founding`s, which say that a broker has
- * come back with empty data. Links use a note at once, and `flush` proposes it until the log has accepted it.
+ * This class also logs the two kinds of notes that decide what may stay in the queues:
+ *
+ * - A `LinkList` says where the links of a broker lead, and what their filters admit. A message that no way admits is
+ *   dropped (`isExcluded`).
+ * - A `Founding` says that a broker was set up with empty data. For example, Lyon loses its disks and returns as a new
+ *   cluster, when this log is at position 900. The founding of `/forward/lyon` then has `through` 900: the messages up
+ *   to there were meant for the former cluster, and are kept back. The founding with the name `ownFounding` is about
+ *   this broker itself, and belongs to no queue.
+ *
+ * Invariant: the links see a note at once (`routes`, `kept`), and `flush` proposes it until the log has accepted it.
  */
 export class MasterForwardPort implements ForwardPort {
   readonly #context: MasterContext;
@@ -31,18 +39,19 @@ export class MasterForwardPort implements ForwardPort {
   readonly #changes: LinkChanges;
   /** Expires messages that older versions have queued. Null until the entry `beginForwardQueues` is applied. */
   converted: ConvertedExpiry | null = null;
+  /** The entry `beginForwardQueues` is proposed or applied: see `#proposeBeginAndLinkLists`. */
   #hasProposedBegin = false;
-  /** The lists of links. Invariant: they are those of the log, with `#newLinkLists` and the entries in flight. */
+  /**
+   * The `LinkList`s of all brokers, from which the possible ways between them follow. These are not the glossary's
+   * routes, which need demand. Invariant: they are those of the log, with `#newLinkLists` and the entries in flight.
+   */
   readonly routes: NetworkLinks = new NetworkLinks();
   /**
    * The changes of `routes` that the log has not accepted yet. The map has the latest change for each link or broker,
    * in the order of these changes.
    */
   readonly #newLinkLists = new Map<string, LinkList>();
-  /**
-   * By forward queue, the founding up to whose position `through` the messages were meant for the broker's former
-   * cluster. They are kept, and not sent to the new one.
-   */
+  /** The foundings of the forward queues, by queue, including those that the log lacks yet. */
   readonly kept: Map<string, Founding>;
   /** The foundings that the log has not accepted yet, by name. */
   readonly #newFoundings = new Map<string, Founding>();
@@ -67,7 +76,10 @@ export class MasterForwardPort implements ForwardPort {
     return this.#hasForwardQueues;
   }
 
-  /** False in data of older versions, until the entry `beginForwardQueues` is applied. */
+  /**
+   * False until the entry `beginForwardQueues` is applied. Until then, members may run a version that cannot remove
+   * messages from forward queues by the ordinary commands.
+   */
   get #hasForwardQueues(): boolean {
     return this.#context.state.links.hasQueues;
   }
@@ -76,6 +88,7 @@ export class MasterForwardPort implements ForwardPort {
     return this.#context.state.applied;
   }
 
+  /** Lists the forward queues that have messages. */
   queues(): readonly ForwardQueue[] {
     const found: ForwardQueue[] = [];
     for (const [broker, queues] of this.#context.state.messages.directory.forwardQueues)
@@ -108,20 +121,29 @@ export class MasterForwardPort implements ForwardPort {
     return { destination, path, arrivedMs, position: list.position, bytes: list.size, isLeaving };
   }
 
-  /** Returns the messages that have entered a forward queue behind a link's cursor since the last call. */
+  /**
+   * Returns the messages that have come back into a forward queue since the last call, for example after a refusal.
+   * They keep their old positions, which a link may already have read past.
+   */
   takeLate(): LinkChanges['late'] {
     return this.#changes.late.splice(0);
   }
 
+  /**
+   * True if the links' filters stop the message on every way to the broker, so that the caller may drop it. Only the
+   * logged lists count. While nothing can be dropped (`mayRemove`), the answer is false.
+   */
   isExcluded({ destination, path }: WaitingForward, broker: string): boolean {
     return this.#hasForwardQueues && this.#context.state.links.isExcluded(destination, broker, path);
   }
 
+  /** Updates `routes`, and logs the list if it has changed anything. */
   noteLinkList(list: LinkList): void {
     if (!this.routes.set(list)) return;
+    // Deleting first moves the key to the end of the map, so that the log gets the changes in their order.
     this.#newLinkLists.delete(linkListKeyOf(list));
     this.#newLinkLists.set(linkListKeyOf(list), list);
-    this.#proposeLinkLists();
+    this.#proposeBeginAndLinkLists();
   }
 
   /** Returns where this broker's links in that virtual host lead; null: not all of its links are known yet. */
@@ -143,10 +165,15 @@ export class MasterForwardPort implements ForwardPort {
     return true;
   }
 
+  /** True until the last `bind` for that link is applied. */
   isBinding(link: string): boolean {
     return (this.#lastBindings.get(link) ?? 0) > this.#context.state.applied;
   }
 
+  /**
+   * Proposes to delete the messages, except those that are gone or being bound. The queue's account counts them under
+   * `reason`. False: nothing was proposed, because `mayRemove` is false or the log accepts nothing now.
+   */
   drop(queue: string, positions: readonly number[], reason: 'dropped' | 'purged'): boolean {
     return this.#hasForwardQueues && this.#context.settlements.propose(queue, positions, reason) !== null;
   }
@@ -157,12 +184,16 @@ export class MasterForwardPort implements ForwardPort {
     this.#purges.set(queue, { from: 0, through: through ?? position, after: position });
   }
 
+  /** True if the queue has messages or may get some back: those proposed for it and those in transfer count too. */
   holdsMessages(queue: string): boolean {
     const { state, limits } = this.#context;
     return (state.queues.get(queue)?.list.length ?? 0) > 0 || limits.forwards.countHeld(queue).messages > 0;
   }
 
-  /** The queue's broker has come back with empty data. Its present messages stay for the former cluster. */
+  /**
+   * The queue's broker has come back with empty data, as a cluster whose first incarnation is `incarnation`. The
+   * queue's present messages stay for the former cluster. With 0, the queue stops keeping messages back.
+   */
   keep(queue: string, incarnation: number): void {
     const founding = { name: queue, incarnation, through: this.#context.proposer.position };
     setFounding(this.kept, founding);
@@ -177,12 +208,13 @@ export class MasterForwardPort implements ForwardPort {
 
   /** Proposes what has waited for the log or for the feature level. Call it in each turn. */
   flush(): void {
-    if (this.#newLinkLists.size > 0 || !this.#hasForwardQueues) this.#proposeLinkLists();
+    if (this.#newLinkLists.size > 0 || !this.#hasForwardQueues) this.#proposeBeginAndLinkLists();
     if (this.#newFoundings.size > 0) this.#proposeFoundings();
     if (this.#hasForwardQueues) this.converted ??= new ConvertedExpiry(this.#context);
     if (this.#purges.size > 0) this.#continuePurges();
   }
 
+  /** Proposes one entry for each purge whose previous entry is applied. A purge ends when it finds no more messages. */
   #continuePurges(): void {
     const { state, proposer } = this.#context;
     for (const [queue, purge] of this.#purges) {
@@ -208,7 +240,12 @@ export class MasterForwardPort implements ForwardPort {
     }
   }
 
-  #proposeLinkLists(): void {
+  /**
+   * Proposes the waiting lists, and before them, once in the life of the broker, the entry `beginForwardQueues`. That
+   * entry tells the replicas that all members know forward queues. Both wait until the broker has had a link, and for
+   * the feature level.
+   */
+  #proposeBeginAndLinkLists(): void {
     const { state, options } = this.#context;
     if (!state.links.hasLinked || !hasFeature(options, 'forwardQueues')) return;
     this.#hasProposedBegin ||= this.#hasForwardQueues || this.#proposer.propose({ type: 'beginForwardQueues' });

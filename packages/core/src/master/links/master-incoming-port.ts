@@ -57,10 +57,16 @@ export class MasterIncomingPort implements IncomingPort {
     return this.#overflows.list();
   }
 
+  /** Returns the limit that would now refuse such a message for this broker itself; null: none. */
   findLimit(message: { destination: string; size: number }): Refusal | null {
     return this.#admission.findLimit(message);
   }
 
+  /**
+   * Returns why a transfer is refused, without proposing anything; null: no reason is known so far. `gone`: its
+   * destination was deleted for good. `message`: this one message is too large. `destination`: there is no room at
+   * present.
+   */
   refusalOf(message: ForwardedMessage): TransferRefusal | null {
     return this.#admission.refusalOf(message);
   }
@@ -77,7 +83,11 @@ export class MasterIncomingPort implements IncomingPort {
     this.unstored.relay(message);
   }
 
-  /** `received.refusal` is the earlier result of `refusalOf`. A transfer without one can still be refused here. */
+  /**
+   * Proposes the entry for one transfer, which stores the message or records its refusal. False: offer it again later.
+   *
+   * `received.refusal` is the earlier result of `refusalOf`. A transfer without one can still be refused here.
+   */
   receiveMessage(received: ReceivedTransfer): boolean {
     const { options, copier } = this.#context;
     const message = this.#withOrigin(withoutOldExpiry(received.message, options.policyOf));
@@ -95,6 +105,7 @@ export class MasterIncomingPort implements IncomingPort {
       missedQueues = this.#context.router.missedQueues;
     }
     const priced = this.#admission.toPriced(message, route);
+    // Only now are the message's queues known. If there is no room for it, the sender keeps it.
     if (transfer.refusal === null && this.#admission.staysAtSender(transfer, priced))
       transfer = { ...transfer, refusal: 'destination' };
 
@@ -120,6 +131,7 @@ export class MasterIncomingPort implements IncomingPort {
   #routeTopic(message: ForwardedMessage): string | null {
     const { router } = this.#context;
     const { destination, timestampMs } = message;
+    // Earlier topic messages that needed no entry must enter the log first, or this stored one could overtake them.
     if (router.isRouteUncertain(destination) || !this.unstored.logUnconfirmed()) return null;
     // The selectors need a message in the form of a delivery. It has no id yet, so its numbers are 0.
     const delivery = toTopicDelivery(0, 0, { stored: 0, destination, timestampMs, message });

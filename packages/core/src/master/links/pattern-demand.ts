@@ -28,6 +28,10 @@ interface Subscribed {
  */
 export class PatternDemand {
   readonly #context: MasterContext;
+  /**
+   * By the pattern's text. `demandFor` adds an entry when it first finds subscribers, and removes it when it finds
+   * none.
+   */
   readonly #subscribed = new Map<string, Subscribed>();
   readonly #onChange: (pattern: string) => void;
 
@@ -46,7 +50,7 @@ export class PatternDemand {
     return false;
   }
 
-  /** Call it once in each turn. */
+  /** Continues the oldest unfinished search by one slice. Call it once in each turn. */
   advance(): void {
     for (const [text, one] of this.#subscribed) {
       if (one.search === null) continue;
@@ -66,6 +70,10 @@ export class PatternDemand {
       if (pattern?.covers(queue) === true) queuesWithTransfers.add(queue);
   }
 
+  /**
+   * Null: the pattern has no subscribers, or its search is not finished. The first call for a pattern begins that
+   * search.
+   */
   demandFor(text: string): LocalDemand | null {
     const credit = this.totalCapacityOf(text);
     if (credit === 0) {
@@ -84,7 +92,10 @@ export class PatternDemand {
     return subscribers * creditPerSubscriber;
   }
 
-  /** `isArriving`: whether messages for the queue are in flight in the log. */
+  /**
+   * Returns the subscribers' credit, less the messages that they have yet to settle in the queues to which other
+   * brokers have sent. `isArriving`: whether messages for the queue are in flight in the log.
+   */
   freeCapacityOf(text: string, isArriving: (queue: string) => boolean): number {
     const queuesWithTransfers = this.#subscribed.get(text)?.queuesWithTransfers;
     let free = this.totalCapacityOf(text);
@@ -136,6 +147,7 @@ export class PatternDemand {
       except: new Set(),
       search: this.#candidates(text),
     };
+    // Searches run one at a time, so that many new patterns do not make one turn long.
     const mayStart = !this.isSearching;
     this.#subscribed.set(text, one);
     if (mayStart) this.#search(one);

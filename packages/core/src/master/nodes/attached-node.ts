@@ -27,6 +27,10 @@ const receiptsPerProbe = 256;
 /**
  * The master's state for one *epoch* of a node, which is the life of one of its processes. Created when the node first
  * attaches, kept while it is detached, and discarded when its lease expires.
+ *
+ * It is mostly a record that other parts write: `SequenceProposals` has `number` and `refused`, `NodeConsumers` the
+ * consumers, `NodeRegistrations` the registrations in flight, and `Attachments` sets `isAttached`. The class itself
+ * collects the deliveries of a turn, which `collectMessages` turns into one message to the node.
  */
 export class AttachedNode implements ConsumerNode {
   readonly node: string;
@@ -201,7 +205,9 @@ class FastProducer {
   /** Returns how long a proposal with messages of these sessions may wait for the next one. */
   waitMsOf(sessions: readonly SessionKey[], applied: number): number {
     this.#lastSession = sessions.at(-1)!;
+    // Only a proposal that consists of the messages of the session with the last early receipt is held back.
     if (this.#lastSession !== this.#session || sessions.some((session) => session !== this.#session)) return 0;
+    // The producer's previous message is not applied yet, so it is fast. This proposal waits, and so do the next two.
     if (this.#position > applied) this.#waitsLeft = 2;
     else if (this.#waitsLeft === 0) return 0;
     else this.#waitsLeft--;

@@ -125,7 +125,11 @@ export class AwaitedNodes {
   }
 
   /**
-   * Returns the position below which the awaited nodes may hold messages of the queue. Call it before early deliveries.
+   * Returns the position below which the awaited nodes may hold messages of the queue: the end of the dispatch range
+   * that the earlier masters have left.
+   *
+   * Early deliveries move that range on, although the awaited nodes get nothing more. So the first call for a queue
+   * stores its answer, and later calls repeat it. That first call must precede the queue's first early delivery.
    */
   heldBelow(queue: Queue): number {
     const known = this.#formerEnds.get(queue.name);

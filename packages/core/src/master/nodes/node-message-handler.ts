@@ -34,8 +34,17 @@ export interface NodeMessageParts {
 }
 
 /**
- * Handles one message that a node has sent to the master: it passes the message to the part that it concerns, and sends
- * the answer. `protocol/messages.ts` describes each type of message. `NodeInbox` keeps the messages in order.
+ * Handles one message that a node has sent to the master. Most messages are only passed to the part that they concern
+ * (`handle`). This class itself decides three things:
+ *
+ * - The steps by which a node attaches (`#openSequence`, `#attach`).
+ * - Whether the memory allows another consumer (`#refusalForMemory`).
+ * - When a node may send RECEIPTs before the commit (`#reportAccepted`).
+ *
+ * It keeps no state of its own. `NodeInbox` holds a message whose result is `later`, and the node's further messages
+ * behind it, and passes it in again. Invariant: whatever runs before a `later` can safely run again.
+ *
+ * `protocol/messages.ts` describes each type of message. A new type needs a case in `handle`.
  */
 export class NodeMessageHandler {
   readonly #context: MasterContext;
@@ -54,7 +63,10 @@ export class NodeMessageHandler {
     this.#parts.requests.dropRequests(connection);
   }
 
-  /** `later`: the message must wait until the log accepts more proposals or has applied more. */
+  /**
+   * `later`: the message must be handled again in a later turn, for example when the log accepts more proposals or has
+   * applied more. `invalid`: its numbers do not continue the node's proposal sequence.
+   */
   handle(connection: EdgeConnection, message: NodeMessage): ProposalAcceptance {
     if (message.type === 'open') return this.#openSequence(connection.node, message.run);
     if (message.type === 'attach') return this.#attach(connection, message);
@@ -130,6 +142,10 @@ export class NodeMessageHandler {
     }
   }
 
+  /**
+   * A node opens and ends the grants of its pulls. It *gives back* a message that it has not passed on to its client. A
+   * message that the client *keeps* stays unacknowledged, but no longer takes room in the prefetch window.
+   */
   #changeWindow(
     attachedNode: AttachedNode,
     message: Extract<NodeMessage, { type: 'grant' | 'endGrant' | 'giveBack' | 'keep' }>,
@@ -144,6 +160,10 @@ export class NodeMessageHandler {
     return 'accepted';
   }
 
+  /**
+   * Both messages show that a client is alive. `settledLate`: it has settled a delivery that a timeout had already
+   * taken back. `ownerConnected`: it still uses its client-id.
+   */
   #noteLiveClient(
     attachedNode: AttachedNode,
     message: Extract<NodeMessage, { type: 'ownerConnected' | 'settledLate' }>,
@@ -155,6 +175,7 @@ export class NodeMessageHandler {
     return 'accepted';
   }
 
+  /** Notes how many subscriptions the node has to a topic or pattern. */
   #updateInterest(connection: EdgeConnection, message: Extract<NodeMessage, { type: 'interest' }>): ProposalAcceptance {
     // The other interests are in patterns of queues, which have no advisories. `Advisories` updates the dispatcher too.
     if (isTopic(message.topic)) this.#context.advisories.updateInterest(connection, message);
@@ -165,19 +186,23 @@ export class NodeMessageHandler {
 
   /** Tells the node how far it must apply the log to see everything that any client has a RECEIPT for. */
   #answerSync(connection: EdgeConnection, number: number): ProposalAcceptance {
+    // Non-persistent messages up to `answeredThrough` may have their RECEIPTs although they are not applied yet.
     const applied = Math.max(this.#context.state.applied, this.#context.proposer.answeredThrough);
     connection.send({ type: 'synced', number, applied });
     return 'accepted';
   }
 
   /**
-   * Lets the node confirm its non-persistent messages before their commit (ADR 0026). While a session of the node is
-   * refused, some proposed numbers are refusals, so the node has to wait for the log.
+   * Gives *early receipts*: tells the node the last number of its sequence that is proposed, so that the node can
+   * confirm its non-persistent messages up to there before their commit (ADR 0026). While a session of the node is
+   * refused, some proposed numbers are refusals, so the node gets no answer and has to wait for the log.
    */
   #reportAccepted(connection: EdgeConnection, attachedNode: AttachedNode): void {
     if (attachedNode.refused.size > 0) return;
     const { proposer } = this.#context;
+    // From now on, a read that must agree with all RECEIPTs has to wait for this position (`#answerSync`).
     proposer.answeredThrough = proposer.position;
+    // If the producer sends again before this position is committed, its proposals will wait briefly to share commits.
     attachedNode.fastProducer.noteReceipt(proposer.position);
     connection.send({ type: 'accepted', number: attachedNode.number });
   }
@@ -195,13 +220,21 @@ export class NodeMessageHandler {
     if (commands === null) return 'later';
     const routed = commands === message.commands ? message : { ...message, commands };
     const acceptance = this.#proposals.commit(attachedNode, routed);
-    // `accepted` also covers a logged refusal. Only the full queues of a transaction that takes effect have missed
-    // anything.
-    const key = refusalKeyOf(message.session, message.number + commands.length);
-    if (acceptance === 'accepted' && !attachedNode.refused.has(key)) this.#context.router.reportMissed();
+    // Each SEND of the transaction has a number, and its end has the next one. A refusal is noted under a key that
+    // follows from the session and that last number.
+    const endNumber = message.number + commands.length;
+    const isRefused = attachedNode.refused.has(refusalKeyOf(message.session, endNumber));
+    // `routeParts` has left in the router the full queues that do not get the topic messages, so nothing else may be
+    // routed before this line. They are reported only if the transaction takes effect, and `accepted` also covers a
+    // logged refusal.
+    if (acceptance === 'accepted' && !isRefused) this.#context.router.reportMissed();
     return acceptance;
   }
 
+  /**
+   * A new consumer is refused for lack of memory, or added at once, or left to `ConsumerRequests`. The last applies if
+   * its queue has or needs a declaration, and `ConsumerRequests` then answers the node.
+   */
   #admitConsumer(
     connection: EdgeConnection,
     attachedNode: AttachedNode,
@@ -222,6 +255,7 @@ export class NodeMessageHandler {
    */
   #refusalForMemory(node: AttachedNode, { destination, window }: ConsumerRequest): Refusal | null {
     const { options, state, dispatcher } = this.#context;
+    // The share of the master's memory that is in use. `refusesConsumers` is the node's report about its own memory.
     const share = options.memoryShare();
     if (share < memorySteps.limitingHosts && !node.refusesConsumers) return null;
     // Virtual hosts with a limit are refused at a lower share than the others.
@@ -231,7 +265,9 @@ export class NodeMessageHandler {
     if (isClientDestination(destination) || isAuxiliaryKey(destination)) return null;
     const { consumers } = dispatcher.countConsumers(destination);
     const hasMessages = (state.queues.get(destination)?.list.length ?? 0) > 0;
-    if (window === 0 ? hasMessages && consumers < consumersWhenShortMax : consumers === 0) return null;
+    const isOfPattern = window !== 0;
+    const isExempt = isOfPattern ? consumers === 0 : hasMessages && consumers < consumersWhenShortMax;
+    if (isExempt) return null;
     return shortOfMemory(destination, node.refusesConsumers ? 'this node' : 'the master');
   }
 
@@ -258,18 +294,25 @@ export class NodeMessageHandler {
   }
 
   /**
-   * Handles a node that reports its consumers and subscriptions. `stale` tells it that its proposal sequence is not
-   * open any more.
+   * Handles a node that reports its consumers and subscriptions, as it does whenever it has found a master:
+   *
+   * 1. Wait until the state shows what the node may still hold.
+   * 2. End the node's former attachment. Answer `stale` if its proposal sequence is not open any more.
+   * 3. Restore its consumers. With many consumers this takes several turns, each of which returns `later`.
+   * 4. Answer `attached`, and tell the other parts.
+   *
+   * Each `later` starts the method again from the top, so steps 1 to 3 must be repeatable. Step 4 runs once. A new part
+   * that must know of the attachment belongs there.
    */
   #attach(connection: EdgeConnection, message: Extract<NodeMessage, { type: 'attach' }>): ProposalAcceptance {
     const { epoch, topics } = message;
-    // The attachment waits in two cases: this master has not yet applied the entry that opened the node's sequence, or
-    // the expiry of the node's lease is in flight, and decides which messages the node still holds.
+    // Step 1. The attachment waits in two cases: this master has not yet applied the entry that opened the node's
+    // sequence, or the expiry of the node's lease is in flight, and decides which messages the node still holds.
     if (epoch > this.#context.state.applied || this.#context.leaseExpiry.isInFlight(epoch)) return 'later';
     // The attachment also waits while an exclusive queue of one of the node's clients is being deleted, because the
     // node learns only from the applied log which queues its clients have lost.
     if (this.#parts.declared.isDeletingAt(connection.node)) return 'later';
-    // The node's former attachment ends. These steps run again after each `later`, and then change nothing.
+    // Step 2.
     this.#context.topicDispatcher.removeNode(connection);
     this.#parts.requests.dropRequests(connection);
     connection.lastAttachedNode?.detach();
@@ -279,17 +322,23 @@ export class NodeMessageHandler {
       connection.send({ type: 'stale' });
       return 'accepted';
     }
-    // The node's process may prove that the offsets of streams are still valid, which is logged before its readers
-    // resume.
+    // Step 3. A master whose process is new cannot rule out that it runs on an old copy of the data, so it begins a new
+    // *history* of stream offsets, and readers with older offsets get a gap. If this node's process has run both before
+    // and after that point, the data was not replaced. The master then logs that the two histories are one, before the
+    // node's readers resume.
     if (!this.#context.starts.joinHistories(epoch)) return 'later';
+    // The node is back, so an expiry of its lease that is requested but not yet proposed is dropped.
     this.#context.leaseExpiry.cancel(connection.node);
+    // The messages that the node reports count as delivered now, in what operators see.
     this.#context.dispatcher.noteTime(this.#context.now());
     const attachment = this.#context.attachments.attach(sequence, message, (request) =>
       this.#parts.requests.isReady(request),
     );
     if (attachment === null) return 'later';
+    // Step 4.
     const { attachedNode, leaseExpired } = attachment;
     connection.lastAttachedNode = attachedNode;
+    // A node that is still short of memory reports that again after each attachment.
     attachedNode.setPressure({ freezesWindows: false, refusesConsumers: false });
     const { applied } = this.#context.state;
     const { windowBytes } = this.#parts.sendLimits;
@@ -297,10 +346,14 @@ export class NodeMessageHandler {
     // This answer comes first, because the node ignores the master's other messages until it is attached.
     connection.send({ type: 'attached', applied, number: sequence.number, windowBytes, leaseExpired, timeMs });
     this.#parts.sendLimits.sendTo(connection);
+    // The node's subscriptions to topics come next, because the following calls depend on them. These send the node the
+    // topic messages that were kept for it, have the incomplete ones logged, and send it advisories.
     for (const interest of topics) this.#context.topicDispatcher.updateInterest(connection, interest);
     this.#context.topicDispatcher.handleAttached(connection);
     this.#context.distribution.handleAttached(connection);
     this.#context.advisories.handleAttached(connection);
+    // These two look at the restored consumers. A consumer that step 3 has left out, because the log lacks its
+    // declaration, becomes a pending request. A client whose client-id another one has taken meanwhile is refused.
     this.#parts.requests.resume(connection, attachedNode, message.consumers);
     this.#parts.clientIds.resume(attachedNode, message.consumers);
     return 'accepted';

@@ -85,6 +85,7 @@ export class SequenceProposals {
     if (commands.length === 0) return 'accepted';
     if (!areNext(attachedNode, commands, commandType.enqueue, commandType.temporary)) return 'invalid';
     if (attachedNode.refused.size > 0) removeCompletedRefusals(attachedNode.refused, lastCompleted);
+    // The usual case is that no session is refused and all commands fit, so that one check admits them together.
     const hasRefusals = attachedNode.refused.size > 0 || attachedNode.publisher.isAnyRefused(sessions);
     if (hasRefusals || !this.#limits.admitAll(commands)) {
       return this.#proposePermitted(
@@ -94,6 +95,8 @@ export class SequenceProposals {
         lastCompleted,
       );
     }
+    // A producer that sends faster than the log commits has its proposals held back briefly, so that they share
+    // commits.
     const waitMs = attachedNode.fastProducer.waitMsOf(sessions, this.#state.applied);
     if (this.#proposer.propose(commands, waitMs) === null) return 'later';
     attachedNode.number += commands.length;
@@ -196,6 +199,7 @@ export class SequenceProposals {
     sessions: readonly SessionKey[],
     lastCompleted: number,
   ): ProposalAcceptance {
+    // What the log gets, in order. A reservation ends with its own command, whose index here is `decided.length`.
     const decided: (Uint8Array | RefusedRun)[] = [];
     const newlyRefused = new Set<SessionKey>();
     for (const [i, command] of commands.entries()) {
@@ -296,7 +300,10 @@ export class SequenceProposals {
     return 'accepted';
   }
 
-  /** Returns the positions of the group that may be settled; the group's own array if all of them may. */
+  /**
+   * Marks the group's messages as settling, and returns those for which that was allowed: the group's own array if it
+   * was for all. If the settlement is not proposed after all, the caller must call `#undo`.
+   */
   #beginSettling(attachedNode: AttachedNode, group: SettlementGroup): readonly number[] {
     const { destination, positions, outcome } = group;
     // With `cancel`, a client deletes messages that their producer has delayed, and that are not due yet. They have
@@ -307,6 +314,7 @@ export class SequenceProposals {
     if (consumer !== null) consumer.settledAtMs = this.#dispatcher.now();
     const comesBack = outcome === 'requeue' || outcome === 'rollback' || outcome === 'lost' || outcome === 'return';
     const heldBefore = consumer?.window.messages ?? 0;
+    // Null while all positions so far were admitted, which spares the usual case a copy.
     let admitted: number[] | null = null;
     for (let i = 0; i < positions.length; i++) {
       const position = positions[i]!;
@@ -329,6 +337,7 @@ export class SequenceProposals {
     }
   }
 
+  /** Returns the command that was just written. It is valid until the next use of `#scratch`; the log copies it. */
   #scratchFrom(from: number): Uint8Array {
     return this.#scratch.view(from, this.#scratch.length);
   }

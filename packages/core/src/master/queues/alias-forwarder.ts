@@ -41,6 +41,17 @@ interface Forwarding {
  *
  * Invariant: the messages move in their order, and one move is in flight at a time. `flush` takes a queue from `#due`,
  * `#forwardingOf` chooses its target, and `#forward` moves one batch.
+ *
+ * The first queue of a pair is the *source*. A source with messages is in either `#due` or `#waiting`, never in both.
+ * The other fields only add to these two states:
+ *
+ *   state                        the queue is examined
+ *   #due                         by the next `flush` after `#proposed` is applied
+ *   #due and #interrupted        likewise, and even if it has got a consumer
+ *   #waiting                     after `retryMs`, or when an event concerns it
+ *   #waiting and #reading        likewise, or as soon as records have been read
+ *
+ * `#unreadable` can go with any of them, and only makes the next retry begin earlier in the queue.
  */
 export class AliasForwarder {
   readonly #context: MasterContext;
@@ -53,9 +64,15 @@ export class AliasForwarder {
    */
   readonly #due = new Map<string, number>();
   readonly #waiting = new Map<string, number>();
-  /** Those of the waiting queues whose records are being read. */
+  /**
+   * The queues that wait for records, with their positions. An entry may outlast the wait, which costs one needless
+   * search.
+   */
   readonly #reading = new Map<string, number>();
-  /** The first message of each queue that could not be read. The next retry begins there. */
+  /**
+   * The first message of each queue that could not be read. The move passes such a message, so that it does not block
+   * the queue, and the next retry begins there.
+   */
   readonly #unreadable = new Map<string, number>();
   #isTimerSet = false;
   /**
@@ -64,8 +81,9 @@ export class AliasForwarder {
    */
   #proposed = 0;
   /**
-   * The queue whose move waits for a settlement in flight, which may return a message. The move continues even if the
-   * queue gets a consumer meanwhile.
+   * The queue whose batch has stopped at a message with a settlement in flight, which may return that message. The next
+   * `flush` may move one more batch of it even if the queue has got a consumer meanwhile. A queue that has a consumer
+   * is not interrupted again, so this exception ends there.
    */
   #interrupted: string | null = null;
 
@@ -77,10 +95,12 @@ export class AliasForwarder {
     this.#noteAll();
   }
 
+  /** The queue has got messages from the position `from` on, or has got a target. Any queue may be reported. */
   handleAliasCandidate(name: string, from: number = 0): void {
     if (this.#isSource(name)) this.#examine(name, from);
   }
 
+  /** The queue may be without consumers now, and the consumer may have returned messages anywhere in it. */
   handleConsumerLeft(name: string): void {
     this.handleAliasCandidate(name);
   }
@@ -115,7 +135,8 @@ export class AliasForwarder {
   /** The policy's `subscribeByName`, which sets `subscribedTopics`, permits the move whatever the permissions say. */
   #mayJoin(name: string, topic: string): boolean {
     const { options } = this.#context;
-    return options.policyOf(name).subscribedTopics !== null || options.mayJoin(name, topic);
+    const subscribesByName = options.policyOf(name).subscribedTopics !== null;
+    return subscribesByName || options.mayJoin(name, topic);
   }
 
   handleRecords(positions: readonly LogPosition[], records: readonly (Uint8Array | null)[]): void {
@@ -124,6 +145,7 @@ export class AliasForwarder {
     this.#reading.clear();
   }
 
+  /** Searches the due queues for one that can move messages, and moves one batch of it. */
   flush(mayDispatch: boolean): void {
     const { state, scheduler } = this.#context;
     if (!mayDispatch || state.applied < this.#proposed) return;
@@ -145,6 +167,8 @@ export class AliasForwarder {
         if (this.#due.size > 0) scheduler.wakeAfter(this, 0);
         return;
       }
+      // The position is given up. By the time that the queue can move again, its consumers may have returned earlier
+      // messages, or it may have another target, which selects other messages.
       this.#retryLater(name, 0);
     }
   }
@@ -204,7 +228,7 @@ export class AliasForwarder {
     // A queue that is bound to a topic keeps its messages. They are copies of topic messages, and the subscription may
     // have its own copies of them.
     if (state.declarations.topicOf(name) !== null || isStreamByPolicy(options, name)) return null;
-    const isSameQueue = options.policyOf(name).subscribedTopics !== null;
+    const subscribesByName = options.policyOf(name).subscribedTopics !== null;
     let oldest: { readonly queue: string; readonly position: number } | undefined;
     for (const binding of state.declarations.named.get(name) ?? []) {
       const { queue, topic, position } = binding;
@@ -213,9 +237,9 @@ export class AliasForwarder {
       if (this.#mayJoin(name, topic)) oldest = binding;
     }
     // Dead letters never move. If this queue is the target's dead letter queue, a message would otherwise circle
-    // between the two.
+    // between the two. `isSentToDeclaredQueue`: the sender has written the destination as `/amq/queue/NAME`.
     const selects = (message: Message): boolean =>
-      message.deadLetter === null && (isSameQueue || options.isSentToDeclaredQueue(message));
+      message.deadLetter === null && (subscribesByName || options.isSentToDeclaredQueue(message));
     return oldest === undefined ? null : { target: oldest.queue, selects };
   }
 
@@ -241,18 +265,23 @@ export class AliasForwarder {
       bytes += list.size;
       return i === 0 || bytes <= bytesPerTurn;
     });
+    // The loop decides about the messages in order: each is chosen for the move, or passed over for good. It stops at
+    // the first one that it cannot decide yet, so that no later one overtakes it. `next` follows the last decided
+    // message.
     const chosen: number[] = [];
     let next = from;
     let isSettling = false;
     for (const [i, position] of positions.entries()) {
       const record = this.#records.take(position);
       if (record === recordNotRead) {
+        // First stop: the record is on disk. After any progress, the queue is due again anyway and need not wait for
+        // it.
         this.#records.request(positions.slice(i));
         if (next === from) this.#reading.set(name, from);
         break;
       }
       list.find(position);
-      // A consumer that has left may still return this message, and later ones must not overtake it.
+      // Second stop: a consumer holds the message or is settling it, and may still return it.
       const { state } = dispatcher.findHolder(list);
       isSettling = state === 'settling';
       if (isSettling || state === 'held') break;
@@ -260,6 +289,7 @@ export class AliasForwarder {
         this.#unreadable.set(name, position);
       const reference = { position, destination: name, deadLetter: list.deadLetter };
       const isSelected = record !== recordUnreadable && selects(readMessage(record, reference));
+      // Third stop: the target is a stream without room. The limits of an ordinary queue are in `room`.
       if (isSelected && this.#lacksRoom(target, list.size)) break;
       if (isSelected) chosen.push(position);
       next = position + 1;
@@ -269,8 +299,9 @@ export class AliasForwarder {
     // keep it waiting with one settlement after another.
     const awaitsSettlement = isSettling && proposer.position > this.#context.state.applied && !this.#hasClients(name);
     if (awaitsSettlement) this.#interrupted = name;
-    // `moved` null: the log accepts nothing now. `next === from`: not even the first message could be decided.
+    // The settlement's own position is unknown, so the wait is for everything that is proposed so far.
     this.#proposed = awaitsSettlement ? proposer.position : (moved?.through ?? 0);
+    // `moved` null: the log accepts nothing now. `next === from`: no message was decided, or none is left to examine.
     if (moved === null || (next === from && !awaitsSettlement)) this.#retryLater(name, from);
     else this.#examine(name, next);
   }

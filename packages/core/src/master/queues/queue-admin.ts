@@ -55,9 +55,16 @@ export interface BrowsedMessage extends MessageReference {
 }
 
 /**
- * Administrative operations on queues. Unacknowledged messages stay with their consumers unless the operation is
- * `forced`. Each call proposes one change, which is small enough for a turn and for the log if it names at most some
- * thousand messages. Null: the log does not accept commands at present, and the call can be repeated.
+ * Carries out operators' commands on the master: it finds, deletes and moves messages, pauses and deletes queues, and
+ * logs changes of the settings. Other parts of the master use the same operations.
+ *
+ * It keeps no state. A call proposes one change, which is small enough for a turn and for the log if it names at most
+ * some thousand messages. For a purge, the caller therefore repeats three steps: `find` a batch, `drop` it, and wait
+ * until `through` is applied. Null: the log does not accept commands at present, and the call can be repeated.
+ *
+ * Invariant: a message is marked as settling before its removal or move is proposed, so that no consumer gets it
+ * meanwhile. `#propose` undoes the marks if the log refuses. Unacknowledged messages stay with their consumers unless
+ * the operation is `forced`.
  */
 export class QueueAdmin {
   readonly #context: MasterContext;
@@ -66,6 +73,7 @@ export class QueueAdmin {
     this.#context = context;
   }
 
+  /** Returns one batch of a search, whatever the messages' holders. The operation that gets the batch checks those. */
   find({ queue, from, through, of, foundMax, seenMax }: MessageSearch): MessageSearchResult {
     const list = this.#context.state.queues.get(queue)?.list;
     const late = this.findLateArrivals(queue, through);
@@ -202,6 +210,7 @@ export class QueueAdmin {
     for (const position of positions) {
       const list = this.#context.state.queues.get(queue)?.list;
       if (list?.find(position) !== true) continue;
+      // Without `to`, a message that is no dead letter has its own queue as its target, and so stays.
       const target = to ?? list.deadLetter?.originalDestination ?? queue;
       const isGone = to === null ? isOriginGone(this.#context.state, target) : isQueueGone(this.#context.state, target);
       if (target === queue || isGone || !this.#context.dispatcher.startSettlement(null, queue, position)) continue;
@@ -274,6 +283,7 @@ export class QueueAdmin {
     return this.#propose(queue, null, [out]);
   }
 
+  /** Marks the message as settling, if it may be deleted. False: it must be left out. */
   #beginDropping(queue: string, position: number, forced: boolean): boolean {
     const list = this.#context.state.queues.get(queue)?.list;
     if (list?.find(position) !== true) return false;

@@ -85,6 +85,8 @@ export class SettlementWriter {
       writeSettlementGroup(out, queue, code, positions, 0, positions.length);
       if (!policy.countLostConnections) return;
     }
+    // The remaining outcomes count a delivery, so each message needs its own decision. A lost message thus appears
+    // twice in the command: above as lost, and below with its fate.
     const isRejected = outcome === 'dead-letter';
     const decisions: GroupDecisions = { requeued: [], delayed: new Map(), dead: [], discarded: [] };
     const attributes = consumer?.attributes ?? noConsumerAttributes;
@@ -104,6 +106,7 @@ export class SettlementWriter {
     for (const [notBeforeMs, delayedPositions] of delayed) writeDelays(out, queue, notBeforeMs, delayedPositions);
     for (const notBeforeMs of delayed.keys()) traffic?.noteRetry(notBeforeMs);
     writeSettlementGroup(out, queue, outcomeCode.discard, discarded, 0, discarded.length);
+    // Without a dead letter queue, `#decide` has put no message into `dead`.
     if (policy.deadLetterQueue === null) return;
     const to = this.#ports.names.bytesOf(policy.deadLetterQueue);
     const kept = error !== undefined && this.#hasRoomFor(error, dead.length) ? error : undefined;
@@ -209,6 +212,7 @@ function redeliveryPolicyOf(
   // A maximum that the policy sets itself also caps the delay that a consumer asks for. The default maximum does not:
   // it only stops the backoff from growing further.
   const hasOwnMax = policy.redeliveryDelayMax !== defaultPolicy.redeliveryDelayMax;
+  // Null if the consumer has asked for no delay of its own, so that the policy's applies.
   const askedMs = redeliveryDelayMs && Math.min(redeliveryDelayMs, hasOwnMax ? policy.redeliveryDelayMax : Infinity);
   return {
     policy,

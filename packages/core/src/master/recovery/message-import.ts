@@ -104,6 +104,9 @@ export interface LimitedQueue {
  * may pass the queues from `findLimitedQueues` to `protect`, and may call `declareSubscriptions`. Then it calls `end`.
  *
  * A *reconciliation* is an import of messages that the broker once had itself, after a disaster (ADR 0038).
+ *
+ * Invariant: `#queues` has one element for each part of the state's open transaction (`transactions.unsequenced`) once
+ * `isStored`, in the same order. An index into both is the *number* of a message.
  */
 export class MessageImport {
   /** `StreamOffsets.origin` of the broker that has made the export; empty: unknown. Set it before the first message. */
@@ -133,7 +136,10 @@ export class MessageImport {
   #isForeign: boolean | null = null;
   /** The position of the last added message. */
   #last: number;
-  /** An encoded message that the log has not accepted yet. */
+  /**
+   * An encoded message that the log has not accepted yet. The repeated call of `add` uses it, because encoding and
+   * routing a message have effects that must happen only once.
+   */
   #command: Uint8Array | null = null;
 
   constructor(target: ImportTarget, startPosition: number, commandBytesMax: number, order: ReconciliationOrder | null) {
@@ -192,6 +198,7 @@ export class MessageImport {
     return 'accepted';
   }
 
+  /** Adds what the message will take of each node's heap, and the cost of its queue if it is the queue's first. */
   #countHeap({ queue, forLinks, attributes, deadLetter }: ImportedMessage): void {
     this.#heapBytes += importedHeapBytesOf(attributes) + deadLetterBytesOf(deadLetter?.reason ?? '');
     if (isScheduleQueue(queue)) this.#heapBytes += scheduleHeapBytes;
@@ -208,6 +215,7 @@ export class MessageImport {
    * the queue cannot get it.
    */
   declare(wanted: Wanted): string | null {
+    // A reconciliation silently leaves out the bindings that its order does not list.
     if (!isStream(wanted) && this.#bindable?.has(wanted.queue) === false) return null;
     const missing = this.#findMissing(wanted);
     if (typeof missing === 'string') return missing;
@@ -272,6 +280,7 @@ export class MessageImport {
   findLimitedQueues(): readonly LimitedQueue[] {
     const { state, level, roomOf } = this.#target;
     if (this.order !== null || this.isVoid || level() < featureLevels.importOmissions) return [];
+    // Later messages overwrite earlier ones, so each queue ends up with the time of its last imported message.
     const importedMs = new Map<string, number>();
     for (const [i, { timestampMs }] of state.transactions.unsequenced.entries())
       importedMs.set(this.#queues[i]!, timestampMs);
@@ -290,6 +299,7 @@ export class MessageImport {
     const rooms = new Map(queues.map((queue) => [queue, { ...roomOf(queue) }]));
     const parts = state.transactions.unsequenced;
     const omitted: number[] = [];
+    // From the newest message to the oldest, so that the newest ones get the room.
     for (let i = rooms.size === 0 ? -1 : parts.length - 1; i >= 0; i--) {
       const room = rooms.get(this.#queues[i]!);
       if (room === undefined) continue;
@@ -328,6 +338,8 @@ export class MessageImport {
     const emptyText = isLocal ? '' : null;
     const command = this.#writer.end(instructions === null ? emptyText : JSON.stringify(instructions));
     if (command.length > this.#commandBytesMax) return 'too-large';
+    // The declarations come after all checks, so that an import which fails there declares nothing. They precede the
+    // end in the log, so that the messages find their streams and subscriptions.
     const obstacle = this.#declareWanted(this.#wanted);
     if (obstacle !== null) return obstacle;
     // The other broker may have had further messages after its export, so readers of its streams get a gap.

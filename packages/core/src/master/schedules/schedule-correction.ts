@@ -57,6 +57,9 @@ const bytesPerRead = 8 * 1024 * 1024;
  *
  * The number of past runs is not stored, but follows from a schedule's times. A repeating schedule is therefore
  * replaced by a new one with the remaining repetitions.
+ *
+ * For example, a schedule runs ten times, once an hour. After four runs, with 20 minutes to go until the fifth, the
+ * time is set back by a day. The replacement is due in 20 minutes by the new clock, and has the six remaining runs.
  */
 export class ScheduleCorrection {
   readonly #context: MasterContext;
@@ -127,6 +130,7 @@ export class ScheduleCorrection {
       record === recordUnreadable
         ? postponed(schedulePosition, dueMs + change.byMs)
         : this.#command(schedulePosition, record, dueMs, change);
+    // Like a run, the correction settles the schedule, so that it does not run or get removed at the same time.
     if (!dispatcher.startSettlement(null, queue, schedulePosition)) return true;
     const position = proposer.propose([command]);
     if (position === null) dispatcher.cancelSettlement(queue, schedulePosition);
@@ -139,10 +143,13 @@ export class ScheduleCorrection {
     const nowMs = this.#context.now();
     const message = readMessage(record, { position: schedulePosition, destination: scheduleQueue, deadLetter: null });
     const schedule = message.attributes?.schedule ?? null;
+    // This node cannot compute the schedule's times, so its due time only moves with the clock.
     if (schedule === null || !isTimeZone(schedule.named?.zone ?? '')) return postponed(schedulePosition, dueMs + byMs);
     const { cron, delayMs, periodMs, repeat } = schedule;
     if (followsClock(schedule)) return postponed(schedulePosition, firstRun(schedule, nowMs));
+    // A schedule that runs once has no count of runs to preserve.
     if (periodMs === 0 || repeat === 0) return postponed(schedulePosition, dueMs + byMs);
+    // The runs so far: the number of periods between the first due time and the present one.
     const done = Math.round((dueMs - message.timestampMs - delayMs) / periodMs);
     const remaining = repeat === repeatForever ? repeatForever : Math.max(0, repeat - done);
     const leftMs = Math.max(0, dueMs - fromMs);

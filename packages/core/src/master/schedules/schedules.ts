@@ -60,6 +60,7 @@ export class Schedules implements ConsumerNode {
   /** The positions of the delivered schedules that have neither run nor entered a line. */
   #due: number[] = [];
   readonly #waiting = new WaitingSchedules();
+  /** A timer for the next retry of `#waiting` runs. When it fires, `#isRetryDue` is true until `flush` retries. */
   #isRetrySet = false;
   #isRetryDue = false;
   /**
@@ -67,6 +68,7 @@ export class Schedules implements ConsumerNode {
    * and not after `retryMs`.
    */
   #isMoving = false;
+  /** The records that were read from the disk, until their schedules have run or have entered a line. */
   readonly #cache = new RecordCache(runningBytesMax);
   /** The positions of the records that are being read. */
   readonly #requested = new Set<number>();
@@ -96,6 +98,10 @@ export class Schedules implements ConsumerNode {
     this.runDueSchedules();
   }
 
+  /**
+   * Adds a consumer to each queue of schedules that has none. Its prefetch window limits the schedules that run at
+   * once.
+   */
   #subscribe(): void {
     const { state, dispatcher } = this.#context;
     const { scheduleQueues } = state.messages.directory;
@@ -116,6 +122,7 @@ export class Schedules implements ConsumerNode {
     const due = this.#due;
     this.#due = due.filter((position) => !this.#runSchedule(position as LogPosition, false));
     this.#retryLater(retryMs);
+    // The arrival of a record causes a turn. A schedule that waits for anything else, such as the log, needs a timer.
     if (this.#due.some((position) => !this.#requested.has(position))) this.#context.scheduler.wakeAfter(this, retryMs);
   }
 
@@ -175,9 +182,11 @@ export class Schedules implements ConsumerNode {
     const { command, line, isLast } = run;
     // A run does not overtake those that wait for the same destination.
     const isNext = (isWaiting || !this.#waiting.has(line)) && this.#hasSpareDiskSpace();
+    // Three outcomes: the run is proposed; it stays first in its line; or it joins the end of its line.
     if (isNext && command !== null && limits.admitRun(command, queue.name, isLast ? [position] : []) === null) {
       if (!this.#propose(queue.name, position, command)) return false;
-      // The line of a run begins with its destination.
+      // The line of a run begins with its destination. For a topic, `#runOf` has left in the router the full queues
+      // that do not get the message.
       if (isTopic(line)) this.#context.router.reportMissed();
     } else if (isWaiting) return false;
     else this.#waiting.add(line, { position, size, consumer: this.#consumers.get(queue.name)! });

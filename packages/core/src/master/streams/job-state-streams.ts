@@ -44,9 +44,14 @@ interface YieldingStream {
  * Lockstep's client records the states of jobs in streams. This class finds the oldest of these states that must be
  * removed, so that they fill neither the share of all streams nor a virtual host (ADR 0060). It considers only the
  * streams that still have the client's default limits (`declared`).
+ *
+ * It only calculates, and `StreamTrimmer` removes the states. For example, streams have a quota of 1,000 MB, and other
+ * streams take 200 MB. The *room* for states is then 800 MB, of which they may fill 600 MB (`roomShare`). If two
+ * streams of states have 700 MB and 100 MB, the larger one gives up its oldest 200 MB.
  */
 export class JobStateStreams {
   readonly #ports: MasterPorts;
+  /** The streams of states that have messages and may yield, by virtual host. No set is empty. */
   readonly #namesByHost = new Map<string, Set<string>>();
   /** The result of the running `findExcess`, and the number of its messages. */
   #excess = new Map<string, number>();

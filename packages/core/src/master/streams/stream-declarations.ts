@@ -29,7 +29,7 @@ export class StreamDeclarations {
   readonly #changes: DeclarationChanges;
   /** The log may lack the present rules of retention. */
   #mayDifferFromPolicies = true;
-  /** Position of the last command with such rules. */
+  /** The position of the last command with such rules. Topic messages wait until it is applied. */
   #through = 0;
   /**
    * The streams of topics that have had a retaining policy in this mastership. Such a stream is deleted as soon as its
@@ -108,6 +108,8 @@ export class StreamDeclarations {
     // A change that is in flight, and not proposed yet, is the slow removal of a large stream.
     if (isAsPolicyWants || this.#changes.isInFlight(queue)) return true;
     if (binding === undefined) return this.#declareIfRoom(topic);
+    // The policy wants no stream, and there is a binding with the stream's name. It is removed only if it is this
+    // topic's.
     if (binding.topic !== topic) return true;
     if (!this.#changes.remove(binding)) return false;
     // The message waits for a removal that is proposed at once, but not for the slow one.
@@ -188,6 +190,8 @@ export class StreamDeclarations {
       const [oldText = '', text = ''] = [retention.get(host), wanted.get(host)];
       if (text === oldText) continue;
       const [before, after] = [decodeRetention(oldText), decodeRetention(text)];
+      // With the arguments swapped, the function finds the topics that gain retention. Only those that have lost it
+      // before (`hasLapsed`) need a hole.
       const regained = findLostRetention(after, before).filter((topics) => records.hasLapsed(topics));
       commands.push(retentionCommand(host, text, [...findLostRetention(before, after), ...regained]));
     }

@@ -31,6 +31,10 @@ const proposedAtOnceMax = 16_000;
  * `StreamDeclarations.followPolicy` begins or ends the queue's stream if the policy demands that.
  *
  * Once a second, the trimmer also removes the oldest states of jobs if they take too much room (`JobStateStreams`).
+ *
+ * For example, a stream may keep 100 messages, and gets its 101st. It enters `#due`, and `#trimDue` proposes to remove
+ * the first message. Once that is applied, the stream is examined again, has no excess, and moves to `#later` with the
+ * time at which its oldest message will be too old. A tick once a second finds the streams whose time has come.
  */
 export class StreamTrimmer {
   readonly #context: MasterContext;
@@ -45,6 +49,7 @@ export class StreamTrimmer {
   /** Topics' streams that were empty at the last look. */
   readonly #empty = new Set<string>();
   readonly #jobStates: JobStateStreams;
+  /** Set by a tick: the next `#trimDue` must recompute `#displaced`. */
   #areJobStatesDue = false;
   /** For each stream of job states that must make room, the position up to which its messages are removed. */
   #displaced = new Map<string, number>();
@@ -53,7 +58,10 @@ export class StreamTrimmer {
   /** Messages that have entered streams since the last proposal. */
   #added = 0;
   #isTimerSet = false;
-  /** The broker's time at the last tick. */
+  /**
+   * The broker's time at the last tick. `#later` is compared with this and not with the clock, so that streams age in
+   * steps of a second, and one removal takes all messages that have become too old in that time.
+   */
   #tickedMs = 0;
 
   constructor(context: MasterContext) {
@@ -112,6 +120,7 @@ export class StreamTrimmer {
     if (options.hasStreamPolicies()) yield* state.queues.keys();
   }
 
+  /** Examines the streams of one turn, and proposes the removal of their excess together. */
   #trimDue(): void {
     const { state, names, proposer, settlements, streams, scheduler } = this.#context;
     const commands: Uint8Array[] = [];
@@ -133,7 +142,7 @@ export class StreamTrimmer {
       }
       const excess = queue === undefined ? null : this.#findExcess(queue, costMax - cost);
       if (excess === null) {
-        this.#later.set(name, this.#finishLook(name, queue));
+        this.#later.set(name, this.#finishExamination(name, queue));
         continue;
       }
       this.#due.add(name);
@@ -151,6 +160,7 @@ export class StreamTrimmer {
     }
     // A small change shares the disk write of the next message.
     const waitMs = cost < removedAtOnceMax ? settlementWaitMs : 0;
+    // If the log refuses, nothing is lost: the streams are still in `#due`.
     if (commands.length > 0) proposer.propose(commands, waitMs);
     if (proposer.position > before) this.#through = proposer.position;
     // Nothing was proposed, so no commit will cause the next turn.
@@ -186,7 +196,7 @@ export class StreamTrimmer {
    * Returns when to examine a stream that is within its limits; Infinity: only after a change. The method also deletes
    * a topic's stream that it finds empty for the second time in a row.
    */
-  #finishLook(name: string, queue: Queue | undefined): number {
+  #finishExamination(name: string, queue: Queue | undefined): number {
     const { state, options, changes, now } = this.#context;
     const wasEmpty = this.#empty.delete(name);
     // The result is always after the last tick. With an earlier time, the stream would be due again in every turn.
@@ -219,6 +229,7 @@ export class StreamTrimmer {
     const { name, list } = queue;
     if (!queue.isStream || !list.findFrom(0)) return null;
     const policy = this.#context.options.policyOf(name);
+    // The position of the first message that is within the age limit.
     const newer = findFirstNewer(this.#context.state.messages.streams, queue, policy, this.#context.now());
     const isOld = list.position < newer;
     const positions: number[] = [];
@@ -228,6 +239,7 @@ export class StreamTrimmer {
       positions.push(list.position);
     }
     if (positions.length > 0) return { positions, reason: isOld ? 'expired' : 'displaced' };
+    // The stream is within its own limits, but may have to give up job states to make room for other messages.
     const through = this.#displaced.get(name) ?? 0;
     for (
       let from = 0;

@@ -63,6 +63,10 @@ export class TopicCollectors {
     );
   }
 
+  /**
+   * The queue of a virtual topic has got messages. It needs a binding if its policy asks for one, unless a declaration
+   * already `keeps` it in existence: a binding or another declaration of the queue, a collector, or a stream.
+   */
   handleVirtualQueueFilled({ name }: Queue): void {
     const { state, options, scheduler } = this.#ports;
     if (state.declarations.keeps(name) || !options.policyOf(name).collectVirtualTopic) return;
@@ -145,6 +149,9 @@ export class TopicCollectors {
     }
     this.#mayDifferFromPolicies = changes.length > 0;
     if (this.#mayDifferFromPolicies) return false;
+    // The collectors are complete. A queue that already has messages causes no `handleVirtualQueueFilled`, but may need
+    // a binding now: its policy may be new, it may have lost its collector, or an earlier master may have left it
+    // unbound.
     for (const queue of this.#ports.state.queues.values())
       if (queue.isOfVirtualTopic && queue.list.length > 0) this.handleVirtualQueueFilled(queue);
     return true;

@@ -31,6 +31,15 @@ interface Entry {
  * channels is called *forwarded* here. Neither way overtakes the other: a message enters the log only behind all
  * incomplete messages, and a node handles a forwarded message only when it has applied the earlier messages from the
  * log. The messages are numbered from 1.
+ *
+ * A message passes three stages, each in the order of the numbers:
+ *
+ * 1. `add` or `store` appends it to `#entries`. If it must take the log, `#writeLog` proposes it, unless `store` has.
+ * 2. `#release` *releases* it: it forwards the message, or finds its log entry applied.
+ * 3. `#requestConfirmation` asks the nodes, and `flush` completes what they have confirmed.
+ *
+ * `#requireLog` moves all incomplete messages to the log: when a node is absent, late or newly attached, and before a
+ * stored message.
  */
 export class TopicDistribution {
   readonly #ports: MasterPorts;
@@ -64,6 +73,7 @@ export class TopicDistribution {
   #requestedMs = -Infinity;
   /** A client waits for the messages up to this number. */
   #awaited = 0;
+  /** A timer will cause another turn within `confirmIntervalMs`. */
   #hasTimer = false;
   readonly #out = new ByteWriter(64 * 1024);
   /** Called when `flush` becomes necessary. Messages come from nodes and from links. */
@@ -198,6 +208,7 @@ export class TopicDistribution {
   #requireLog(): void {
     if (!this.usesConfirmations) return;
     this.#mustLog = this.last;
+    // The messages beyond `#logged` were only forwarded. They must be released and confirmed again, from the log.
     this.#released = Math.min(this.#released, this.#logged);
     this.#requested = Math.min(this.#requested, this.#released);
   }
@@ -208,6 +219,8 @@ export class TopicDistribution {
     for (; this.#logged < this.#mustLog; this.#logged++) {
       const entry = this.#entry(this.#logged + 1);
       writeRelayed(out, entry.publication!);
+      // The caller may have reserved room in the limits for its own next proposal. `proposeAhead` leaves that
+      // untouched.
       const position = this.#ports.proposer.proposeAhead([out.view(0, out.length)]);
       out.clear();
       if (position === null) return false;
@@ -227,12 +240,15 @@ export class TopicDistribution {
     for (; this.#released < last; this.#released++) {
       const { publication, position, isBarrier } = this.#entry(this.#released + 1);
       if (position > state.applied) break;
+      // The nodes deliver a message from this entry, so they must apply it before they handle any later forwarded one.
       if (publication === null || (isBarrier && position > this.#barrier)) {
         this.#barrier = position;
         this.#isBarrierSent = false;
       }
       if (publication === null) continue;
+      // Up to `#mustLog`, a message that still has its `publication` waits until the log accepts it.
       if (!mayForward || this.#released < this.#mustLog) break;
+      // The request carries `#barrier`, and precedes the message on each channel.
       if (usesConfirmations && !this.#isBarrierSent) this.#requestConfirmation();
       this.#topicDispatcher.publish(publication, !usesConfirmations);
     }

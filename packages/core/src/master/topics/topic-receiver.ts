@@ -47,7 +47,10 @@ const notStored = 0;
  */
 export class TopicReceiver {
   readonly #context: MasterContext;
-  /** Log positions of topic messages in flight by duplicate id (`duplicateKey`). */
+  /**
+   * The log positions of the topic messages in flight that have a duplicate id, by `duplicateKey`. The state knows an
+   * id only once its message is applied, so this map detects duplicates until then. It is ordered by position.
+   */
   readonly #idsInFlight = new Map<string, number>();
   /** The log positions of transactions' topic messages that this master has published: see `#replaceOriginal`. */
   readonly #published = new RecentSet<number>(committedTopicIdsMax);
@@ -57,7 +60,7 @@ export class TopicReceiver {
    */
   readonly #scheduleRemovals = new WeakMap<Publication, ScheduleRemoval | null>();
   readonly #scratch = new ByteWriter(scratchBytesKept);
-  /** Nodes with waiting messages. */
+  /** The nodes that have messages which are not complete. `flush` serves them in this order. */
   #waiting = new Set<AttachedNode>();
 
   constructor(context: MasterContext) {
@@ -88,10 +91,12 @@ export class TopicReceiver {
   storeTogether(attachedNode: AttachedNode, messages: readonly NodeMessage[], start: number): number {
     const { limits, distribution, scheduler } = this.#context;
     const { publisher } = attachedNode;
+    // The batch must not overtake an undecided message of the node, nor a refusal that the node has yet to confirm.
     const mustWait = publisher.firstUndecided !== undefined || publisher.hasUnconfirmedRefusal;
     if (mustWait || !distribution.usesConfirmations) return 0;
     const { batch, ids } = this.#collect(attachedNode, messages, start);
     if (batch.commands.length === 0 || !limits.admitAll(batch.commands)) return 0;
+    // The distribution numbers its messages consecutively, so those of the batch get the numbers after this one.
     let completeWith = distribution.last;
     const first = distribution.storeAll(batch.commands);
     if (first === null) return 0;
@@ -106,6 +111,10 @@ export class TopicReceiver {
   }
 
   /**
+   * Collects the consecutive messages that need nothing but to be stored. It stops at a repetition, a message that a
+   * transaction has stored, one of a refused session, a duplicate, and one that `TopicBatch` does not take. `receive`
+   * handles those.
+   *
    * `ids`: the index within the batch for each `duplicateKey`. The commands are valid until the next use of `#scratch`.
    */
   #collect(
@@ -195,6 +204,7 @@ export class TopicReceiver {
     this.#context.scheduler.wake(this);
     this.#decideWaiting(attachedNode);
     if (message === null || publisher.firstUndecided === undefined) return;
+    // The message outlives this call, so it needs its own copy of the received bytes.
     message.keep();
     publisher.undecidedSessions.add(message.from);
   }
@@ -207,6 +217,7 @@ export class TopicReceiver {
     return this.#context.state.links.needsStored(topic, attributes?.persistence !== 'no');
   }
 
+  /** Decides the node's undecided messages in order, up to the first that must wait. */
   #decideWaiting(attachedNode: AttachedNode): void {
     const { publisher } = attachedNode;
     for (let publication = publisher.firstUndecided; publication; publication = publisher.firstUndecided) {
@@ -229,6 +240,7 @@ export class TopicReceiver {
     if (publisher.undecidedSessions.size > 0) publisher.undecidedSessions.clear();
   }
 
+  /** Completes the node's messages that the distribution has brought to all nodes, so that the node is told. */
   #completeWaiting(attachedNode: AttachedNode): void {
     const { distribution } = this.#context;
     const { publisher } = attachedNode;
@@ -344,6 +356,9 @@ export class TopicReceiver {
     return position;
   }
 
+  /**
+   * Returns the removal of schedules that the message asks for. Each further try of the message continues the same one.
+   */
   #removalOf(publish: Publication): ScheduleRemoval | null {
     let removal = this.#scheduleRemovals.get(publish);
     if (removal !== undefined) return removal;

@@ -89,6 +89,7 @@ export class TopicRouter {
     if (this.#missed.length > 0) this.#missed = [];
     const route = this.#route(topic, message, sender, mayRefuse);
     const { state, options } = this.#ports;
+    // A stored message also enters the forward queues of other brokers. Only limits can make those miss it.
     if (!options.hasQueueLimits()) return route;
     const isStored = route !== null || state.links.needsStored(topic, message.attributes?.persistence !== 'no');
     return isStored ? this.#withoutFull(topic, route, message, state.links.brokersFor(topic), mayRefuse) : null;
@@ -134,6 +135,8 @@ export class TopicRouter {
   /** Routes the message to this broker's own queues; null: none of them gets it. */
   #route(topic: string, message: Message, sender: string, mayRefuse: boolean = true): string | null {
     const bound = this.#ports.state.declarations.matching(topic);
+    // The topic's own stream, if the state does not have it yet. `isRouteUncertain` has proposed its declaration,
+    // unless the limits lack room for it, in which case they refuse the message too.
     const stream = this.#streams.missingStreamOf(topic);
     if (bound.size === 0 && stream === null) return null;
     this.turnBudget.spend(bound.size);
@@ -163,6 +166,7 @@ export class TopicRouter {
   routeParts(epoch: number, { number, commands, sender }: Commit): readonly Uint8Array[] | null {
     if (this.#missed.length > 0) this.#missed = [];
     const { declarations, links } = this.#ports.state;
+    // Without declarations, links and retention, no queue can get a topic message, so the parts need not even be read.
     const mayRetain = links.hasLinked || this.#ports.options.retainedTopics().length > 0;
     if (declarations.size === 0 && !this.#changes.hasAny && !mayRetain) return commands;
     if (this.turnBudget.isSpent) return null;
@@ -184,6 +188,7 @@ export class TopicRouter {
     const brokers = this.#ports.state.links.brokersFor(topic);
     const route =
       this.#withoutFull(topic, this.#route(topic, message, sender), message, brokers) ?? encodeEmptyRoute(topic);
+    // The part has this route already. Otherwise it is written anew, under the same number of the node's sequence.
     if (route === destination) return part;
     const out = new ByteWriter(0);
     writeSequencedHead(out, epoch, number, commandType.transactionPart);
