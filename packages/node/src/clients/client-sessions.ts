@@ -100,7 +100,7 @@ export class ClientSessions {
     if (outbox === undefined) return null;
     const { client: address, unsentBytes, user, clientId } = outbox.endpoint;
     const outputWaitMs = Math.round(this.#options.clock.monotonicMs() - outbox.starvedSinceMs);
-    const { protocol = 'stomp' } = outbox.endpoint.protocol ?? {};
+    const { protocol } = outbox.endpoint.protocol;
     const identity = {
       ...(user && { user }),
       ...(clientId && { clientId }),

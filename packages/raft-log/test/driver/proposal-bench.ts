@@ -43,7 +43,7 @@ export class ProposalBench {
       this.#schedule();
     };
     // A leader without followers does not wait for more proposals by itself.
-    const members = { holders: options.waitsForCommitOnly === true ? [] : ['b'] };
+    const members = { stateHolders: options.waitsForCommitOnly === true ? [] : ['b'] };
     const clock = {
       monotonicMs: () => this.#clock.monotonicMs(),
       setTimer: (delayMs: number, callback: () => void) =>

@@ -40,7 +40,7 @@ export class FetcherBench {
       get appliedIndex() {
         return own.appliedIndex;
       },
-      members: { holders: members, witnesses: [], standby: [] },
+      members: { stateHolders: members, witnesses: [], standby: [] },
       isReachable: (peer: NodeId) => !this.down.has(peer),
       send: (to: NodeId, want: RecordsWant) => this.wants.push({ to, want }),
     });

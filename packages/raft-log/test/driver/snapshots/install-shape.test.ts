@@ -13,7 +13,7 @@ t.test('a witness reports the installation of a shape until the shape is on disk
     options: { witness: true },
     settings: defaultSettings,
     levels: { max: 2 },
-    members: { peers: new Map(), holders: [], witnesses: [] },
+    members: { peers: new Map(), stateHolders: [], witnesses: [] },
     storage: {
       identity: null,
       recovered: { configurations: [], lastIndex: 0 },
