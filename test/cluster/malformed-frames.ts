@@ -80,11 +80,11 @@ export const faults: readonly {
   {
     name: '10,000 open transactions',
     bytes: Array.from({ length: 10_000 }, (_, i) => `BEGIN\ntransaction:${i}\n\n\0`).join(''),
-    error: /more than 100 open transactions/,
+    error: /more than 1000 open transactions/,
   },
   {
     name: 'a transaction with too many frames',
-    bytes: `BEGIN\ntransaction:t\n\n\0${'SEND\ndestination:/queue/x\ntransaction:t\n\nabc\0'.repeat(20_000)}`,
-    error: /more than 10000 frames/,
+    bytes: `BEGIN\ntransaction:t\n\n\0${'SEND\ndestination:/queue/x\ntransaction:t\n\nabc\0'.repeat(60_000)}`,
+    error: /more than 50000 frames/,
   },
 ];
