@@ -23,7 +23,7 @@ export interface MasterEvents {
 
   /** A queue was created or destroyed. */
   handleQueueChange(queue: string, event: 'created' | 'destroyed'): void;
-  /** An empty queue that is no stream gets a message. Reported only while some policy makes queues streams. */
+  /** An empty queue that is not a stream gets a message. Reported only while some policy makes queues streams. */
   handleQueueFilled(queue: Queue): void;
   /** The empty queue of a virtual topic gets a message. */
   handleVirtualQueueFilled(queue: Queue): void;
@@ -63,7 +63,7 @@ export function eventsFor(parts: readonly MasterPart[]): MasterEvents {
   };
 }
 
-/** Whoever hears the state's events. */
+/** The receiver of the state's events. */
 export interface StateAudience {
   readonly events: MasterEvents;
   readonly scheduler: Scheduler;

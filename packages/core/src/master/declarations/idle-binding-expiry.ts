@@ -239,7 +239,8 @@ export class IdleBindingExpiry extends QueuePasses {
     }
     const isUsed = consumers.isUsed(queue);
     if (isUsed) this.#lastUseMs.set(queue, nowMs);
-    const [seenMs, loggedUntilMs] = [this.#lastUseMs.get(queue), usedMs + deleteIdle * loggedFraction];
+    const seenMs = this.#lastUseMs.get(queue);
+    const loggedUntilMs = usedMs + deleteIdle * loggedFraction;
     // Declaring the same binding again only logs the present time as its last use.
     if (seenMs !== undefined && seenMs >= loggedUntilMs) {
       changes.declare(binding);

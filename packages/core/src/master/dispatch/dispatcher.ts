@@ -141,7 +141,9 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
     state.messages.beginMastershipEpoch();
   }
 
-  /** True if the master knows who holds the queue's messages. Until then, the queue makes only early deliveries. */
+  /**
+   * True if the master knows the holders of the queue's messages. Until then, the queue makes only early deliveries.
+   */
   canDispatch(queue: string): boolean {
     return !this.awaited.hasRegistration(queue);
   }
@@ -269,7 +271,7 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
    * `ack:auto` hands its groups and that place over to other consumers, after at most `handOverMs`.
    *
    * `type` is the node's message: `drain` for `ack:auto`, `drainWorker` for a worker, and `drainUnseen` if the client
-   * has not seen the messages that are taken back, so that their next delivery is no redelivery.
+   * has not seen the messages that are taken back, so that their next delivery is not a redelivery.
    */
   drain(consumer: DispatchConsumer, held: readonly number[], type: 'drain' | 'drainWorker' | 'drainUnseen'): void {
     const { dispatch } = consumer;

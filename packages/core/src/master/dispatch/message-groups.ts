@@ -49,7 +49,7 @@ export interface MessageGroupsPorts {
  *   only `owner`             The owner gets the group's messages.
  *   `returning` not empty    Besides any other state: nobody gets a message until these are back in the queue.
  *   `nextOwner`              The group will go to that consumer.
- *   `isLeaving`              The group will be forgotten, and goes to whoever meets its next message.
+ *   `isLeaving`              The group will be forgotten, and goes to the consumer that gets its next message.
  *   no `owner`               The owner is gone, or the master itself settles a message. It will be forgotten too.
  *
  * Two indexes find the waiting messages. `SelectorView.waiting` has their positions, by group. `#assignments` has, for

@@ -59,7 +59,9 @@ export class LocalCapacityTracker {
     const arriving = this.#arriving.countFor(destination);
     if (!hasWildcard(destination)) {
       const found = this.#context.state.queues.get(destination);
-      let [freeCapacity, totalCapacity, waiting] = [0, 0, found?.list.length ?? 0];
+      let freeCapacity = 0;
+      let totalCapacity = 0;
+      let waiting = found?.list.length ?? 0;
       for (const consumer of this.#context.dispatcher.consumersOf(destination)) {
         if (consumer.isClosing || !consumer.isClient) continue;
         const { window, getsDeliveries, dispatch } = consumer;

@@ -8,7 +8,7 @@ const creditPerSubscriber = 100;
 const examinedPerTurn = 1000;
 
 interface Subscribed {
-  /** Undefined: the text is no valid pattern, and matches nothing. */
+  /** Undefined: the text is not a valid pattern, and matches nothing. */
   readonly pattern: DestinationPattern | undefined;
   /** The matching queues that may still hold messages from other brokers for the subscribers. */
   readonly queuesWithTransfers: Set<string>;

@@ -80,7 +80,7 @@ export class TransferAdmission {
     };
   }
 
-  /** True if the message must be refused for now: there is no room, or it would overtake a refused one. */
+  /** True if the message must be refused at present: there is no room, or it would overtake a refused one. */
   staysAtSender(transfer: ReceivedTransfer, priced: PricedMessage): boolean {
     if (mayShareLanes(transfer, priced) && this.#closedLanes.findShared(transfer).length > 0) return true;
     if (marksRetries(transfer)) return this.#closedLanes.holdsBack(transfer) || this.#lacksRoom(transfer, priced);
