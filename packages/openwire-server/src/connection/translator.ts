@@ -112,7 +112,7 @@ export class OpenWireTranslator {
     return this.#phase.name === 'open';
   }
 
-  /** Whether the connection should stay open for now, although the STOMP session has ended. */
+  /** Whether the connection stays open although the STOMP session has ended. */
   get delaysClose(): boolean {
     return this.#phase.name === 'leaving' || this.#phase.name === 'refusing';
   }

@@ -104,7 +104,7 @@ export class Attachments {
     return attachedNode;
   }
 
-  /** Begins to restore the consumers, unless that is under way for the same report. True: they are restored. */
+  /** Begins to restore the consumers, unless that is in progress for the same report. True: they are restored. */
   #restore(attachedNode: AttachedNode, report: ConsumerReport): boolean {
     const { scheduler, consumers } = this.#ports;
     if (attachedNode.restoring?.consumers !== report.consumers) {

@@ -210,7 +210,7 @@ export class QueueAdmin {
     for (const position of positions) {
       const list = this.#context.state.queues.get(queue)?.list;
       if (list?.find(position) !== true) continue;
-      // Without `to`, a message that is no dead letter has its own queue as its target, and so stays.
+      // Without `to`, a message that is not a dead letter has its own queue as its target, and so stays.
       const target = to ?? list.deadLetter?.originalDestination ?? queue;
       const isGone = to === null ? isOriginGone(this.#context.state, target) : isQueueGone(this.#context.state, target);
       if (target === queue || isGone || !this.#context.dispatcher.startSettlement(null, queue, position)) continue;

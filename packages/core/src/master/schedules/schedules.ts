@@ -48,7 +48,7 @@ interface ScheduleRun {
  *    `#waiting`, in a *line* with the others for its destination, and `#retry` tries again.
  */
 export class Schedules implements ConsumerNode {
-  /** Empty, because this consumer is no client of a node. */
+  /** Empty, because this consumer is not a client of a node. */
   readonly node = '';
   readonly isAttached = true;
   readonly #context: MasterContext;
