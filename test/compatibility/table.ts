@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 
 import type { Behaviour, Section } from './behaviour.ts';
+import { missingFeatures } from './behaviours/missing-features.ts';
 import type { Outcomes } from './outcomes.ts';
 import type { Server } from './server.ts';
 
@@ -11,7 +12,9 @@ const unknown = '—';
 
 const preface = `# Lockstep, ActiveMQ and RabbitMQ compared
 
-Where three brokers respond differently to the same STOMP frames. \`pnpm measure compatibility --peers --write\` writes this page from observations of one node of Lockstep, ActiveMQ 5.17 and RabbitMQ 3.10. The last two are Debian 12's packages with default settings, and with ActiveMQ's scheduler and statistics plugin. Every run of CI observes Lockstep again. Each section also names the cases in which all three agree, and [outcomes.json](../../test/compatibility/outcomes.json) has their results.
+Where three brokers respond differently to the same STOMP frames. \`pnpm measure compatibility --peers --write\` writes this page from observations of one node of Lockstep, ActiveMQ 5.17 and RabbitMQ 3.10. The last two are Debian 12's packages with default settings, and with ActiveMQ's scheduler and statistics plugin. Every run of CI observes Lockstep again. [outcomes.json](../../test/compatibility/outcomes.json) has all results, including the cases in which the three agree.
+
+**Lockstep closes the connection after an ERROR**, as STOMP 1.2 requires, unless the client [asks to keep it](../clients/errors.md#keep-the-connection-open). ActiveMQ and RabbitMQ often leave it open, and sometimes close it without an ERROR. The tables leave out the frames that all three refuse.
 
 - **An empty cell means the same as Lockstep.** A row with several lines stands for several cases with the same results. A number in brackets refers to a reason below the table.
 - *Received*: the messages that a consumer gets. *Left*: those that remain in the queue.
@@ -22,6 +25,14 @@ Where three brokers respond differently to the same STOMP frames. \`pnpm measure
 - *Nothing*: no message arrived.
 - A star after a message means that it has \`redelivered:true\`.
 `;
+
+const missingFeaturesPreface = `## Features that ActiveMQ or RabbitMQ lacks
+
+If one of the two has a feature, Lockstep behaves like that broker, except where a table below says otherwise.
+`;
+
+/** The ways in which a server refuses a frame. */
+const refusals: ReadonlySet<string> = new Set(['ERROR, closed', 'ERROR, usable', 'ERROR, unresponsive', 'closed']);
 
 /** Counts the behaviours, and those in which Lockstep agrees with the others. */
 export function summary(sections: readonly Section[], { Lockstep, ActiveMQ, RabbitMQ }: Outcomes): string {
@@ -43,7 +54,8 @@ export function summary(sections: readonly Section[], { Lockstep, ActiveMQ, Rabb
 
 /** Renders the page, with a dash for each missing observation. */
 export function render(sections: readonly Section[], outcomes: Outcomes): string {
-  return [preface, ...sections.map((section) => renderSection(section, outcomes))].join('\n');
+  const tables = sections.flatMap((section) => renderSection(section, outcomes));
+  return [preface, renderMissingFeatures(), ...tables].join('\n');
 }
 
 interface Row {
@@ -53,8 +65,21 @@ interface Row {
   readonly note: string;
 }
 
-function renderSection({ title, introduction, behaviours }: Section, outcomes: Outcomes): string {
-  const { rows, agreed } = compare(behaviours, outcomes);
+/** Renders the features that other servers lack, grouped by these servers. */
+function renderMissingFeatures(): string {
+  const namesByServers = new Map<string, string[]>();
+  for (const { name, servers } of missingFeatures.values()) {
+    const key = servers.join(' and ');
+    namesByServers.set(key, [...(namesByServers.get(key) ?? []), name]);
+  }
+  const rows = [...namesByServers].map(([servers, names]) => `| ${servers} | ${names.join('; ')} |`);
+  return [missingFeaturesPreface, '| missing in | features |', '| --- | --- |', ...rows, ''].join('\n');
+}
+
+/** Returns no text for a section without rows. */
+function renderSection({ title, introduction, behaviours }: Section, outcomes: Outcomes): readonly string[] {
+  const rows = compare(behaviours, outcomes);
+  if (rows.length === 0) return [];
   const notes = rows.map(({ note }) => note).filter((note) => note !== '');
   const shared = [...new Set(notes.filter((note, i) => notes.indexOf(note) < i))];
   const head = ['behaviour', ...columns, 'reason for differences'];
@@ -70,40 +95,43 @@ function renderSection({ title, introduction, behaviours }: Section, outcomes: O
   const lines = table.map((cells) => `| ${cells.map(cell).join(' | ')} |`.replace(/(?:  \|)+$/, ''));
   const blocks = [
     `## ${title}`,
-    ...(rows.length > 0 ? [introduction ?? '', lines.join('\n')] : []),
+    introduction ?? '',
+    lines.join('\n'),
     shared.map((note, i) => `${i + 1}. ${note}`).join('\n'),
-    agreed.length > 0 ? `All agree in ${agreed.map((id) => `\`${id}\``).join(', ')}.` : '',
   ];
-  return `${blocks.filter((block) => block !== '').join('\n\n')}\n`;
+  return [`${blocks.filter((block) => block !== '').join('\n\n')}\n`];
 }
 
-/**
- * Returns the rows of the behaviours in which servers differ, and the ids of the others. Successive behaviours with
- * the same outcomes and note share a row.
- */
-function compare(
-  behaviours: readonly Behaviour[],
-  outcomes: Outcomes,
-): { readonly rows: readonly Row[]; readonly agreed: readonly string[] } {
-  const cellsOf = ({ id }: Behaviour): readonly string[] => {
-    const [own = unknown, ...others] = columns.map((column) => outcomes[column].get(id) ?? unknown);
-    return [own, ...others.map((outcome) => (outcome === own ? '' : outcome))];
+/** Whether the outcomes, in the order of the columns, differ in a way that the top of the page does not state. */
+function needsRow(observed: readonly string[], note: string): boolean {
+  const lacking = missingFeatures.get(note)?.servers ?? [];
+  const compared = observed.filter((_, i) => !lacking.includes(columns[i]!));
+  return new Set(compared).size > 1 && !compared.every((outcome) => refusals.has(outcome));
+}
+
+/** Returns the rows of a section. Successive behaviours with the same outcomes and note share a row. */
+function compare(behaviours: readonly Behaviour[], outcomes: Outcomes): readonly Row[] {
+  const observedAt = (i: number): readonly string[] =>
+    columns.map((column) => outcomes[column].get(behaviours[i]!.id) ?? unknown);
+  const noteAt = (i: number): string => {
+    const { note = '' } = behaviours[i]!;
+    return note === 'As above.' ? noteAt(i - 1) : note;
   };
-  const differs = (behaviour: Behaviour): boolean => cellsOf(behaviour).slice(1).join('') !== '';
   // A description that begins with "The same" makes sense only below the one before it.
   const isShown = (i: number): boolean =>
-    differs(behaviours[i]!) || (behaviours[i + 1]?.description.startsWith('The same') === true && isShown(i + 1));
+    needsRow(observedAt(i), noteAt(i)) ||
+    (behaviours[i + 1]?.description.startsWith('The same') === true && isShown(i + 1));
   const rows: Row[] = [];
-  for (const behaviour of behaviours.filter((_, i) => isShown(i))) {
+  for (const [i, { description }] of behaviours.entries()) {
+    if (!isShown(i)) continue;
     const previous = rows.at(-1);
-    const cells = cellsOf(behaviour);
-    const written = differs(behaviour) ? (behaviour.note ?? '') : '';
-    const note = written === 'As above.' ? (previous?.note ?? '') : written;
-    if (previous?.note === note && isDeepStrictEqual(previous.cells, cells))
-      previous.descriptions.push(behaviour.description);
-    else rows.push({ descriptions: [behaviour.description], cells, note });
+    const [own = unknown, ...others] = observedAt(i);
+    const cells = [own, ...others.map((outcome) => (outcome === own ? '' : outcome))];
+    const note = others.every((outcome) => outcome === own) ? '' : noteAt(i);
+    if (previous?.note === note && isDeepStrictEqual(previous.cells, cells)) previous.descriptions.push(description);
+    else rows.push({ descriptions: [description], cells, note });
   }
-  return { rows, agreed: behaviours.filter((_, i) => !isShown(i)).map(({ id }) => id) };
+  return rows;
 }
 
 /** Returns the behaviours in which servers differ without a note. */

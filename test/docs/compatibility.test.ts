@@ -14,12 +14,13 @@ import {
   tallyKey,
   unexplained,
 } from '../compatibility/index.ts';
+import { noSelectors } from '../compatibility/behaviours/missing-features.ts';
 import type { Outcomes } from '../compatibility/index.ts';
 
 const page = readFileSync(new URL('../../../docs/reference/compatibility.md', import.meta.url), 'utf8');
 
 t.test(
-  'docs/reference/compatibility.md contains every behaviour, trial and note of the suite (`pnpm measure compatibility --write` and `pnpm measure compatibility --networks --write` write it)',
+  'docs/reference/compatibility.md matches the outcomes, trials and notes of the suite (`pnpm measure compatibility --write` and `pnpm measure compatibility --networks --write` write it)',
   (t) => {
     const outcomes = readOutcomes();
     const tallies = parseNetworks(page);
@@ -75,7 +76,7 @@ t.test('differences without a note are found', (t) => {
   t.end();
 });
 
-t.test('the page shows each difference, and names the other behaviours', (t) => {
+t.test('the page shows each difference, and leaves out the other behaviours', (t) => {
   const cases = [
     ['agreed', 'Agreed', 'x', ''],
     ['first', 'First', 'y|z', 'Because.'],
@@ -88,11 +89,30 @@ t.test('the page shows each difference, and names the other behaviours', (t) => 
   const different = new Map(cases.map(([id, , outcome]) => [id, outcome]));
   const text = render([{ title: 'T', behaviours: own }], { Lockstep: alike, ActiveMQ: alike, RabbitMQ: different });
   t.same(text.trim().split('\n').slice(-5), [
+    '| behaviour | Lockstep | ActiveMQ | RabbitMQ | reason for differences |',
+    '| --- | --- | --- | --- | --- |',
     '| First<br>Second | x |  | y\\|z | Because. |',
     '| Base | x |',
     '| The same with a header | x |  | w | Another reason. |',
-    '',
-    'All agree in `agreed`.',
   ]);
+  t.end();
+});
+
+t.test('a missing feature or a refusal by all has no row, unless the servers differ in another way', (t) => {
+  const cases = [
+    ['feature-missing', noSelectors, 'a', 'a', 'a, b'],
+    ['feature-differs', noSelectors, 'a', 'b', 'a, b'],
+    ['all-refuse', 'Because.', 'ERROR, closed', 'ERROR, usable', 'closed'],
+    ['one-accepts', 'Because.', 'ERROR, closed', 'ERROR, usable', 'accepted'],
+  ] as const;
+  const own = cases.map(([id, note]) => ({ id, description: id, note, observe: async () => 'x' }));
+  const columnAt = (i: 2 | 3 | 4): Map<string, string> => new Map(cases.map((one) => [one[0], one[i]]));
+  const outcomes = { Lockstep: columnAt(2), ActiveMQ: columnAt(3), RabbitMQ: columnAt(4) };
+  const text = render([{ title: 'T', behaviours: own }], outcomes);
+  t.same(
+    cases.map(([id]) => id).filter((id) => text.includes(`| ${id} |`)),
+    ['feature-differs', 'one-accepts'],
+  );
+  t.match(text, '| RabbitMQ | [selectors]');
   t.end();
 });

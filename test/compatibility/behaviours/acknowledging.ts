@@ -2,6 +2,7 @@ import type { RawFrame } from '../../harness/raw-client.ts';
 import { listDeliveries, listBodies } from '../behaviour.ts';
 import type { Behaviour, BehaviourContext, Section } from '../behaviour.ts';
 import type { Headers, BehaviourClient, Version } from '../behaviour-client.ts';
+import { noConsumerLimits, noDeliveryCounts, noNackActions, noRedeliveryAfterNack } from './missing-features.ts';
 
 /** Returns a consumer with the unacknowledged messages `1`, `2` and `3` of the queue. */
 async function consumeThree(
@@ -264,7 +265,7 @@ const returnedMessages: readonly Behaviour[] = [
       await client.nack(messages[1]);
       return listDeliveries(await client.messages(2));
     },
-    note: 'With `ack:client`, a NACK is cumulative like an ACK (STOMP 1.2, NACK).',
+    note: noRedeliveryAfterNack,
   },
   {
     id: 'nack-other-consumer',
@@ -283,7 +284,7 @@ const returnedMessages: readonly Behaviour[] = [
       const [again, other] = [first, second].map((client) => client.raw.count('MESSAGE'));
       return other === 1 ? 'the other consumer' : again === 2 ? 'the same consumer' : 'none';
     },
-    note: 'ActiveMQ moves the message to its dead letter queue.',
+    note: noRedeliveryAfterNack,
   },
   {
     id: 'nack-requeue-false',
@@ -303,7 +304,7 @@ const returnedMessages: readonly Behaviour[] = [
       await client.nack(messages[0], { action: 'discard' });
       return listDeliveries(await client.messages(1));
     },
-    note: '`action` is a header of Lockstep, which other brokers ignore.',
+    note: noNackActions,
   },
   {
     id: 'nack-action-delay',
@@ -316,7 +317,7 @@ const returnedMessages: readonly Behaviour[] = [
       const soon = performance.now() - startedMs < 300;
       return deliveries === 'nothing' ? deliveries : `${deliveries} ${soon ? 'at once' : 'later'}`;
     },
-    note: '`action` is a header of Lockstep, which other brokers ignore.',
+    note: noNackActions,
   },
   {
     id: 'nack-repeatedly',
@@ -356,7 +357,7 @@ const returnedMessages: readonly Behaviour[] = [
       }
       return listDeliveries(deliveries);
     },
-    note: 'Lockstep and RabbitMQ return a rejected message to its old position. Lockstep does this when the NACK is replicated, and may deliver the next message before. In ActiveMQ, the message becomes a dead letter.',
+    note: 'Lockstep returns a rejected message to its old position when the NACK is replicated, and may deliver the next message before.',
   },
   {
     id: 'delivery-count',
@@ -367,7 +368,7 @@ const returnedMessages: readonly Behaviour[] = [
       const [again] = await client.messages(1);
       return [messages[0], again].map((message) => message?.headers['delivery-count'] ?? 'absent').join(', ');
     },
-    note: 'This is a header of Lockstep.',
+    note: noDeliveryCounts,
   },
   {
     id: 'redelivered-id',
@@ -431,7 +432,7 @@ const returnedMessages: readonly Behaviour[] = [
       }
       return String(deliveries);
     },
-    note: 'This is a header of Lockstep.',
+    note: noConsumerLimits,
   },
   {
     id: 'ack-timeout',
@@ -446,7 +447,7 @@ const returnedMessages: readonly Behaviour[] = [
       await other.subscribe(context.queue(), { ack: 'client-individual' });
       return listDeliveries(await other.laterMessages(1));
     },
-    note: 'This is a header of Lockstep, for consumers that are connected but make no progress.',
+    note: noConsumerLimits,
   },
 ];
 

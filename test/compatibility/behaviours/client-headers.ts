@@ -1,6 +1,16 @@
 import { listBodies } from '../behaviour.ts';
 import type { Behaviour, BehaviourContext, Section } from '../behaviour.ts';
 import type { Headers } from '../behaviour-client.ts';
+import {
+  noBrowsers,
+  noExchanges,
+  noNamedSubscriptions,
+  noOtherSpellings,
+  noScheduler,
+  noSelectors,
+  noSharedDurables,
+  noVirtualTopics,
+} from './missing-features.ts';
 
 /** Two connections subscribe to a topic with the same headers. Observes how many of 4 messages each gets. */
 function sharedTopic(
@@ -57,7 +67,7 @@ function removedSchedule(id: string, action: 'REMOVE' | 'REMOVEALL'): Behaviour 
 function durableWith(id: string, description: string, headers: Headers, note: string): Behaviour {
   return {
     id,
-    description: `Kept with ${description}`,
+    description: `Topic messages that a subscriber with ${description} gets after its return, if they were sent in its absence`,
     observe: async (context) => {
       const own = { 'client-id': context.tag };
       const subscription = { id: context.name('d'), ack: 'client-individual', ...headers };
@@ -77,7 +87,7 @@ function durableWith(id: string, description: string, headers: Headers, note: st
 function queueWith(id: string, header: string, value: string, note: string): Behaviour {
   return {
     id,
-    description: `Held with \`${header}:${value}\``,
+    description: `Received without an ACK with \`${header}:${value}\`, from a queue with \`1\` and \`2\` (which has \`kind:x\`)`,
     observe: async (context) => {
       const sender = await context.client();
       await sender.send(context.queue(), '1');
@@ -91,9 +101,6 @@ function queueWith(id: string, header: string, value: string, note: string): Beh
     note,
   };
 }
-
-const activeMqHeader = "RabbitMQ does not know ActiveMQ's header.";
-const acceptsBoth = "Lockstep accepts the headers of ActiveMQ's and RabbitMQ's clients.";
 
 const behaviours: readonly Behaviour[] = [
   removedSchedule('scheduled-remove', 'REMOVE'),
@@ -112,31 +119,31 @@ const behaviours: readonly Behaviour[] = [
       await client.endedWithin(delayed.AMQ_SCHEDULED_DELAY);
       return listBodies([...(await client.laterMessages(1)), ...(await client.messages(1))]);
     },
-    note: 'RabbitMQ has no scheduler, and delivers both at once.',
+    note: noScheduler,
   },
   sharedTopic(
     'durable-rabbitmq-shared',
     () => ({ durable: 'true', 'auto-delete': 'false' }),
     'the same `id`, `durable:true` and `auto-delete:false`',
-    'In ActiveMQ, these are two independent subscriptions.',
+    noSharedDurables,
   ),
   sharedTopic(
     'topic-queue-name',
     (context) => ({ 'x-queue-name': context.name('n') }),
     'the same `x-queue-name`',
-    'ActiveMQ does not know the header.',
+    noNamedSubscriptions,
   ),
   durableWith(
     'topic-queue-name-durable',
     '`x-queue-name`, `durable:true` and `auto-delete:false`',
     { 'x-queue-name': 'n', durable: 'true', 'auto-delete': 'false' },
-    'ActiveMQ does not know the headers.',
+    noNamedSubscriptions,
   ),
   durableWith(
     'topic-queue-name-kept',
     '`x-queue-name` and `auto-delete:false`',
     { 'x-queue-name': 'kept', 'auto-delete': 'false' },
-    'ActiveMQ does not know the headers.',
+    noNamedSubscriptions,
   ),
   {
     id: 'pending-message-limit',
@@ -155,7 +162,7 @@ const behaviours: readonly Behaviour[] = [
       }
       return bodies.join(', ');
     },
-    note: `${activeMqHeader} ActiveMQ needs a policy for the topic.`,
+    note: 'RabbitMQ does not know the header, and ActiveMQ needs a policy for the topic.',
   },
   {
     id: 'duplicate-id-sent-back',
@@ -187,27 +194,22 @@ const behaviours: readonly Behaviour[] = [
       await client.send(`${prefix}.*`, '2');
       return listBodies(await client.messages(2));
     },
-    note: 'ActiveMQ has no exchanges, and reads the name as a pattern of queues.',
+    note: noExchanges,
   },
   durableWith(
     'durable-letter-case',
     '`durable:True` and `auto-delete:False`',
     { durable: 'True', 'auto-delete': 'False' },
-    acceptsBoth,
+    noOtherSpellings,
   ),
   durableWith(
     'durable-by-persistent',
     '`persistent:true` and `auto-delete:false`',
     { persistent: 'true', 'auto-delete': 'false' },
-    acceptsBoth,
+    noOtherSpellings,
   ),
   ...['durable-subscriber-name', 'activemq.subcriptionName', 'subscriptionName'].map((name) =>
-    durableWith(
-      `durable-by-${name}`,
-      `\`client-id\` and \`${name}\``,
-      { [name]: 'd' },
-      'Clients of ActiveMQ and Artemis use these names.',
-    ),
+    durableWith(`durable-by-${name}`, `\`client-id\` and \`${name}\``, { [name]: 'd' }, noOtherSpellings),
   ),
   {
     id: 'virtual-topic-origin',
@@ -223,7 +225,7 @@ const behaviours: readonly Behaviour[] = [
       const found = Object.entries(message.headers).find(([, value]) => value === `/topic/${topic}.a`);
       return found?.[0] ?? 'none';
     },
-    note: 'Lockstep and ActiveMQ have one queue for the pattern, and `destination` in Lockstep is that queue. RabbitMQ has no virtual topics.',
+    note: noVirtualTopics,
   },
   {
     id: 'headers-of-sender',
@@ -250,20 +252,13 @@ const behaviours: readonly Behaviour[] = [
     },
     note: 'Receivers expect the name of the sender in `user-id`. ActiveMQ treats it like any other header.',
   },
-  queueWith('prefetch-alias', 'prefetchSize', '1', acceptsBoth),
-  queueWith('selector-alias', 'activemq.selector', "kind = 'x'", activeMqHeader),
-  queueWith(
-    'browser-letter-case',
-    'browser',
-    'True',
-    'ActiveMQ accepts `true` only in small letters. RabbitMQ has no browsers.',
-  ),
-  queueWith('browser-alias', 'activemq.browser', 'true', 'RabbitMQ has no browsers.'),
+  queueWith('prefetch-alias', 'prefetchSize', '1', noOtherSpellings),
+  queueWith('selector-alias', 'activemq.selector', "kind = 'x'", noSelectors),
+  queueWith('browser-letter-case', 'browser', 'True', noOtherSpellings),
+  queueWith('browser-alias', 'activemq.browser', 'true', noBrowsers),
 ];
 
 export const clientHeaderSection: Section = {
   title: 'Headers of other clients',
-  introduction:
-    '*Kept*: the topic messages that a subscriber gets after its return, if they were sent while it was disconnected. *Held*: the messages that arrive without an ACK with `ack:client-individual`, from a queue with `1` and `2` (which has `kind:x`).',
   behaviours: behaviours,
 };

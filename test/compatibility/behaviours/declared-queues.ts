@@ -1,8 +1,8 @@
 import { listDeliveries, listBodies } from '../behaviour.ts';
 import type { Behaviour, BehaviourContext, Section } from '../behaviour.ts';
 import type { Headers, BehaviourClient } from '../behaviour-client.ts';
+import { noDeclaredQueues } from './missing-features.ts';
 
-const activeMq = 'ActiveMQ does not know the headers.';
 const exclusive: Headers = { exclusive: 'true' };
 
 /** Observes the answer to a frame for a queue that another connection has declared exclusive. */
@@ -55,13 +55,13 @@ const behaviours: readonly Behaviour[] = [
       await (await context.client()).send(`/amq/queue/${context.name('q')}`, '1');
       return listBodies(await client.messages(1));
     },
-    note: 'In ActiveMQ, `/amq/queue/N` is another queue.',
+    note: noDeclaredQueues,
   },
   fromOtherConnection(
     'exclusive-queue-subscribe',
     'SUBSCRIBE',
     async (context, client) => client.trySubscribe({ id: 1, destination: context.queue() }),
-    activeMq,
+    noDeclaredQueues,
   ),
   fromOtherConnection(
     'exclusive-queue-send',
@@ -79,10 +79,10 @@ const behaviours: readonly Behaviour[] = [
       await other.trySubscribe({ id: 1, destination: context.queue(), ...exclusive });
       return other.describeReaction();
     },
-    note: activeMq,
+    note: noDeclaredQueues,
   },
-  afterConnectionEnd('exclusive-queue-gone', exclusive, '`exclusive:true`', activeMq),
-  afterConnectionEnd('auto-delete-queue-gone', { 'auto-delete': 'true' }, '`auto-delete:true`', activeMq),
+  afterConnectionEnd('exclusive-queue-gone', exclusive, '`exclusive:true`', noDeclaredQueues),
+  afterConnectionEnd('auto-delete-queue-gone', { 'auto-delete': 'true' }, '`auto-delete:true`', noDeclaredQueues),
   {
     id: 'stream-queue',
     description: 'SUBSCRIBE to `/queue/N` with `x-queue-type:stream`',

@@ -1,9 +1,8 @@
 import { listBodies } from '../behaviour.ts';
 import type { Behaviour, BehaviourContext, Section } from '../behaviour.ts';
 import type { Headers } from '../behaviour-client.ts';
+import { noArtemisDialect, noStatistics } from './missing-features.ts';
 
-const artemis = 'Lockstep follows the manual and the source of Artemis, which is not observed here.';
-const noPlugin = 'RabbitMQ has no such request, and stores it as a message.';
 const statistics = '/queue/ActiveMQ.Statistics.';
 
 function scheduledTime(header: string): Behaviour {
@@ -17,7 +16,7 @@ function scheduledTime(header: string): Behaviour {
       await client.send(context.queue(), '2', { [header]: Date.now() - 60_000 });
       return listBodies(await client.messages(2));
     },
-    note: artemis,
+    note: noArtemisDialect,
   };
 }
 
@@ -31,7 +30,7 @@ function consumerWindow(size: number): Behaviour {
       await client.subscribe(context.queue(), { ack: 'client-individual', 'consumer-window-size': size });
       return String((await client.messages(4)).length);
     },
-    note: artemis,
+    note: noArtemisDialect,
   };
 }
 
@@ -48,7 +47,7 @@ function qualifiedName(id: string, sentTo: string, subscribedTo: string, type: '
       await client.send(nameOf(sentTo), '1', { 'destination-type': type });
       return listBodies(await client.messages(2));
     },
-    note: artemis,
+    note: noArtemisDialect,
   };
 }
 
@@ -79,7 +78,7 @@ function keysIn([xml]: readonly string[]): string {
 }
 
 export const dialectSection: Section = {
-  title: 'Headers and names of Artemis, and requests to the broker',
+  title: 'Other headers and requests',
   behaviours: [
     scheduledTime('AMQ_SCHEDULED_TIME'),
     scheduledTime('_AMQ_SCHED_DELIVERY'),
@@ -115,13 +114,13 @@ export const dialectSection: Section = {
       id: 'statistics-queue',
       description: '`size` in the reply to `ActiveMQ.Statistics.Destination.NAME`, for a queue with 2 messages',
       observe: async (context) => sizesIn(await askStatistics(context, `Destination.${context.name('q')}.a`, 1)),
-      note: noPlugin,
+      note: noStatistics,
     },
     {
       id: 'statistics-keys',
       description: 'Number of entries of each type in that reply',
       observe: async (context) => keysIn(await askStatistics(context, `Destination.${context.name('q')}.a`, 1)),
-      note: 'As above.',
+      note: noStatistics,
     },
     {
       id: 'statistics-json',
@@ -131,7 +130,7 @@ export const dialectSection: Section = {
         const [json = ''] = await askStatistics(context, `Destination.${context.name('q')}.a`, 1, { subscribe });
         return /^\{"map":\{"entry":\[.*(\{"string":"size".*?\})/.exec(json)?.[1] ?? 'nothing';
       },
-      note: 'As above.',
+      note: noStatistics,
     },
     {
       id: 'statistics-pattern',
@@ -141,11 +140,12 @@ export const dialectSection: Section = {
         const replies = await askStatistics(context, `Destination.${context.name('q')}.*`, 3, { send });
         return sizesIn(replies).replace('<map/>', 'an empty map');
       },
-      note: 'As above.',
+      note: noStatistics,
     },
     {
       id: 'statistics-unknown',
-      description: '`size` in the reply for a queue that has never been used',
+      description:
+        '`size` in the reply to `ActiveMQ.Statistics.Destination.NAME`, for a queue that has never been used',
       observe: async (context) => sizesIn(await askStatistics(context, `Destination.${context.name('none')}`, 1)),
       note: 'In Lockstep, a queue without messages and consumers need not exist, and its monitor must still get a reply.',
     },
@@ -153,7 +153,7 @@ export const dialectSection: Section = {
       id: 'statistics-broker',
       description: 'Number of entries of each type in the reply to `ActiveMQ.Statistics.Broker`',
       observe: async (context) => keysIn(await askStatistics(context, 'Broker', 1)),
-      note: noPlugin,
+      note: noStatistics,
     },
     {
       id: 'expiration-zero',

@@ -1,7 +1,7 @@
 import type { Behaviour, BehaviourContext, Section } from '../behaviour.ts';
 import type { Headers, BehaviourClient, Version } from '../behaviour-client.ts';
 
-const closes = 'Lockstep closes the connection after every ERROR, as STOMP requires.';
+const isInvalid = 'Lockstep refuses each invalid frame.';
 
 /** Observes the answer to an invalid frame in a session. */
 function invalidFrame(
@@ -14,7 +14,7 @@ function invalidFrame(
   return {
     id,
     description,
-    note: more.note ?? closes,
+    note: more.note ?? isInvalid,
     observe: async (context) => {
       const client = await context.client(more.version ?? '1.2');
       client.say(command, await headers(context, client), command === 'SEND' ? 'x' : '');
@@ -72,7 +72,7 @@ export const errorSection: Section = {
       { note: 'ACK and UNSUBSCRIBE could not distinguish two subscriptions with the same `id`.' },
     ),
     invalidFrame('unsubscribe-unknown', 'UNSUBSCRIBE with an unknown `id`', 'UNSUBSCRIBE', () => ({ id: 'none' }), {
-      note: "Spring's relay sends such frames, and an ERROR would close the connection.",
+      note: "Spring's relay [sends such frames](differences.md#subscribing).",
     }),
     invalidFrame('ack-unknown', 'ACK with an unknown `id`', 'ACK', () => ({ id: 'none' })),
     invalidFrame('ack-without-id', 'ACK 1.2 without `id`', 'ACK', () => ({})),

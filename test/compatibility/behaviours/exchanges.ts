@@ -1,6 +1,7 @@
 import { listBodies } from '../behaviour.ts';
 import type { Behaviour, BehaviourContext, Section } from '../behaviour.ts';
 import type { Headers } from '../behaviour-client.ts';
+import { noExchanges } from './missing-features.ts';
 
 /** The exchanges that Lockstep and RabbitMQ have for this section, with their types. */
 export const comparedExchanges: Readonly<Record<string, string>> = {
@@ -10,8 +11,6 @@ export const comparedExchanges: Readonly<Record<string, string>> = {
   all: 'fanout',
   sorted: 'headers',
 };
-
-const noExchanges = 'ActiveMQ has no exchanges, and reads the address as the name of a queue.';
 
 /** Replaces each `K` by a name of this observation. */
 function named(context: BehaviourContext, address: string): string {
@@ -103,12 +102,7 @@ export const exchangeSection: Section = {
     routing('exchange-amq-fanout', 'amq.fanout', ['amq.fanout/K']),
     routing('exchange-amq-topic', 'amq.topic/K', ['amq.topic/K']),
     refusal('exchange-unknown', 'SUBSCRIBE', 'elsewhere/K'),
-    refusal(
-      'exchange-slash',
-      'SEND',
-      'chat/K/a',
-      'A slash in a key must be written as `%2F`. Lockstep closes the connection after each ERROR.',
-    ),
+    refusal('exchange-slash', 'SEND', 'chat/K/a'),
     refusal(
       'exchange-comma',
       'SEND',

@@ -49,7 +49,7 @@ function send(context: BehaviourContext, rest: string): string {
   return `SEND\ndestination:${context.queue()}\n${rest}`;
 }
 
-const closes = 'Lockstep closes the connection after every ERROR, as STOMP requires.';
+const isInvalid = 'Lockstep refuses each invalid frame.';
 
 export const headerSection: Section = {
   title: 'Headers',
@@ -128,7 +128,7 @@ export const headerSection: Section = {
       id: 'header-without-colon',
       description: 'SEND with a header line without a colon',
       observe: async (context) => sendText(context, send(context, 'colonless\n\nx\0')),
-      note: closes,
+      note: isInvalid,
     },
     {
       id: 'header-empty-value',
@@ -275,7 +275,7 @@ export const bodySection: Section = {
         (await sendAndReceive(context, {}, { from: '1.1', to: '1.1' })).headers['content-length'] === undefined
           ? 'no'
           : 'yes',
-      note: 'NMS.Stomp uses this header to distinguish bytes from text. Lockstep therefore sends it to clients of STOMP 1.0 and 1.1 only if the SEND had it.',
+      note: 'NMS.Stomp uses this header to [distinguish bytes from text](differences.md#message).',
     },
     {
       id: 'body-length-asked-1.1',
@@ -291,19 +291,19 @@ export const bodySection: Section = {
       id: 'body-length-short',
       description: 'SEND with a body that is longer than its `content-length`',
       observe: async (context) => sendText(context, send(context, 'content-length:2\n\nxxxx\0')),
-      note: closes,
+      note: isInvalid,
     },
     {
       id: 'body-length-negative',
       description: 'SEND with `content-length:-1`',
       observe: async (context) => sendText(context, send(context, 'content-length:-1\n\nx\0')),
-      note: closes,
+      note: isInvalid,
     },
     {
       id: 'body-length-words',
       description: 'SEND with `content-length:long`',
       observe: async (context) => sendText(context, send(context, 'content-length:long\n\nx\0')),
-      note: closes,
+      note: isInvalid,
     },
     {
       id: 'body-of-subscribe',

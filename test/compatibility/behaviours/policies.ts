@@ -1,6 +1,7 @@
 import { listBodies } from '../behaviour.ts';
 import type { Behaviour, BehaviourContext, Section } from '../behaviour.ts';
 import type { Headers } from '../behaviour-client.ts';
+import { noNamedSubscriptions, noQueueArguments, noVirtualTopics } from './missing-features.ts';
 
 /** Lockstep's `destinations` for these behaviours. */
 export const lockstepPolicies: readonly object[] = [
@@ -18,7 +19,6 @@ export const rabbitMqPolicies: readonly (readonly string[])[] = [
   ['set_policy', 'full', '^(refusing|rejecting)-', '{"overflow":"reject-publish"}'],
 ];
 
-const activeMq = 'ActiveMQ does not know the headers.';
 const durable: Headers = { durable: 'true', 'auto-delete': 'false' };
 
 /** Sends 8 messages to a queue for 3, whose consumer has capacity for `prefetch`, and acknowledges them afterwards. */
@@ -40,7 +40,7 @@ const behaviours: readonly Behaviour[] = [
     description:
       'Of 8 messages to a queue with `x-max-length:3`, those that a consumer with a prefetch of 4 gets if it acknowledges later. Lockstep: `countUnacknowledged: false`',
     observe: async (context) => exceedLimit(context, 'dropping', 4),
-    note: activeMq,
+    note: noQueueArguments,
   },
   {
     id: 'limit-rejects-waiting',
@@ -68,7 +68,7 @@ const behaviours: readonly Behaviour[] = [
       );
       return isConfirmed ? 'RECEIPT' : 'no RECEIPT';
     },
-    note: activeMq,
+    note: noQueueArguments,
   },
   {
     id: 'named-queue-of-topic',
@@ -84,7 +84,7 @@ const behaviours: readonly Behaviour[] = [
       await second.subscribe(destination, named);
       return listBodies(await second.messages(2));
     },
-    note: activeMq,
+    note: noNamedSubscriptions,
   },
   {
     id: 'virtual-topic-before-subscribe',
@@ -98,7 +98,7 @@ const behaviours: readonly Behaviour[] = [
       await client.subscribe(`/queue/Consumer.early.${topic}`);
       return listBodies(await client.messages(2));
     },
-    note: 'RabbitMQ has no virtual topics.',
+    note: noVirtualTopics,
   },
   {
     id: 'idle-queue-by-policy',

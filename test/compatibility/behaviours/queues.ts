@@ -3,6 +3,15 @@ import { listBodies } from '../behaviour.ts';
 import type { Behaviour, BehaviourContext, Section } from '../behaviour.ts';
 import type { Headers, BehaviourClient } from '../behaviour-client.ts';
 import { listLeftMessages, prefetchHeaders } from './acknowledging.ts';
+import {
+  noActiveMqHeaders,
+  noBrowsers,
+  noDeadLetterQueue,
+  noDuplicateIds,
+  noGroups,
+  noScheduler,
+  noSelectors,
+} from './missing-features.ts';
 
 /** Sends messages to the queue in order. Each has a body and headers. */
 async function fill(
@@ -120,7 +129,7 @@ const timed: readonly Behaviour[] = [
       const soon = performance.now() - startedMs < 600;
       return received === 'nothing' ? received : soon ? 'at once' : 'later';
     },
-    note: 'RabbitMQ needs a plugin for delays, which uses other headers.',
+    note: noScheduler,
   },
   {
     id: 'scheduled-repeat',
@@ -197,7 +206,7 @@ const ordered: readonly Behaviour[] = [
       await Promise.all(consumers.map(async (client) => client.messages(2)));
       return consumers.map((client) => client.raw.count('MESSAGE')).join(' and ');
     },
-    note: 'RabbitMQ has the queue argument `x-single-active-consumer` for this.',
+    note: noActiveMqHeaders,
   },
   {
     id: 'message-groups',
@@ -211,7 +220,7 @@ const ordered: readonly Behaviour[] = [
       const most = Math.max(...consumers.map((client) => client.raw.count('MESSAGE')));
       return most === 6 ? 'one' : 'both';
     },
-    note: 'RabbitMQ has no message groups.',
+    note: noGroups,
   },
   {
     id: 'message-group-moves',
@@ -237,12 +246,12 @@ const ordered: readonly Behaviour[] = [
       await fill(context, ['1', { 'duplicate-id': context.tag }], ['2', { 'duplicate-id': context.tag }]);
       return listLeftMessages(context, 2);
     },
-    note: 'This is a header of Lockstep, with which a producer can repeat a SEND after a fail-over without a duplicate.',
+    note: noDuplicateIds,
   },
 ];
 
 /** Observes which of three messages a subscription with this selector gets. */
-function withSelector(id: string, selector: string, note?: string): Behaviour {
+function withSelector(id: string, selector: string): Behaviour {
   return {
     id,
     description: `Received with \`selector:${selector}\``,
@@ -252,7 +261,7 @@ function withSelector(id: string, selector: string, note?: string): Behaviour {
       await client.subscribe(context.queue(), { selector });
       return listBodies(await client.messages(3));
     },
-    note: note ?? 'RabbitMQ has no selectors.',
+    note: noSelectors,
   };
 }
 
@@ -261,14 +270,13 @@ const selectors: readonly Behaviour[] = [
   withSelector('selector-null', 'kind IS NULL'),
   withSelector('selector-unknown', "NOT (kind = 'x')"),
   withSelector('selector-between', 'size BETWEEN 3 AND 5'),
-  withSelector('selector-in', "kind IN ('x', 'z') OR size + 1 = 13"),
+  {
+    ...withSelector('selector-in', "kind IN ('x', 'z') OR size + 1 = 13"),
+    note: 'RabbitMQ has no selectors, and ActiveMQ [concatenates](differences.md#selectors) instead of adding.',
+  },
   withSelector('selector-quoted-number', "size = '3'"),
   withSelector('selector-like', "kind LIKE '_' AND kind <> 'x'"),
-  withSelector(
-    'selector-number',
-    'size > 5',
-    'RabbitMQ has no selectors. The value of a STOMP header is text, which Lockstep and ActiveMQ convert if the selector compares it with a number.',
-  ),
+  withSelector('selector-number', 'size > 5'),
   {
     id: 'selector-bad',
     description: 'SUBSCRIBE with `selector:kind = `',
@@ -277,7 +285,7 @@ const selectors: readonly Behaviour[] = [
       await client.trySubscribe({ id: 1, destination: context.queue(), selector: 'kind = ' });
       return client.describeReaction();
     },
-    note: 'Lockstep closes the connection after every ERROR. RabbitMQ has no selectors, and ignores the header.',
+    note: noSelectors,
   },
   {
     id: 'selector-leaves-others',
@@ -290,7 +298,7 @@ const selectors: readonly Behaviour[] = [
       await client.disconnect();
       return listLeftMessages(context);
     },
-    note: 'RabbitMQ has no selectors.',
+    note: noSelectors,
   },
   {
     id: 'browser',
@@ -305,7 +313,7 @@ const selectors: readonly Behaviour[] = [
       await client.disconnect();
       return `${browsed.join(', ')}; ${await listLeftMessages(context, 2)}`;
     },
-    note: 'RabbitMQ has no browsers, and removes the messages.',
+    note: noBrowsers,
   },
 ];
 
@@ -338,7 +346,7 @@ const deadLetterBehaviours: readonly Behaviour[] = [
     description: 'Messages in `/queue/ActiveMQ.DLQ` after the expiry of a message with `persistent:true`',
     alone: true,
     observe: async (context) => deadLetterOfExpired(context, { persistent: 'true' }),
-    note: 'RabbitMQ uses dead letter exchanges, which a policy must define for the queue.',
+    note: noDeadLetterQueue,
   },
   {
     id: 'dead-letter-expired-default',
@@ -350,7 +358,7 @@ const deadLetterBehaviours: readonly Behaviour[] = [
   {
     id: 'dead-letter-headers',
     description:
-      "Headers of a rejected message in that queue, of `dead-letter-reason`, `original-destination`, `dlqDeliveryFailureCause` and the sender's `mine`",
+      "Headers of a rejected message in `/queue/ActiveMQ.DLQ`, of `dead-letter-reason`, `original-destination`, `dlqDeliveryFailureCause` and the sender's `mine`",
     alone: true,
     observe: async (context) => {
       await fill(context, ['1', { persistent: 'true', mine: context.tag }]);
@@ -382,7 +390,7 @@ const deadLetterBehaviours: readonly Behaviour[] = [
       await client.nack(await client.message(), { requeue: 'false', action: 'dead-letter' });
       return listBodies(await deadLetters(context, '1'));
     },
-    note: 'RabbitMQ uses dead letter exchanges, which a policy must define for the queue.',
+    note: noDeadLetterQueue,
   },
 ];
 

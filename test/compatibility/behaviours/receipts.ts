@@ -89,7 +89,7 @@ export const receiptSection: Section = {
         await client.ask('SEND', { destination: context.queue(), transaction: 't' }, 'x');
         return 'RECEIPT';
       },
-      note: 'RabbitMQ answers after COMMIT. Lockstep answers when it has added the frame to the transaction, because Net::Stomp waits for this. The receipt of COMMIT confirms that the messages are stored.',
+      note: 'RabbitMQ answers after COMMIT, and Lockstep [at once](differences.md#receipts-and-errors).',
     },
     {
       id: 'receipt-connect',

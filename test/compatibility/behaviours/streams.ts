@@ -1,9 +1,9 @@
 import { listBodies } from '../behaviour.ts';
 import type { Behaviour, BehaviourContext, Section } from '../behaviour.ts';
 import type { BehaviourClient, Headers } from '../behaviour-client.ts';
+import { noStreams } from './missing-features.ts';
 
-const activeMq = 'ActiveMQ has no streams, and uses a queue.';
-const filters = `${activeMq} RabbitMQ filters from version 3.13 on.`;
+const filters = `${noStreams} RabbitMQ filters from version 3.13 on.`;
 const stream: Headers = { 'x-queue-type': 'stream', durable: 'true', 'auto-delete': 'false' };
 const window: Headers = { ack: 'client', 'prefetch-count': 10 };
 
@@ -25,7 +25,7 @@ async function reader(context: BehaviourContext, headers: Headers): Promise<Beha
   return client;
 }
 
-function reading(id: string, headers: Headers, note: string = activeMq): Behaviour {
+function reading(id: string, headers: Headers, note: string = noStreams): Behaviour {
   const written = Object.entries(headers).map(([name, value]) => `\`${name}:${value}\``);
   return {
     id: `stream-${id}`,
@@ -76,7 +76,7 @@ const behaviours: readonly Behaviour[] = [
         await (await reader(context, { 'x-stream-offset': `offset=${Number(offset) + 1}` })).messages(3),
       );
     },
-    note: activeMq,
+    note: noStreams,
   },
   {
     id: 'stream-two-readers',
@@ -89,7 +89,7 @@ const behaviours: readonly Behaviour[] = [
       await second.subscribe(`/amq/queue/${context.name('q')}`, { ...window, ...first });
       return listBodies(await second.messages(3));
     },
-    note: activeMq,
+    note: noStreams,
   },
   {
     id: 'stream-of-topic',
@@ -103,7 +103,7 @@ const behaviours: readonly Behaviour[] = [
       await later.subscribe(context.topic(), { ...headers, ...first });
       return listBodies(await later.messages(2));
     },
-    note: 'ActiveMQ does not know the headers.',
+    note: noStreams,
   },
   ...Object.entries({
     stream: { ...stream, ...window, 'x-max-age': '10h', 'x-stream-max-segment-size-bytes': 1_048_576 },
@@ -118,7 +118,7 @@ const behaviours: readonly Behaviour[] = [
       await (await context.client()).send(`/amq/queue/${context.name('n')}`, '1');
       return listBodies(await client.messages(1));
     },
-    note: 'ActiveMQ does not know the headers.',
+    note: noStreams,
   })),
   reaction('other-age', 'another `x-max-age`', { ...window, 'x-max-age': '2h' }, 'RabbitMQ 4.2 refuses it, too.'),
   reaction(

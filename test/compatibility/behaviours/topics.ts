@@ -2,6 +2,17 @@ import { listDeliveries, listBodies } from '../behaviour.ts';
 import type { Behaviour, BehaviourContext, Section } from '../behaviour.ts';
 import type { Headers } from '../behaviour-client.ts';
 import { listLeftMessages } from './acknowledging.ts';
+import {
+  noActiveMqHeaders,
+  noAmqQueues,
+  noComposites,
+  noExchanges,
+  noOtherSpellings,
+  noRedeliveryAfterNack,
+  noSelectors,
+  noTemporaryTopics,
+  noVirtualTopics,
+} from './missing-features.ts';
 
 /** Sends a message to each destination, with its name as body. Returns those that a subscription to `pattern` gets. */
 async function listReceivedTopics(
@@ -86,7 +97,7 @@ const plain: readonly Behaviour[] = [
       await client.send(context.topic(), '1');
       return listBodies(await client.messages(1));
     },
-    note: 'RabbitMQ does not know the headers.',
+    note: noActiveMqHeaders,
   },
   {
     id: 'topic-ack-client',
@@ -109,7 +120,7 @@ const plain: readonly Behaviour[] = [
       await client.nack(await client.message());
       return listDeliveries(await client.messages(1));
     },
-    note: 'ActiveMQ does not redeliver a rejected message.',
+    note: noRedeliveryAfterNack,
   },
   {
     id: 'topic-retroactive',
@@ -134,7 +145,7 @@ const plain: readonly Behaviour[] = [
       await sender.send(context.topic(), 'b', { kind: 'y' });
       return listBodies(await client.messages(2));
     },
-    note: 'RabbitMQ has no selectors.',
+    note: noSelectors,
   },
 ];
 
@@ -144,9 +155,9 @@ const patterns: readonly Behaviour[] = [
   wildcard(
     'wildcard-rest',
     't.>',
-    'In Lockstep and ActiveMQ, `>` matches any number of levels, including none. RabbitMQ uses `#` for this.',
+    'ActiveMQ uses `>` for any number of levels, and RabbitMQ uses `#`. Lockstep accepts both.',
   ),
-  wildcard('wildcard-hash', 't.#', 'RabbitMQ uses `#` instead of `>`. Lockstep accepts both at the end of a pattern.'),
+  wildcard('wildcard-hash', 't.#', 'As above.'),
   {
     id: 'wildcard-queue',
     description: 'Messages from `N.a` and `N.b` that a SUBSCRIBE to `/queue/N.*` gets',
@@ -163,7 +174,7 @@ const patterns: readonly Behaviour[] = [
           .join(', ') || 'nothing'
       );
     },
-    note: "In RabbitMQ, the star is a part of the queue's name.",
+    note: noComposites,
   },
   {
     id: 'composite-send',
@@ -172,7 +183,7 @@ const patterns: readonly Behaviour[] = [
       await (await context.client()).send(`${context.queue('a')},${context.queue('b')}`, '1');
       return `${await listLeftMessages(context, 1, 'a')} and ${await listLeftMessages(context, 1, 'b')}`;
     },
-    note: 'In RabbitMQ, the comma is a part of the name.',
+    note: noComposites,
   },
   {
     id: 'composite-send-bare',
@@ -181,7 +192,7 @@ const patterns: readonly Behaviour[] = [
       await (await context.client()).send(`${context.queue('a')},${context.name('b')}`, '1');
       return `${await listLeftMessages(context, 1, 'a')} and ${await listLeftMessages(context, 1, 'b')}`;
     },
-    note: 'In Lockstep, a name without a prefix has the same type as the first one.',
+    note: noComposites,
   },
   {
     id: 'composite-subscribe',
@@ -199,7 +210,7 @@ const patterns: readonly Behaviour[] = [
           .join(', ') || 'nothing'
       );
     },
-    note: 'In RabbitMQ, the comma is a part of the name.',
+    note: noComposites,
   },
   {
     id: 'virtual-topic',
@@ -215,7 +226,7 @@ const patterns: readonly Behaviour[] = [
       await second.subscribe(queue);
       return listBodies(await second.messages(1));
     },
-    note: 'RabbitMQ uses a queue that is bound to the exchange for this.',
+    note: noVirtualTopics,
   },
 ];
 
@@ -243,18 +254,19 @@ const durableSubscriptions: readonly Behaviour[] = [
       'Messages sent in the absence of a subscriber with `client-id` and `activemq.subscriptionName`, which arrive after its return',
     observe: async (context) =>
       receiveAfterAbsence(context, { 'activemq.subscriptionName': 'd', ack: 'client-individual' }, null),
-    note: 'RabbitMQ uses other headers for this.',
+    note: noActiveMqHeaders,
   },
   {
     id: 'durable-other-name',
     description: 'The same with `client-id` and `durable-subscription-name`',
     observe: async (context) =>
       receiveAfterAbsence(context, { 'durable-subscription-name': 'd', ack: 'client-individual' }, null),
-    note: 'As above.',
+    note: noOtherSpellings,
   },
   {
     id: 'durable-rabbitmq',
-    description: 'The same with `durable:true`, `auto-delete:false` and `id`',
+    description:
+      'Messages sent in the absence of a subscriber with `durable:true`, `auto-delete:false` and `id`, which arrive after its return',
     observe: async (context) =>
       receiveAfterAbsence(context, { durable: 'true', 'auto-delete': 'false', ack: 'client-individual' }, null),
     note: 'ActiveMQ uses other headers for this. Lockstep accepts both forms.',
@@ -287,7 +299,7 @@ const durableSubscriptions: readonly Behaviour[] = [
       await client.trySubscribe({ id: 'two', destination: context.topic(), 'activemq.subscriptionName': 'd' });
       return client.describeReaction();
     },
-    note: 'RabbitMQ does not know the header, and creates two subscriptions.',
+    note: noActiveMqHeaders,
   },
   {
     id: 'durable-on-queue',
@@ -297,7 +309,7 @@ const durableSubscriptions: readonly Behaviour[] = [
       await client.trySubscribe({ id: 1, destination: context.queue(), 'activemq.subscriptionName': 'd' });
       return client.describeReaction();
     },
-    note: 'A queue always stores its messages, so the header indicates a mistake.',
+    note: noActiveMqHeaders,
   },
 ];
 
@@ -362,7 +374,7 @@ const temporary: readonly Behaviour[] = [
       await owner.send('/temp-topic/r', '1');
       return listBodies(await owner.messages(1));
     },
-    note: 'RabbitMQ has no temporary topics.',
+    note: noTemporaryTopics,
   },
   {
     id: 'temp-queue-gone',
@@ -393,14 +405,14 @@ const otherBrokersForms: readonly Behaviour[] = [
       await client.subscribe(`/amq/queue/${context.name('q')}`);
       return listBodies(await client.messages(1));
     },
-    note: 'In RabbitMQ, `/amq/queue/` refers to an existing queue. ActiveMQ creates a queue with the whole name.',
+    note: noAmqQueues,
   },
   {
     id: 'exchange-topic',
     description: 'Received by a subscriber of `/topic/K` after a SEND to `/exchange/amq.topic/K`',
     observe: async (context) =>
       listReceivedTopics(context, context.topic(), [`/exchange/amq.topic/${context.name('t')}`]),
-    note: 'In RabbitMQ, both names refer to the same topic.',
+    note: noExchanges,
   },
   {
     id: 'exchange-other',
@@ -410,7 +422,7 @@ const otherBrokersForms: readonly Behaviour[] = [
       client.say('SEND', { destination: '/exchange/elsewhere/K' }, '1');
       return client.describeReaction();
     },
-    note: 'Lockstep and RabbitMQ refuse an exchange that is not declared.',
+    note: noExchanges,
   },
   {
     id: 'queue-type',
@@ -450,7 +462,7 @@ const otherBrokersForms: readonly Behaviour[] = [
 
 export const topicSection: Section = { title: 'Topics', behaviours: plain };
 export const patternSection: Section = {
-  title: 'Wildcards, composite destinations and virtual topics',
+  title: 'Wildcards',
   introduction: 'The topics with messages are `t`, `t.a`, `t.a.b` and `t.c.b`.',
   behaviours: patterns,
 };

@@ -2,6 +2,7 @@ import { listDeliveries, listBodies } from '../behaviour.ts';
 import type { BehaviourContext, Section } from '../behaviour.ts';
 import type { BehaviourClient } from '../behaviour-client.ts';
 import { listLeftMessages } from './acknowledging.ts';
+import { noRedeliveryAfterNack } from './missing-features.ts';
 
 async function begin(context: BehaviourContext): Promise<BehaviourClient> {
   const client = await context.client();
@@ -174,7 +175,7 @@ export const transactionSection: Section = {
       id: 'transaction-nack-commit',
       description: 'Received by the same consumer after a NACK in a transaction and COMMIT',
       observe: async (context) => listDeliveries(await (await ackInside(context, 'NACK', 'COMMIT')).messages(1)),
-      note: 'Lockstep and RabbitMQ redeliver a rejected message. ActiveMQ moves it to the dead letter queue.',
+      note: noRedeliveryAfterNack,
     },
     {
       id: 'transaction-nack-abort',
