@@ -101,6 +101,9 @@ function kindTable<Kind extends string>({ kinds }: HeaderMatrix<Kind>): string {
 
 /** Adds the reasons that the table cites to `reasons`, which all tables share. */
 function matrixTable<Kind extends string>({ kinds, rows }: HeaderMatrix<Kind>, reasons: string[]): string {
+  const isUsed = (is: Treatment['is']): boolean =>
+    rows.some(({ treatments }) => Object.values<Treatment>(treatments).some((treatment) => treatment.is === is));
+  const columns = (['obeyed', 'refused', 'without effect'] as const).filter(isUsed);
   const headersByCells = new Map<string, string[]>();
   for (const { rule, example, others = {}, needsPolicy, treatments } of rows) {
     const name = rule.names[0]!;
@@ -109,14 +112,12 @@ function matrixTable<Kind extends string>({ kinds, rows }: HeaderMatrix<Kind>, r
       .map((kind) => [kinds[kind], treatments[kind]] as const);
     if (name in idleArguments || Object.values<Treatment>(treatments).every(({ is }) => is === 'obeyed')) continue;
     const headers = [[name, example], ...Object.entries(others)].map((one) => code(one.join(':'))).join(' with ');
-    const key = (['obeyed', 'refused', 'without effect'] as const)
-      .map((is) => listKinds(cells, is, reasons))
-      .join(' | ');
+    const key = columns.map((is) => listKinds(cells, is, reasons)).join(' | ');
     const text = needsPolicy === true ? `${headers}†` : headers;
     headersByCells.set(key, [...(headersByCells.get(key) ?? []), text]);
   }
   const lines = [...headersByCells].map(([cells, headers]) => [headers.join('<br>'), cells]);
-  return table(['header', 'obeyed', 'refused', 'no effect'], lines);
+  return table(['header', ...columns.map((is) => (is === 'without effect' ? 'no effect' : is))], lines);
 }
 
 /**
@@ -163,7 +164,10 @@ function clientHeaders(headers: readonly HeaderRule<unknown>[], earlier: readonl
 
 function argumentTables(): string {
   const effective = Object.entries(effectiveArguments).map(([name, { hint }]) => [code(name), hint]);
-  const idle = Object.entries(idleArguments).map(([name, reason]) => [code(name), reason]);
+  const namesByReason = new Map<string, string[]>();
+  for (const [name, reason] of Object.entries(idleArguments))
+    namesByReason.set(reason, [...(namesByReason.get(reason) ?? []), code(name)]);
+  const idle = [...namesByReason].map(([reason, names]) => [names.join(', '), reason]);
   return `${table(['argument', 'condition or effect'], effective)}\n\n${table(['accepted without effect', 'reason'], idle)}`;
 }
 
