@@ -29,8 +29,26 @@ t.test('each quotation in docs/ is identical with its file', (t) => {
   t.end();
 });
 
-t.test('docs/ quotes every file in examples/, except those of whole applications', (t) => {
-  const quoted = new Set(quotations.map(({ file }) => file));
+/** The files in examples/ that a page only links to, because a reader copies them as they are, with that page. */
+const linked: Readonly<Record<string, string>> = {
+  'examples/dotnet/Broker.cs': 'dotnet',
+  'examples/go/broker/broker.go': 'go',
+  'examples/javascript/rx-stomp-producer.js': 'rx-stomp',
+  'examples/javascript/stompit-connect.js': 'stompit',
+  'examples/perl/Broker.pm': 'perl',
+  'examples/php/connect.php': 'php',
+  'examples/python/broker.py': 'python',
+  'examples/ruby/broker.rb': 'ruby',
+};
+
+t.test('the page of each library links to the files that it does not quote', (t) => {
+  for (const [file, page] of Object.entries(linked))
+    t.match(readFileSync(join(root, `docs/clients/${page}.md`), 'utf8'), `](../../${file})`, file);
+  t.end();
+});
+
+t.test('docs/ quotes every other file in examples/, except those of whole applications', (t) => {
+  const quoted = new Set([...quotations.map(({ file }) => file), ...Object.keys(linked)]);
   const files = readdirSync(join(root, 'examples'), { recursive: true, withFileTypes: true })
     .filter((entry) => entry.isFile() && !entry.parentPath.includes('node_modules'))
     .map((entry) => join(entry.parentPath, entry.name).slice(root.length + 1))

@@ -59,9 +59,11 @@ t.before(async () => {
   symlinkSync(join(root, 'node_modules/fastify'), join(folder, 'node_modules/fastify'));
 });
 
-t.test('docs/clients/embedded.md quotes every example in full', async (t) => {
+t.test('docs/clients/embedded.md links to the example for Jest, and quotes the others in full', async (t) => {
   const page = readFileSync(join(root, 'docs/clients/embedded.md'), 'utf8');
-  const files = readdirSync(examples).filter((name) => /\.c?js$/.test(name));
+  const forJest = 'reminder.test.cjs';
+  t.match(page, `](../examples/${forJest})`);
+  const files = readdirSync(examples).filter((name) => /\.c?js$/.test(name) && name !== forJest);
   t.ok(files.length >= 3);
   for (const name of files) t.ok(page.includes(`\`\`\`js\n${readFileSync(join(examples, name), 'utf8')}\`\`\``), name);
 });
