@@ -66,7 +66,8 @@ function tableOf(heading: string, commands: readonly Command[]): string {
 
 /** Returns docs/reference/commands.md with the program's present commands in its section "Commands". */
 export function commandReference(): string {
-  const commands = allCommands();
+  // `users list` and the like do what their parent does alone.
+  const commands = allCommands().filter((command) => command.name() !== 'list');
   const named = (name: string): readonly Command[] => commands.filter((command) => wordsOf(command)[0] === name);
   const grouped = new Set(Object.values(groups).flat().flatMap(named));
   const others = commands.filter((command) => !grouped.has(command));
