@@ -27,6 +27,7 @@ const switches = {
   advertise: { stomp: 'shop.example:61613', ws: 'shop.example:61614' },
   webSocketTls: { secretName: 'public' },
   webSocketService: { enabled: true },
+  openwire: { enabled: true },
   holdFeatureLevel: true,
   config: { admin: { operatorsOnly: true } },
   restartOnChange: false,
