@@ -104,10 +104,11 @@ export class EverydayClients {
     this.#load = load;
   }
 
-  static async connect(port: number, dialect: Dialect, load: EverydayLoad): Promise<EverydayClients> {
+  /** The clients of each kind take the ports in turn. */
+  static async connect(ports: readonly number[], dialect: Dialect, load: EverydayLoad): Promise<EverydayClients> {
     const all = new EverydayClients(load);
-    for (let i = 0; i < (load.consumers ?? clients); i++) await all.#addConsumer(port, dialect);
-    for (let i = 0; i < clients; i++) await all.#addProducer(port, dialect);
+    for (let i = 0; i < (load.consumers ?? clients); i++) await all.#addConsumer(ports[i % ports.length]!, dialect);
+    for (let i = 0; i < clients; i++) await all.#addProducer(ports[i % ports.length]!, dialect);
     return all;
   }
 

@@ -12,18 +12,19 @@ import { median } from '../shared/statistics.ts';
 const names = Object.keys(everydayLoads(lockstepDialect)).filter((name) => name !== 'queue');
 const command = measurement(
   'everyday',
-  `4 producers have 100 open receipts each, and 4 consumers acknowledge each message of 256 bytes. All are at the master.
+  `4 producers have 100 open receipts each, and 4 consumers acknowledge each message of 256 bytes.
 The figure is the CPU time of all nodes for one SEND and all that follows from it. The loads and the brokers take turns.
 A run of the plain queue precedes each run of another load, so that a change in the machine's speed hardly affects their ratio.`,
 )
   .addOption(new Option('--only <names...>', 'the loads beside the plain queue').choices(names).default(names))
   .option('--nodes <n>', 'nodes of each broker', wholeNumber, 1)
+  .option('--spread', 'the clients are at all nodes, instead of at the master', false)
   .option('--runs <n>', 'runs of each load, after one to warm up', wholeNumber, 5)
   .option('--seconds <n>', 'duration of a run', wholeNumber, 1)
   .option('--base <revision>', 'also measure this revision')
   .option('--rabbitmq', 'also measure RabbitMQ, with quorum queues', false)
   .parse();
-const { only, nodes, runs, seconds, base, rabbitmq } = command.opts();
+const { only, nodes, spread, runs, seconds, base, rabbitmq } = command.opts();
 const missingPeers = rabbitmq ? explainMissingPeers() : null;
 if (missingPeers !== null) command.error(`error: RabbitMQ is missing: ${missingPeers}`);
 
@@ -63,11 +64,13 @@ try {
     for (const [i, system] of systems.entries()) {
       const load = everydayLoads(system.dialect)[name]!;
       if (load.needsLockstep === true && i >= builds.length) continue;
-      const { stompPort } = (await system.master?.()) ?? system.nodes[0]!;
+      const master = (await system.master?.()) ?? system.nodes[0]!;
+      const others = spread ? system.nodes.filter((node) => node !== master) : [];
+      const ports = [...others, master].map(({ stompPort }) => stompPort);
       trials.push({
         name,
         system,
-        clients: await EverydayClients.connect(stompPort, system.dialect, load),
+        clients: await EverydayClients.connect(ports, system.dialect, load),
         microseconds: [],
         ratios: [],
       });
