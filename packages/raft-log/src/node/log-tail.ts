@@ -115,7 +115,10 @@ export class LogTail {
 
   #cutSlots(): void {
     if (this.#head <= emptySlotsMax || this.#head * 2 <= this.#slots.length) return;
-    this.#slots = this.#slots.slice(this.#head);
+    const old = this.#slots;
+    this.#slots = old.slice(this.#head);
+    // Minor collections treat an array of the old generation as live. Its entries would thus stay until a full one.
+    old.fill(undefined);
     this.#head = 0;
   }
 
