@@ -20,6 +20,8 @@ export interface FrameHead {
   readonly start: number;
   readonly end: number;
   readonly hasBackslash: boolean;
+  /** Many frames have an escape in a value, such as the colons of an id or a time. Hardly any has one in a name. */
+  readonly hasBackslashInName: boolean;
   readonly hasCarriageReturn: boolean;
   /** Whether a header's value contains an unescaped colon. */
   readonly hasColonInValue: boolean;
@@ -136,13 +138,13 @@ export class Frame {
    * gets no empty header, so it sees the next repetition.
    */
   findOtherValue(name: string, allowed: (value: string) => boolean): string | undefined {
-    const { bytes, base, lines, hasBackslash } = this.head;
+    const { bytes, base, lines, hasBackslashInName } = this.head;
     for (let i = 0; i < lines.length; i += 3) {
       const start = base + lines[i]!;
       const end = base + lines[i + 1]!;
       if (end - start < name.length) continue;
       const isNamed =
-        isVisible(bytes[start]!) && isVisible(bytes[end - 1]!) && !(hasBackslash && hasEscape(bytes, start, end))
+        isVisible(bytes[start]!) && isVisible(bytes[end - 1]!) && !(hasBackslashInName && hasEscape(bytes, start, end))
           ? end - start === name.length && matchesAscii(bytes, start, name)
           : escapeText(this.#nameAt(i), '1.0', true).trim() === name;
       if (!isNamed) continue;
@@ -152,18 +154,36 @@ export class Frame {
     return undefined;
   }
 
-  /** All headers, decoded and in order, including repeated ones. Slow: for tools and rare frames. */
+  /** All headers, decoded and in order, including repeated ones. Any of the texts may keep all others alive. */
   headers(): [name: string, value: string][] {
+    const { lines, isAscii } = this.head;
+    if (isAscii && this.rule !== '1.0') return this.#asciiHeaders();
     const list: [string, string][] = [];
-    for (let i = 0; i < this.head.lines.length; i += 3) list.push([this.#nameAt(i), this.#valueAt(i)]);
+    for (let i = 0; i < lines.length; i += 3) list.push([this.#nameAt(i), this.#valueAt(i)]);
+    return list;
+  }
+
+  /** In ASCII, the offsets of bytes are also those of characters, so one call can decode all lines. */
+  #asciiHeaders(): [name: string, value: string][] {
+    const { bytes, base, lines, end, hasBackslash, hasBackslashInName } = this.head;
+    const text = decodeRange(bytes, base, base + end);
+    const list: [string, string][] = [];
+    for (let i = 0; i < lines.length; i += 3) {
+      const name = text.slice(lines[i], lines[i + 1]);
+      const value = text.slice(lines[i + 1]! + 1, lines[i + 2]);
+      list.push([
+        hasBackslashInName ? unescapeText(name, this.rule) : name,
+        hasBackslash ? unescapeText(value, this.rule) : value,
+      ]);
+    }
     return list;
   }
 
   /** The index in `lines` of the first header of that name; -1 if absent. */
   #findLine(name: string): number {
-    const { bytes, base, lines, nameBits, hasBackslash } = this.head;
+    const { bytes, base, lines, nameBits, hasBackslashInName } = this.head;
     // An escape stands for one of these characters, so a name without them can be compared byte by byte.
-    if ((hasBackslash && /[\\:\r\n]/.test(name)) || (!this.head.isAscii && !isAscii(name))) {
+    if ((hasBackslashInName && /[\\:\r\n]/.test(name)) || (!this.head.isAscii && !isAscii(name))) {
       for (let i = 0; i < lines.length; i += 3) if (this.#nameAt(i) === name) return i;
       return -1;
     }
@@ -190,7 +210,7 @@ export class Frame {
       while (start < end && bytes[start] === blankByte) start++;
       while (start < end && bytes[end - 1] === blankByte) end--;
     }
-    const mayBeUsual = usual?.length === end - start && !this.head.hasBackslash;
+    const mayBeUsual = usual?.length === end - start && !(this.head.hasBackslash && hasEscape(bytes, start, end));
     // Comparing bytes with UTF-16 units proves equal text only if one side is ASCII.
     const isUsual = mayBeUsual && matchesAscii(bytes, start, usual) && (this.head.isAscii || isAscii(usual));
     return isUsual ? usual : this.#decode(bytes, start, end);

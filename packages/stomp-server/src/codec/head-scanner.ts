@@ -37,6 +37,7 @@ export class HeadScanner {
   lines: number[] = [];
   nameBits = 0;
   hasBackslash = false;
+  hasBackslashInName = false;
   hasCarriageReturn = false;
   hasColonInValue = false;
   isAscii = true;
@@ -61,6 +62,7 @@ export class HeadScanner {
     this.lines = [];
     this.nameBits = 0;
     this.hasBackslash = false;
+    this.hasBackslashInName = false;
     this.hasCarriageReturn = false;
     this.hasColonInValue = false;
     this.isAscii = true;
@@ -97,8 +99,10 @@ export class HeadScanner {
         if (!this.#addLine(bytes, base, lineStart, colon, lineEnd)) return false;
         lineStart = at + 1;
         colon = -1;
-      } else if (byte === backslashByte) this.hasBackslash = true;
-      else if (byte === carriageReturn) this.hasCarriageReturn = true;
+      } else if (byte === backslashByte) {
+        this.hasBackslash = true;
+        if (colon < 0) this.hasBackslashInName = true;
+      } else if (byte === carriageReturn) this.hasCarriageReturn = true;
       else if (byte === nulByte) return this.#failAtNul(bytes, lineStart, colon < 0 ? at : base + colon);
       else this.isAscii = false;
     }

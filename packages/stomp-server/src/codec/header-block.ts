@@ -91,11 +91,11 @@ export function markWithheld(block: Uint8Array): Uint8Array {
 }
 
 function isDropped(frame: Frame, line: number, dropped: HeaderNameSet): boolean {
-  const { bytes, base, lines, hasBackslash } = frame.head;
+  const { bytes, base, lines, hasBackslashInName } = frame.head;
   const start = base + lines[line]!;
   const end = base + lines[line + 1]!;
   if (dropped.hasBytes(bytes, start, end)) return true;
-  if (!hasBackslash) return false;
+  if (!hasBackslashInName) return false;
   const name = Buffer.from(unescapeText(decodeRange(bytes, start, end), frame.rule));
   return dropped.hasBytes(name, 0, name.length);
 }
