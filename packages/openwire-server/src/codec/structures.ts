@@ -26,8 +26,6 @@ interface Layout {
   readonly code: number;
   readonly kind: StructureKind;
   readonly variant: string | undefined;
-  /** A structure whose fields are all null. V8 would make a slow dictionary of a large one that grows field by field. */
-  readonly blank: Readonly<Values>;
   readonly fields: readonly { readonly name: string; readonly type: FieldType }[];
 }
 
@@ -37,11 +35,7 @@ const allLayouts: readonly Layout[] = Object.entries(layouts).flatMap(([kind, ro
   const types: Record<string, FieldType> = { ...('isCommand' in row && commandFields), ...row.fields };
   const fields = Object.entries(types).map(([name, type]) => ({ name, type }));
   const codes = 'codes' in row ? Object.entries(row.codes) : [[undefined, row.code] as const];
-  const nulls = Object.fromEntries(fields.map(({ name }) => [name, null]));
-  return codes.map(([variant, code]) => {
-    const blank = { kind, ...(variant !== undefined && { variant }), ...nulls };
-    return { code, kind: kind as StructureKind, variant, blank, fields };
-  });
+  return codes.map(([variant, code]) => ({ code, kind: kind as StructureKind, variant, fields }));
 });
 const layoutsByCode = new Map(allLayouts.map((layout) => [layout.code, layout]));
 const layoutsByName = new Map(allLayouts.map((layout) => [layout.variant ?? layout.kind, layout]));
@@ -62,7 +56,8 @@ class StructureReader {
     if (expected !== 'any' && expected !== layout.kind)
       throw new MalformedData(`a ${layout.kind} stands in the place of a ${expected}`);
     this.#countStructures(1);
-    const values: Values = { ...layout.blank };
+    const values: Values = { kind: layout.kind };
+    if (layout.variant !== undefined) values['variant'] = layout.variant;
     for (const { name, type } of layout.fields) {
       values[name] = this.#readField(type);
       if (name === lastField) break;
