@@ -90,6 +90,7 @@ function watchVoterDisks({ options, log, requests, runner }: Omit<NodeParts, 'vo
     raft: () => log.raft,
     isDead: (member) => log.dead.has(member),
     appliedBytes: () => runner.appliedBytes,
+    drainBytes: () => log.disk.drainBytes,
     measure: (member) => requests.diskUsage.ask(member),
   });
   runner.masterService.onCheck = () => disks.check();

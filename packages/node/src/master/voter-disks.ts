@@ -7,7 +7,10 @@ import type { RequestOutcome } from '../requests/request-router.ts';
 /** SENDs are refused when this share of the witness's space is left. The rest is for ACKs and changes of members. */
 const keptShare = 0.4;
 const keptBytesMax = 1024 ** 3;
-/** Version 0.9.0 reports no `drainBytes`. These are three of its default segments, on a small and a large disk. */
+/**
+ * Version 0.9.0 reports no `drainBytes`. These are three of its default segments, on a small and a large disk. If the
+ * master needs less, its own amount applies, because the members usually have the same `journal.segmentBytes`.
+ */
 const olderDrain = { share: 3 / 16, bytesMax: 192 * 1024 ** 2 } as const;
 /** A full slave has room again with this multiple of `drainBytes`, so that the refusal does not flap. */
 const releaseFactor = 1.125;
@@ -35,6 +38,8 @@ export interface VoterDisksPorts {
   readonly isDead: (member: NodeId) => boolean;
   /** The size of all commands that this process has applied. */
   readonly appliedBytes: () => number;
+  /** This node's own `DiskMeasurement.drainBytes`. */
+  readonly drainBytes: () => number;
   /** See `DiskReport.measure`. An older member declines. */
   readonly measure: (member: NodeId) => Promise<RequestOutcome<DiskMeasurement | 'none'>>;
 }
@@ -220,7 +225,7 @@ export class VoterDisks {
   /** Without an answer, the member's last one stays in force. */
   async #ask(member: NodeId): Promise<void> {
     if (this.#asked.has(member)) return;
-    const { clock, measure, appliedBytes } = this.#ports;
+    const { clock, measure, appliedBytes, drainBytes } = this.#ports;
     this.#asked.add(member);
     const { reply = 'none', failure } = await measure(member);
     this.#asked.delete(member);
@@ -231,7 +236,7 @@ export class VoterDisks {
         ? { ownBytes: 0, leftBytes: Infinity, utmostBytes: Infinity }
         : raft.configuration.witnesses.includes(member)
           ? roomOfWitness(reply)
-          : roomOfSlave(reply, this.#reports.get(member)?.leftBytes === 0);
+          : roomOfSlave(reply, this.#reports.get(member)?.leftBytes === 0, drainBytes());
     this.#reports.set(member, {
       ...room,
       atMs: clock.monotonicMs(),
@@ -249,9 +254,9 @@ function roomOfWitness({ ownBytes, freeBytes }: DiskMeasurement): Room {
   return { ownBytes, leftBytes, utmostBytes: leftBytes };
 }
 
-function roomOfSlave(measurement: DiskMeasurement, wasFull: boolean): Room {
+function roomOfSlave(measurement: DiskMeasurement, wasFull: boolean, masterDrainBytes: number): Room {
   const { ownBytes, freeBytes, totalBytes } = measurement;
-  const { drainBytes = Math.min(olderDrain.share * totalBytes, olderDrain.bytesMax) } = measurement;
+  const { drainBytes = Math.min(olderDrain.share * totalBytes, olderDrain.bytesMax, masterDrainBytes) } = measurement;
   const isFull = freeBytes <= drainBytes * (wasFull ? releaseFactor : 1);
   const utmostBytes = Math.max(0, freeBytes - drainBytes / 2);
   return { ownBytes, leftBytes: isFull ? 0 : freeBytes - drainBytes, utmostBytes };

@@ -16,6 +16,8 @@ class Bench {
   /** Questions to the witness. */
   questions = 0;
   appliedBytes = 0;
+  /** That of a master with the default segments. */
+  drainBytes = 2e8;
   readonly disks: VoterDisks;
   #nowMs = 0;
   #lastIndex = 100;
@@ -35,6 +37,7 @@ class Bench {
       },
       isDead: () => false,
       appliedBytes: () => this.appliedBytes,
+      drainBytes: () => this.drainBytes,
       measure: async (member) => {
         if (member !== 'w') return this.slaveAnswers[member] ?? withRoom(1e8);
         this.questions++;
@@ -165,4 +168,13 @@ t.test('older slaves count by their free space, or as having room if they report
   t.ok(await refusesAfter({ reply: { ownBytes: 1e8, freeBytes: 2e7, totalBytes: 12e7 } }));
   t.ok(await refusesAfter({ failure: 'silent' }));
   t.notOk(await refusesAfter({ failure: 'declined' }));
+});
+
+t.test('an older slave needs no more room than a master with small segments', async (t) => {
+  const bench = new Bench(['b']);
+  bench.drainBytes = 12e6;
+  bench.slaveAnswers['b'] = { reply: { ownBytes: 85e7, freeBytes: 15e7, totalBytes: 1e9 } };
+  t.notOk(await bench.refuses(), 'its disk is 85 % full');
+  bench.slaveAnswers['b'] = { reply: { ownBytes: 99e7, freeBytes: 1e7, totalBytes: 1e9 } };
+  t.ok(await bench.refuses());
 });

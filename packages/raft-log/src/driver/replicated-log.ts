@@ -29,7 +29,9 @@ import { writeStoredFormats } from './storage/formats-file.ts';
 import type { StateMachine } from './types.ts';
 
 /** State of the disk, for the users of the log. */
-export interface DiskReport extends Readonly<Pick<DiskLimits, 'state' | 'usage' | 'room' | 'onChange' | 'measure'>> {
+export interface DiskReport extends Readonly<
+  Pick<DiskLimits, 'state' | 'usage' | 'room' | 'drainBytes' | 'onChange' | 'measure'>
+> {
   /** Sets the handler that replaces `transferLeadership(to)` when this member leads and its disk is too slow. */
   onSlow(handler: (to: NodeId) => void): void;
 }
@@ -88,6 +90,9 @@ export class ReplicatedLog {
       },
       get room() {
         return diskLimits().room;
+      },
+      get drainBytes() {
+        return diskLimits().drainBytes;
       },
       measure: () => diskLimits().measure(),
       onChange: (listener) => this.#register(() => diskLimits().onChange(listener)),

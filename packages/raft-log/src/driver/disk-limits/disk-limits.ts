@@ -114,6 +114,11 @@ export class DiskLimits {
     return this.#state;
   }
 
+  /** See `DiskMeasurement.drainBytes`. */
+  get drainBytes(): number {
+    return drainFactor * this.#ports.disk.reserveBytes + this.#ports.snapshotBytes();
+  }
+
   /** Called after the pressure has changed. */
   onChange(listener: (state: DiskState) => void): void {
     this.#listeners.push(listener);
@@ -124,11 +129,10 @@ export class DiskLimits {
    * the size of the disk is unknown.
    */
   async measure(): Promise<DiskMeasurement | null> {
-    const { disk, ownBytes, snapshotBytes } = this.#ports;
+    const { disk, ownBytes } = this.#ports;
     const { totalBytes, freeBytes } = await disk.space();
     if (totalBytes === Infinity) return null;
-    const drainBytes = drainFactor * disk.reserveBytes + snapshotBytes();
-    return { ownBytes: ownBytes(), freeBytes: freeBytes + disk.heldBytes, totalBytes, drainBytes };
+    return { ownBytes: ownBytes(), freeBytes: freeBytes + disk.heldBytes, totalBytes, drainBytes: this.drainBytes };
   }
 
   /** Whether the node stays below its hard limit with this many more bytes, and then has room for a compaction. */
