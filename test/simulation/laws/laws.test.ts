@@ -26,10 +26,8 @@ t.test('every law holds for every seed', async (t) => {
   // In run 273601505, a pattern with a time to live matches `A::A`, and `A` has an entry of its own.
   // In run 608525002, a message to `A::A` crosses a link that includes only `A`.
   // In run 164578035, a waiting SEND keeps a client-id. In run 164578193, a message keeps a queue from being exclusive.
-  // In run 941027, a rate limit lets a worker drain its queue only slowly.
   for (const seed of [
     559,
-    941_027,
     4,
     259,
     169_368_132,

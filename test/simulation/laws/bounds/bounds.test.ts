@@ -1,8 +1,10 @@
 import t from 'tap';
 
+import { drawRun } from '../draw/draw-run.ts';
 import { judge } from '../judge.ts';
 import { linkUser, ordinaryUser, userEntry, fuzzUsers } from '../run.ts';
 import type { BrokerName, Entry, Habit, Headers, Run } from '../run.ts';
+import { isRepeating } from './draw-repetition.ts';
 import { ownNames, quietHost, smallMachine } from './repetition.ts';
 
 const send = (destination: string, padding: number, broker: BrokerName = 'paris'): Habit => ({
@@ -61,6 +63,10 @@ const runs: Readonly<Record<string, readonly [Run, RegExp]>> = {
     /streams take 50% of the disk/,
   ],
   'a queue that fills the disk': [runOf('/', [], [send('/queue/q', 8000)]), /the disk is more than 90 % full/],
+  'a queue whose rate limit lets a worker drain it only slowly': [
+    runOf('/', [{ match: '/queue/q', rateLimit: 10 }], [send('/queue/q', 8000)]),
+    /the disk is more than 90 % full/,
+  ],
   'durable subscriptions with long names': [
     runOf('/', [], [subscribe({ 'activemq.subscriptionName': `${'n'.repeat(200)}{n}` })]),
     /take their share of the heap/,
@@ -79,3 +85,11 @@ for (const [name, [run, refusal]] of Object.entries(runs)) {
     t.match(lines.join('\n'), refusal);
   });
 }
+
+t.test('no drawn policy holds messages back for an hour, because the check waits for them', async (t) => {
+  const seeds = Array.from({ length: 4000 }, (_, seed) => seed).filter(isRepeating);
+  const policies = seeds.flatMap((seed) => drawRun(seed).settings.paris.destinations ?? []);
+  const stretched = policies.flatMap((policy) => Object.keys(policy).filter((key) => policy[key] === '1h'));
+  // A new key with a time fails here, so that its author decides whether `widen` may stretch it.
+  t.same([...new Set(stretched)].toSorted(), ['ackTimeout', 'alarmAfter', 'deleteIdle', 'retainFor', 'timeToLive']);
+});

@@ -74,12 +74,15 @@ function drawSettings(swarm: Swarm, entries: SettingsDraw): Settings {
   };
 }
 
+/** These times hold deliveries back. The check waits until the queues are drained, so they must stay short. */
+const delayingKeys: readonly string[] = ['rateLimitPeriod', 'redeliveryDelay', 'redeliveryDelayMax'];
+
 /** Makes a policy cover the names of all rounds, and often outlast the run. */
 function widen(random: SimRandom, policy: Entry): Entry {
   const lasts = random.chance(0.7);
   const values = Object.entries(policy).map(([key, value]) => [
     key,
-    lasts && /^\d+m?s$/.test(String(value)) ? '1h' : value,
+    lasts && !delayingKeys.includes(key) && /^\d+m?s$/.test(String(value)) ? '1h' : value,
   ]);
   const all = policy['glob'] === true ? '*' : '>';
   const match = 'topics' in policy ? policy['match'] : String(policy['match']).replace(/[^/]+$/, all);
