@@ -276,6 +276,21 @@ t.test('a transaction whose topic message is refused after the commit has no ans
   );
 });
 
+t.test('a transaction of topic messages is refused only if none of them has gone out', async (t) => {
+  // A full disk refuses only the message with a duplicate id, because the others need no log.
+  const commitAtFullDisk = (ids: readonly string[]): readonly (string | undefined)[] => {
+    const cluster = new Cluster({ sendsRefused: () => 'the disk is full' });
+    const sends = ids.map((id, i) => ({ destination: topic, message: newMessage(`${i}`, { duplicateId: id }) }));
+    const token = cluster.ask('b', 'producer', { type: 'commit', sends, settlements: [] });
+    cluster.run();
+    return [cluster.answerTo(token), cluster.received('c'), cluster.received('producer').split(':')[0]];
+  };
+  t.strictSame(commitAtFullDisk(['', '']), ['RECEIPT', '0 1', '']);
+  t.strictSame(commitAtFullDisk(['x', '']), ['behind-refused', '', '']);
+  t.strictSame(commitAtFullDisk(['', 'x']), [undefined, '0', 'closed']);
+  t.strictSame(commitAtFullDisk(['', 'x', '']), [undefined, '0', 'closed']);
+});
+
 t.test('no-local excludes own messages that come from the log', async (t) => {
   const cluster = new Cluster();
   cluster.subscribe('b', 'producer', { noLocal: true });

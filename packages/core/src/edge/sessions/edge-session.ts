@@ -95,6 +95,8 @@ export class EdgeSession {
   hasBatchedSettlements = false;
   /** Number of the session's last message in the node's series of topic messages; 0: none. */
   lastPublished = 0;
+  /** Some topic messages of a request have reached their subscribers, and its further ones are still in flight. */
+  hasPublishedPart = false;
   /**
    * Number in the node's sequence of the session's last `EarlySend` that got its RECEIPT before its command was
    * applied; 0: none.

@@ -322,9 +322,10 @@ export class EdgeSessions {
     for (let next = publications.take(number); next !== null; next = publications.take(number)) {
       const { session, token, isCommitted } = next.request;
       const isRefused = refusal !== null && next.number === number;
-      // A refused topic message may belong to a request whose other messages take effect, such as a committed
-      // transaction. Neither a RECEIPT nor a refusal would then be true, so the session is abandoned.
-      const isPartial = isCommitted || (token === null && session.isIndependent);
+      // A refused topic message may belong to a request whose other messages take effect: those in the log, earlier
+      // topic messages, or later ones. Neither a RECEIPT nor a refusal would then be true, so the session is abandoned.
+      const isPartial = isCommitted || session.hasPublishedPart || (token === null && session.isIndependent);
+      session.hasPublishedPart = token === null && !isCommitted && !isRefused;
       if (isRefused && (isPartial || !session.isIndependent)) session.continuity = 'gap';
       if (isRefused && isPartial)
         this.abandon(session, `its transaction is committed without a topic message: ${refusal.message}`, effects);
