@@ -11,6 +11,8 @@ import type { Entry } from './types.ts';
 const packedGroupSize = 512;
 /** An array is shortened when more than this many slots at its front are empty. */
 const emptySlotsMax = 1024;
+/** An array of entries that has grown beyond this in a burst gives its memory back. */
+const keptSlotsMax = 8 * emptySlotsMax;
 
 /**
  * The newest entries in memory. Older ones are packed once the state machine has applied them. The cost of every
@@ -20,9 +22,13 @@ export class LogTail {
   /** Oldest first; empty before `#packedHead`. */
   #packed: (PackedEntries | undefined)[] = [];
   #packedHead = 0;
-  /** The entries after the packed ones. */
+  /**
+   * The entries after the packed ones, from `#head` up to `#end`. The array keeps its length. Each time that it grew
+   * again, its old memory would keep the entries of that moment alive until a full garbage collection.
+   */
   #slots: (Entry | undefined)[] = [];
   #head = 0;
+  #end = 0;
   /** Index of the first entry in `#slots`, or of the next one to be appended. */
   #slotsIndex: number;
   /** Record bytes in memory. */
@@ -38,11 +44,11 @@ export class LogTail {
   }
 
   get #nextIndex(): number {
-    return this.#slotsIndex + this.#slots.length - this.#head;
+    return this.#slotsIndex + this.#end - this.#head;
   }
 
   push(entry: Entry): void {
-    this.#slots.push(entry);
+    this.#slots[this.#end++] = entry;
     this.bytes += entry.record.length;
   }
 
@@ -52,7 +58,10 @@ export class LogTail {
       this.reset(index);
       return;
     }
-    while (this.#nextIndex > index && this.#slots.length > this.#head) this.bytes -= this.#slots.pop()!.record.length;
+    while (this.#nextIndex > index && this.#end > this.#head) {
+      this.bytes -= this.#slots[--this.#end]!.record.length;
+      this.#slots[this.#end] = undefined;
+    }
     if (index < this.#slotsIndex) this.#truncatePacked(index);
   }
 
@@ -70,6 +79,7 @@ export class LogTail {
     this.#packedHead = 0;
     this.#slots = [];
     this.#head = 0;
+    this.#end = 0;
     this.bytes = 0;
     this.#slotsIndex = firstIndex;
   }
@@ -98,7 +108,7 @@ export class LogTail {
       this.#packedHead += 1;
       this.#cutPacked();
     }
-    while (this.bytes > bytesMax && this.#slotsIndex <= limitIndex && this.#head < this.#slots.length) {
+    while (this.bytes > bytesMax && this.#slotsIndex <= limitIndex && this.#head < this.#end) {
       this.bytes -= this.#slots[this.#head]!.record.length;
       this.#slots[this.#head] = undefined;
       this.#head += 1;
@@ -114,11 +124,12 @@ export class LogTail {
   }
 
   #cutSlots(): void {
-    if (this.#head <= emptySlotsMax || this.#head * 2 <= this.#slots.length) return;
-    const old = this.#slots;
-    this.#slots = old.slice(this.#head);
-    // Minor collections treat an array of the old generation as live. Its entries would thus stay until a full one.
-    old.fill(undefined);
+    if (this.#head <= emptySlotsMax || this.#head * 2 <= this.#end) return;
+    const count = this.#end - this.#head;
+    for (let at = 0; at < count; at++) this.#slots[at] = this.#slots[this.#head + at];
+    this.#slots.fill(undefined, this.#head, this.#end);
+    if (this.#slots.length > keptSlotsMax) this.#slots.length = count;
+    this.#end = count;
     this.#head = 0;
   }
 
@@ -146,7 +157,7 @@ export class LogTail {
     if (from < this.firstIndex || from >= this.#nextIndex) return null;
     if (from >= this.#slotsIndex) {
       const start = this.#head + from - this.#slotsIndex;
-      return this.#slots.slice(start, start + to - from + 1) as Entry[];
+      return this.#slots.slice(start, Math.min(this.#end, start + to - from + 1)) as Entry[];
     }
     const entries: Entry[] = [];
     for (let index = from; index <= to && index < this.#nextIndex; index += 1) entries.push(this.get(index)!);
@@ -178,7 +189,7 @@ export class LogTail {
       next += piece.count;
       bytes += piece.bytes;
     }
-    for (let at = this.#head; at < this.#slots.length; at++) {
+    for (let at = this.#head; at < this.#end; at++) {
       const entry = this.#slots[at]!;
       assert(entry.index === next++, 'the entries in memory are consecutive');
       bytes += entry.record.length;
