@@ -343,7 +343,8 @@ export class FrameParser {
   }
 
   #createFrame(headBytes: Buffer, base: number, bodyBytes: Buffer, bodyStart: number, bodyLength: number): Frame {
-    const { lines, nameBits, end, hasBackslash, hasBackslashInName, hasCarriageReturn, hasColonInValue, isAscii } = this.#scanner;
+    const { lines, nameBits, end, hasBackslash, hasBackslashInName, hasCarriageReturn, hasColonInValue, isAscii } =
+      this.#scanner;
     const start = lines.length === 0 ? end : lines[0]!;
     const head: FrameHead = {
       bytes: headBytes,
