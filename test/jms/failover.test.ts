@@ -148,6 +148,30 @@ for (const version of isShortRun ? (['6'] as const) : clientVersions) {
       for (const { client } of [requester, responder]) await client.close();
     });
 
+    await t.test('a connection that breaks during the redelivery delay neither loses nor doubles a job', async (t) => {
+      const [input, output] = [`${name}.delayed`, `${name}.results`];
+      const node = await findSlave();
+      const { line, uri } = await openLineTo(node);
+      const worker = await (await JmsClient.connect(java, uriFrom(node, uri))).session('transacted');
+      const texts = ['a', 'b', 'c'];
+      for (const text of texts) await worker.send(input, text);
+      await worker.jms.commit();
+      const jobs = await worker.consumer(input);
+      await nextMessage(jobs);
+      await worker.jms.rollback();
+      await line.close();
+      while ((await depthAt(cluster, input)) > 0) {
+        const job = await jobs.receive(100);
+        if (job === null) continue;
+        await worker.send(output, await job.getText());
+        await outcomeOfCall(worker.jms.commit());
+      }
+      await worker.client.close();
+      const reader = await (await JmsClient.connect(java, uriFrom(node))).session();
+      t.strictSame((await drain(reader, output)).toSorted(), texts);
+      await reader.client.close();
+    });
+
     await t.test("the deaths of the master and of the client's node lose nothing that was confirmed", async (t) => {
       const { sent, committed, published, moved, batched } = await workThroughKills(java, name);
       t.strictSame(moved!.toSorted(), sent!.toSorted(), 'each job has one result');
