@@ -54,7 +54,7 @@ export const readerHeaders: HeaderTable<ReaderHeaders> = {
     'x-stream-origin',
     textType(),
     '',
-    'With `offset=N`: the value from the RECEIPT of the subscription that has got this offset. If the broker has another history, as after a restore, the reader gets a gap. It then starts where the two histories part, or at `first`.',
+    'With `offset=N`: the value from the RECEIPT of the subscription that has got this offset. The value names a history of the stream. If the broker has another history, as after a restore, the reader gets a gap. It then starts where the two histories part, or at `first`.',
   ),
   filter: headerRule(
     'x-stream-filter',

@@ -107,7 +107,7 @@ export const subscribeHeaders: HeaderTable<SubscribeHeaders> = {
   pull: optionalHeader(
     'lockstep-pull',
     pullWaitType,
-    '[Pulls one message](../clients/queues.md#pull-one-message), and waits so long for it. Another SUBSCRIBE with the same `id` and `destination` pulls the next one.',
+    '[Pulls one message](../clients/queues.md#pull-one-message), and waits so long for it. Another SUBSCRIBE with the same `id` and `destination` pulls the next one. `none` asks for nothing. The subscription has no prefetch.',
   ),
   selector: headerRule(
     ['selector', 'activemq.selector'],
@@ -188,7 +188,7 @@ export const subscribeHeaders: HeaderTable<SubscribeHeaders> = {
     'lockstep-worker',
     booleanType,
     false,
-    'Asks for `lockstep-last-delivery`, and for a MESSAGE with `message-id:revoked` after an [acknowledgement timeout](../clients/workers.md#acknowledgement-timeout) or an [expired lease](../clients/groups.md#when-a-consumer-loses-its-turn). It also affects [crashes and timeouts](deliveries.md).',
+    'Asks for `lockstep-last-delivery`, and for a MESSAGE with `message-id:revoked` when an acknowledgement timeout returns messages. Answer the jobs that you have not started with `action:forget`. With `revoked-by:lease`, the node was cut off and another consumer takes over: stop the running jobs too. See [workers](../clients/workers.md#acknowledgement-timeout), and the effect on [crashes and timeouts](deliveries.md).',
   ),
   queueType: optionalHeader(
     'x-queue-type',

@@ -6,5 +6,5 @@ import type { HeaderRule } from './header-rule.ts';
 export const temporaryActionHeader: HeaderRule<'claim' | 'delete' | 'check' | null> = optionalHeader(
   'lockstep-temporary',
   choiceType(['claim', 'delete', 'check']),
-  'Only for a [named temporary destination](../clients/request-reply.md#named-temporary-destinations). A SEND with `claim` or `delete` delivers nothing.',
+  'Only for a [named temporary destination](../clients/request-reply.md#named-temporary-destinations). `claim` creates it or claims it again, and `delete` deletes it; such a SEND delivers nothing. `check` refuses a reply to its full name if it no longer exists.',
 );
