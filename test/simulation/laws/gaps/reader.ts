@@ -26,7 +26,7 @@ export class Reader {
   #last = -1;
   /** The index of the last message that had `gap:true`. Infinity: the next ordered message counts as having it. */
   #lastGap = -1;
-  /** This field and the next one concern only the present subscription. */
+  /** It concerns only the present subscription. */
   #hasHadGap = false;
   #isWaived = false;
   /** A gap has begun a range of missing messages, and another one must follow it. */
@@ -45,8 +45,8 @@ export class Reader {
     this.check();
     this.#hasHadGap = false;
     // A reader that sends only an offset, without the origin, gets no promise from a broker that was set up anew: the
-    // offset alone cannot tell that broker from the earlier one.
-    this.#isWaived = place !== null && place.broker !== broker && !memory.isRestored && !knowsOrigin;
+    // offset alone cannot tell that broker from the earlier one. That lasts until its first ordered message there.
+    if (place !== null && place.broker !== broker) this.#isWaived = !memory.isRestored && !knowsOrigin;
     const first = start === 'recent' ? `timestamp=${Math.floor(wallMs / 1000) - 1}` : start;
     return {
       id: '1',
