@@ -150,3 +150,12 @@ t.test('a log tail can be truncated within packed entries, and releases thousand
   }
   t.ok(trial.tail.firstIndex > 20_000, 'the old pieces are released');
 });
+
+t.test('a log tail that has moved its entries to the front has none behind its end', async (t) => {
+  const trial = new Trial();
+  trial.take({ type: 'push', count: 1500, term: 1, gap: 0 });
+  trial.take({ type: 'shrink', part: 0.7, bytesMax: 0 });
+  // The end then lies among the slots that the moved entries have left.
+  trial.take({ type: 'push', count: 700, term: 1, gap: 0 });
+  t.equal(trial.check(), null);
+});
