@@ -45,6 +45,7 @@ export interface PlanInput {
 
 /** The suites that the gate runs in short, in part, or not at all. */
 const fullSuites = [
+  'frameworks',
   'federation',
   'jms',
   'upgrade',
@@ -53,7 +54,6 @@ const fullSuites = [
   'cluster',
   'browser',
   'spring',
-  'frameworks',
   'clients',
   'turns',
   'models',

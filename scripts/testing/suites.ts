@@ -54,6 +54,9 @@ function named(folder: string, ...names: readonly string[]): readonly string[] {
   return names.map((name) => `test/build/${folder}/${name}.`);
 }
 
+const springContract = named('browser/spring', 'contract');
+const frameworksHour = named('jms/frameworks', 'hour');
+
 const unitFolders = ['packages/', 'scripts/', ...inTest('docs', 'fences', 'history')];
 
 const unitSettings = {
@@ -165,8 +168,8 @@ export const suites: readonly [Suite, ...Suite[]] = [
   processSuite('platforms', inTest('platforms'), { needs: ['tarball'], fileSecondsMax: 1800, node: undefined }),
   { name: 'kubernetes', folders: inTest('kubernetes'), ...engineSettings },
   // Each of its events starts Java and Chromium.
-  processSuite('spring', named('browser/spring', 'contract'), { fileSecondsMax: 3600 }),
-  processSuite('frameworks', named('jms/frameworks', 'hour'), { fileSecondsMax: 2 * 3600 }),
+  processSuite('spring', springContract, { slowest: springContract, fileSecondsMax: 3600 }),
+  processSuite('frameworks', frameworksHour, { slowest: frameworksHour, fileSecondsMax: 2 * 3600 }),
   { name: 'mutants', folders: inTest('mutants'), fileSecondsMax: 4 * 3600, env: {} },
   // One search takes more than a gigabyte.
   { name: 'models', folders: inTest('models'), fileSecondsMax: 3600, jobsMax: 1, env: {} },
