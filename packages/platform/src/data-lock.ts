@@ -1,7 +1,7 @@
 import { createHash, randomUUID } from 'node:crypto';
 import { futimesSync, readFileSync, watch } from 'node:fs';
 import type { FSWatcher } from 'node:fs';
-import { lchown, link, lstat, open, readdir, readFile, rename, rm, unlink } from 'node:fs/promises';
+import { link, open, readdir, readFile, rename, rm, unlink } from 'node:fs/promises';
 import type { FileHandle } from 'node:fs/promises';
 import { join } from 'node:path';
 
@@ -9,6 +9,7 @@ import { DiskError, isOutOfSpace } from '@lockstep/kernel';
 import type { Disk } from '@lockstep/kernel';
 
 import { freeDiskSpace } from './free-disk-space.ts';
+import { returnFilesToOwner } from './file-owner.ts';
 import {
   describeThisProcess,
   findLiveHolder,
@@ -245,21 +246,5 @@ export async function lockDataDirectory(directory: string, onWait: OnLockWait = 
     throw code === undefined ? error : new DiskError(code, 'lock', directory, error);
   } finally {
     await rm(ownFile, { force: true });
-  }
-}
-
-const root = 0;
-
-/**
- * Gives files that root has created in a data directory to the user who owns the directory. Otherwise, the node that
- * runs as this user could not read its data after root has repaired it. Only root can do this: others change nothing.
- */
-async function returnFilesToOwner(directory: string): Promise<void> {
-  if (process.getuid?.() !== root) return;
-  const { uid, gid } = await lstat(directory);
-  if (uid === root) return;
-  for (const name of await readdir(directory, { recursive: true })) {
-    const path = join(directory, name);
-    if ((await lstat(path)).uid === root) await lchown(path, uid, gid);
   }
 }
