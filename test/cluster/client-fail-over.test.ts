@@ -2,12 +2,13 @@
 import t from 'tap';
 
 import { connect } from '@lockstep/client';
-import type { StompClient } from '@lockstep/client';
+import type { ReceivedMessage, StompClient } from '@lockstep/client';
 import { isShortRun } from '@lockstep/testkit';
 
 import { ProcessCluster } from '../harness/process-cluster.ts';
 import type { ProcessNode } from '../harness/process-cluster.ts';
 import { clientLogin } from '../harness/secured-setup.ts';
+import { until } from '../harness/until.ts';
 
 const count = 10_000;
 const transactions = isShortRun ? 200 : 1000;
@@ -53,7 +54,7 @@ async function readAll(client: StompClient, queue: string): Promise<string[]> {
   return received;
 }
 
-const numbered = (until: number): string[] => Array.from({ length: until }, (_, i) => String(i + 1));
+const numbered = (length: number): string[] => Array.from({ length }, (_, i) => String(i + 1));
 
 t.test('SIGKILL of the master during 10,000 sends loses, duplicates and reorders no message', async (t) => {
   const master = await cluster.settled();
@@ -89,4 +90,38 @@ t.test('SIGKILL of the master during transactions loses and duplicates no reply'
   t.ok(lost > 0, 'a transaction was interrupted');
   t.same(await readAll(client, '/queue/invoices'), [...numbered(transactions), last]);
   await client.close();
+  cluster.revive(master);
 });
+
+for (const ack of ['client-individual', 'client'] as const)
+  t.test(`a batch that lasts through a fail-over comes again whole, with ack:${ack}`, async (t) => {
+    const [queue, size] = [`/queue/batches.${ack}`, 10];
+    const master = await cluster.settled();
+    const slave = cluster.nodes.find((node) => node !== master)!;
+    let isLost = false;
+    const client = await connectTo(slave, () => (isLost = true));
+    await client.sendAll(queue, numbered(3 * size));
+    const [committed, failures]: [string[], unknown[]] = [[], []];
+    let batch: ReceivedMessage[] = [];
+    // A message that is not returned takes a place in the window, and then no batch becomes full.
+    for await (const message of await client.subscribe(queue, { ack, prefetch: size })) {
+      batch.push(message);
+      if (!isLost && batch.length === size / 2) {
+        await cluster.kill(slave);
+        await until('the client to lose its connection', () => isLost);
+      }
+      if (batch.length < size) continue;
+      const transaction = client.begin();
+      for (const one of batch) transaction.ack(one);
+      await transaction.commit().then(
+        () => committed.push(...batch.map((one) => one.text())),
+        (error: unknown) => failures.push(error),
+      );
+      batch = [];
+      if (committed.length === 3 * size) break;
+    }
+    t.match(failures, { length: 1, 0: { code: 'lost' } });
+    t.same(committed.toSorted(), numbered(3 * size).toSorted());
+    await client.close();
+    cluster.revive(slave);
+  });

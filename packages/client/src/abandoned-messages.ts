@@ -42,6 +42,11 @@ export class AbandonedMessages {
     for (const message of messages) this.#messages.delete(message);
   }
 
+  /** False if the message is settled, if a worker will settle it, or if its subscription has ended. */
+  needsReturn(message: IncomingMessage): boolean {
+    return !message.isSettled && this.#isInProgram(message);
+  }
+
   clear(): void {
     this.#timer?.cancel();
     this.#messages.clear();
@@ -50,7 +55,7 @@ export class AbandonedMessages {
   /** Forgets the messages that are settled, or whose subscription has ended. Returns whether any messages are left. */
   #prune(): boolean {
     for (const message of this.#messages) {
-      if (message.isSettled || !this.#isInProgram(message)) this.#messages.delete(message);
+      if (!this.needsReturn(message)) this.#messages.delete(message);
     }
     return this.#messages.size > 0;
   }

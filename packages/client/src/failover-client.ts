@@ -10,7 +10,7 @@ import { toClientError } from './connection/client-connection.ts';
 import { IN_DOUBT, StompClientError } from './connection/client-error.ts';
 import { describeEndpoint } from './connection/streams.ts';
 import { defaultConnectTimeoutMs, toConnectionOptions } from './connection-options.ts';
-import { IncomingMessage } from './incoming-message.ts';
+import { IncomingMessage, RELEASE } from './incoming-message.ts';
 import { ALIAS_HEADER, headersOfKey } from './message-keys.ts';
 import { messageFrame, NO_HEADERS } from './outgoing-message.ts';
 import { pullMessage } from './pull-message.ts';
@@ -19,7 +19,7 @@ import { RequestQueue } from './request-queue.ts';
 import { REPLIES, OpenRequests } from './open-requests.ts';
 import { sendAll } from './send-all.ts';
 import { TokenRenewal, withTokenCheck } from './token-renewal.ts';
-import { PendingTransaction, staleMessageError } from './transaction.ts';
+import { givenBackError, PendingTransaction, staleMessageError } from './transaction.ts';
 import type * as api from './api.ts';
 import type { HeaderList, OutgoingFrame, ProgramConnection } from './connection/client-connection.ts';
 import type { ReceivedFrame } from './connection/client-parser.ts';
@@ -60,6 +60,8 @@ export abstract class FailoverClient implements Omit<api.StompClient, keyof api.
   #connection: ProgramConnection | null = null;
   /** Counts the connections. */
   #epoch = 0;
+  /** The number of the connection that replaces the one that `#giveBack` has ended. */
+  #epochAfterGiveBack = 0;
   #lastId = 0;
   #isPaused = false;
   #isClosing = false;
@@ -356,7 +358,10 @@ export abstract class FailoverClient implements Omit<api.StompClient, keyof api.
     for (const step of steps) {
       const isSettlement = 'message' in step;
       const frame = isSettlement ? this.#settleFrame(step.message, step.command, step.headers) : step;
-      if (frame === null) throw staleMessageError();
+      if (frame === null) {
+        await this.#giveBack(steps);
+        throw staleMessageError();
+      }
       if (isSettlement) messages.push(step.message);
       frames.push({ command: frame.command, headers: transaction.concat(frame.headers), body: frame.body });
     }
@@ -373,6 +378,27 @@ export abstract class FailoverClient implements Omit<api.StompClient, keyof api.
       step.message.markCommitted(step.command);
       this.#markSettled(step.message);
     }
+  }
+
+  /**
+   * A transaction that has lasted through a fail-over cannot be committed. The broker delivers its earlier messages
+   * again by itself. This call returns the later ones, which would otherwise stay in the prefetch window for ever.
+   */
+  async #giveBack(steps: readonly TransactionStep[]): Promise<void> {
+    const held = steps
+      .flatMap((step) => ('message' in step ? [step.message] : []))
+      .filter((message) => this.#isHeld(message) && this.#abandoned.needsReturn(message));
+    if (held.length === 0) return;
+    if (this.broker.knowsWorkers) {
+      await Promise.all(held.map((message) => ignoreFailure(message.nack(RELEASE))));
+      return;
+    }
+    // ActiveMQ makes a dead letter of a message with a NACK. A reconnect interrupts the transactions of other loops, so
+    // the next one waits. Otherwise no transaction might ever be committed.
+    const reconnect = (): Promise<void> => this.#reconnect(givenBackError());
+    if (this.#epoch === this.#epochAfterGiveBack) return this.#abandoned.add(held, () => void reconnect());
+    this.#epochAfterGiveBack = this.#epoch + 1;
+    await reconnect();
   }
 
   isCurrent(epoch: number): boolean {
@@ -404,13 +430,16 @@ export abstract class FailoverClient implements Omit<api.StompClient, keyof api.
     return messageFrame(destination, body, options, this.#nextId(this.#id), this.broker);
   }
 
+  #isHeld({ epoch, source }: IncomingMessage): boolean {
+    // A later subscription may have the same id.
+    return this.isCurrent(epoch) && this.#subscriptions.get(source.id) === source;
+  }
+
   /** Null if the message's connection or subscription has ended. The broker then delivers the message again anyway. */
   #settleFrame(message: IncomingMessage, command: 'ACK' | 'NACK', headers: HeaderList): OutgoingFrame | null {
-    if (message.epoch !== this.#epoch || this.#connection === null) return null;
-    // A later subscription may have the same id.
-    if (this.#subscriptions.get(message.source.id) !== message.source) return null;
+    if (!this.#isHeld(message)) return null;
     const names: HeaderList =
-      this.#connection.version === '1.2'
+      this.#connection!.version === '1.2'
         ? [['id', message.ackId]]
         : [
             ['message-id', message.id],
@@ -540,7 +569,7 @@ export abstract class FailoverClient implements Omit<api.StompClient, keyof api.
   }
 }
 
-async function ignoreFailure(work: Promise<void>): Promise<void> {
+async function ignoreFailure(work: Promise<unknown>): Promise<void> {
   try {
     await work;
   } catch (error) {

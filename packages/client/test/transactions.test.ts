@@ -81,3 +81,49 @@ t.test('after a failover, a transaction that acknowledges a message rejects and 
   );
   t.notOk(two.said.includes('BEGIN'));
 });
+
+/** Takes the message `earlier`, and then ends its connection. */
+async function spanningTransactions(server: string) {
+  const bench = new ClientBench();
+  const broker = await bench.broker('one');
+  broker.connectedHeaders = { server };
+  const client = await bench.connect('failover:(tcp://one:61613)');
+  const messages = await bench.run(() => client.subscribe('/queue/a'));
+  const subscription = broker.frames[1]!.header('id')!;
+  const take = async (id: string): Promise<ReceivedMessage> => {
+    await bench.pass(1000);
+    broker.session.deliver(subscription, id);
+    return (await bench.run(() => messages.next())).value!;
+  };
+  const commit = async (...batch: readonly ReceivedMessage[]): Promise<string> => {
+    const transaction = client.begin();
+    for (const message of batch) transaction.ack(message);
+    broker.forget();
+    return bench.run(() => codeOf(transaction.commit()));
+  };
+  const earlier = await take('earlier');
+  broker.session.say('ERROR', { message: 'restarting' });
+  return { bench, broker, earlier, take, commit };
+}
+
+t.test('a transaction that lasts through a reconnect releases its later messages', async (t) => {
+  const { bench, broker, earlier, take, commit } = await spanningTransactions('lockstep/0.10.0');
+  t.equal(await commit(earlier, await take('later')), 'lost');
+  await bench.pass(30_000);
+  t.same(broker.said, ['NACK ack-later']);
+  t.equal(broker.frames[0]!.header('action'), 'release');
+});
+
+t.test('at another broker, it reconnects, and the transactions that this interrupts wait with that', async (t) => {
+  const { bench, broker, earlier, take, commit } = await spanningTransactions('ActiveMQ/5.17.2');
+  const reconnect = ['DISCONNECT', 'CONNECT', 'SUBSCRIBE /queue/a'];
+  const ofOtherLoop = await take('other');
+  t.equal(await commit(earlier, await take('later')), 'lost');
+  await bench.pass(1000);
+  t.same(broker.said, reconnect);
+  t.equal(await commit(ofOtherLoop, await take('last')), 'lost');
+  await bench.pass(1000);
+  t.same(broker.said, []);
+  await bench.pass(30_000);
+  t.same(broker.said, reconnect);
+});
