@@ -13,7 +13,7 @@ export interface Probe {
   readonly always?: Policy;
   /** Forms that behave as the header asks even without the header. */
   readonly holdsAnyway?: readonly string[];
-  /** True if the probe affects the whole broker, so that each form needs a broker of its own. */
+  /** True if the forms would disturb each other, so that each needs a broker of its own. */
   readonly isGlobal?: boolean;
 }
 
@@ -430,7 +430,8 @@ const deliveryHeaders = (
 
 export const sendProbes: Probes = {
   ...Object.fromEntries(deliveryHeaders.map((name) => [name, scenario(delivery)])),
-  persistent: scenario(persistence),
+  // Beside other cells, a RECEIPT could wait for a sync that they have caused.
+  persistent: scenario(persistence, { isGlobal: true }),
   JMSXGroupID: scenario(sharing),
   JMSXGroupSeq: scenario(sharing),
   AMQ_SCHEDULER_ACTION: scenario(jobRemoval, { isGlobal: true }),
