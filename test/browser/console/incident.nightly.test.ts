@@ -79,15 +79,15 @@ t.test('who floods this queue?', async (t) => {
   await opened.press('In/s');
   await shows(
     rowsOf('Connections'),
-    new RegExp(`^${addressOf(flooder)}\t.*\ta\tTCP\t1\\.1\t\\d+ \\w+\t[1-9]\\d+\t0\t`),
+    new RegExp(`^${addressOf(flooder)}\t.*\ta\tTCP\tSTOMP 1\\.1\t\\d+ \\w+\t[1-9]\\d+\t0\t`),
   );
   await opened.press('Out/s');
-  await shows(rowsOf('Connections'), new RegExp(`^${addressOf(consumer)}\t.*\t1\\.2\t\\d+ \\w+\t0\t[1-9]\\d+\t`));
+  await shows(rowsOf('Connections'), new RegExp(`^${addressOf(consumer)}\t.*\tSTOMP 1\\.2\t\\d+ \\w+\t0\t[1-9]\\d+\t`));
   await look(t, 'connections', async () => {
     const isCut = `[...document.querySelectorAll('td:first-child')].some((td) => td.scrollWidth > td.clientWidth)`;
     t.notOk(await page.evaluate(isCut), 'a phone shows whole addresses');
   });
-  const busiest = new RegExp(`^connection .*\n\\S+ +a +${addressOf(flooder)} .* tcp +1\\.1 .* /queue/orders\n`);
+  const busiest = new RegExp(`^connection .*\n\\S+ +a +${addressOf(flooder)} .* tcp +1\\.1 .* /queue/orders +stomp\n`);
   await until('the command to name the flooder first', async () =>
     busiest.test((await lockstep('connections', '--sort', 'in', '--admin', `127.0.0.1:${c.adminPort}`)).stdout),
   );
