@@ -37,11 +37,20 @@ t.test('both ends stop at their share, serve their queues, and drain', async (t)
   );
   t.same([bodiesOf(atHub), bodiesOf(atBranch)], [up.confirmed, down.confirmed]);
   for (const client of [atHub, atBranch]) client.drop();
+  // A journal that holds both backlogs for a moment reaches its limit.
+  for (const [broker, other] of [
+    ['hub', 'branch'],
+    ['branch', 'hub'],
+  ] as const) {
+    await until('the backlog to be confirmed', async () => (await network.depth(broker, `/forward/${other}`)) === 0);
+    const probe = (): ReturnType<typeof send> => send(network.port(broker), '/queue/local', ['probe']);
+    await until(`${broker} to accept SENDs`, async () => (await probe()).refusal === null);
+  }
 });
 
 t.test('the jobs that a worker leaves at the branch return to the collecting queue', async (t) => {
   const leaver = await subscribe(branch, '/queue/billing', 'ack:client-individual\nprefetch-count:20\n');
-  await send(hub, '/topic/orders', numbered('j', 100));
+  t.equal((await send(hub, '/topic/orders', numbered('j', 100))).refusal, null);
   await until('the first jobs', () => bodiesOf(leaver).length === 20);
   const worker = await subscribe(hub, '/queue/billing');
   leaver.drop();
