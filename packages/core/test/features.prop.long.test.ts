@@ -54,7 +54,18 @@ function jobsAfterLosses(losses: number): Step[] {
   const loss: Step[] = [timed, { do: 'end', by: 0, how: 'lost', disturbed: null }];
   return [toA, toA, ...Array.from({ length: losses }, () => loss).flat(), { ...timed, prefetch: 2 }];
 }
+const both = { to: '/queue/a,/queue/b' } as const;
+/** A stalled consumer leaves a returned message to a full consumer, and must get the next one when that has expired. */
+const expiryBeforeStalled: Step[] = [
+  { ...send, ...both, kind: 'y', ttlMs: 2000, persistence: 'no' },
+  { ...timed, ...both, selector: 'y', ackTimeoutMs: 0 },
+  { ...send, ...both, group: 'g' },
+  { ...timed, ...both },
+  { ...timed, by: 2, to: '/queue/b', selector: 'y', rank: 5, ackTimeoutMs: 0 },
+  { do: 'unsubscribe', by: 2, which: 0, disturbed: null },
+];
 const examples = [
+  expiryBeforeStalled,
   swapInFullQueue,
   nackOfTopicInRefusedCommit,
   ackForNextMaster,

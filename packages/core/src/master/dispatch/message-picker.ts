@@ -58,6 +58,8 @@ export class MessagePicker<T extends ScannedQueue> {
   #firstPosition = -1;
   /** See `passOverBelow`; 0: nothing is passed over. */
   #heldBelow = 0;
+  /** A stalled consumer may be waiting behind a returned message: see `#leaveToHealthy`. */
+  #holdsBackStalled = false;
 
   constructor(queue: T, ports: MessagePickerPorts<T>) {
     this.#queue = queue;
@@ -152,6 +154,10 @@ export class MessagePicker<T extends ScannedQueue> {
   /** Notes that the message leaves the queue. The call does not search the queue's list. */
   noteRemoving(found: MessageListView): void {
     if (this.#heads && found.group !== 0 && this.#heads.noteRemoving(found)) this.#ports.wake();
+    if (!this.#holdsBackStalled) return;
+    // This may be that returned message, which has expired or is deleted before a healthy consumer had room for it.
+    this.#holdsBackStalled = false;
+    this.#ports.wake();
   }
 
   /** Null unless the queue has groups with `strictGroupOrder`. */
@@ -323,7 +329,10 @@ export class MessagePicker<T extends ScannedQueue> {
     if (this.groupOwner(this.#list.found) === consumer) return cursorDecision.take;
     for (const other of this.#ports.consumers) {
       const selected = this.isHealthy(other) ? this.#select(other.view) : cursorDecision.pass;
-      if (selected !== cursorDecision.pass) return selected === cursorDecision.take ? cursorDecision.stop : selected;
+      if (selected === cursorDecision.pass) continue;
+      if (selected === cursorDecision.wait) return selected;
+      this.#holdsBackStalled = true;
+      return cursorDecision.stop;
     }
     return cursorDecision.take;
   }
