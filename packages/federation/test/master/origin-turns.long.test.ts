@@ -114,6 +114,9 @@ t.test('each topic keeps the order of the hub through refusals, broken connectio
       else if (one.type === 'fail-over') net.at('hub').changeMaster(false);
       net.run(one.type === 'publish' ? 10 : 600);
       lyon.full = null;
+      // While Lyon is unreachable, its copies wait at their origins, and would then reach the hub in any order.
+      if (one.type === 'publish' && one.isShared && one.origin !== 'hub')
+        runUntil(net, () => net.at(one.origin).forwardCount === 0);
     }
 
     runUntil(net, () => lyon.given.length >= sent.length);

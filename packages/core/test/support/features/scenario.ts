@@ -276,7 +276,13 @@ export class Scenario {
     const session = this.#client(by);
     const one = this.#subscriptionOf(by, which);
     const held = one?.held.slice(first, first + count) ?? [];
-    const messages = sends.map((each) => this.#message({ ...each, by }));
+    // A settlement makes room before the log has the transaction. A message that the transaction replaces or removes may
+    // be delivered in between, which the model cannot predict. Such a transaction therefore keeps existing messages.
+    const makesRoom = one !== undefined && held.length > 0 && !this.#model.hasRoom(one, false);
+    const messages = sends.map((each) => {
+      const key = makesRoom && each.key !== undefined ? ({ ...each.key, action: 'keep' } as const) : each.key;
+      return this.#message({ ...each, by, key });
+    });
     // Topic messages are not stored, so a transaction with an unknown one is not refused.
     const isStale = stale && one !== undefined && (one.durableName !== null || !one.parts.some(isTopic));
     // A subscription to several queues has negative tags.
