@@ -98,12 +98,15 @@ export class SimCluster {
   readonly #mutation: ClusterMutation;
   readonly #scenario: Scenario;
   readonly #founders: readonly NodeId[];
+  /** The members of the configuration that a node has begun to use last. */
+  #lastMembers: readonly NodeId[] = [];
   readonly #log: ((name: string) => Logger) | null;
   readonly #messageChecker = new MessageChecker({
     onViolation: (violation) => (this.failure ??= violation),
     onConfiguration: (name, configuration) => {
       const member = this.nodes.find((one) => one.name === name);
       if (member === undefined) return;
+      this.#lastMembers = membersOf(configuration);
       member.isJoint = isJoint(configuration);
       if (!member.isJoint) return;
       this.events.count('membership: joint configurations used');
@@ -224,7 +227,11 @@ export class SimCluster {
    */
   #configured(member: SimNode): readonly NodeId[] {
     if (this.#scenario.spares.length === 0) return this.#founders;
-    return [...new Set([...this.members, member.name as NodeId])];
+    const listed = [...new Set([...this.members, member.name as NodeId])];
+    // The manual has the operator list another node once the broker has grown. Otherwise a founder that has lost its
+    // disk would create a new broker.
+    const isLoneFounder = listed.length === 1 && member.disk > 0;
+    return isLoneFounder ? [...new Set([...listed, ...this.#lastMembers])] : listed;
   }
 
   /** Ends the process like SIGKILL. */

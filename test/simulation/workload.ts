@@ -72,10 +72,11 @@ export class Workload {
     this.#sessions = load.sessions ? startSessions() : null;
     const { addresses } = cluster;
     const { sessions } = cluster;
+    const monthsPassed = (): number => cluster.events.counts.get('months passed') ?? 0;
     const masters = {
       masterships: () => sessions.commands.masterships,
-      timeJumps: () =>
-        (sessions.seen['cold starts of masters'] ?? 0) + (cluster.events.counts.get('months passed') ?? 0),
+      timeJumps: () => (sessions.seen['cold starts of masters'] ?? 0) + monthsPassed(),
+      monthsPassed,
       timeLagMs: () => {
         const times = cluster.nodes.flatMap(({ node, witness }) => (witness ? [] : (node?.broker.time.now() ?? [])));
         return Math.max(0, (cluster.leader?.node?.broker.time.now() ?? 0) - Math.min(...times));

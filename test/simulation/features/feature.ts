@@ -35,6 +35,8 @@ export interface FeatureContext {
    * master's time, and has used the node's own clock.
    */
   readonly timeJumps: () => number;
+  /** How often a month has passed on the nodes, but not for the clients. */
+  readonly monthsPassed: () => number;
   /** Milliseconds by which the broker's time on a running node is behind the master's, at most. */
   readonly timeLagMs: () => number;
   /** The lowest feature level that a running member uses; 0: none runs. */

@@ -24,16 +24,19 @@ class NamedRequester implements ClientScript {
   readonly #clock: Clock;
   readonly #random: SimRandom;
   readonly #paceMs: number;
+  readonly #monthsPassed: () => number;
   readonly #answered = new Set<string>();
   /** When each frame of this connection was sent that has no RECEIPT yet. */
   readonly #sentAtMs = new Map<string, number>();
   /** The name was held at this time or later. */
   #heldAtMs = 0;
+  #monthsSeen = 0;
   #connections = 0;
   #number = 0;
   #isClosed = false;
 
-  constructor({ clients, paceMs, random }: FeatureContext) {
+  constructor({ clients, paceMs, random, monthsPassed }: FeatureContext) {
+    this.#monthsPassed = monthsPassed;
     [this.#clock, this.#paceMs, this.#random] = [clients.clock, Math.max(100, paceMs), random.fork('named asker')];
   }
 
@@ -69,7 +72,10 @@ class NamedRequester implements ClientScript {
   }
 
   #noteReceipt(id: string): void {
-    if (this.#clock.monotonicMs() - this.#heldAtMs > keptMs) this.open.clear();
+    // If a month has passed on the nodes before this claim, the name was unclaimed for that long.
+    const hasAged = id === 'claim' && this.#monthsPassed() > this.#monthsSeen;
+    this.#monthsSeen = this.#monthsPassed();
+    if (hasAged || this.#clock.monotonicMs() - this.#heldAtMs > keptMs) this.open.clear();
     this.#heldAtMs = this.#sentAtMs.get(id)!;
     this.#sentAtMs.delete(id);
     if (id !== 'claim' && !this.#answered.has(id)) this.open.set(id, this.#connections);

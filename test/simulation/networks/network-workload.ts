@@ -145,6 +145,7 @@ export class NetworkWorkload {
       paceMs: this.#context.scenario.paceMs,
       masterships: () => brokers.reduce((sum, { cluster }) => sum + cluster.sessions.commands.masterships, 0),
       timeJumps: () => 0,
+      monthsPassed: () => 0,
       timeLagMs: () => 0,
       featureLevel: () => 0,
     };

@@ -75,6 +75,15 @@ export async function damageLastDisk(run: StandbyRun): Promise<void> {
   queue.requireNewIds();
 }
 
+/**
+ * If the gap in a copy begins at a sector and is short, nothing tells it from the sectors that a faulty disk has lost:
+ * see `isUnwritten`. The manual says that a copy may need a repair.
+ */
+function looksLikeLostSector(refusal: string): boolean {
+  const offset = /is damaged at byte (\d+): a write header is damaged/.exec(refusal)?.[1];
+  return offset !== undefined && Number(offset) % 512 === 0;
+}
+
 /** The files of a running single node are copied one by one, as `tar` does, and the copy replaces them. */
 export async function restoreFileCopy(run: StandbyRun): Promise<void> {
   const { sites, random } = run;
@@ -91,7 +100,8 @@ export async function restoreFileCopy(run: StandbyRun): Promise<void> {
     sites.kill(one);
     one.host.replaceDisk(copy.crashClone(1));
     if (hasSameFiles) await start(run, one);
-    if (sites.exits.has(one)) throw new InvariantViolation('a copy starts', sites.exits.get(one)!.message);
+    const refusal = sites.exits.get(one)?.message;
+    if (refusal !== undefined && !looksLikeLostSector(refusal)) throw new InvariantViolation('a copy starts', refusal);
     const isNoticed = one.node?.logStatus().lostEnd !== undefined;
     if (isNoticed) await sites.until('the alarm', () => alarmsOf(one).includes('entries-lost'));
     const { exported, isReported } = await rescue(run, one);

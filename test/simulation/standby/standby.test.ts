@@ -55,8 +55,8 @@ t.test('every rule holds for every seed', async (t) => {
   for (const seed of isShortRun
     ? [1, 2]
     : [
-        1, 2, 28, 68, 222, 233, 70_595, 70_774, 66_400_280, 66_600_465, 66_700_470, 271_425_175, 901_098_112,
-        901_098_168, 937_580_117, 937_580_220,
+        1, 2, 28, 68, 222, 233, 70_595, 70_774, 66_400_280, 66_600_465, 66_700_470, 71_011_034, 271_425_175,
+        901_098_112, 901_098_168, 937_580_117, 937_580_220,
       ]) {
     const { violation } = await runStandbySeed({ seed });
     t.equal(violation, null, `replay: pnpm simulate --standby --seed ${seed} --log`);
