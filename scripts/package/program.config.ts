@@ -42,10 +42,12 @@ export const clientWorkerLiteral: string = await build({
 /** V8 keeps the text of each file, with two bytes for every character unless all are ASCII. */
 const asciiOnly: Plugin = {
   name: 'ascii-only',
-  renderChunk(code) {
+  // Not in `renderChunk`, because rolldown prints the code once more after that, without the escapes.
+  generateBundle(_options, files) {
     const escape = (character: string): string => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
     // No line moves, so the source map stays valid.
-    return { code: code.replace(/(?<!\\)[\u0080-\uffff]/g, escape), map: null };
+    for (const file of Object.values(files))
+      if (file.type === 'chunk') file.code = file.code.replace(/(?<!\\)[\u0080-\uffff]/g, escape);
   },
 };
 

@@ -1,4 +1,5 @@
-import { cpSync, rmSync, writeFileSync } from 'node:fs';
+import { isAscii } from 'node:buffer';
+import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
@@ -47,4 +48,14 @@ t.test('a node that is ready loads no further code', async (t) => {
   };
   t.match(await logIn('secret'), /directory/);
   t.match(await logIn(token), /issuer/);
+});
+
+t.test('the program is ASCII, so that its text takes one byte of the heap for each character', async (t) => {
+  const folder = join(root, 'build/program');
+  const files = readdirSync(folder).filter((name) => name.endsWith('.js'));
+  t.ok(files.includes('main.js'));
+  t.same(
+    files.filter((name) => !isAscii(readFileSync(join(folder, name)))),
+    [],
+  );
 });
