@@ -22,6 +22,7 @@ export const releasedCommits = {
   '0.7.0': '9e76bbc2f5a532d1133a02a0ae0dda88ea1ff9cc',
   '0.8.0': 'b623337f42b5a2d153a8c6c61a670137562a946b',
   '0.9.0': '09eaa9cafdf56c115a715c5cb2083caf3e87c3cf',
+  '0.10.0': '82801cc94aa8e4a5f874b18f8f025f62446cb45c',
 } as const;
 
 export type ReleasedVersion = keyof typeof releasedCommits;
@@ -36,6 +37,11 @@ export const testedReleases: readonly ReleasedVersion[] = isShortRun ? [newestRe
  * oldest or the newest.
  */
 export const oldestAndNewest: readonly ReleasedVersion[] = [...new Set([testedReleases[0]!, newestRelease])];
+
+/** Returns true if `version` was released before `other`. As texts, 0.10.0 would come before 0.2.0. */
+export function isBefore(version: ReleasedVersion, other: ReleasedVersion): boolean {
+  return releasedVersions.indexOf(version) < releasedVersions.indexOf(other);
+}
 
 /** Removes tap's settings, which are only for test processes. */
 async function runIn(directory: string, command: string, ...args: readonly string[]): Promise<void> {

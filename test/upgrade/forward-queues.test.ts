@@ -6,7 +6,7 @@ import type { ProcessNode } from '../harness/process-cluster.ts';
 import { lockstep } from '../harness/program-runs.ts';
 import type { Launch } from '../harness/program-runs.ts';
 import { RawClient } from '../harness/raw-client.ts';
-import { buildReleased, testedReleases } from '../harness/released-build.ts';
+import { buildReleased, isBefore, testedReleases } from '../harness/released-build.ts';
 import { until } from '../harness/until.ts';
 
 const queue = '/forward/branch';
@@ -75,7 +75,7 @@ for (const version of new Set(['0.5.0', ...testedReleases] as const))
     await lead(a);
     await sendBatch();
     t.ok((await network.depth('hub', queue)) >= sent.length, 'the new master shows the queue');
-    if (version < firstWithQueues) {
+    if (isBefore(version, firstWithQueues)) {
       const { stderr } = await lockstep('purge', queue, '--admin', `127.0.0.1:${a.adminPort}`);
       t.match(stderr, 'finish the upgrade');
     }

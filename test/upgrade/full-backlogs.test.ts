@@ -2,13 +2,13 @@ import t from 'tap';
 
 import { Network } from '../federation/network.ts';
 import { bodiesOf, cut, numbered, send, subscribe, subscribeFor } from '../federation/outage-steps.ts';
-import { buildReleased, testedReleases } from '../harness/released-build.ts';
+import { buildReleased, isBefore, testedReleases } from '../harness/released-build.ts';
 import { until } from '../harness/until.ts';
 
 const settings = { journal: { hardLimitBytes: '8MiB', segmentBytes: '1MiB' } };
 const names = ['hub', 'branch'];
 
-for (const version of testedReleases.filter((one) => one >= '0.5.0'))
+for (const version of testedReleases.filter((one) => !isBefore(one, '0.5.0')))
   t.test(`backlogs that fill both ends of a link under ${version} drain after the upgrade`, async (t) => {
     const launch = { build: await buildReleased(version) };
     const network = await Network.start([
@@ -24,7 +24,7 @@ for (const version of testedReleases.filter((one) => one >= '0.5.0'))
       await send(network.port('hub'), '/topic/to-branch', numbered('h', 1000), 20_000),
     ].map(({ confirmed }) => confirmed);
     // Forward queues have had a share of the store since 0.7.0. Before, they could fill all of it.
-    const [least, most] = version < '0.7.0' ? [300, 999] : [100, 300];
+    const [least, most] = isBefore(version, '0.7.0') ? [300, 999] : [100, 300];
     t.ok(
       sent.every(({ length }) => length > least && length <= most),
       `the backlogs are full, with ${sent.map(({ length }) => length).join(' and ')} messages`,

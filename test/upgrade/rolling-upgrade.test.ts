@@ -29,6 +29,7 @@ const levels: Readonly<Record<ReleasedVersion, number>> = {
   '0.7.0': 8,
   '0.8.0': 9,
   '0.9.0': 9,
+  '0.10.0': 10,
 };
 const newestLevel = supportedLevels.max;
 /** A modest flow is enough, because each restart also meets a burst of messages and open transactions. */

@@ -3,7 +3,7 @@
  * because the log contains entries of its kind.
  *
  * Level 1: the first version. Level 2: the configuration is in the log (members can be added and removed; learners and
- * witnesses), and live records are transferred separately from snapshots. Levels 3 to 10 belong to the state machine,
+ * witnesses), and live records are transferred separately from snapshots. Levels 3 to 11 belong to the state machine,
  * except `removalHistoryLevel`, `standbyLevel` and `conditionLevel`. The configuration entry holds the level in use;
  * without such an entry it is 1.
  */
@@ -28,7 +28,7 @@ export const standbyLevel = 5;
 export const conditionLevel = 8;
 
 /** The levels that this program supports. */
-export const supportedLevels: FeatureLevelRange = { min: 1, max: 10 };
+export const supportedLevels: FeatureLevelRange = { min: 1, max: 11 };
 
 /** This program's levels up to `cap`, as an older program would announce them; null: all. */
 export function capLevels(cap: number | null): FeatureLevelRange {

@@ -74,10 +74,10 @@ t.test(
     for (const name of ['a', 'b', 'c']) cluster.start(name);
     const leader = await cluster.untilLed();
     const follower = ['a', 'b', 'c'].find((name) => name !== leader)!;
-    t.ok(await cluster.until(() => cluster.member(leader).log?.status.level === 10));
+    t.ok(await cluster.until(() => cluster.member(leader).log?.status.level === 11));
     cluster.start('d', { members: at('d', leader, follower), levelMax: 1 });
     await cluster.pass(3000);
-    const reason = 'node d: its program supports feature levels up to 1, and level 10 is in use: it must be upgraded';
+    const reason = 'node d: its program supports feature levels up to 1, and level 11 is in use: it must be upgraded';
     for (const asked of [leader, follower])
       t.same(await change(cluster, asked, add('d')), { done: false, why: 'refused', reason });
 
@@ -92,7 +92,7 @@ t.test(
     t.ok(await cluster.until(() => e()?.obstacle !== undefined), cluster.logText());
     t.match(e(), {
       part: 'joining',
-      obstacle: 'its program supports feature levels up to 1, and level 10 is in use: it must be upgraded',
+      obstacle: 'its program supports feature levels up to 1, and level 11 is in use: it must be upgraded',
     });
     cluster.kill('e');
     cluster.start('e', { members: at('e', leader), levelMax: null });

@@ -184,7 +184,7 @@ const cases: readonly Case[] = [
     what: 'level',
     file: 'journal',
     write: appendEntry(() => makeConfigurationEntry(61, 2, { ...configuration, level: 99 })),
-    found: /entries of level 99, and this program supports no level above 10/,
+    found: /entries of level 99, and this program supports no level above 11/,
   },
   { what: 'command', file: 'journal', write: appendEntry(() => entry(61, 2, 'newer')), found: /command version 2/ },
   {
