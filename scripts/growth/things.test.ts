@@ -55,7 +55,7 @@ const unused: Readonly<Record<string, string>> = {
   'it is refused, compared with the policy, or without effect':
     '_AMQ_ResourceName x-message-ttl x-max-length x-overflow x-dead-letter-exchange x-dead-letter-routing-key x-delivery-limit x-stream-max-segment-size-bytes x-stream-filter-size-bytes x-max-priority x-queue-mode x-queue-version x-queue-master-locator x-queue-leader-locator x-initial-cluster-size x-quorum-initial-group-size x-dead-letter-strategy',
   'it decides what happens at an event, and keeps nothing':
-    'destinations.maxDeliveries destinations.countLostConnections destinations.deadLetter destinations.deadLetterQueue destinations.redeliveryDelay destinations.redeliveryBackoff destinations.redeliveryDelayMax destinations.expired destinations.countUnacknowledged destinations.whenFull destinations.subscribeByName destinations.slowSubscriber destinations.sharedSubscriptions',
+    'destinations.maxDeliveries destinations.countLostConnections destinations.deadLetter destinations.deadLetterQueue destinations.deadLetterNonPersistent destinations.deadLetterOnLoss destinations.redeliveryDelay destinations.redeliveryBackoff destinations.redeliveryDelayMax destinations.expired destinations.countUnacknowledged destinations.whenFull destinations.subscribeByName destinations.slowSubscriber destinations.sharedSubscriptions',
   'it keeps a bounded number of groups for each queue, and each has a stored message': 'destinations.strictGroupOrder',
   'it keeps a counter for each queue with a consumer, and for a bounded number of others':
     'destinations.rateLimit destinations.rateLimitPeriod destinations.maxUnacknowledged',

@@ -44,6 +44,9 @@ export const listener = sectionKey('', {
     "Address for OpenWire over TCP, which ActiveMQ's JMS client speaks, usually port 61616.",
   ).optional(),
   openwires: addressKey('Address for OpenWire over TLS, usually port 61617.').optional(),
+  detectOpenWire: flagKey(
+    "For `stomp` and `stomps`: serve JMS clients at this port too, like ActiveMQ's `auto://`. The first byte of a connection tells the protocol.",
+  ).prefault(false),
   advertise: reachableAddressKey(
     "Address that clients get for fail-over. Set it behind a proxy or NAT. Default: the listener's address. A wildcard becomes this node's host name in `cluster.members`, or else the name of the machine.",
   ).optional(),

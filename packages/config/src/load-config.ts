@@ -51,6 +51,8 @@ export interface ListenerSettings {
   readonly network?: string;
   readonly anonymous: boolean;
   readonly proxyProtocol: boolean;
+  /** Left out: the listener serves only the protocol of its kind. */
+  readonly detectOpenWire?: true;
   readonly clientCertificates: 'none' | 'optional' | 'required';
   /** Origins of the web pages that may connect; null: not configured. */
   readonly origins: readonly string[] | null;
@@ -378,6 +380,7 @@ function settleSecurity(
     hosts: values.hosts ?? null,
     ...(values.anonymousNeedsPermissions && { anonymousNeedsPermissions: true }),
     ...(values.restricted && { restricted: values.restricted }),
+    ...(values.populateJMSXUserID && { populateJMSXUserID: true }),
     ...(values.virtualHosts && { virtualHosts: values.virtualHosts }),
     ...loginSettings(values, (key, text) => {
       const path = absolute(key, text);
@@ -432,6 +435,7 @@ function listenerSettings(
     advertise: listener.advertise ?? null,
     origins: listener.origins ?? null,
     ...(network && { network }),
+    ...(listener.detectOpenWire && { detectOpenWire: true as const }),
   };
   const tls = listener.tls && certificatePaths(['listeners', index, 'tls'], listener.tls, absolute);
   return { kind, listen, anonymous, proxyProtocol, clientCertificates, ...others, ...(tls && { tls }) };

@@ -130,6 +130,8 @@ function listeners(values: ConfigValues): Finding[] {
         find('clientCertificates', clientCertificates, `needs ${key}, the authorities that sign them`);
       }
     }
+    if (listener.detectOpenWire && listenerProtocols[kind].protocol !== 'stomp')
+      find('detectOpenWire', 'true', `is for stomp and stomps only, not for ${kind}`);
     if (listener.origins !== undefined && kind !== 'ws' && kind !== 'wss') {
       find('origins', quoteValue(listener.origins), `is for ws and wss only, not for ${kind}`);
     }

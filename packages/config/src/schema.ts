@@ -198,6 +198,9 @@ export const configSchema = sectionKey('', {
     'Permissions of user groups. The first entry that matches a destination applies. Without a matching entry, nobody has access. Without `permissions`, every user can do everything.',
   ).optional(),
   restricted: restricted.optional(),
+  populateJMSXUserID: flagKey(
+    "Whether the broker puts the sender's login into the header and JMS property `JMSXUserID` of each message, in place of the sender's own value. A message of a client without a login has none. Links pass the header on unchanged.",
+  ).prefault(false),
   hosts: listKey(
     wordKey('a name, as in the header `host` of CONNECT'),
     '[broker.example]',

@@ -10,6 +10,7 @@ import { idleLimitMs } from './master/declarations/idle-queues.ts';
 import { retainsMessages } from './model/destination-policy.ts';
 import type { DestinationPolicy } from './model/destination-policy.ts';
 import type { MessageAmount } from './model/destinations/queue-amounts.ts';
+import { dropsNonPersistent, lacksDeadLetter } from './state/queues/last-delivery.ts';
 import type { Queue } from './state/queues/queue.ts';
 import type { QueueMessages } from './state/queues/queue-messages.ts';
 
@@ -291,11 +292,13 @@ class Forecaster {
   /** A message keeps the expiry that it got when it was sent. The policy decides what happens then. */
   *#expire({ name, list }: Queue, old: DestinationPolicy, fresh: DestinationPolicy): Steps<readonly KeyLoss[]> {
     const [before, after] = [old, fresh].map((one) => (hasDeadLetterQueue(one, name) ? one.expired : 'discard'));
-    if (before === after || before === 'discard' || after === 'dead-letter') return [];
-    const isKept = (expired: string | undefined): boolean =>
-      expired === 'dead-letter' ? !list.found.isNonPersistent : expired === 'asked' && list.found.isPersistent;
+    const keepsAsMany = before === after || after === 'dead-letter';
+    const endsNonPersistent = old.deadLetterNonPersistent && !fresh.deadLetterNonPersistent;
+    if (before === 'discard' || (keepsAsMany && !endsNonPersistent)) return [];
+    const isKept = (expired: string | undefined, policy: DestinationPolicy): boolean =>
+      expired === 'dead-letter' ? !dropsNonPersistent(list, policy) : expired === 'asked' && list.found.isPersistent;
     const counts = yield* this.#count(list, () =>
-      list.expiresAtMs !== 0 && isKept(before) && !isKept(after) ? 'destroyed' : null,
+      list.expiresAtMs !== 0 && isKept(before, old) && !isKept(after, fresh) ? 'destroyed' : null,
     );
     return [{ key: 'expired', ...counts, isConditional: true }];
   }
@@ -304,7 +307,7 @@ class Forecaster {
   *#redeliver({ list }: Queue, old: DestinationPolicy, fresh: DestinationPolicy): Steps<readonly KeyLoss[]> {
     if (fresh.maxDeliveries >= old.maxDeliveries) return [];
     const counts = yield* this.#count(list, () => {
-      const isDestroyed = fresh.deadLetterQueue === null || list.found.isNonPersistent;
+      const isDestroyed = lacksDeadLetter(list, fresh);
       const count = list.count - (isDestroyed ? list.found.lostConnections : 0);
       if (count === 0 || list.deadLetter !== null || count + 1 < fresh.maxDeliveries || count + 1 >= old.maxDeliveries)
         return null;

@@ -13,6 +13,8 @@ type Transport = Omit<Connection, 'sentBytes'> & { readonly sentBytes?: number }
  */
 export class ResumedConnection implements Connection {
   declare readonly writeMessage?: (chunks: readonly Uint8Array[]) => boolean;
+  declare readonly certifiedNames?: readonly string[];
+  declare readonly isAnswering?: () => Promise<boolean>;
   readonly #connection: Transport;
   readonly #clock: Clock;
   /** The output of the handshake. */
@@ -29,8 +31,10 @@ export class ResumedConnection implements Connection {
     this.#connection = connection;
     this.#clock = clock;
     this.#earlierBytes = (connection.sentBytes ?? 0) + connection.bufferedBytes;
-    const { writeMessage } = connection;
+    const { writeMessage, certifiedNames, isAnswering } = connection;
     if (writeMessage !== undefined) this.writeMessage = (chunks) => writeMessage.call(connection, chunks);
+    if (certifiedNames !== undefined) this.certifiedNames = certifiedNames;
+    if (isAnswering !== undefined) this.isAnswering = () => isAnswering.call(connection);
     connection.pause();
   }
 

@@ -10,6 +10,7 @@ export interface CurrentSecurity {
   readonly generation: number;
   readonly hasUsers: boolean;
   readonly refusesGuests: string | null;
+  readonly populatesUserId: boolean;
   user(name: string): UserSettings | undefined;
   groupsOf(user: string | null): readonly string[];
   findRefusal(entryPoint: EntryPoint): EntryPointRefusal | null;
@@ -57,6 +58,10 @@ export class ClientAccess implements Access {
 
   get restriction(): RestrictedLimits | null {
     return this.#entry.by === 'default' ? null : this.#security.restrictionOf(this);
+  }
+
+  get populatesUserId(): boolean {
+    return this.#security.populatesUserId;
   }
 
   get generation(): number {

@@ -20,6 +20,7 @@ export interface GroupPermissions {
   roleIn(who: Grantee, host: string): 'none' | 'user' | 'administrator';
   requiredHosts(who: Grantee): readonly string[];
   restrictionOf(who: Grantee): RestrictedLimits | null;
+  readonly populatesUserId: boolean;
   /** Has all sessions check their permissions again. */
   recheckSessions(): void;
 }
@@ -96,6 +97,10 @@ export class ExternalAccess implements Access {
 
   get restriction(): RestrictedLimits | null {
     return this.#parts.permissions.restrictionOf(this);
+  }
+
+  get populatesUserId(): boolean {
+    return this.#parts.permissions.populatesUserId;
   }
 
   get generation(): number {

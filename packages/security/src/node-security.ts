@@ -282,6 +282,11 @@ export class NodeSecurity implements NodeAccess {
   }
 
   /** See `Access.restriction`. */
+  /** See `Access.populatesUserId`. */
+  get populatesUserId(): boolean {
+    return this.#settings.populateJMSXUserID === true;
+  }
+
   restrictionOf(who: Grantee): RestrictedLimits | null {
     return this.#hosts.restrictionOf(who);
   }

@@ -72,6 +72,8 @@ export interface SecuritySettings {
   readonly permissions: readonly PermissionRule[] | null;
   /** Absent: no user is restricted. */
   readonly restricted?: RestrictedSettings | undefined;
+  /** See `Access.populatesUserId`. */
+  readonly populateJMSXUserID?: boolean;
   /** Accepted values of the `host` header in CONNECT; null accepts any. */
   readonly hosts: readonly string[] | null;
   /** Whether clients without a login are refused while `permissions` is null. */

@@ -36,6 +36,7 @@ async function startSession() {
     grantedPrefixes: () => null,
     requiredHosts: () => [],
     restrictionOf: () => null,
+    populatesUserId: false,
     roleIn: () => 'user' as const,
     recheckSessions() {},
   };

@@ -29,6 +29,8 @@ export function findOpenings({ before, after, isSingleEntry, withoutLocalLogins 
     openings.push("it removes all permissions, so every user may do everything, unless a node's file has some");
   if (before['restricted'] !== undefined && after['restricted'] === undefined)
     openings.push("it removes `restricted`, so these users get the powers of all others, unless a node's file has it");
+  if (before['populateJMSXUserID'] === true && after['populateJMSXUserID'] !== true)
+    openings.push('it ends `populateJMSXUserID`, so a sender can claim any name in `JMSXUserID`');
   return openings;
 }
 

@@ -62,6 +62,7 @@ const newerValues: readonly NewerValue[] = [
   ],
   ['virtualHosts', '`localHost`', (document) => entriesOf(document, 'links').some((entry) => 'localHost' in entry)],
   ['restrictedUsers', '`restricted`', ({ restricted }) => restricted !== undefined],
+  ['populatedUserIds', '`populateJMSXUserID`', ({ populateJMSXUserID }) => populateJMSXUserID !== undefined],
   ['issuerKeys', '`oidc.keysFile`', ({ oidc }) => getIn(oidc, ['keysFile']) !== undefined],
   [
     'issuerKeys',

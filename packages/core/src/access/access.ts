@@ -105,6 +105,8 @@ export interface Access {
   readonly mayLink: boolean;
   /** Whether the client may send messages with this name in the header `user-id`, which receivers trust. */
   maySendAs(user: string): boolean;
+  /** Whether the broker writes `user` into the header `JMSXUserID` of the client's messages. Absent: it does not. */
+  readonly populatesUserId?: boolean;
   /**
    * Returns the reason to refuse the action on a canonical destination, which can be composite or contain wildcards;
    * null: it is permitted. Destination null: the whole broker. `temporaryOwner`: owner of the connection's temporary

@@ -38,6 +38,10 @@ export abstract class NarrowedAccess implements Access {
     return this.whole.mayLink;
   }
 
+  get populatesUserId(): boolean {
+    return this.whole.populatesUserId === true;
+  }
+
   maySendAs(user: string): boolean {
     return this.whole.maySendAs(user);
   }

@@ -137,6 +137,11 @@ export const featureLevels = {
   typedSelectors: 10,
   /** A settlement can have the outcome `rollback`. */
   rollbacks: 10,
+
+  /** The settings have `populateJMSXUserID`. */
+  populatedUserIds: 11,
+  /** Policies have `deadLetterNonPersistent` and `deadLetterOnLoss`. */
+  deadLetterConditions: 11,
 } as const;
 
 export type Feature = keyof typeof featureLevels;

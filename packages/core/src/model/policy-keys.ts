@@ -147,6 +147,22 @@ const table = {
     feature: null,
     description: 'The dead letter queue for `deadLetter: shared`.',
   },
+  deadLetterNonPersistent: {
+    type: 'flag',
+    default: false,
+    scope: 'queues-and-topics',
+    feature: 'deadLetterConditions',
+    description:
+      'Whether messages with `persistent:false` become dead letters too, instead of being dropped. Expired ones also need `expired: dead-letter`.',
+  },
+  deadLetterOnLoss: {
+    type: 'flag',
+    default: true,
+    scope: 'queues-and-topics',
+    feature: 'deadLetterConditions',
+    description:
+      "Whether a lost connection that `countLostConnections` counts can be a message's last delivery. With `false`, the message returns at once, as in ActiveMQ, and the redelivery policy of a JMS client decides by the count.",
+  },
   redeliveryDelay: {
     type: 'time',
     zero: 'no delay',

@@ -109,6 +109,8 @@ export interface ListenerOptions {
   readonly transport?: ClientTransport;
   /** Whether clients without a login are accepted; absent: no. */
   readonly anonymous?: boolean;
+  /** Whether a listener for STOMP also serves OpenWire; absent: no. */
+  readonly detectOpenWire?: boolean;
   readonly listen: Address;
   /**
    * The address in CONNECTED's `failover` header. Null means the bound address, or this machine's name if that is a

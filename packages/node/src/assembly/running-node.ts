@@ -122,6 +122,8 @@ export interface BoundListener {
   readonly advertised: Address;
   /** See `ListenerOptions.network`. */
   readonly network?: string;
+  /** See `ListenerOptions.detectOpenWire`. */
+  readonly detectOpenWire?: boolean;
 }
 
 export interface NodeMeasurements {

@@ -15,6 +15,7 @@ import type { IncomingLink, MasterQuestions, SessionIds } from '@lockstep/stomp-
 import { ClientListeners, formatAddresses } from './client-listeners.ts';
 import { advertisedAddress, failoverUri, listenerUris, speaksStomp } from './failover-uri.ts';
 import { OpenWireClients } from './openwire-clients.ts';
+import { ProtocolDetector } from './protocol-detector.ts';
 import { listenerProtocols } from '../assembly/node-options.ts';
 import { unfitFor } from '../status/node-status.ts';
 import type { ListenerGroup } from './failover-uri.ts';
@@ -83,6 +84,7 @@ export class ClientServer {
   readonly #secrets: Random;
   readonly #restrictedUsers: RestrictedUsers;
   readonly #openWire: OpenWireClients;
+  readonly #detector: ProtocolDetector;
   readonly #accessControls = new Map<ListenerOptions, AccessControl>();
   /** The failover URIs of this turn, in which many clients may connect. */
   readonly #failovers = new Map<ListenerGroup, string>();
@@ -123,6 +125,7 @@ export class ClientServer {
       heartBeatTimers: this.#heartBeatTimers,
       listeners: () => this.listeners,
     });
+    this.#detector = new ProtocolDetector(clock, limits.connectMs);
     this.#secrets = options.random.fork('temporary destinations');
     this.#listeners = new ClientListeners({
       network,
@@ -135,17 +138,7 @@ export class ClientServer {
         this.#failStart === null
           ? log.error(`clients can't connect to this node: ${error.message}`)
           : this.#failStart(error),
-      accept: (connection, release, by) => {
-        const control = this.#accessControls.get(by);
-        const guarded = control && parts.hostLimits.guard(control);
-        memory.addTransportBytes(transportBytes[by.kind]);
-        const onClosed = (): void => {
-          memory.addTransportBytes(-transportBytes[by.kind]);
-          guarded?.release();
-          release();
-        };
-        this.#serve(connection, onClosed, by, guarded);
-      },
+      accept: (connection, release, by) => this.#accept(connection, release, by),
     });
     if (access === undefined) return;
     for (const listener of listeners) {
@@ -211,6 +204,7 @@ export class ClientServer {
   close(): Promise<void> {
     this.#isClosed = true;
     this.#outageTimer?.cancel();
+    this.#detector.closeSilent();
     return this.#listeners.close();
   }
 
@@ -258,9 +252,10 @@ export class ClientServer {
 
   get listeners(): readonly BoundListener[] {
     const { listeners, hostName } = this.#options;
-    return listeners.map(({ kind, listen, advertise, network }, i) => {
+    return listeners.map(({ kind, listen, advertise, network, detectOpenWire }, i) => {
       const bound = this.#listeners.addresses[i] ?? listen;
-      return { kind, bound, advertised: advertisedAddress(bound, advertise, hostName), ...(network && { network }) };
+      const advertised = advertisedAddress(bound, advertise, hostName);
+      return { kind, bound, advertised, ...(network && { network }), ...(detectOpenWire && { detectOpenWire }) };
     });
   }
 
@@ -295,7 +290,25 @@ export class ClientServer {
     }
     this.#takesClients = unfit === null && (slaveClients === 'serve' || isLeading);
     void this.#updateListeners();
+    if (!this.#takesClients) this.#detector.closeSilent();
     if (!this.#takesClients && !isLeaving) this.#parts.runner.sessions.closeAll();
+  }
+
+  #accept(connection: Connection, release: () => void, by: ListenerOptions): void {
+    const { runner, hostLimits } = this.#parts;
+    const control = this.#accessControls.get(by);
+    const guarded = control && hostLimits.guard(control);
+    runner.memory.addTransportBytes(transportBytes[by.kind]);
+    const onClosed = (): void => {
+      runner.memory.addTransportBytes(-transportBytes[by.kind]);
+      guarded?.release();
+      release();
+    };
+    if (by.detectOpenWire !== true) return this.#serve(connection, onClosed, by, guarded);
+    const forJms: ListenerGroup = { kind: listenerProtocols[by.kind].hasTls ? 'openwires' : 'openwire' };
+    const serve = (detected: Connection, isOpenWire: boolean): void =>
+      this.#serve(detected, onClosed, isOpenWire ? forJms : by, guarded);
+    this.#detector.detect(connection, serve, onClosed);
   }
 
   /** Serves a connection within the process, on which the admin API sends an operator's message. */

@@ -61,9 +61,10 @@ export class OpenWireClients {
 
   #adviceFor(protocol: keyof typeof protocolLabels): string {
     const label = protocolLabels[protocol];
-    const uris = this.#parts.listeners().flatMap(({ kind, advertised }) => {
+    const uris = this.#parts.listeners().flatMap(({ kind, advertised, detectOpenWire }) => {
       const { protocol: spoken, scheme } = listenerProtocols[kind];
-      return spoken === protocol ? [`${scheme}://${formatAddress(advertised)}`] : [];
+      const isSpoken = spoken === protocol || (protocol === 'openwire' && detectOpenWire === true);
+      return isSpoken ? [`${scheme}://${formatAddress(advertised)}`] : [];
     });
     if (uris.length > 0) return `${label} clients connect to ${uris.join(' or ')}`;
     const flag = protocol === 'websocket' ? 'ws' : protocol;

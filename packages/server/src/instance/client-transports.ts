@@ -55,7 +55,7 @@ export class ClientTransports {
     const isMoved = ({ kind }: ListenerSettings): boolean =>
       clientThreads !== 'auto' || (kind !== 'stomp' && kind !== 'openwire');
     this.listeners = settings.listeners.map((listener, index) => {
-      const { kind, listen, advertise, network, anonymous } = listener;
+      const { kind, listen, advertise, network, anonymous, detectOpenWire = false } = listener;
       const transport = this.#createTransport(
         { ...layersOf(listener, settings), name: listenerSection(index) },
         isMoved(listener) ? this.threads : null,
@@ -65,7 +65,7 @@ export class ClientTransports {
           log.warn('rejected a client', { listener: `${kind} ${formatAddress(listen)}`, client, why });
         },
       );
-      return { kind, listen, advertise, network, anonymous, transport };
+      return { kind, listen, advertise, network, anonymous, detectOpenWire, transport };
     });
   }
 

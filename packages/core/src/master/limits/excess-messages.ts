@@ -2,6 +2,7 @@
 // that is not in force yet (ADR 0037). When a generator yields, the queue's list has found the message.
 import type { DestinationPolicy } from '../../model/destination-policy.ts';
 import type { MessageAmount } from '../../model/destinations/queue-amounts.ts';
+import { dropsNonPersistent } from '../../state/queues/last-delivery.ts';
 import type { Queue } from '../../state/queues/queue.ts';
 import type { StreamStore } from '../../state/streams/stream-store.ts';
 import type { Dispatcher } from '../dispatch/dispatcher.ts';
@@ -87,9 +88,10 @@ function measureLeaving({ name, keys }: Queue, dispatcher: Dispatcher | null): M
  */
 export function* findOverflow(
   { list, name }: Queue,
-  { whenFull, deadLetterQueue }: DestinationPolicy,
+  policy: DestinationPolicy,
   { messages, bytes }: Readonly<MessageAmount>,
 ): Generator<'destroyed' | 'deadLettered', void> {
+  const { whenFull, deadLetterQueue } = policy;
   const hasTarget = whenFull === 'dead-letter' && deadLetterQueue !== null && deadLetterQueue !== name;
   for (let from = 0; (messages > 0 || bytes > 0) && list.findFrom(from);) {
     const { position, size, holder, deadLetter } = list;
@@ -97,6 +99,6 @@ export function* findOverflow(
     if (holder !== noHolder) continue;
     messages--;
     bytes -= size;
-    yield hasTarget && deadLetter === null && !list.found.isNonPersistent ? 'deadLettered' : 'destroyed';
+    yield hasTarget && deadLetter === null && !dropsNonPersistent(list, policy) ? 'deadLettered' : 'destroyed';
   }
 }

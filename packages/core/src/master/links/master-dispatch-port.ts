@@ -5,6 +5,7 @@ import { joinDeadLetterReason } from '../../model/dead-letter-reason.ts';
 import { DestinationPattern, hasWildcard } from '../../model/destinations/destination-pattern.ts';
 import { hasFeature } from '../../model/features.ts';
 import type { LinkChanges } from '../../state/links/replicated-link-state.ts';
+import { dropsNonPersistent } from '../../state/queues/last-delivery.ts';
 import type { MasterContext } from '../master-context.ts';
 import { LinkConsumers } from './link-consumers.ts';
 import type { ForwardedQueueMessage } from './link-consumers.ts';
@@ -208,16 +209,17 @@ export class MasterDispatchPort implements DispatchPort {
    */
   #handleRefused(queue: string, position: number, broker: string): void {
     const { options, state, settlements } = this.#context;
-    const { maxDeliveries, deadLetterQueue } = options.policyOf(queue);
+    const policy = options.policyOf(queue);
+    const { maxDeliveries, deadLetterQueue } = policy;
     const list = state.queues.get(queue)?.list;
     if (list?.find(position) !== true) return;
 
     const { count, size, deadLetter } = list;
-    const { isNonPersistent, lostConnections } = list.found;
+    const isDropped = dropsNonPersistent(list, policy);
     // Deliveries that ended with a lost connection are not a reason to destroy a message.
-    const isExhausted = count - (isNonPersistent ? lostConnections : 0) >= maxDeliveries;
+    const isExhausted = count - (isDropped ? list.found.lostConnections : 0) >= maxDeliveries;
     let settled: number | null = null;
-    if (isExhausted && isNonPersistent) settled = settlements.propose(queue, [position], 'dropped');
+    if (isExhausted && isDropped) settled = settlements.propose(queue, [position], 'dropped');
     else if (isExhausted && deadLetter === null && deadLetterQueue !== null && deadLetterQueue !== queue) {
       const error = hasFeature(options, 'workers')
         ? `broker ${broker} has refused it, probably for its size`

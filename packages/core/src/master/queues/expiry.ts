@@ -1,5 +1,6 @@
 import type { Steps } from '@lockstep/kernel';
 
+import { dropsNonPersistent } from '../../state/queues/last-delivery.ts';
 import type { Queue } from '../../state/queues/queue.ts';
 import type { MasterContext } from '../master-context.ts';
 import { passSliceCost, QueuePasses } from './queue-passes.ts';
@@ -76,14 +77,15 @@ export class Expiry extends QueuePasses {
    */
   #remove({ name, list }: Queue, positions: readonly number[], assumesAsked = false): boolean {
     const { options, settlements, expired: counts } = this.#context;
-    const { expired, deadLetterQueue: to } = options.policyOf(name);
+    const policy = options.policyOf(name);
+    const { expired, deadLetterQueue: to } = policy;
     const dropped: number[] = [];
     const dead: number[] = [];
     for (const position of positions) {
       list.find(position);
       // A message that was sent without the header `persistent` has neither of the two flags.
       const includesUnmarked = expired === 'dead-letter' || assumesAsked;
-      const wantsDeadLetter = includesUnmarked ? !list.found.isNonPersistent : list.found.isPersistent;
+      const wantsDeadLetter = includesUnmarked ? !dropsNonPersistent(list, policy) : list.found.isPersistent;
       (wantsDeadLetter && expired !== 'discard' && to !== null && to !== name ? dead : dropped).push(position);
     }
     const gone = settlements.propose(name, dropped, 'expired');

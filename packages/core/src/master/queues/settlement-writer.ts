@@ -50,7 +50,8 @@ interface GroupDecisions {
  *   return                   It is ready again, at once or after the given delay. No delivery is counted.
  *   rollback                 It is ready again at once, and a delivery is counted.
  *   dead-letter              It has had its last delivery (`#decide`).
- *   lost                     Like `return`. With `countLostConnections`, it is noted as lost and goes to `#decide`.
+ *   lost                     Like `return`. With `countLostConnections`, it is noted as lost and goes to `#decide`,
+ *                            or without `deadLetterOnLoss` is treated like `rollback`.
  *   any other                A delivery is counted, and `#decide` chooses between a redelivery and the end.
  */
 export class SettlementWriter {
@@ -84,6 +85,8 @@ export class SettlementWriter {
       const code = policy.countLostConnections ? outcomeCode.lose : outcomeCode.return;
       writeSettlementGroup(out, queue, code, positions, 0, positions.length);
       if (!policy.countLostConnections) return;
+      if (!policy.deadLetterOnLoss)
+        return writeSettlementGroup(out, queue, outcomeCode.requeue, positions, 0, positions.length);
     }
     // The remaining outcomes count a delivery, so each message needs its own decision. A lost message thus appears
     // twice in the command: above as lost, and below with its fate.

@@ -199,7 +199,7 @@ export class MessageList {
     return (this.#chunk.counts[this.#slot]! & persistentFlag) !== 0;
   }
 
-  /** True if the message is dropped where others become dead letters. */
+  /** True if the sender has explicitly declined persistence: see `dropsNonPersistent`. */
   get isNonPersistent(): boolean {
     return (this.#chunk.counts[this.#slot]! & nonPersistentFlag) !== 0;
   }

@@ -1,9 +1,14 @@
 import type { DestinationPolicy } from '../../model/destination-policy.ts';
 import type { QueueMessages } from './queue-messages.ts';
 
+/** Whether the policy denies a dead letter to the message that the list has just found, because it is not persistent. */
+export function dropsNonPersistent(list: QueueMessages, { deadLetterNonPersistent }: DestinationPolicy): boolean {
+  return list.found.isNonPersistent && !deadLetterNonPersistent;
+}
+
 /** Whether the message that the list has just found is destroyed at its limit, instead of becoming a dead letter. */
-export function lacksDeadLetter(list: QueueMessages, { deadLetterQueue }: DestinationPolicy): boolean {
-  return deadLetterQueue === null || list.found.isNonPersistent;
+export function lacksDeadLetter(list: QueueMessages, policy: DestinationPolicy): boolean {
+  return policy.deadLetterQueue === null || dropsNonPersistent(list, policy);
 }
 
 /**

@@ -25,7 +25,7 @@ import { refuseAnonymousDuplicateKey } from './duplicate-id.ts';
 import { resolveNamedReplyTo, resolveOwnReplyTo } from './reply-to.ts';
 import { planDeclarations, planSend } from './send-plan.ts';
 import { resolveSendDestinations, SendTarget } from './send-target.ts';
-import { forgedSender, withOriginalSender, withSender } from './sender.ts';
+import { forgedSender, withJmsUserId, withOriginalSender, withSender } from './sender.ts';
 
 import type { MessageAttributes, NewMessage, SendPlan, StreamLimits } from '@lockstep/core';
 
@@ -227,6 +227,7 @@ export class SendHandler {
       if (renamed === null) return forgedSender(sender, access.user);
       headerBlock = renamed;
     }
+    if (access.populatesUserId === true) headerBlock = withJmsUserId(headerBlock, frame, access.user);
     const replyTo = frame.header('reply-to')?.trim();
     if (replyTo !== undefined && (isOwnTemporary(replyTo) || isChosenName(replyTo))) {
       const name = isChosenName(replyTo)

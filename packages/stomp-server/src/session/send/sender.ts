@@ -1,7 +1,7 @@
-// The header `user-id`, with which the broker vouches for the sender of a message.
+// The headers `user-id` and `JMSXUserID`, with which the broker vouches for the sender of a message.
 import { withDuplicateId } from '@lockstep/core';
 
-import { escapeText } from '../../codec/index.ts';
+import { escapeText, unescapeText } from '../../codec/index.ts';
 import { FrameError } from '../frame-error.ts';
 import { privateDuplicateKey } from './duplicate-id.ts';
 
@@ -9,6 +9,8 @@ import type { NewMessage } from '@lockstep/core';
 import { describeUser, quoteForError } from '@lockstep/kernel';
 
 import type { Frame } from '../../codec/index.ts';
+
+const jmsUserId = 'JMSXUserID';
 
 /**
  * Adds `user-id` to the message of a restricted user, and keeps this user's duplicate ids apart from those of all other
@@ -39,6 +41,27 @@ export function withOriginalSender(block: Uint8Array, frame: Frame, sender: stri
   return start === -1
     ? null
     : Buffer.concat([block.subarray(0, start), Buffer.from('original-'), block.subarray(start)]);
+}
+
+/**
+ * Puts the sender's login into `JMSXUserID`. It removes every line that a receiver could take for that header (see
+ * `Frame.findOtherValue`), and does not refuse them, because a consumer may send a received message on.
+ */
+export function withJmsUserId(block: Uint8Array, frame: Frame, user: string | null): Uint8Array {
+  const isClaimed = frame.findOtherValue(jmsUserId, () => false) !== undefined;
+  const rest = isClaimed ? withoutJmsUserId(block, frame) : block;
+  if (user === null) return rest;
+  return Buffer.concat([Buffer.from(`${jmsUserId}:${escapeText(user, frame.version, false)}\n`), rest]);
+}
+
+function withoutJmsUserId(block: Uint8Array, { rule }: Frame): Uint8Array {
+  const isOther = (line: string): boolean => {
+    const name = Buffer.from(line.slice(0, line.indexOf(':')), 'latin1').toString();
+    return escapeText(unescapeText(name, rule), '1.0', true).trim() !== jmsUserId;
+  };
+  // Latin-1 keeps every octet, also of invalid UTF-8.
+  const lines = Buffer.from(block).toString('latin1').split('\n');
+  return Buffer.from(lines.filter(isOther).join('\n'), 'latin1');
 }
 
 export function forgedSender(sender: string, user: string | null): FrameError {
