@@ -18,6 +18,7 @@ export interface JavaMessage {
   setJMSReplyTo(destination: JavaDestination): Promise<void>;
   setJMSCorrelationID(id: string): Promise<void>;
   setJMSType(type: string): Promise<void>;
+  getStringProperty(name: string): Promise<string | null>;
   setObjectProperty(name: string, value: JavaValue): Promise<void>;
   /** Each of the remaining methods belongs to one kind of message. */
   getText(): Promise<string>;
@@ -76,7 +77,7 @@ export interface JavaConnection {
   destroyDestination(destination: JavaDestination): Promise<void>;
   /** True also for a temporary destination of which the client has not heard. */
   isDeleted(destination: JavaDestination): Promise<boolean>;
-  getTransport(): Promise<{ getRemoteAddress(): Promise<string | null> }>;
+  getTransport(): Promise<{ getRemoteAddress(): Promise<string | null>; stop(): Promise<void> }>;
   start(): Promise<void>;
   close(): Promise<void>;
 }

@@ -29,6 +29,7 @@ export interface ConvertedListener {
   readonly port: number;
   readonly clientCertificates?: 'optional' | 'required' | undefined;
   readonly proxyProtocol?: true | undefined;
+  readonly detectOpenWire?: true | undefined;
 }
 
 export interface User {
@@ -88,6 +89,7 @@ export interface ConvertedBroker {
   log: Record<string, string>;
   /** Null if the old broker admits everybody. */
   access: ConvertedAccess | null;
+  populateJMSXUserID?: true | undefined;
   destinations: readonly (ConvertedPolicy & { readonly match: string })[];
   /** The entries of `destinations` with `topics`, one for each queue and selector. */
   collectors: Map<string, { readonly match: string; readonly topics: string[]; readonly selector: string | undefined }>;
@@ -126,12 +128,17 @@ export function hasTls({ kind }: ConvertedListener): boolean {
   return kind === 'stomps' || kind === 'wss' || kind === 'openwires';
 }
 
+/** Whether the listener serves only JMS clients. */
 export function isForJms({ kind }: ConvertedListener): boolean {
   return kind === 'openwire' || kind === 'openwires';
 }
 
-export function formatListener({ kind, host, port }: ConvertedListener): Record<string, string> {
-  return { [kind]: `${host.includes(':') ? `[${host}]` : host}:${port}` };
+export function servesJms({ listeners }: ConvertedBroker): boolean {
+  return listeners.some((listener) => isForJms(listener) || listener.detectOpenWire === true);
+}
+
+export function formatListener({ kind, host, port, detectOpenWire }: ConvertedListener): object {
+  return { [kind]: `${host.includes(':') ? `[${host}]` : host}:${port}`, detectOpenWire };
 }
 
 /** Adds a listener unless its port is taken. */

@@ -8,8 +8,10 @@ import type { Test } from 'tap';
 import { parse } from 'yaml';
 
 import { until } from '../../harness/until.ts';
-import { Observer, silenceMs } from './observe.ts';
-import type { Difference, Scenario, Traffic } from './scenario.ts';
+import type { Java } from '../../jms/java.ts';
+import { JmsObserver } from './jms-observer.ts';
+import { silenceMs, StompObserver } from './observe.ts';
+import type { Difference, Observer, Scenario, Traffic } from './scenario.ts';
 
 /** The brokers agree only if neither has delivered anything for this long. */
 const quietMs = 300;
@@ -65,17 +67,21 @@ function compareMessages({ sends }: Traffic, there: Observer, here: Observer): r
   });
 }
 
-/** Converts the scenario, and gives the old broker at `port` and the converted one the same logins and frames. */
-export async function compareBrokers(t: Test, scenario: Scenario, port: number): Promise<void> {
-  const { seed, host, probes, traffic, excuses } = scenario;
+/**
+ * Converts the scenario, and gives the old broker at `port` and the converted one the same logins and frames. With
+ * `java`, the clients use JMS.
+ */
+export async function compareBrokers(t: Test, scenario: Scenario, port: number, java?: Java): Promise<void> {
+  const { seed, host, probes, traffic, calls = [], excuses } = scenario;
   const contents = await convertScenario(scenario);
   const todo = /^## To do\n(.*?)^## /ms.exec(contents.get('report.md')!)![1]!.split(/^(?=- )/m);
   const isUnlisted = (difference: Difference): boolean =>
     !excuses(difference).some((excuse) => todo.some((item) => excuse.test(item)));
   const broker = await startConverted(contents);
-  const [there, here] = [new Observer(port, host), new Observer(Number(new URL(broker.url).port), host)];
+  const observe = (at: number): Observer => (java ? new JmsObserver(java, at) : new StompObserver(at, host));
+  const [there, here] = [observe(port), observe(Number(new URL(broker.url).port))];
   t.teardown(async () => {
-    for (const observer of [there, here]) observer.close();
+    for (const observer of [there, here]) await observer.close();
     await broker.close();
   });
   const repeat = `CONVERSION_SEEDS=${seed} node ${process.argv[1]}`;
@@ -87,6 +93,9 @@ export async function compareBrokers(t: Test, scenario: Scenario, port: number):
     if (isAcceptedThere !== isAcceptedHere)
       differences.push({ probe, isAcceptedHere, refusal: (isAcceptedHere ? there : here).lastError });
   }
+  if (there instanceof JmsObserver && here instanceof JmsObserver)
+    for (const call of calls)
+      t.same(await here.call(call), await there.call(call), `${call.responder} answers ${call.requester}`, details);
   if (traffic !== null) {
     const lost = await Promise.all([there.countLostDeliveries(traffic), here.countLostDeliveries(traffic)]);
     t.equal(lost[1], lost[0], 'a message outlasts as many lost connections', details);

@@ -5,12 +5,12 @@ import { RawClient } from '../../harness/raw-client.ts';
 import type { RawFrame } from '../../harness/raw-client.ts';
 import { until, WaitTimeoutError } from '../../harness/until.ts';
 import { passcodeOf } from './scenario.ts';
-import type { Consumer, Headers, Probe, Traffic } from './scenario.ts';
+import type { Consumer, Headers, Observer, Probe, Traffic } from './scenario.ts';
 
 /** More than any limit of a generated configuration, and than RabbitMQ's default. */
-const deliveriesMax = 25;
+export const deliveriesMax = 25;
 /** More than Lockstep's default limit of deliveries. */
-const lostConnections = 8;
+export const lostConnections = 8;
 /** After this time, a missing message counts as "nothing". */
 export const silenceMs = 20_000;
 
@@ -29,11 +29,8 @@ async function ask(client: RawClient, command: string, headers: Headers, body = 
   return (find()?.command ?? 'ERROR') !== 'ERROR';
 }
 
-/** The clients of a scenario at one broker, and what they have seen. */
-export class Observer {
-  /** Whether the broker has accepted each SEND of the traffic. */
+export class StompObserver implements Observer {
   readonly accepted: boolean[] = [];
-  /** For each place, the deliveries of each message, by its index. */
   readonly deliveries: Map<string, number[]> = new Map();
   lastDeliveryMs: number = performance.now();
   readonly #port: number;
@@ -62,7 +59,6 @@ export class Observer {
     return isAccepted;
   }
 
-  /** Resolves when all consumers have subscribed. They go on until `close`. */
   async run({ user, subscribers, sends, expiryMs, consumers }: Traffic): Promise<void> {
     for (const subscriber of subscribers) await this.#consume(user, subscriber);
     let producer = await this.#logIn(user);
@@ -75,7 +71,6 @@ export class Observer {
     this.lastDeliveryMs = performance.now();
   }
 
-  /** Resolves with how often a message is delivered to consumers that lose their connections. */
   async countLostDeliveries({ user, lostQueue: destination }: Traffic): Promise<number> {
     await ask(await this.#logIn(user), 'SEND', { destination, persistent: 'true' }, 'lost');
     for (let count = 0; count < lostConnections; count++) {

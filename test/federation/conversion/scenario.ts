@@ -48,6 +48,30 @@ export type Difference =
       readonly here: number;
     };
 
+/** A request with a temporary queue, and its reply. Both messages claim another user in `JMSXUserID`. */
+export interface Call {
+  readonly queue: string;
+  readonly requester: string;
+  readonly responder: string;
+}
+
+/** The clients of a scenario at one broker, and what they have seen. */
+export interface Observer {
+  /** Whether the broker has accepted each SEND of the traffic. */
+  readonly accepted: readonly boolean[];
+  /** For each place, the deliveries of each message, by its index. */
+  readonly deliveries: ReadonlyMap<string, readonly number[]>;
+  readonly lastDeliveryMs: number;
+  /** The broker's answer to the latest probe, if it was a refusal. */
+  readonly lastError: string;
+  accepts(probe: Probe): Promise<boolean>;
+  /** Resolves when all consumers have subscribed. They go on until `close`. */
+  run(traffic: Traffic): Promise<void>;
+  /** Resolves with how often a message is delivered to consumers that lose their connections. */
+  countLostDeliveries(traffic: Traffic): Promise<number>;
+  close(): void | Promise<void>;
+}
+
 /** A generated configuration, and what clients do with it. */
 export interface Scenario {
   readonly seed: number;
@@ -58,6 +82,8 @@ export interface Scenario {
   readonly host: string;
   readonly probes: readonly Probe[];
   readonly traffic: Traffic | null;
+  /** Only for JMS clients. */
+  readonly calls?: readonly Call[];
   /** Returns what an item under "To do" must say to excuse the difference; one of the expressions is enough. */
   readonly excuses: (difference: Difference) => readonly RegExp[];
 }

@@ -1,4 +1,10 @@
-import { allVirtualTopics, isNamedQueue, virtualTopicQueueName } from '@lockstep/kernel';
+import {
+  advisoryTopicName,
+  allVirtualTopics,
+  isAdvisoryTopic,
+  isNamedQueue,
+  virtualTopicQueueName,
+} from '@lockstep/kernel';
 import { ANONYMOUS_GROUP } from '@lockstep/security';
 
 import { ADMIN_GROUP, hasGroup, isConvertibleName, toGrant, WATCH_GROUP } from '../converted-broker.ts';
@@ -30,17 +36,20 @@ export function renameGroup(group: string, { anonymousGroup }: Logins): string {
   return isReserved ? `activemq-${group}` : group;
 }
 
-function readEntry(bean: Bean, map: Bean, logins: Logins): AuthorizationEntry {
-  const patterns = bean.parent?.name === 'defaultEntry' ? ALL_DESTINATIONS : patternsOf(bean);
+function readGroups(bean: Bean, attribute: string, map: Bean, logins: Logins): readonly string[] {
   const groupClass = bean.get('groupClass') ?? map.get('groupClass') ?? 'org.apache.activemq.jaas.GroupPrincipal';
   const namesUsers = groupClass === 'org.apache.activemq.jaas.UserPrincipal';
-  const groupsOf = (attribute: string): readonly string[] =>
-    splitList(bean.get(attribute))
-      .flatMap((group) => {
-        if (namesUsers && group !== '*') return [`user:${group}`];
-        return [renameGroup(group, logins), ...(group === logins.anonymousGroup ? [ANONYMOUS_GROUP] : [])];
-      })
-      .filter(isConvertibleName);
+  return splitList(bean.get(attribute))
+    .flatMap((group) => {
+      if (namesUsers && group !== '*') return [`user:${group}`];
+      return [renameGroup(group, logins), ...(group === logins.anonymousGroup ? [ANONYMOUS_GROUP] : [])];
+    })
+    .filter(isConvertibleName);
+}
+
+function readEntry(bean: Bean, map: Bean, logins: Logins): AuthorizationEntry {
+  const patterns = bean.parent?.name === 'defaultEntry' ? ALL_DESTINATIONS : patternsOf(bean);
+  const groupsOf = (attribute: string): readonly string[] => readGroups(bean, attribute, map, logins);
   const entry = { patterns, read: groupsOf('read'), write: groupsOf('write'), admin: groupsOf('admin') };
   if (patterns.length === 0)
     bean.reportAll(['todo', 'It names no valid queue or topic. Add an entry to `permissions` if it is needed.']);
@@ -94,6 +103,31 @@ export function reportVirtualQueues(source: Bean, { destinations }: ConvertedBro
   ]);
 }
 
+/**
+ * At ActiveMQ, a reply to a temporary destination needs no other permission. Lockstep asks for `write` for at least one
+ * destination. Returns an entry that gives this to the groups that lack it, for a topic to which no client can send.
+ */
+function permitReplies(
+  map: Bean,
+  logins: Logins,
+  permissions: ConvertedAccess['permissions'],
+): ConvertedAccess['permissions'] {
+  const [temporary] = map.find('tempDestinationAuthorizationEntry').filter(({ attributes }) => attributes.size > 0);
+  const repliers = temporary === undefined ? ['*'] : readGroups(temporary, 'write', map, logins);
+  const writers = permissions.flatMap(({ write = [] }) => write);
+  const readers = permissions.flatMap(({ match, read = [] }) => (isAdvisoryTopic(match) ? [] : read));
+  const candidates = readers.includes('*') ? repliers : readers.filter((group) => hasGroup(repliers, group));
+  const write = [...new Set(candidates)].filter((group) => !hasGroup(writers, group)).sort();
+  if (write.length === 0) return [];
+  const match = advisoryTopicName('Reply');
+  map.report([
+    'converted',
+    `A reply to a temporary destination needs \`write\` for any destination. The entry for ${match} gives that to ${write.join(', ')}, and opens nothing else.`,
+  ]);
+  const read = permissions.find((entry) => covers(entry.match, match))?.read;
+  return [{ match, ...(read && { read }), write }];
+}
+
 function convertAuthorization(
   plugin: Bean,
   logins: Logins,
@@ -120,7 +154,7 @@ function convertAuthorization(
     "ActiveMQ adds up all entries that match, and Lockstep takes the first. So each entry of `permissions` has the groups of all that match it, and overlaps have entries of their own. ActiveMQ's `admin` is `create` for queues, and also `admin` for groups that may read and write. Topics need no creation.";
   map.report(['converted', text]);
   for (const difference of findDifferences(entries, permissions)) plugin.report(['todo', difference]);
-  return permissions;
+  return [...permitReplies(map, logins, permissions), ...permissions];
 }
 
 /**

@@ -32,12 +32,13 @@ interface MoveWishes {
 }
 
 const DIFFERENCES = [
-  'A message without `persistent:true` is stored, and becomes a dead letter after a NACK. ActiveMQ drops it then, unless `processNonPersistent` is set.',
+  'A message without the header `persistent` is stored, and becomes a dead letter when a consumer rejects it. So does a non-persistent message that a topic has passed to a queue or a durable subscription. ActiveMQ drops them then, unless `processNonPersistent` is set.',
   'Each copy of a message, such as those in the queues of a virtual or composite topic, becomes a dead letter of its own. ActiveMQ keeps only the first one in a shared dead letter queue.',
   'A topic subscriber whose backlog exceeds `limits.topicBacklogBytes` never slows down producers: `slowSubscriber` applies.',
   'A durable subscription belongs to the user who created it. Only this user can change or delete it.',
   'The advisories include an audit trail. `permissions` opens it only to administrators, so other users cannot subscribe to all of ActiveMQ.Advisory.> at once.',
   'A message with a higher `priority` overtakes others in every queue. At ActiveMQ, it does so only with `prioritizedMessages`.',
+  'A message with `AMQ_SCHEDULED_DELAY` or another schedule always waits for its time. At ActiveMQ, it does so only with `schedulerSupport`.',
   'Users with `admin` for any destination can log in at the admin port, and see the names of all queues and users there.',
 ];
 
@@ -69,11 +70,24 @@ const EXPLANATIONS: readonly (readonly [RegExp, ...Verdict])[] = [
     'unneeded',
     'It is always on.',
   ],
-  [/@\w*[Pp]refetch\w*$/, 'todo', 'Consumers set their window with `activemq.prefetchSize` on SUBSCRIBE.'],
-  [/@allConsumersExclusiveByDefault$/, 'todo', 'Consumers ask for it with `activemq.exclusive:true` on SUBSCRIBE.'],
-  [/@alwaysRetroactive$/, 'todo', 'Subscribers ask for it with `activemq.retroactive:true` on SUBSCRIBE.'],
+  [
+    /@\w*[Pp]refetch\w*$/,
+    'todo',
+    'Consumers set their window with `activemq.prefetchSize` on SUBSCRIBE, or with `jms.prefetchPolicy.all` in the URI of a JMS client.',
+  ],
+  [
+    /@allConsumersExclusiveByDefault$/,
+    'todo',
+    'Consumers ask for it with `activemq.exclusive:true` on SUBSCRIBE, or with `jms.exclusiveConsumer=true` in the URI of a JMS client.',
+  ],
+  [
+    /@alwaysRetroactive$/,
+    'todo',
+    'Subscribers ask for it with `activemq.retroactive:true` on SUBSCRIBE, or with `jms.useRetroactiveConsumer=true` in the URI of a JMS client.',
+  ],
   [/@(?:advisory|sendAdvisory)\w+$/, 'todo', 'See docs/operate/advisories.md for the advisories of Lockstep.'],
-  [/JMSXUserID$/, 'todo', 'Let producers send `user-id`, which Lockstep checks against their login.'],
+  [/@populateJMSXUserID$/, 'todo', 'Set `populateJMSXUserID: true` in broker.yaml if consumers trust `JMSXUserID`.'],
+  [/JMSXUserID$/, 'unneeded', '`populateJMSXUserID` always takes the name that the login has verified.'],
   [
     /@(?:persistent|deleteAllMessagesOnStartup)$|memoryPersistenceAdapter/,
     'unneeded',
@@ -143,7 +157,7 @@ const EXPLANATIONS: readonly (readonly [RegExp, ...Verdict])[] = [
   [
     /mirroredQueue|@useMirroredQueues$/,
     'todo',
-    'Let producers send to the queue and a topic at once: `/queue/A,/topic/B`.',
+    'Let producers send to the queue and a topic at once: `/queue/A,/topic/B`, or in JMS `queue://A,topic://B`.',
   ],
   [
     /jmsBridgeConnectors/,
@@ -192,6 +206,16 @@ function convertUsage(source: Bean, broker: ConvertedBroker): void {
   }
 }
 
+function convertUserId(source: Bean, broker: ConvertedBroker): void {
+  const isPopulated = source.flag('populateJMSXUserID');
+  if (isPopulated === undefined) return;
+  broker.populateJMSXUserID = isPopulated || undefined;
+  const verdict: Verdict = isPopulated
+    ? ['converted', '`populateJMSXUserID: true`.']
+    : ['unneeded', 'It is the default.'];
+  source.report(verdict, 'populateJMSXUserID');
+}
+
 function convertBroker(source: Bean, sources: Sources, { login, hasLink = true }: MoveWishes): ConvertedBroker {
   const broker = newBroker();
   const name = source.get('brokerName') ?? 'localhost';
@@ -212,6 +236,7 @@ function convertBroker(source: Bean, sources: Sources, { login, hasLink = true }
   allowDefaultBodies(broker, defaultBodyBytes, source.place, sources.report);
   convertDestinations(source, declared, broker);
   reportVirtualQueues(source, broker, sources.report);
+  convertUserId(source, broker);
   convertUsage(source, broker);
   convertNetwork(source, broker);
   if (hasLink) convertMove(source, broker, { uri, login }, sources.report);

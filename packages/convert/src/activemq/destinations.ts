@@ -12,13 +12,14 @@ import {
   isNamedTopic,
   prefixOf,
   queueNamed,
+  toActiveMqName,
   topicNamed,
   virtualTopicOf,
   virtualTopicPrefix,
   virtualTopicQueueName,
 } from '@lockstep/kernel';
 
-import { collectTopics, isPolicy } from '../converted-broker.ts';
+import { collectTopics, isPolicy, servesJms } from '../converted-broker.ts';
 import type { ConvertedBroker, ConvertedPolicy } from '../converted-broker.ts';
 import { covers, isPattern, toFirstMatch } from '../patterns.ts';
 import { formatKeys } from '../report.ts';
@@ -52,10 +53,12 @@ export function destinationsIn(bean: Bean): readonly string[] {
 }
 
 /**
- * The policy that matches ActiveMQ's defaults. There, a STOMP client's NACK makes the message a dead letter at once,
- * and a lost connection never makes it one.
+ * Returns the policy that matches ActiveMQ's defaults. There, a STOMP client's NACK makes the message a dead letter at
+ * once, and a lost connection never makes it one. But it counts, and a JMS client gives a message up by that count.
  */
-const DEFAULTS: ConvertedPolicy = { maxDeliveries: 1, countLostConnections: false };
+function defaultsOf(broker: ConvertedBroker): ConvertedPolicy {
+  return { maxDeliveries: 1, ...(servesJms(broker) ? { deadLetterOnLoss: false } : { countLostConnections: false }) };
+}
 
 interface PolicyEntry {
   readonly pattern: string;
@@ -90,8 +93,9 @@ function checked(bean: Bean, policy: ConvertedPolicy, remark = '', outcome: Outc
 function convertDeadLetters(entry: Bean, patterns: readonly string[]): (pattern: string) => ConvertedPolicy {
   const [strategy] = entry.find(/^(?:(?:shared|individual|discarding)DeadLetterStrategy|discarding)$/);
   if (strategy === undefined) return () => ({});
-  const takesAll = strategy.flag('processNonPersistent') === true ? 'dead-letter' : undefined;
-  const expired = strategy.flag('processExpired') === false ? 'discard' : takesAll;
+  const takesAll = strategy.flag('processNonPersistent') === true || undefined;
+  const expired = strategy.flag('processExpired') === false ? 'discard' : takesAll && 'dead-letter';
+  const conditions = { expired, deadLetterNonPersistent: takesAll };
   const expiry = (strategy.number('expiration') ?? 0) > 0 ? ' Dead letters do not expire: purge their queue.' : '';
   const outcome = expiry === '' ? 'converted' : 'todo';
   if (!strategy.name.startsWith('individual')) {
@@ -100,15 +104,15 @@ function convertDeadLetters(entry: Bean, patterns: readonly string[]): (pattern:
     const keys = strategy.name.startsWith('shared')
       ? { deadLetter: 'shared', deadLetterQueue }
       : { deadLetter: 'none' };
-    const policy = checked(strategy, { ...keys, expired }, expiry, outcome);
+    const policy = checked(strategy, { ...keys, ...conditions }, expiry, outcome);
     return () => policy;
   }
   const [prefix, suffix] = [strategy.get('queuePrefix') ?? activeMqDeadLetterPrefix, strategy.get('queueSuffix') ?? ''];
   const hasSameNames = prefix === individualDeadLetterPrefix && suffix === '';
   const policyOf = (pattern: string): ConvertedPolicy => {
-    const named = { deadLetterQueue: queueNamed(prefix + bareName(pattern) + suffix), expired };
+    const named = { deadLetterQueue: queueNamed(prefix + bareName(pattern) + suffix), ...conditions };
     const keepsName = !hasSameNames && isNamedQueue(pattern) && !hasWildcard(pattern) && isPolicy(named);
-    return keepsName ? named : { deadLetter: 'individual', expired };
+    return keepsName ? named : { deadLetter: 'individual', ...conditions };
   };
   const renames = patterns.some((one) => isNamedTopic(one) || (!hasSameNames && 'deadLetter' in policyOf(one)));
   const text = `${[...new Set(patterns.map((pattern) => formatKeys(policyOf(pattern))))].join('; ')} in \`destinations\`.${expiry}`;
@@ -197,13 +201,20 @@ function convertRedeliveries(source: Bean): Pick<PolicyEntry, 'policyOf'> & { re
 }
 
 /** Returns the keys that plugins set for all destinations. */
-function convertPlugins(broker: Bean): ConvertedPolicy {
+function convertPlugins(broker: Bean, hasJmsClients: boolean): ConvertedPolicy {
   let policy: ConvertedPolicy = {};
   for (const plugin of broker.find('timeStampingBrokerPlugin')) {
     const limits = [plugin.number('ttlCeiling') ?? 0, plugin.number('zeroExpirationOverride') ?? 0];
     if (limits.every((limit) => limit > 0)) policy = checked(plugin, { timeToLive: Math.max(...limits) });
     else if (limits.every((limit) => limit <= 0))
-      plugin.report(['unneeded', 'A SEND with `ttl` expires by the clock of the broker.']);
+      plugin.report(
+        hasJmsClients
+          ? [
+              'todo',
+              "A JMS message keeps the timestamp and the expiry that its sender's clock has given it. Keep those clocks right.",
+            ]
+          : ['unneeded', 'A SEND with `ttl` expires by the clock of the broker.'],
+      );
     else
       plugin.report([
         'todo',
@@ -250,8 +261,9 @@ function convertComposite(bean: Bean, broker: ConvertedBroker): void {
   const targets = bean.find(/^(?:queue|topic|filteredDestination)$/).filter((one) => one.parent?.name === 'forwardTo');
   const keepsCopy = bean.flag('forwardOnly') === false;
   if (source === undefined || !isNamedTopic(source)) {
-    const list = [...(keepsCopy && source !== undefined ? [source] : []), ...targets.flatMap(patternsOf)].join(',');
-    const remedy = `Let producers send to \`${list}\`, or to a topic that the queues collect with \`topics\` and \`selector\` in \`destinations\`.`;
+    const all = [...(keepsCopy && source !== undefined ? [source] : []), ...targets.flatMap(patternsOf)];
+    const forJms = servesJms(broker) ? ` (in JMS \`${all.map(toActiveMqName).join(',')}\`)` : '';
+    const remedy = `Let producers send to \`${all.join(',')}\`${forJms}, or to a topic that the queues collect with \`topics\` and \`selector\` in \`destinations\`.`;
     return bean.reportAll(['todo', `A queue does not forward messages. ${remedy}`]);
   }
   for (const target of targets) {
@@ -281,13 +293,13 @@ function findVirtualQueues(source: Bean): readonly string[] {
   });
 }
 
-/** Converts policies and virtual destinations. `queues`: the queues that the file declares. */
+/** Converts policies and virtual destinations. Call it after the connectors are converted. `queues`: the queues that the file declares. */
 export function convertDestinations(source: Bean, queues: readonly string[], broker: ConvertedBroker): void {
   const [entries, defaults]: [PolicyEntry[], PolicyEntry[]] = [[], []];
   for (const entry of source.find('policyEntry'))
     (entry.parent?.name === 'defaultEntry' ? defaults : entries).push(...convertPolicyEntry(entry));
   const { patterns: redelivered, policyOf: redeliveryOf } = convertRedeliveries(source);
-  const ofPlugins = convertPlugins(source);
+  const ofPlugins = convertPlugins(source, servesJms(broker));
   for (const bean of source.find('virtualTopic')) bean.report(convertVirtualTopic(bean, queues, broker));
   for (const bean of source.find(/^composite(?:Topic|Queue)$/)) convertComposite(bean, broker);
 
@@ -300,7 +312,7 @@ export function convertDestinations(source: Bean, queues: readonly string[], bro
 
   const patterns = [...entries.map(({ pattern }) => pattern), ...redelivered, ...virtualQueues];
   broker.destinations = toFirstMatch([...queues, ...patterns, ...ALL_DESTINATIONS], (pattern) => ({
-    ...DEFAULTS,
+    ...defaultsOf(broker),
     ...choose(entries.some((entry) => covers(entry.pattern, pattern)) ? entries : defaults, pattern),
     ...redeliveryOf(pattern),
     ...ofPlugins,

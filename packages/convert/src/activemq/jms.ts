@@ -1,5 +1,5 @@
 // What the report tells a team whose clients use JMS.
-import { isForJms } from '../converted-broker.ts';
+import { servesJms } from '../converted-broker.ts';
 import type { ConvertedBroker } from '../converted-broker.ts';
 import type { Report } from '../report.ts';
 import type { Bean } from './beans.ts';
@@ -9,11 +9,12 @@ const MISSING = [
   "ActiveMQ's clients for C++ and .NET, network connectors of other brokers, and `vm://`.",
   'Updates of the list of brokers (`updateClusterClients`). Name all nodes in the `failover:` URI.',
   'Prefetch sizes in a `policyEntry`. Set `jms.prefetchPolicy.all` in the URI.',
+  'The details in docs/reference/jms-differences.md.',
 ];
 
 /** Call it after the connectors are converted. A broker without OpenWire gets no such items. */
 export function reportJmsGaps(source: Bean, broker: ConvertedBroker, report: Report): void {
-  if (!broker.listeners.some(isForJms)) return;
+  if (!servesJms(broker)) return;
   const lines = [
     'JMS clients keep their code: see docs/start/from-activemq-jms.md. Check whether they rely on one of these, which Lockstep lacks:',
     ...MISSING.map((one) => `- ${one}`),
@@ -26,6 +27,19 @@ export function reportJmsGaps(source: Bean, broker: ConvertedBroker, report: Rep
     ]);
   for (const policy of source.find('redeliveryPlugin').flatMap((plugin) => plugin.find('redeliveryPolicy')))
     report.add(policy.place, 'redeliveryPolicy', ['todo', describeRedelivery(policy)]);
+  for (const plugin of source.find('statisticsBrokerPlugin'))
+    plugin.reportAll([
+      'todo',
+      'Every node answers the requests for destinations and for the broker. But a JMS client gets the answer as XML, and not as a `MapMessage`: let it ask the admin API.',
+    ]);
+  for (const connector of source.find('transportConnector')) {
+    const updates = ['updateClusterClients', 'rebalanceClusterClients'].filter((name) => connector.flag(name) === true);
+    if (updates.length > 0)
+      connector.report(
+        ['todo', 'JMS clients learn no addresses. Name all nodes in their `failover:` URI.'],
+        ...updates,
+      );
+  }
 }
 
 /**

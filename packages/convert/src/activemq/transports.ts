@@ -1,21 +1,35 @@
 import { isIP } from 'node:net';
 import { allQueues, allTopics, isNamedQueue } from '@lockstep/kernel';
 
-import { addListener, allowBodies, freeName, hasTls, isForJms, mebibyte, toId } from '../converted-broker.ts';
+import {
+  addListener,
+  allowBodies,
+  freeName,
+  hasTls,
+  isForJms,
+  mebibyte,
+  servesJms,
+  toId,
+} from '../converted-broker.ts';
 import type { ConvertedBroker, ConvertedListener } from '../converted-broker.ts';
 import { isPlaceholder, lastPartOf } from '../input-files.ts';
 import type { Verdict } from '../report.ts';
 import type { Bean } from './beans.ts';
 import { destinationsIn } from './destinations.ts';
+import { splitList } from './logins.ts';
 
 const USUAL_PORTS = { stomp: 61613, stomps: 61612, ws: 61614, wss: 61615, openwire: 61616, openwires: 61617 } as const;
 const OPENWIRE_SCHEMES = /^(?:tcp|nio|ssl|nio\+ssl)$/i;
+const LINKED_JMS =
+  ' A link to ActiveMQ speaks STOMP, so messages of JMS clients lose their types on it: see docs/start/from-activemq.md#what-the-link-leaves-behind.';
 
 interface Connector {
   readonly bean: Bean;
   /** Null if the connector is for another protocol. */
   readonly kind: ConvertedListener['kind'] | null;
   readonly isSecure: boolean;
+  /** As ActiveMQ names them, such as `stomp`, `openwire` and `amqp`. */
+  readonly protocols: readonly string[];
   /** `host` and `port` are undefined if the files do not tell them. */
   readonly host: string | undefined;
   readonly port: number | undefined;
@@ -30,23 +44,33 @@ export function isHost(text: string): boolean {
   return isIP(text) !== 0 || /^[A-Za-z0-9](?:[A-Za-z0-9.-]{0,250}[A-Za-z0-9])?$/.test(text);
 }
 
+/** `listed`: the option `auto.protocols`, in which `default` is OpenWire. */
+function protocolsOf(scheme: string, listed: string | undefined): readonly string[] {
+  const [first = ''] = scheme.split('+');
+  if (first !== 'auto') return [OPENWIRE_SCHEMES.test(scheme) ? 'openwire' : first];
+  const names = splitList(listed?.toLowerCase() || 'openwire,stomp,amqp,mqtt');
+  return names.map((name) => (name === 'default' ? 'openwire' : name));
+}
+
 function readConnector(bean: Bean): Connector {
   const uri = bean.get('uri') ?? '';
   const [, scheme = '', authority = '', query = ''] = /^([\w+]+):\/\/([^/?]*)[^?]*\??(.*)$/s.exec(uri) ?? [];
   const [, host = '', port = ''] = /^\[?(.*?)\]?(?::(\$\{.*|[^:\]]*))?$/s.exec(authority)!;
   const parts = scheme.toLowerCase().split('+');
   const isSecure = parts.some((part) => ['ssl', 'wss', 'https'].includes(part));
-  const speaksStomp = parts.includes('stomp') || parts.includes('auto');
   const webSocket = parts[0] === 'ws' || parts[0] === 'wss' ? parts[0] : null;
-  const openWire = OPENWIRE_SCHEMES.test(scheme) ? (isSecure ? 'openwires' : 'openwire') : null;
-  const options = query.split('&').map((option) => option.trim().split('='));
+  const pairs = query.split('&').map((option) => option.trim().split('='));
+  const options = new Map(pairs.map(([name = '', value = '']) => [name.split('.').at(-1)!, value]));
+  const protocols = protocolsOf(scheme.toLowerCase(), options.get('protocols'));
+  const openWire = protocols.includes('openwire') ? (isSecure ? 'openwires' : 'openwire') : null;
   return {
     bean,
-    kind: speaksStomp ? (isSecure ? 'stomps' : 'stomp') : (webSocket ?? openWire),
+    kind: protocols.includes('stomp') ? (isSecure ? 'stomps' : 'stomp') : (webSocket ?? openWire),
     isSecure,
+    protocols,
     host: host === 'localhost' ? '127.0.0.1' : isHost(host) ? host : undefined,
     port: /^\d{1,5}$/.test(port) && Number(port) < 65_536 ? Number(port) : undefined,
-    options: new Map(options.map(([name = '', value = '']) => [name.split('.').at(-1)!, value])),
+    options,
   };
 }
 
@@ -61,8 +85,10 @@ function convertLimits(
 ): (connector: Connector) => readonly Verdict[] {
   const numberOf = ({ options }: Connector, name: string): number =>
     Number(/^\d{1,19}$/.exec(options.get(name) ?? '')?.[0] ?? 0);
+  // OpenWire has no limit by default.
   const sizeOf = (connector: Connector): number =>
-    numberOf(connector, 'maxFrameSize') || numberOf(connector, 'maxDataLength');
+    numberOf(connector, 'maxFrameSize') ||
+    (connector.protocols.includes('openwire') ? Infinity : numberOf(connector, 'maxDataLength'));
   const largest = Math.max(...connectors.map((one) => sizeOf(one) || (one.kind === null ? 0 : defaultBodyBytes)));
   const counts = connectors.map((connector) => numberOf(connector, 'maximumConnections'));
   const connections = Math.min(
@@ -80,14 +106,14 @@ function convertLimits(
       verdicts.push(['converted', `${limit}, for all listeners together.`]);
     }
     const others = [...connector.options.keys()].filter(
-      (name) => !/^(?:|maxFrameSize|maxDataLength|maximumConnections|(?:need|want)ClientAuth)$/.test(name),
+      (name) => !/^(?:|maxFrameSize|maxDataLength|maximumConnections|protocols|(?:need|want)ClientAuth)$/.test(name),
     );
     return others.length === 0 ? verdicts : [...verdicts, ['unneeded', `Lockstep has no option ${others.join(', ')}.`]];
   };
 }
 
 function convertConnector(connector: Connector, broker: ConvertedBroker): Verdict {
-  const { kind, host, port } = connector;
+  const { kind, host, port, protocols } = connector;
   if (kind === null)
     return [
       'todo',
@@ -99,13 +125,21 @@ function convertConnector(connector: Connector, broker: ConvertedBroker): Verdic
     host: host ?? '127.0.0.1',
     port: port ?? USUAL_PORTS[kind],
     clientCertificates,
+    detectOpenWire: (protocols.includes('stomp') && protocols.includes('openwire')) || undefined,
   });
   if (host === undefined || port === undefined)
     return ['todo', `${text} The files do not tell the address: correct it.`];
   if (connector.isSecure)
     return ['todo', `${text} It is a comment in lockstep.yaml until the certificate is converted.`];
-  if (!/^auto/i.test(connector.bean.get('uri') ?? '')) return [outcome, text];
-  return [outcome, `${text} It speaks only STOMP. JMS clients need a listener \`openwire\` with a port of its own.`];
+  return [outcome, text];
+}
+
+function findLostProtocols({ kind, protocols }: Connector): readonly Verdict[] {
+  const lost = protocols.filter((name) => name === 'amqp' || name === 'mqtt').map((name) => name.toUpperCase());
+  if (kind === null || lost.length === 0) return [];
+  return [
+    ['todo', `Clients that speak ${lost.join(' or ')} here need a STOMP library: see docs/clients/libraries.md.`],
+  ];
 }
 
 function convertKeyStores(source: Bean, broker: ConvertedBroker): void {
@@ -144,7 +178,7 @@ export function convertTransports(source: Bean, broker: ConvertedBroker): string
   const connectors = source.find('transportConnector').map(readConnector);
   const limitsOf = convertLimits(connectors, broker);
   for (const connector of connectors) {
-    const verdicts = [convertConnector(connector, broker), ...limitsOf(connector)];
+    const verdicts = [convertConnector(connector, broker), ...findLostProtocols(connector), ...limitsOf(connector)];
     const outcome = verdicts.some(([one]) => one === 'todo') ? 'todo' : verdicts[0]![0];
     connector.bean.report([outcome, verdicts.map(([, text]) => text).join(' ')], 'name', 'uri');
   }
@@ -223,7 +257,7 @@ export function convertNetwork(source: Bean, broker: ConvertedBroker): void {
     });
     bean.reportAll([
       'todo',
-      `A link in broker.yaml, as a comment: ${names.join(', ')}. Enable it when the old broker is stopped, or messages take both ways. Check the port, which must be that of a STOMP connector. If the other broker is Lockstep by then, remove \`peer\`. Options without a key there are not needed.`,
+      `A link in broker.yaml, as a comment: ${names.join(', ')}. Enable it when the old broker is stopped, or messages take both ways. Check the port, which must be that of a STOMP connector. If the other broker is Lockstep by then, remove \`peer\`. Options without a key there are not needed.${servesJms(broker) ? LINKED_JMS : ''}`,
     ]);
   }
 }
