@@ -10,7 +10,9 @@ function send({ destination, body, id, resolve }) {
     unconfirmed.delete(id);
     resolve();
   };
-  connection.send({ destination, 'duplicate-id': id }, { onReceipt }).end(body);
+  const headers = { destination, 'duplicate-id': id };
+  if (body.includes('\0')) headers['content-length'] = Buffer.byteLength(body); // a NUL would end the frame
+  connection.send(headers, { onReceipt }).end(body);
 }
 
 /** Resolves when the message's RECEIPT arrives. The broker stores one message per duplicate-id. */

@@ -26,6 +26,18 @@ sub receive_frame {
     return $frame;
 }
 
+# The library leaves out the body "0", because Perl takes it for false. A reference is always true.
+sub send_frame {
+    my ($self, $frame) = @_;
+    my $body = $frame->body // '';
+    $frame->body(bless \$body, 'Broker::Body');
+    return $self->SUPER::send_frame($frame);
+}
+
+package Broker::Body {    ## no critic (ProhibitMultiplePackages)
+    use overload '""' => sub { ${ $_[0] } }, bool => sub { 1 }, fallback => 1;
+}
+
 # The library would connect again without a pause, also in the middle of a transaction.
 sub _reconnect { die "STOMP: the connection is lost\n" }
 

@@ -4,6 +4,7 @@ use warnings;
 use FindBin;
 use lib $FindBin::Bin;
 use Broker;
+use Digest::SHA 'sha256_hex';
 use Time::HiRes 'time';
 
 my $idle;    # the connection, while no call is using it
@@ -13,7 +14,11 @@ sub CLONE { undef $idle; return }    # a new thread must not share it
 # Repeats the SEND until its RECEIPT arrives. The broker stores one message per duplicate-id.
 sub send_once {
     my ($destination, $body, $id) = @_;
-    my %message = (destination => $destination, body => $body, 'duplicate-id' => $id // join('-', $$, time, rand));
+    $id //= join '-', $$, time, rand;
+    # A header cannot hold every id, so an unusual one is replaced by its hash.
+    $id = sha256_hex($id) if $id !~ m{\A[\w:./\@-]{0,255}\z}a;
+    my %message = (destination => $destination, body => $body, 'duplicate-id' => $id);
+    $message{'content-length'} = length $body if $body =~ /\0/;    # a NUL would end the frame
     # An interrupted call does not put its connection back, so that no other call gets the late RECEIPT.
     my $stomp = $idle;
     undef $idle;

@@ -7,6 +7,8 @@ function send_once(string $destination, string $body, ?string $id = null): void
 {
     static $idle = []; // by process: a fork must not share a connection
     $id ??= bin2hex(random_bytes(16));
+    // A header cannot hold every id, so an unusual one is replaced by its hash.
+    $id = preg_match('~\A[\w:./@-]{0,255}\z~', $id) ? $id : hash('sha256', $id);
     // An interrupted call does not put its connection back, so that no other call gets the late RECEIPT.
     $stomp = $idle[getmypid()] ?? null;
     unset($idle[getmypid()]);
@@ -14,7 +16,7 @@ function send_once(string $destination, string $body, ?string $id = null): void
         try {
             $stomp ??= connect_to_broker();
             $stomp->setReadTimeout(32); // a SEND to a full queue gets its ERROR after 30 s
-            check($stomp, $stomp->send($destination, $body, ['duplicate-id' => $id, 'receipt' => $id]));
+            check($stomp, $stomp->send($destination, $body, ['duplicate-id' => $id, 'receipt' => 'stored']));
             $idle[getmypid()] = $stomp;
             return;
         } catch (StompException $error) {

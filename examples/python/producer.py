@@ -1,5 +1,7 @@
 import collections
+import hashlib
 import os
+import re
 import sys
 import time
 import uuid
@@ -11,7 +13,10 @@ idle = collections.defaultdict(list)  # sessions that no call is using, by proce
 
 def send_once(destination, body, message_id=None):
     """Repeats the SEND until its RECEIPT arrives. The broker stores one message per duplicate-id."""
-    message_id = message_id or str(uuid.uuid4())
+    message_id = str(uuid.uuid4() if message_id in (None, "") else message_id)
+    # A header cannot hold every id, so an unusual one is replaced by its hash.
+    if not re.fullmatch(r"[\w:./@-]{1,255}", message_id, re.ASCII):
+        message_id = hashlib.sha256(message_id.encode()).hexdigest()
     try:
         session = idle[os.getpid()].pop()
     except IndexError:

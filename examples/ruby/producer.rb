@@ -1,5 +1,6 @@
 # frozen_string_literal: true
 
+require 'digest'
 require 'securerandom'
 require_relative 'broker'
 
@@ -7,7 +8,7 @@ require_relative 'broker'
 IDLE = Hash.new { |idle, pid| idle[pid] = [] }
 
 def send_through(broker, destination, body, id)
-  broker.publish(destination, body, 'duplicate-id' => id, 'receipt' => id)
+  broker.publish(destination, body, 'duplicate-id' => id, 'receipt' => 'stored')
   receipt = broker.receive
 ensure
   # Also after an interruption, so that no other call gets the late RECEIPT.
@@ -16,6 +17,8 @@ end
 
 # Repeats the SEND until its RECEIPT arrives. The broker stores one message per duplicate-id.
 def send_once(destination, body, id = SecureRandom.uuid)
+  # A header cannot hold every id, so an unusual one is replaced by its hash.
+  id = Digest::SHA256.hexdigest(id.to_s) unless id.to_s.b.match?(%r{\A[\w:./@-]{0,255}\z})
   broker = IDLE[Process.pid].pop
   begin
     send_through(broker || Broker.new, destination, body, id)

@@ -14,7 +14,7 @@ function command(file: string): readonly string[] {
   checkMavenBuild(project, 'target/orders.jar', 'jms');
   const script = `
     javac ${options.map((option) => `-J${option}`).join(' ')} -proc:none -cp "$1" -d classes ${sources}/*.java &&
-    exec java ${options.join(' ')} -Djdk.net.hosts.file=/etc/hosts \
+    exec java ${options.join(' ')} -Dfile.encoding=UTF-8 -Djdk.net.hosts.file=/etc/hosts \
       -cp "classes:src/main/resources:$1" com.example.orders.OrdersApplication --spring.profiles.active="$2"`;
   return ['sh', '-c', script, 'sh', join(project, 'target/dependency/*'), basename(file, '.java').toLowerCase()];
 }

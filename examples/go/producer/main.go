@@ -4,10 +4,12 @@ import (
 	"bufio"
 	"context"
 	"crypto/rand"
+	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
 	"log"
 	"os"
+	"regexp"
 	"time"
 
 	"example.com/orders/broker"
@@ -17,6 +19,8 @@ import (
 // At most eight calls send at the same time, and each has a connection for itself.
 var turns = make(chan struct{}, 8)
 var idle = make(chan *stomp.Conn, cap(turns))
+
+var usualID = regexp.MustCompile(`^[\w:./@-]{0,255}$`)
 
 func send(destination, id, body string) (err error) {
 	var connection *stomp.Conn
@@ -39,6 +43,10 @@ func send(destination, id, body string) (err error) {
 
 // sendOnce repeats the SEND until its RECEIPT arrives, or ctx ends. The broker stores one message per id.
 func sendOnce(ctx context.Context, destination, id, body string) error {
+	// A header cannot hold every id, so an unusual one is replaced by its hash.
+	if !usualID.MatchString(id) {
+		id = fmt.Sprintf("%x", sha256.Sum256([]byte(id)))
+	}
 	stored := make(chan struct{})
 	go func() { // the library's calls cannot be interrupted
 		turns <- struct{}{}

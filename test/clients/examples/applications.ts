@@ -5,15 +5,19 @@ import type { Library } from './libraries.ts';
 interface Applications {
   /** The beginning of the example's own main loop. */
   readonly main: RegExp;
+  /** Whether the caller of the example's function can choose the id. */
+  readonly takesIds?: true;
   /** Gives the call for the line `limited` one second, and then prints `interrupted`. */
   readonly timeLimit: string;
+  /** Each line has an id and a body in hexadecimal digits, with a hyphen between. Not every function takes an id. */
+  readonly texts: string;
   /** Sends the first line itself, and the others from eight threads or tasks. */
   readonly threads?: string;
   /** Sends the first line itself, and each other one from a fork. Eight forks run at a time. */
   readonly forks?: string;
 }
 
-type Kind = Exclude<keyof Applications, 'main'>;
+type Kind = Exclude<keyof Applications, 'main' | 'takesIds'>;
 
 const pythonSend = `
 import os, signal, threading
@@ -63,6 +67,11 @@ const inJavaScript = (input: string): Omit<Applications, 'main'> => {
         const limit = new Promise((resolve) => line === 'limited' && setTimeout(resolve, 1000, 'interrupted'));
         console.log(await Promise.race([sendLine(line), limit]));
       }`,
+    texts: `for await (const line of ${input}) {
+        const bytes = Uint8Array.from(line.split('-')[1].match(/../g) ?? [], (digits) => parseInt(digits, 16));
+        await sendOnce('QUEUE', new TextDecoder().decode(bytes));
+        console.log('stored ' + line);
+      }`,
     threads: `${send}
       const tasks = Array.from({ length: 8 }, async () => {});
       for await (const line of ${input}) tasks.push(tasks.shift().then(() => sendLine(line)).then(console.log));`,
@@ -73,6 +82,12 @@ const inJavaScript = (input: string): Omit<Applications, 'main'> => {
 const applications: Readonly<Record<string, Applications>> = {
   python: {
     main: /^for line in/m,
+    takesIds: true,
+    texts: `
+for line in sys.stdin:
+    message_id, body = (bytes.fromhex(digits).decode() for digits in line.split("-"))
+    send_once("QUEUE", body, message_id)
+    print("stored", line, end="", flush=True)`,
     // TimeoutError is an OSError, like the library's errors. The timer repeats, in case it hits a call of the library.
     timeLimit: `${pythonSend}
 def interrupt(*_): raise TimeoutError()
@@ -97,6 +112,12 @@ for i, line in enumerate(sys.stdin):
   },
   ruby: {
     main: /^\$stdout\.sync/m,
+    takesIds: true,
+    texts: `$stdin.each_line do |line|
+        id, body = line.chomp.split('-', -1).map { |digits| [digits].pack('H*').force_encoding('UTF-8') }
+        send_once('QUEUE', body, id)
+        $stdout.syswrite("stored #{line}")
+      end`,
     // With a class, the interruption is a StandardError, like the library's errors.
     timeLimit: `${rubySend}
       $stdin.each_line do |line|
@@ -115,6 +136,12 @@ for i, line in enumerate(sys.stdin):
   },
   perl: {
     main: /^(?:STDOUT->autoflush|\$\| = 1)/m,
+    takesIds: true,
+    texts: `while (my $line = <STDIN>) {
+        my ($id, $body) = map { pack 'H*', $_ } $line =~ /(\\w*)-(\\w*)/;
+        send_once('QUEUE', $body, $id);
+        syswrite STDOUT, "stored $line";
+      }`,
     timeLimit: `${perlSend}
       $SIG{ALRM} = sub { die "interrupted\\n" };
       while (my $line = <STDIN>) {
@@ -137,6 +164,12 @@ for i, line in enumerate(sys.stdin):
   },
   php: {
     main: /^while \(\(\$line/m,
+    takesIds: true,
+    texts: `while (($line = fgets(STDIN)) !== false) {
+        [$id, $body] = array_map('hex2bin', explode('-', rtrim($line)));
+        send_once('QUEUE', $body, $id);
+        echo "stored $line";
+      }`,
     timeLimit: `${phpSend}
       pcntl_async_signals(true);
       pcntl_signal(SIGALRM, fn () => throw new RuntimeException());
@@ -153,6 +186,14 @@ for i, line in enumerate(sys.stdin):
   },
   go: {
     main: /^func main/m,
+    takesIds: true,
+    texts: goMain(`for lines.Scan() {
+      hyphen := 0
+      for lines.Text()[hyphen] != '-' { hyphen++ }
+      id, _ := hex.DecodeString(lines.Text()[:hyphen])
+      body, _ := hex.DecodeString(lines.Text()[hyphen+1:])
+      if sendOnce(context.Background(), "QUEUE", string(id), string(body)) == nil { fmt.Println("stored", lines.Text()) }
+    }`),
     timeLimit: goMain(`for lines.Scan() {
       limit := time.Hour
       if lines.Text() == "limited" { limit = time.Second }
@@ -166,6 +207,11 @@ for i, line in enumerate(sys.stdin):
   },
   jms: {
     main: /^ {2}@Override/m,
+    texts: javaRun(`while (lines.hasNextLine()) {
+      String line = lines.nextLine();
+      sendOnce(new String(java.util.HexFormat.of().parseHex(line.split("-", -1)[1]), "UTF-8"));
+      System.out.println("stored " + line);
+    }`),
     timeLimit: javaRun(`while (lines.hasNextLine()) {
       String line = lines.nextLine();
       var call = new Thread(() -> sendLine(line));
@@ -186,12 +232,16 @@ export function hasApplication({ folder }: Library, kind: Kind): boolean {
   return applications[folder]![kind] !== undefined;
 }
 
+export function takesIds({ folder }: Library): boolean {
+  return applications[folder]!.takesIds === true;
+}
+
 /** Returns the edit that makes a producer an application of this kind. */
 export function asApplication(kind: Kind): (source: string, library: Library, queue: string) => string {
   return (source, { name, folder }, queue) => {
     const { main, [kind]: application } = applications[folder]!;
     const end = source.search(main);
     if (end < 0) throw new Error(`the example of ${name} has changed`);
-    return `${source.slice(0, end)}${application!.replace('QUEUE', queue)}\n`;
+    return `${source.slice(0, end)}${application!.replaceAll('QUEUE', queue)}\n`;
   };
 }

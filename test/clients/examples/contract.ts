@@ -8,7 +8,7 @@ import type { Test } from 'tap';
 import { PacketFilter, silences } from '../../harness/packet-filter.ts';
 import { failOverElection } from '../../harness/patient-settings.ts';
 import { patience } from '../../harness/until.ts';
-import { asApplication, hasApplication } from './applications.ts';
+import { asApplication, hasApplication, takesIds } from './applications.ts';
 import { clientPortsOf, Deployment } from './deployment.ts';
 import type { StartOptions } from './deployment.ts';
 import { withAsyncHandler } from './libraries.ts';
@@ -234,6 +234,43 @@ async function playCallers(
   }
 }
 
+/** Texts that a library may cut, trim, escape wrongly or take for nothing. Some differ only in such a detail. */
+const oddTexts = [
+  ...['0', 'order:4711', 'order\\c4711', 'order\\', 'order', ' order', 'order ', 'order\t', '%00 %s $x "q"'],
+  ...['two\nlines', 'two\\nlines', 'two\rlines', 'two\n\nlines', 'two lines', 'grüße 日本 🙂'],
+];
+
+async function playOddTexts(t: Test, libraries: Libraries): Promise<void> {
+  const deployment = await Deployment.start(t, libraries);
+  const ids = [...oddTexts, 'a\0b', 'a\0c', '\0', 'x'.repeat(300)];
+  const bodies = ['', 'a\0b', '\0', '\0\nSEND', ...oddTexts];
+  const lineOf = (id: string, body: string): string =>
+    [id, body].map((text) => Buffer.from(text).toString('hex')).join('-');
+  const produce = async (producer: Program): Promise<void> => {
+    const { name, queue, library } = producer;
+    const repetitions = takesIds(library) ? ids.map((id) => lineOf(id, 'repeated')) : [];
+    const lines = bodies.map((body, i) => lineOf(ids[i]!, body));
+    await deployment.give([producer], ...lines, ...repetitions, lineOf('last', 'last'));
+    await producer.catchesUp();
+    const stored: string[] = [];
+    for await (const message of await deployment.client.subscribe(queue)) {
+      if (message.text() === 'last') break;
+      stored.push(message.text());
+    }
+    t.strictSame(stored, bodies, `${name} has stored each body whole, and once for each id`);
+  };
+  const consume = async (consumer: Program): Promise<void> => {
+    await deployment.give([consumer], ...bodies, 'last');
+    await consumer.waitFor('print the last body', () => consumer.done.includes('last'));
+    const lines = consumer.given.flatMap((body) => body.split(/[\r\n]/));
+    t.strictSame(consumer.done, lines, `${consumer.name} has got each body whole`);
+  };
+  await Promise.all([
+    ...deployment.startPrograms({ roles: ['producer'], edit: asApplication('texts') }).map(produce),
+    ...deployment.startPrograms({ roles: ['consumer'] }).map(consume),
+  ]);
+}
+
 async function playQuietMinute(t: Test, libraries: Libraries): Promise<void> {
   const deployment = await Deployment.start(t, libraries);
   const idle = deployment.startPrograms();
@@ -319,6 +356,7 @@ const events: readonly Event[] = [
     applies: (library) => hasApplication(library, 'forks'),
   },
   { name: 'the application interrupts a call', play: playInterruption },
+  { name: 'ids and bodies have every kind of character', play: playOddTexts },
   { name: 'their node is killed', play: (...on) => playRestart(...on, 'SIGKILL') },
   { name: 'their node is restarted', play: (...on) => playRestart(...on, 'SIGTERM'), isNightly: true },
   {

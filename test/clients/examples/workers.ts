@@ -122,7 +122,7 @@ function asJmsWorker(source: string, { queue, gate }: WorkerOptions): string {
       '@JmsListener(',
       `@org.springframework.messaging.handler.annotation.SendTo("${basename(queue)}-results") $&`,
     )
-    .replace('void receive(String order)', 'String receive(String order) throws InterruptedException')
+    .replace('void receive(Message message) throws', 'String receive(Message message) throws InterruptedException,')
     .replace('// process the message', job);
 }
 
