@@ -94,17 +94,18 @@ t.test('SIGKILL of the master during transactions loses and duplicates no reply'
 });
 
 for (const ack of ['client-individual', 'client'] as const)
-  t.test(`a batch that lasts through a fail-over comes again whole, with ack:${ack}`, async (t) => {
+  t.test(`a batch that lasts through a fail-over comes again whole and in order, with ack:${ack}`, async (t) => {
     const [queue, size] = [`/queue/batches.${ack}`, 10];
     const master = await cluster.settled();
     const slave = cluster.nodes.find((node) => node !== master)!;
     let isLost = false;
     const client = await connectTo(slave, () => (isLost = true));
-    await client.sendAll(queue, numbered(3 * size));
+    const ofGroup = (body: string) => ({ body, headers: { JMSXGroupID: 'g' } });
+    await client.sendAll(queue, numbered(6 * size).map(ofGroup));
     const [committed, failures]: [string[], unknown[]] = [[], []];
     let batch: ReceivedMessage[] = [];
-    // A message that is not returned takes a place in the window, and then no batch becomes full.
-    for await (const message of await client.subscribe(queue, { ack, prefetch: size })) {
+    // The window is larger than a batch, so that messages wait in the client's buffer.
+    for await (const message of await client.subscribe(queue, { ack, prefetch: 4 * size })) {
       batch.push(message);
       if (!isLost && batch.length === size / 2) {
         await cluster.kill(slave);
@@ -118,10 +119,10 @@ for (const ack of ['client-individual', 'client'] as const)
         (error: unknown) => failures.push(error),
       );
       batch = [];
-      if (committed.length === 3 * size) break;
+      if (committed.length === 6 * size) break;
     }
     t.match(failures, { length: 1, 0: { code: 'lost' } });
-    t.same(committed.toSorted(), numbered(3 * size).toSorted());
+    t.same(committed, numbered(6 * size));
     await client.close();
     cluster.revive(slave);
   });

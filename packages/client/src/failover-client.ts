@@ -10,7 +10,7 @@ import { toClientError } from './connection/client-connection.ts';
 import { IN_DOUBT, StompClientError } from './connection/client-error.ts';
 import { describeEndpoint } from './connection/streams.ts';
 import { defaultConnectTimeoutMs, toConnectionOptions } from './connection-options.ts';
-import { IncomingMessage, RELEASE } from './incoming-message.ts';
+import { IncomingMessage } from './incoming-message.ts';
 import { ALIAS_HEADER, headersOfKey } from './message-keys.ts';
 import { messageFrame, NO_HEADERS } from './outgoing-message.ts';
 import { pullMessage } from './pull-message.ts';
@@ -19,7 +19,7 @@ import { RequestQueue } from './request-queue.ts';
 import { REPLIES, OpenRequests } from './open-requests.ts';
 import { sendAll } from './send-all.ts';
 import { TokenRenewal, withTokenCheck } from './token-renewal.ts';
-import { givenBackError, PendingTransaction, staleMessageError } from './transaction.ts';
+import { PendingTransaction, staleMessageError } from './transaction.ts';
 import type * as api from './api.ts';
 import type { HeaderList, OutgoingFrame, ProgramConnection } from './connection/client-connection.ts';
 import type { ReceivedFrame } from './connection/client-parser.ts';
@@ -60,8 +60,6 @@ export abstract class FailoverClient implements Omit<api.StompClient, keyof api.
   #connection: ProgramConnection | null = null;
   /** Counts the connections. */
   #epoch = 0;
-  /** The number of the connection that replaces the one that `#giveBack` has ended. */
-  #epochAfterGiveBack = 0;
   #lastId = 0;
   #isPaused = false;
   #isClosing = false;
@@ -359,7 +357,7 @@ export abstract class FailoverClient implements Omit<api.StompClient, keyof api.
       const isSettlement = 'message' in step;
       const frame = isSettlement ? this.#settleFrame(step.message, step.command, step.headers) : step;
       if (frame === null) {
-        await this.#giveBack(steps);
+        this.#offerAgain(steps);
         throw staleMessageError();
       }
       if (isSettlement) messages.push(step.message);
@@ -382,23 +380,15 @@ export abstract class FailoverClient implements Omit<api.StompClient, keyof api.
 
   /**
    * A transaction that has lasted through a fail-over cannot be committed. The broker delivers its earlier messages
-   * again by itself. This call returns the later ones, which would otherwise stay in the prefetch window for ever.
+   * again by itself. The program gets the later ones again from the client: if they went back to the broker, those in
+   * the subscription's buffer would overtake them.
    */
-  async #giveBack(steps: readonly TransactionStep[]): Promise<void> {
-    const held = steps
-      .flatMap((step) => ('message' in step ? [step.message] : []))
-      .filter((message) => this.#isHeld(message) && this.#abandoned.needsReturn(message));
-    if (held.length === 0) return;
-    if (this.broker.knowsWorkers) {
-      await Promise.all(held.map((message) => ignoreFailure(message.nack(RELEASE))));
-      return;
-    }
-    // ActiveMQ makes a dead letter of a message with a NACK. A reconnect interrupts the transactions of other loops, so
-    // the next one waits. Otherwise no transaction might ever be committed.
-    const reconnect = (): Promise<void> => this.#reconnect(givenBackError());
-    if (this.#epoch === this.#epochAfterGiveBack) return this.#abandoned.add(held, () => void reconnect());
-    this.#epochAfterGiveBack = this.#epoch + 1;
-    await reconnect();
+  #offerAgain(steps: readonly TransactionStep[]): void {
+    const messages = new Set(steps.flatMap((step) => ('message' in step ? [step.message] : [])));
+    const held = [...messages].filter((message) => this.#isHeld(message) && this.#abandoned.needsReturn(message));
+    this.#abandoned.remove(held);
+    for (const id of new Set(held.map(({ source }) => source.id)))
+      this.#subscriptions.get(id)!.offerAgain(held.filter(({ source }) => source.id === id));
   }
 
   isCurrent(epoch: number): boolean {
@@ -430,9 +420,9 @@ export abstract class FailoverClient implements Omit<api.StompClient, keyof api.
     return messageFrame(destination, body, options, this.#nextId(this.#id), this.broker);
   }
 
-  #isHeld({ epoch, source }: IncomingMessage): boolean {
+  #isHeld({ epoch, source, isOfferedAgain }: IncomingMessage): boolean {
     // A later subscription may have the same id.
-    return this.isCurrent(epoch) && this.#subscriptions.get(source.id) === source;
+    return !isOfferedAgain && this.isCurrent(epoch) && this.#subscriptions.get(source.id) === source;
   }
 
   /** Null if the message's connection or subscription has ended. The broker then delivers the message again anyway. */

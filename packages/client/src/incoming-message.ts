@@ -54,6 +54,7 @@ export class IncomingMessage implements Job {
   readonly #sender: SourceSubscription['sender'];
   #headers: ReadonlyMap<string, string> | null = null;
   #settled: Promise<boolean> | null = null;
+  #isRepetition = false;
   readonly source: SourceSubscription;
   /** The program has called `nack`, or has committed one. */
   isRejected = false;
@@ -67,6 +68,8 @@ export class IncomingMessage implements Job {
   hasLostTurn = false;
   /** The broker has delivered the message to the same worker again, as after an acknowledgement timeout. */
   isSuperseded = false;
+  /** The program gets the message once more, as another object. Only that one can settle it. */
+  isOfferedAgain = false;
   /** The number of the connection that delivered the message. */
   readonly epoch: number;
   /** Its number among the messages that the program has taken from the subscription; 0 once it is settled. */
@@ -121,6 +124,7 @@ export class IncomingMessage implements Job {
   }
 
   get redelivered(): boolean {
+    if (this.#isRepetition) return true;
     return this.#frame.header('redelivered') === 'true' || this.#frame.header(REPEATED_REQUEST) === 'true';
   }
 
@@ -207,6 +211,14 @@ export class IncomingMessage implements Job {
     const { broker } = this.#settler;
     if (!broker.knowsKeys) throw broker.lacks('postpone', 'postpone a job', 'Use Lockstep 0.7 or newer, or nack.');
     return this.nack({ delayMs, headers: { action: 'postpone' } });
+  }
+
+  /** Returns the object as which the program gets this delivery once more. */
+  repeat(): IncomingMessage {
+    this.isOfferedAgain = true;
+    const repetition = new IncomingMessage(this.#frame, this.source, this.epoch, this.#settler);
+    repetition.#isRepetition = true;
+    return repetition;
   }
 
   /** A transaction has acknowledged or rejected the message. */

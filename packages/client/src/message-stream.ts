@@ -135,6 +135,19 @@ export class MessageStream implements ClientSubscription, SourceSubscription {
     this.#unsubscribeIfSettled();
   }
 
+  /**
+   * Gives the program messages again that it has taken, in their order and before the unread ones. If the iteration has
+   * ended, they return to the broker with the subscription. Not for the jobs of a worker.
+   */
+  offerAgain(taken: readonly IncomingMessage[]): void {
+    const inOrder = [...taken].sort((a, b) => a.ordinal - b.ordinal);
+    const repetitions = inOrder.map((message) => message.repeat());
+    for (const message of inOrder) this.markSettled(message);
+    if (this.hasEnded) return;
+    const unread = this.#discardUnread().flatMap(({ all }) => all);
+    for (const message of [...repetitions, ...unread]) this.push(message);
+  }
+
   /** An ACK or NACK is on its way, which also settles the copies that have arrived. */
   dropCopiesOf(message: IncomingMessage): void {
     const copies = this.#copies.size === 0 ? undefined : this.#copies.get(message.ackId);

@@ -65,11 +65,6 @@ export function staleMessageError(): StompClientError {
   );
 }
 
-/** The cause of a reconnect that returns messages. With this code, even a client without fail-over connects again. */
-export function givenBackError(): StompClientError {
-  return new StompClientError('refused', 'the client reconnects to return the messages of a failed transaction');
-}
-
 function enlist(message: ReceivedMessage): IncomingMessage {
   if (!(message instanceof IncomingMessage))
     throw new StompClientError('misuse', 'the message is not from a subscription');

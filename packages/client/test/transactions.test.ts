@@ -88,42 +88,51 @@ async function spanningTransactions(server: string) {
   const broker = await bench.broker('one');
   broker.connectedHeaders = { server };
   const client = await bench.connect('failover:(tcp://one:61613)');
-  const messages = await bench.run(() => client.subscribe('/queue/a'));
+  const stopping = new AbortController();
+  const messages = await bench.run(() => client.subscribe('/queue/a', { signal: stopping.signal }));
   const subscription = broker.frames[1]!.header('id')!;
-  const take = async (id: string): Promise<ReceivedMessage> => {
+  const deliver = async (...ids: readonly string[]): Promise<void> => {
     await bench.pass(1000);
-    broker.session.deliver(subscription, id);
-    return (await bench.run(() => messages.next())).value!;
+    for (const id of ids) broker.session.deliver(subscription, id);
+    await bench.pass(10);
   };
+  const next = async (): Promise<ReceivedMessage> => (await bench.run(() => messages.next())).value!;
   const commit = async (...batch: readonly ReceivedMessage[]): Promise<string> => {
     const transaction = client.begin();
     for (const message of batch) transaction.ack(message);
     broker.forget();
     return bench.run(() => codeOf(transaction.commit()));
   };
-  const earlier = await take('earlier');
+  await deliver('earlier');
+  const earlier = await next();
   broker.session.say('ERROR', { message: 'restarting' });
-  return { bench, broker, earlier, take, commit };
+  return { bench, broker, earlier, deliver, next, commit, stopping };
 }
 
-t.test('a transaction that lasts through a reconnect releases its later messages', async (t) => {
-  const { bench, broker, earlier, take, commit } = await spanningTransactions('lockstep/0.10.0');
-  t.equal(await commit(earlier, await take('later')), 'lost');
-  await bench.pass(30_000);
-  t.same(broker.said, ['NACK ack-later']);
-  t.equal(broker.frames[0]!.header('action'), 'release');
-});
+for (const server of ['lockstep/0.10.0', 'ActiveMQ/5.17.2'])
+  t.test(`after a transaction through a reconnect to ${server}, its later messages come again first`, async (t) => {
+    const { bench, broker, earlier, deliver, next, commit } = await spanningTransactions(server);
+    await deliver('a', 'b', 'buffered');
+    const [a, b] = [await next(), await next()];
+    t.equal(await commit(earlier, b, a, a), 'lost');
+    const again = [await next(), await next(), await next()];
+    t.same(
+      again.map(({ id, redelivered }) => `${id} ${redelivered}`),
+      ['a true', 'b true', 'buffered false'],
+    );
+    t.equal(await bench.run(() => a.ack()), false, 'only the repetition settles the message');
+    await bench.pass(30_000);
+    t.same(broker.said, []);
+    await commit(...again);
+    t.same(broker.said, ['BEGIN', 'ACK ack-a', 'ACK ack-b', 'ACK ack-buffered', 'COMMIT']);
+  });
 
-t.test('at another broker, it reconnects, and the transactions that this interrupts wait with that', async (t) => {
-  const { bench, broker, earlier, take, commit } = await spanningTransactions('ActiveMQ/5.17.2');
-  const reconnect = ['DISCONNECT', 'CONNECT', 'SUBSCRIBE /queue/a'];
-  const ofOtherLoop = await take('other');
-  t.equal(await commit(earlier, await take('later')), 'lost');
-  await bench.pass(1000);
-  t.same(broker.said, reconnect);
-  t.equal(await commit(ofOtherLoop, await take('last')), 'lost');
-  await bench.pass(1000);
-  t.same(broker.said, []);
-  await bench.pass(30_000);
-  t.same(broker.said, reconnect);
+t.test('if the loop has ended, they return with the subscription', async (t) => {
+  const { bench, broker, earlier, deliver, next, commit, stopping } = await spanningTransactions('lockstep/0.10.0');
+  await deliver('later');
+  const later = await next();
+  stopping.abort();
+  t.equal(await commit(earlier, later), 'lost');
+  await bench.pass(10);
+  t.match(broker.said, { length: 1, 0: /^UNSUBSCRIBE/ });
 });
