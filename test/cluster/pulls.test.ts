@@ -1,5 +1,6 @@
 /** Pulls and kept messages on real processes: at a slave, in a virtual host, through a fail-over and over a link. */
 import { connect } from '@lockstep/client';
+import type { StompClient } from '@lockstep/client';
 import { isShortRun } from '@lockstep/testkit';
 import t from 'tap';
 
@@ -53,6 +54,25 @@ t.test('at a slave, each pull without a wait gets a message while the queue has 
   }
   t.same(bodies, numbers);
   t.equal(await client.pull('/queue/filled', { waitMs: 10 }), null);
+});
+
+t.test('the queues of a pattern or a list take turns, also if one has another consumer', async (t) => {
+  const [client, second] = [await connect(cluster.uriOf(slave), login), await connect(cluster.uriOf(slave), login)];
+  t.teardown(() => Promise.all([client.close(), second.close()]));
+  for (const [name, count] of Object.entries({ a: 6, b: 1, c: 6 }))
+    await client.sendAll(`/queue/tenant.${name}`, Array<string>(count).fill(name));
+  await client.subscribe('/queue/tenant.c', { headers: { selector: 'JMSPriority = 9' } });
+  const pullAll = async (destination: string, ...clients: readonly StompClient[]): Promise<string> => {
+    let names = '';
+    for (const one of clients) {
+      const message = await one.pull(destination);
+      await message?.ack();
+      names += message?.text();
+    }
+    return names;
+  };
+  t.equal(await pullAll('/queue/tenant.*', ...Array<StompClient>(6).fill(client), second), 'abcacac');
+  t.equal(await pullAll('/queue/tenant.c,/queue/tenant.a', ...Array<StompClient>(4).fill(client)), 'caca');
 });
 
 t.test('a message that is hidden from its user answers no pull', async (t) => {

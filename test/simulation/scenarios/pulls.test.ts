@@ -165,6 +165,47 @@ t.test('a pull obeys groups, priorities and limits, and names what holds it back
   t.same([one.bodies.at(-1), two.bodies.at(-1)], ['z', 'y']);
 });
 
+t.test('a puller gets a group only with a message, and then up to its share', async (t) => {
+  const sim = await start();
+  const [worker, puller] = [await sim.connect(sim.nodes[1]), await sim.connect(sim.nodes[2])];
+  const grouped = { ...manual, destination: '/queue/grouped' };
+  const sendRound = async (): Promise<void> => {
+    for (const group of 'wxyz') await fill(sim, grouped.destination, group, { JMSXGroupID: group });
+  };
+  const work = async (count: number): Promise<void> => {
+    for (let left = count; left > 0; left--) {
+      await sim.pass(50);
+      await sim.request(worker, 'ACK', lastOf(worker));
+    }
+  };
+  await sim.request(worker, 'SUBSCRIBE', { ...grouped, 'prefetch-count': '1' });
+  await sendRound();
+  await work(4);
+  await sim.request(puller, 'SUBSCRIBE', { ...grouped, 'lockstep-pull': 'none' });
+  await sendRound();
+  await work(4);
+  t.equal(worker.bodies.join(''), 'wxyzwxyz', 'a puller that asks for nothing takes nothing');
+  await sendRound();
+  const answers = [];
+  for (let i = 0; i < 3; i++) answers.push(await pull(sim, puller, grouped));
+  t.same(answers, ['x', 'y', 'empty']);
+});
+
+t.test('a waiting pull gets a group of a worker that always holds messages of all groups', async (t) => {
+  const sim = await start();
+  const [worker, puller] = [await sim.connect(sim.nodes[1]), await sim.connect(sim.nodes[2])];
+  const grouped = { ...manual, destination: '/queue/grouped' };
+  for (const group of 'xy'.repeat(10)) await fill(sim, grouped.destination, group, { JMSXGroupID: group });
+  await sim.request(worker, 'SUBSCRIBE', { ...grouped, 'prefetch-count': '4' });
+  await sim.request(puller, 'SUBSCRIBE', { ...grouped, 'lockstep-pull': 'forever' });
+  await sim.pass(50);
+  for (let i = 0; i < 4; i++) {
+    t.same(puller.bodies, i < 3 ? [] : ['x'], 'the worker settles its messages of the group first');
+    await sim.request(worker, 'ACK', { id: worker.messages[i]!.header('ack')! });
+    await sim.pass(50);
+  }
+});
+
 t.test('kept messages leave the window until they are settled, also under the next master', async (t) => {
   const sim = await start();
   const windows = [{ 'prefetch-count': '1' }, { 'consumer-window-size': '1', ack: 'client' }];

@@ -22,6 +22,7 @@ import type { LocalCopySubscriptions } from './local-copy-subscriptions.ts';
 import type { QueueSubscriptions } from './queue-subscriptions.ts';
 import type { EdgeSession, SessionSubscribeRequest } from '../sessions/edge-session.ts';
 import { idleMin, MultiQueueSubscription } from './queue-subscription.ts';
+import { PullTurns } from './pull-turns.ts';
 import { selectorForLinks } from './selector-for-links.ts';
 
 /** Costs in the units of `Steps`: to match a name or check a permission, and to add or end a consumer. */
@@ -52,6 +53,7 @@ export class MultiQueueSubscriptions {
   readonly #withPatterns = new Map<MultiQueueSubscription, readonly string[]>();
   /** Number of subscriptions by pattern and selector; empty: none. */
   readonly #patterns = new Map<string, Map<string, number>>();
+  readonly #pullTurns = new PullTurns();
   #lastWindow = 0;
   /** The consumers that have been checked since the permissions last changed. */
   #checked = new WeakSet<QueueSubscription>();
@@ -81,7 +83,8 @@ export class MultiQueueSubscriptions {
     const patterns = queues.filter(hasWildcard);
     const names = queues.filter((queue) => !hasWildcard(queue));
     const subscription = new MultiQueueSubscription(session, request, ++this.#lastWindow, { names, patterns });
-    for (const name of names) this.#addConsumer(subscription, name);
+    if (request.pulls !== undefined) subscription.pullTurn = this.#pullTurns.of(session, request);
+    for (const name of subscription.pullTurn?.arrange(names) ?? names) this.#addConsumer(subscription, name);
     if (patterns.length === 0) return subscription;
     this.#context.state.messages.newlyNonEmpty ??= new Set();
     for (const pattern of patterns) this.#index.add(pattern, subscription);
@@ -288,7 +291,7 @@ export class MultiQueueSubscriptions {
       yield step.value;
       if (!subscription.isOpen) return;
     }
-    yield* this.#addConsumers(subscription, step.value);
+    yield* this.#addConsumers(subscription, subscription.pullTurn?.arrange([...step.value]) ?? step.value);
   }
 
   *#addConsumers(subscription: MultiQueueSubscription, queues: Iterable<string>): Steps {

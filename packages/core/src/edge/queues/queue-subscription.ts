@@ -5,6 +5,7 @@ import type { QueueMessages } from '../../state/queues/queue-messages.ts';
 import type { ConsumerRequest, SettlementGroup } from '../../protocol/messages.ts';
 import type { EdgeSession, SessionSubscribeRequest } from '../sessions/edge-session.ts';
 import type { PullState } from './pull-state.ts';
+import type { PullTurn } from './pull-turns.ts';
 import type { TopicSubscription } from '../topics/topic-subscription.ts';
 
 /** Settlements of one consumer that this node has not applied yet. */
@@ -370,6 +371,8 @@ export class MultiQueueSubscription {
   isDraining = false;
   /** See `QueueSubscription.returnsUnseen`. */
   returnsUnseen = false;
+  /** Null: the subscription does not pull. */
+  pullTurn: PullTurn | null = null;
   /** Number of consumers at which idle ones are searched for. */
   sweepAt: number = idleMin;
   /** Unacknowledged messages by tag, in the order in which they were written to the client. */

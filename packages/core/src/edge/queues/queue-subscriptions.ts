@@ -353,8 +353,9 @@ export class QueueSubscriptions {
   }
 
   /** Handles the delivery for a grant. False: the client does not get the message. */
-  #answersPull({ key, pulls, isReceiving }: QueueSubscription, position: number): boolean {
+  #answersPull({ key, pulls, isReceiving, parent, destination }: QueueSubscription, position: number): boolean {
     const isWanted = pulls!.receive();
+    parent?.pullTurn?.noteMessage(destination);
     if (!isWanted) this.#context.outbox.send({ type: 'giveBack', consumer: key, position });
     // A subscription to several queues goes on when one of its consumers has ended.
     else if (!isReceiving) pulls!.endTransit(false);

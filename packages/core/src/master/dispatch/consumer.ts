@@ -25,6 +25,15 @@ export interface OpenGrant {
   noteNothingFound(consumer: Consumer): void;
 }
 
+/** What the consumers of a pulling subscription share: see `PullWindow`. */
+interface PullingSubscription {
+  /** See `ConsumerRequest.pull`. */
+  readonly key: number;
+  readonly grant: OpenGrant | null;
+  /** Notes whether the consumer waits for a registration that is on its way through the log. */
+  noteRegistering(consumer: Consumer, isRegistering: boolean): void;
+}
+
 /** The node of a consumer. It collects the deliveries for its clients. */
 export interface ConsumerNode {
   readonly node: string;
@@ -78,8 +87,8 @@ export class Consumer<Queue extends ConsumerQueue = ConsumerQueue> {
   readonly client: ConsumerRequest['client'];
   /** The attributes change only for a link's consumer and for a draining consumer: see `ConsumerLine.update`. */
   attributes: ConsumerAttributes;
-  /** Shared by the consumers of a pulling subscription; `key` is its `ConsumerRequest.pull`. Null: it does not pull. */
-  pull: { readonly key: number; readonly grant: OpenGrant | null } | null = null;
+  /** Null: it does not pull. */
+  pull: PullingSubscription | null = null;
   /** Shared with all consumers of the queue that have the same selector. */
   readonly view: SelectorView;
   /** True while the consumer is in its queue's `ReadyConsumers`. That list maintains `previous` and `next`. */

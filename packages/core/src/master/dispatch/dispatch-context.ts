@@ -28,6 +28,7 @@ export interface DispatchParts extends ConsumerQueue {
   readonly exclusive: ExclusiveConsumer;
   readonly picker: Pick<MessagePicker<ConsumerQueue>, keyof MessagePicker<ConsumerQueue>>;
   readonly hasWork: boolean;
+  readonly keepsViews: boolean;
 }
 
 /**

@@ -90,7 +90,7 @@ export class Dispatcher implements DispatchContext<QueueDispatch> {
   /** The queues that wait for a link after a change of master. */
   readonly awaitedLinks: AwaitedLinks;
   readonly groupRoom: GroupRoom;
-  /** By queue. Invariant: a queue is here exactly while it has consumers or messages in flight. */
+  /** By queue. Invariant: a queue is here exactly while it has consumers, messages in flight or `KeptViews`. */
   readonly #dispatches = new Map<string, QueueDispatch>();
   /** By `Consumer.holderId`. */
   readonly #consumers = new Map<number, DispatchConsumer>();

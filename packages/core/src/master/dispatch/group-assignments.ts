@@ -99,6 +99,11 @@ export class GroupAssignments {
     return claimed;
   }
 
+  /** Whether the shares become more equal if one group goes from `owner` to `other`. */
+  hasSurplus(owner: Consumer, other: Consumer): boolean {
+    return this.#countOf(owner) > this.#countOf(other) + 1;
+  }
+
   /** Makes the consumer the group's next owner. */
   reassign(group: MessageGroup, consumer: Consumer): void {
     this.#remove(group.nextOwner ?? group.owner, group);

@@ -310,8 +310,10 @@ export class InFlightMessages {
     this.#line.offer(priority, position);
   }
 
-  /** Drops the queue's dispatch if it has neither consumers nor messages in flight. */
+  /** Drops the queue's dispatch if it has no consumers, no messages in flight and no `KeptViews`. */
   releaseIfIdle(): void {
-    if (this.#dispatch.consumers.size === 0 && this.count === 0) this.#context.removeIdleQueue(this.#dispatch);
+    const dispatch = this.#dispatch;
+    if (dispatch.consumers.size === 0 && this.count === 0 && !dispatch.keepsViews)
+      this.#context.removeIdleQueue(dispatch);
   }
 }

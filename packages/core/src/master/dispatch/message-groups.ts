@@ -13,6 +13,8 @@ import type { SelectorView, SelectorViews } from './selector-views.ts';
 
 /** Groups examined in one search for a group to evict. */
 const evictionTriesMax = 32;
+/** Groups examined in one search for a group that a pulling consumer may take over. */
+const releaseTriesMax = 32;
 /** Stale positions tolerated for one group and view, beyond twice the queue's length. */
 const stalePositionsMax = 64;
 
@@ -180,21 +182,53 @@ export class MessageGroups {
 
   /**
    * Gives a consumer that has just become active its fair share of the groups; of these, the groups without in-flight
-   * messages change their owner at once.
+   * messages change their owner at once. A pulling consumer may never ask for their messages, and gets its share by
+   * `releaseFor` instead.
    */
   addConsumer(consumer: Consumer): void {
-    const { consumers, isActive } = this.#ports;
-    // The newcomer takes groups only from consumers with its selector, and never from one with a higher priority.
-    const peers = [...consumers].filter(
-      (candidate) =>
-        candidate !== consumer &&
-        candidate.view === consumer.view &&
-        candidate.attributes.priority <= consumer.attributes.priority &&
-        isActive(candidate),
-    );
+    if (consumer.pull !== null) return;
+    const peers = [...this.#ports.consumers].filter((candidate) => this.#sharesWith(candidate, consumer));
     for (const group of this.#assignments.claim(consumer, peers)) {
       if (group.inFlight === 0) this.#assign(group, consumer);
     }
+  }
+
+  /**
+   * Call it when a pull has found nothing. Looks for a group whose messages wait for an owner with more than its share.
+   * True: that group is forgotten, so that the pull gets it with its next message. A group with messages in flight
+   * begins to leave instead, but only one for each owner: an owner whose groups are all leaving would go on with all.
+   */
+  releaseFor(puller: Consumer): boolean {
+    const { waiting } = puller.view;
+    for (let tries = Math.min(waiting.size, releaseTriesMax); tries > 0 && waiting.size > 0; tries--) {
+      const [key, places] = waiting.entries().next().value!;
+      // The next search begins with other groups.
+      waiting.delete(key);
+      if (!this.#findFreeIn(places)) continue;
+      waiting.set(key, places);
+      const group = this.#groups.get(key);
+      const owner = group?.owner ?? null;
+      if (group === undefined || owner === null) continue;
+      if (!this.#sharesWith(owner, puller) || !this.#assignments.hasSurplus(owner, puller)) continue;
+      if (group.inFlight === 0) {
+        this.#forget(group);
+        return true;
+      }
+      if (isReassigned(group) || this.findReassigned(owner)) continue;
+      group.isLeaving = true;
+      this.#updateFirstWaiting(group);
+    }
+    return false;
+  }
+
+  /** A consumer takes groups only from consumers with its selector, and never from one with a higher priority. */
+  #sharesWith(owner: Consumer, taker: Consumer): boolean {
+    return (
+      owner !== taker &&
+      owner.view === taker.view &&
+      owner.attributes.priority <= taker.attributes.priority &&
+      this.#ports.isActive(owner)
+    );
   }
 
   /**
@@ -214,7 +248,7 @@ export class MessageGroups {
 
   /**
    * Takes a group from its owner after a timeout, as soon as the group's messages have returned. The group goes to the
-   * next healthy consumer with the same selector, in the order of subscription.
+   * next healthy consumer with the same selector that does not pull, in the order of subscription.
    */
   move(owner: Consumer, key: number, isHealthy: (consumer: Consumer) => boolean): void {
     const group = this.#groups.get(key);
@@ -222,7 +256,7 @@ export class MessageGroups {
     const all = [...this.#ports.consumers];
     const index = all.indexOf(owner);
     const others = [...all.slice(index + 1), ...all.slice(0, index)];
-    const peer = others.find((other) => other.view === owner.view && isHealthy(other));
+    const peer = others.find((other) => other.view === owner.view && other.pull === null && isHealthy(other));
     if (peer === undefined) group.isLeaving = true;
     else this.#assignments.reassign(group, peer);
   }

@@ -110,7 +110,18 @@ export class MessagePicker<T extends ScannedQueue> {
     // Consumers with the same selector share the view. If the view's search has paused somewhere after this consumer's
     // first reserved message, nothing before that message is left to examine, and the consumer can have the message.
     const isBefore = isReserved && this.#isBehindFirst(view.stoppedAtPriority, view.stoppedAtPosition);
-    return found === cursorDecision.wait && !isBefore ? found : this.#findWaiting(groups, consumer);
+    if (found === cursorDecision.wait && !isBefore) return found;
+    const reserved = this.#findWaiting(groups, consumer);
+    const lacksGroup = reserved === cursorDecision.none && consumer.pull !== null && !consumer.isStalled;
+    return lacksGroup && groups.releaseFor(consumer) ? this.#findReleased(consumer) : reserved;
+  }
+
+  /**
+   * Searches at once, because the group's former owner may come first in the next round. That round follows in any
+   * case, since the view has new messages.
+   */
+  #findReleased({ view }: Consumer): CursorDecision<'take' | 'wait'> {
+    return this.views.find(view, this.#examine) === cursorDecision.take ? cursorDecision.take : cursorDecision.wait;
   }
 
   /**

@@ -12,6 +12,7 @@ import type { DeliveryLimit } from './delivery-limit.ts';
 import type { DispatchContext, RangeCheck } from './dispatch-context.ts';
 import { ExclusiveConsumer } from './exclusive-consumer.ts';
 import { InFlightMessages } from './in-flight-messages.ts';
+import { KeptViews, keptViewsLengthMin } from './kept-views.ts';
 import { MessagePicker } from './message-picker.ts';
 import { cursorDecision } from './queue-cursors.ts';
 import type { SelectorView } from './selector-views.ts';
@@ -19,8 +20,8 @@ import type { SelectorView } from './selector-views.ts';
 export type DispatchConsumer = Consumer<QueueDispatch>;
 
 /**
- * Delivers the messages of one queue to its consumers. It exists on the master, while the queue has consumers or
- * messages in flight. Three parts answer its questions:
+ * Delivers the messages of one queue to its consumers. It exists on the master, while the queue has consumers,
+ * messages in flight or `KeptViews`. Three parts answer its questions:
  *
  * - `line`: which consumer is next?
  * - `picker`: which message does that consumer get?
@@ -66,6 +67,8 @@ export class QueueDispatch implements QueueListener {
   #delayed: DelayedMessages | null = null;
   /** Created with the first call of `examineAt`. */
   #examinedLater: DelayedMessages | null = null;
+  /** Created when a pulling consumer leaves a long queue. */
+  #keptViews: KeptViews | null = null;
   /** Spares most deliveries the check of the dispatch range. Created with the first delivery from a long queue. */
   #rangeCheck: RangeCheck | null = null;
 
@@ -97,12 +100,17 @@ export class QueueDispatch implements QueueListener {
   close(): void {
     this.#delayed?.close();
     this.#examinedLater?.close();
+    this.#keptViews?.clear();
     this.inFlight.close();
   }
 
   /** True if the queue has a message without a holder, and a consumer that may have room. */
   get hasWork(): boolean {
     return this.queue.list.length > this.inFlight.count && !this.line.ready.isEmpty;
+  }
+
+  get keepsViews(): boolean {
+    return this.#keptViews !== null && this.#keptViews.size > 0;
   }
 
   /** The number of consumers other than links. In a queue of schedules, that is the master's own consumer. */
@@ -141,6 +149,10 @@ export class QueueDispatch implements QueueListener {
     this.consumers.delete(consumer);
     this.inFlight.releaseAll(consumer);
     this.exclusive.remove(consumer);
+    if (consumer.pull !== null && this.queue.list.length >= keptViewsLengthMin) {
+      this.#keptViews ??= new KeptViews(this.picker.views, this.#context.timers, () => this.inFlight.releaseIfIdle());
+      this.#keptViews.keep(consumer.view);
+    }
     this.picker.removeConsumer(consumer);
     // Consumers on standby are not listed as ready, and neither is a rationed one. They may receive again if the
     // consumer that has left was exclusive, or if only one consumer remains.
@@ -331,6 +343,10 @@ export class QueueDispatch implements QueueListener {
 
   onRemoving(): void {
     this.inFlight.handleRemoving();
+    // An empty queue cannot be deleted while it has a dispatch.
+    if (!this.keepsViews || this.queue.list.length > 1) return;
+    this.#keptViews!.clear();
+    this.inFlight.releaseIfIdle();
   }
 
   onDeadLetter(dead: DeadLetters, count: number): void {

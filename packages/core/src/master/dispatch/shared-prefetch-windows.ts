@@ -69,6 +69,11 @@ export class SharedPrefetchWindow extends PrefetchWindow {
     this.release();
   }
 
+  /** Gives the consumer its place in the line before it asks for one. */
+  protected enlist(consumer: DispatchConsumer): void {
+    this.#waiting.add(consumer);
+  }
+
   protected retain(): void {
     this.#users++;
   }
@@ -120,12 +125,19 @@ export class SharedPrefetchWindow extends PrefetchWindow {
   }
 }
 
-/** The window of a pulling subscription. It has room while its node has given a grant, however many messages it holds. */
+/**
+ * The window of a pulling subscription. It has room while its node has given a grant, however many messages it holds.
+ *
+ * Its queues are first asked in the order in which the node has added their consumers (`PullTurns`). So the first
+ * message waits for their registrations, or a queue that has one for another client's sake would always win.
+ */
 export class PullWindow extends SharedPrefetchWindow {
   /** See `ConsumerRequest.pull`. */
   readonly key: number;
   readonly consumers: Set<DispatchConsumer> = new Set();
   grant: OpenGrant | null = null;
+  /** Null once the subscription has had a message. */
+  #registering: Set<Consumer> | null = new Set();
 
   constructor(key: number, freeze: WindowFreeze | undefined, owner: WindowOwner) {
     super(Infinity, Infinity, freeze, owner);
@@ -133,7 +145,17 @@ export class PullWindow extends SharedPrefetchWindow {
   }
 
   override get hasCapacity(): boolean {
-    return this.grant !== null && super.hasCapacity;
+    return this.grant !== null && !this.#registering?.size && super.hasCapacity;
+  }
+
+  noteRegistering(consumer: Consumer, isRegistering: boolean): void {
+    if (isRegistering) this.#registering?.add(consumer);
+    else if (this.#registering?.delete(consumer) === true) this.wakeWaiting();
+  }
+
+  override add(bytes: number): void {
+    super.add(bytes);
+    this.#registering = null;
   }
 
   /**
@@ -147,6 +169,7 @@ export class PullWindow extends SharedPrefetchWindow {
   override partOf(consumer: DispatchConsumer, { prefetchBytes }: ConsumerRequest): PrefetchWindow {
     this.retain();
     this.consumers.add(consumer);
+    this.enlist(consumer);
     consumer.pull = this;
     // The part holds nothing yet, so it begins with room for one message.
     return new PullPart(this, consumer, 1, prefetchBytes);
@@ -154,6 +177,7 @@ export class PullWindow extends SharedPrefetchWindow {
 
   override leave(consumer: DispatchConsumer): void {
     this.consumers.delete(consumer);
+    this.noteRegistering(consumer, false);
     super.leave(consumer);
   }
 

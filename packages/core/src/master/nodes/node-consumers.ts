@@ -179,6 +179,7 @@ export class NodeConsumers {
     const missing = this.#registrationsOf(consumer).filter(
       (registration) => !this.#registrations.isSet(attachedNode, registration),
     );
+    consumer.pull?.noteRegistering(consumer, false);
     if (missing.length === 0) return consumer.dispatch.line.start(consumer);
     // Suppose that the queue's only consumer was at node a, which has not attached to this master, and a new consumer
     // subscribes at node b. That consumer gets no registration until the wait for a has ended. Otherwise, after another
@@ -186,6 +187,7 @@ export class NodeConsumers {
     // deliver messages to b early, ahead of those that a holds.
     const { name } = consumer.dispatch.queue;
     if (this.#awaited.lacksReattachedConsumer(name)) return void this.#postponed.add(name);
+    consumer.pull?.noteRegistering(consumer, true);
     for (const registration of missing) this.#registrations.scheduleCheck(attachedNode, registration);
   }
 }
