@@ -15,14 +15,16 @@ import { Guide } from '../harness/guide.ts';
 import { program, ProgramRun } from '../harness/program-runs.ts';
 import { until } from '../harness/until.ts';
 import { Java } from './java.ts';
-import type { JavaConsumer, MessageDescription } from './jms-api.ts';
-import { describeMessage, JmsClient, nextMessage } from './jms-client.ts';
+import type { JavaConsumer, JavaMessage, MessageDescription } from './jms-api.ts';
+import { describeMessage, JmsClient, nextMessage, outcomeOfCall } from './jms-client.ts';
 import type { JmsSession } from './jms-client.ts';
 import { messageKinds, randomMessage, randomProperties } from './oracle/random-messages.ts';
 
 const example = join(import.meta.dirname, '../../jms/activemq.xml');
 const orders = 'queue://orders.new';
 const sales = 'topic://sales.eu';
+const parcels = 'topic://VirtualTopic.parcels';
+const shippedParcels = 'queue://Consumer.shipping.VirtualTopic.parcels';
 const nodeNames = ['a', 'b', 'c'];
 /** The ports that each machine of the guide has. */
 const printedPorts = [61_616, 61_619, 61_613, 8161];
@@ -100,13 +102,14 @@ function essenceOf({ kind, body, headers, properties }: MessageDescription): obj
       typeof value === 'string' ? value.replaceAll(/[\0\p{Surrogate}\u{fffd}-\u{10ffff}]+/gu, '?') : value,
     );
   const shown = kind === 'MapMessage' ? readable(body) : body;
-  return { kind, body: shown, properties: readable(properties), JMSMessageID, JMSCorrelationID, JMSType };
+  const { JMSXUserID: _sender, ...own } = properties;
+  return { kind, body: shown, properties: readable(own), JMSMessageID, JMSCorrelationID, JMSType };
 }
 
-/** Sends each kind of message to the queue and to the topic, and notes them in `sent`. */
+/** Sends each kind of message to the queue and to both topics, and notes them in `sent`. */
 async function produce(uri: string, sent: Record<string, object[]>): Promise<void> {
   const session = await sessionAt(uri, 'web');
-  for (const destination of [orders, sales])
+  for (const destination of [orders, sales, parcels])
     for (const kind of messageKinds) {
       const message = await randomMessage(random, session.jms, kind);
       await session.send(destination, message, { properties: randomProperties(random) });
@@ -117,36 +120,66 @@ async function produce(uri: string, sent: Record<string, object[]>): Promise<voi
   await session.client.close();
 }
 
-/** Takes one message of each kind from the queue and from the durable subscription. */
-async function consume(uri: string, received: Record<string, object[]>): Promise<JmsSession> {
-  const session = await sessionAt(uri, 'billing');
-  const consumers: [string, JavaConsumer][] = [
-    [orders, await session.consumer(orders)],
-    [sales, await session.durable(sales, 'books')],
-  ];
-  for (const [destination, consumer] of consumers)
-    for (let left = messageKinds.length; left > 0; left--)
-      received[destination]!.push(essenceOf(await describeMessage(java, await nextMessage(consumer))));
-  return session;
+interface Service {
+  /** Where the producer sends its messages. */
+  readonly source: string;
+  readonly session: JmsSession;
+  readonly consumer: JavaConsumer;
 }
 
-async function subscribeOnce(uri: string): Promise<void> {
-  const session = await sessionAt(uri, 'billing');
-  await session.durable(sales, 'books');
-  await session.client.close();
+async function startConsumers(uri: string, sources: readonly string[]): Promise<readonly Service[]> {
+  const [billing, shipping] = [await sessionAt(uri, 'billing'), await sessionAt(uri, 'shipping')];
+  const start = async (source: string): Promise<Service> => {
+    if (source === parcels) return { source, session: shipping, consumer: await shipping.consumer(shippedParcels) };
+    const consumer = await (source === sales ? billing.durable(sales, 'books') : billing.consumer(orders));
+    return { source, session: billing, consumer };
+  };
+  const services: Service[] = [];
+  for (const source of sources) services.push(await start(source));
+  return services;
+}
+
+async function closeAll(services: readonly Service[]): Promise<void> {
+  for (const { session } of services) await session.client.close();
+}
+
+/** Takes one message of each kind from the queue, the durable subscription and the queue of the virtual topic. */
+async function consume(uri: string, received: Record<string, object[]>): Promise<void> {
+  const services = await startConsumers(uri, [orders, sales, parcels]);
+  for (const { source, consumer } of services)
+    for (let left = messageKinds.length; left > 0; left--)
+      received[source]!.push(essenceOf(await describeMessage(java, await nextMessage(consumer))));
+  await closeAll(services);
+}
+
+/** Resolves with `JMSXUserID` of a request and of its reply. Each claims another name. The responder may write nowhere. */
+async function askForPrice(uri: string): Promise<readonly (string | null)[]> {
+  const [web, prices] = [await sessionAt(uri, 'web'), await sessionAt(uri, 'prices')];
+  const properties = { JMSXUserID: 'billing' };
+  const replyTo = await web.jms.createTemporaryQueue();
+  await web.send('prices', 'tea', { properties, replyTo });
+  const request = await nextMessage(await prices.consumer('prices'));
+  const address = await request.getJMSReplyTo();
+  // ActiveMQ announces a temporary queue to other clients a little later.
+  await until('the reply', async () => (await outcomeOfCall(prices.send(address, '3', { properties }))) === 'ok');
+  const messages: JavaMessage[] = [request, await nextMessage(await web.consumer(replyTo))];
+  const senders = await Promise.all(messages.map((message) => message.getStringProperty('JMSXUserID')));
+  for (const { client } of [web, prices]) await client.close();
+  return senders;
 }
 
 t.test('every step of the guide for JMS works, and every message arrives unchanged and in order', async (t) => {
   const [openWirePort, ...ports] = await freePorts(1 + nodeNames.length * printedPorts.length);
   const [elements] = /<plugins>.*<\/plugins>/s.exec(readFileSync(example, 'utf8'))!;
   const own = { elements, login: 'web', passcode: 'web-secret' };
-  const activeMq = await startActiveMq({ openWirePort: openWirePort!, own });
+  const activeMq = await startActiveMq({ openWirePort: openWirePort!, own, attributes: 'populateJMSXUserID="true"' });
   t.teardown(() => activeMq.stop());
   const old = `tcp://127.0.0.1:${openWirePort}`;
-  const sent = { [orders]: [], [sales]: [] };
-  const received = { [orders]: [], [sales]: [] };
-  await subscribeOnce(old);
+  const sent = { [orders]: [], [sales]: [], [parcels]: [] };
+  const received = { [orders]: [], [sales]: [], [parcels]: [] };
+  await closeAll(await startConsumers(old, [sales, parcels]));
   await produce(old, sent);
+  t.same(await askForPrice(old), ['web', 'prices']);
 
   const guide = new Guide('docs/start/from-activemq-jms.md');
   const machines = new Machines(t.testdir(), ports);
@@ -156,16 +189,19 @@ t.test('every step of the guide for JMS works, and every message arrives unchang
   for (const node of nodeNames) await until(`node ${node}`, async () => (await machines.ask('/readyz', node)) !== null);
   await machines.run(`echo y | ${guide.next('lockstep settings apply')}`);
   const moved = machines.localize(guide.next('failover:')).trim();
-  t.same(guide.rest, []);
 
-  await subscribeOnce(moved);
+  await closeAll(await startConsumers(moved, [sales, parcels]));
+  const list = await machines.run(guide.next('lockstep queues'));
+  for (const name of ['books', 'Consumer.shipping.VirtualTopic.parcels']) t.match(list, name);
+  t.same(guide.rest, []);
   await produce(moved, sent);
-  await (await consume(old, received)).client.close();
+  await consume(old, received);
   const admin = '--login lockstep-admin --passcode-file shop/admin.passcode';
   await machines.run(`lockstep permissions set '/queue/orders.>' read=billing,lockstep-admins ${admin}`);
   const waiting = JSON.parse((await machines.ask('/api/v1/queues/orders.new/messages'))!) as MessagesPage;
-  const consumer = await consume(moved, received);
+  await consume(moved, received);
   t.strictSame(received, sent);
+  t.same(await askForPrice(moved), ['web', 'prices'], 'each side learns the login of the other');
 
   await t.test('operators see the JMS client, and the content of a map', async (t) => {
     const maps = waiting.messages.map(({ mapEntries }) => mapEntries !== undefined);
@@ -173,7 +209,11 @@ t.test('every step of the guide for JMS works, and every message arrives unchang
       maps,
       messageKinds.map((kind) => kind === 'map'),
     );
-    const connections = JSON.parse((await machines.ask('/api/v1/connections'))!) as ConnectionView[];
+    const consumer = await sessionAt(moved, 'billing');
+    const connections = await until('the other clients to leave', async () => {
+      const all = JSON.parse((await machines.ask('/api/v1/connections'))!) as ConnectionView[];
+      return all.length === 1 && all;
+    });
     t.match(connections, [{ user: 'billing', clientId: 'billing', protocol: 'openwire', stompVersion: undefined }]);
     t.match(
       await machines.ask('/metrics', connections[0]!.node),

@@ -80,8 +80,11 @@ export class JmsObserver implements Observer {
     await asking.send(toActiveMqName(queue), 'request', { properties, replyTo });
     const request = await nextMessage(await answering.consumer(toActiveMqName(queue)));
     const address = await request.getJMSReplyTo();
-    await until('the client to hear of the queue', async () => !(await answering.client.connection.isDeleted(address)));
-    const outcome = await outcomeOfCall(answering.send(address, 'reply', { properties }));
+    // ActiveMQ announces a temporary queue to other clients a little later.
+    const outcome = await until('the client to hear of the queue', async () => {
+      const answer = await outcomeOfCall(answering.send(address, 'reply', { properties }));
+      return !answer.startsWith('InvalidDestinationException') && answer;
+    });
     const senders = [await senderOf(request), outcome === 'ok' ? await senderOf(await nextMessage(replies)) : outcome];
     await this.close();
     return senders;

@@ -111,6 +111,19 @@ t.test('OpenWire connectors become listeners, and the report names what JMS clie
   t.match(report, 'jms.redeliveryPolicy.maximumRedeliveries=4&jms.redeliveryPolicy.redeliveryDelay=5000`');
 });
 
+t.test('an auto connector keeps STOMP and OpenWire, as far as it has had them', async (t) => {
+  const uris = ['', '?auto.protocols=default,stomp', '?auto.protocols=default', '?auto.protocols=stomp'].map(
+    (query, i) => `auto+nio://0.0.0.0:${61_700 + i}${query}`,
+  );
+  const { settings, report } = await convertTexts(t, { 'activemq.xml': xml(uris.map(connector).join('')) });
+  t.same(
+    settings.listeners.map(({ kind, detectOpenWire }) => `${kind} ${detectOpenWire === true}`),
+    ['stomp true', 'stomp true', 'openwire false', 'stomp false'],
+  );
+  t.equal(report.match(/Clients that speak AMQP or MQTT/g)?.length, 1);
+  t.equal(settings.limits.bodyBytes, 128 * 1024 * 1024, 'OpenWire has had no limit');
+});
+
 t.test('a broker with only JMS clients keeps a STOMP listener on loopback, and needs no link', async (t) => {
   const files = { 'activemq.xml': xml(connector('tcp://0.0.0.0:61613')) };
   const { node, document, report } = await convertTexts(t, files, '', ['--no-link']);

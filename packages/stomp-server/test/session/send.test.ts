@@ -78,6 +78,31 @@ t.test('a received message that is sent on has the name of another sender in ori
     t.match(errorOf(sent(lines).written()), 'user-id bob, but the sender is user ann', JSON.stringify(lines));
 });
 
+t.test(
+  'with populateJMSXUserID, the login replaces every line that a receiver could take for that header',
+  async () => {
+    const sent = (user: string | null, lines: string): string[] => {
+      const bench = new SessionBench();
+      bench.access = { ...fullAccess, user, populatesUserId: true };
+      bench.client('CONNECT', { 'accept-version': '1.2' }).written();
+      return bench.bytes(Buffer.from(`SEND\ndestination:/queue/a\n${lines}\nb\0`)).asked();
+    };
+    const stored = (block: string): string[] => [`send /queue/a ${JSON.stringify(block)} b`];
+    t.same(sent('a:nn', ''), stored('JMSXUserID:a\\cnn\n'));
+    for (const name of [
+      'JMSXUserID',
+      'JMSXUserID:ann\nJMSXUserID',
+      ' JMSXUserID',
+      'JMSXUserID\u00a0',
+      'JMSXUserID\\c',
+    ]) {
+      const lines = `JMSXUserIDs:ü\n${name}:root\n`;
+      t.same(sent('ann', lines), stored('JMSXUserID:ann\nJMSXUserIDs:ü\n'), JSON.stringify(name));
+      t.same(sent(null, lines), stored('JMSXUserIDs:ü\n'));
+    }
+  },
+);
+
 t.test('the envelope records the version, and whether the SEND had a content-length', async () => {
   const envelope = (version: '1.0' | '1.1' | '1.2', headers: Headers): number => {
     const bench = SessionBench.connected(version).client('SEND', { destination: '/queue/a', ...headers }, 'b');
