@@ -1,6 +1,6 @@
 import type { ForwardedMessage, ForwardingTarget, UnstoredMessage } from '@lockstep/core';
+import { isTopic } from '@lockstep/kernel';
 
-import { isTopicDemand } from '../demand/network-demand.ts';
 import type { Link } from '../link/link.ts';
 import { isAddressed } from './forwarded-messages.ts';
 import type { LinkContext } from './link-context.ts';
@@ -28,7 +28,7 @@ export class UnstoredRouter {
     const { destination } = message;
 
     const isForThisBroker = !isAddressed(destination) || message.to.some(([broker]) => broker === self);
-    if (isForThisBroker && isTopicDemand(destination)) {
+    if (isForThisBroker && isTopic(destination)) {
       incoming.deliverUnstored(message);
     } else if (isForThisBroker) {
       const isHandled = incoming.enqueueUnnumbered(message);
